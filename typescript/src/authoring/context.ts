@@ -18,6 +18,7 @@ import { type Handlers, SERVE_OPTIONS, serveEntity, type ServeOptions } from "./
 
 /** What a context needs of the worker's attempt. */
 interface Attempt extends CallSource {
+  readonly current: Attempt;
   readonly task: TaskRef;
   readonly assignment: Api.TaskAssignment;
   readonly spec: Api.TaskSpec;
@@ -52,11 +53,15 @@ function shadow(context: object, name: string, value: unknown): void {
 
 /** What a handler knows about its task. Its journal calls, such as `step`, make the handler a durable function. */
 export class Context<Time extends Duration = Duration, TimedOut = undefined> extends Front<Time, TimedOut> {
-  readonly #attempt: Attempt;
+  readonly #firstAttempt: Attempt;
 
   constructor(attempt: Attempt) {
     super(attempt);
-    this.#attempt = attempt;
+    this.#firstAttempt = attempt;
+  }
+
+  get #attempt(): Attempt {
+    return this.#firstAttempt.current;
   }
 
   get #runtime(): Runtime {

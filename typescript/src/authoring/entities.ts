@@ -158,22 +158,30 @@ class Entity {
     const drainName = restarts?.drainSleepName;
     const drain = drainName ? ctx.start(ctx.sleep(drainName, 0)) : undefined;
     const timers = [timer, drain].filter((one) => one !== undefined);
-    const winner = await ctx.first([...waits, ...timers]);
+    const race = ctx.first([...waits, ...timers]);
+    if (restarts) this.runtime.allowPause(race);
+    const winner = await race;
     for (const one of timers) one.cancel();
     return (await winner.result()) ?? (winner === drain ? "drain" : "idle");
   }
 
-  async handle(request: IncomingRequest): Promise<void> {
+  /** `onlyWaitsNext` tells whether the entity will then do nothing but wait for another message. */
+  async handle(request: IncomingRequest, onlyWaitsNext: () => boolean): Promise<void> {
     const { ctx, runtime, records } = this;
     records.noteMessage(request.name);
     if (!records.text) await this.#begin();
     const mayDrop = runtime.hasEdition && records.checkDrop();
-    await this.#apply(request, mayDrop);
+    const { answer } = await this.#apply(request, mayDrop);
+    if (!mayDrop && onlyWaitsNext()) {
+      runtime.allowPause(answer, { request: records.key, names: [...this.routes.keys()] });
+    }
+    await answer;
     await records.wait();
     if (mayDrop) await ctx.signal(records.dropSignal); // or it would move on through every restart
   }
 
-  async #apply(request: IncomingRequest, mayDrop: boolean): Promise<void> {
+  /** Runs the handler, and begins to record the state and the answer. */
+  async #apply(request: IncomingRequest, mayDrop: boolean): Promise<{ answer: Promise<void> }> {
     const { ctx, runtime, records } = this;
     let reply: unknown;
     let text: string;
@@ -198,10 +206,10 @@ class Entity {
       const message = (error instanceof Error && error.message) || failureOf(error).message;
       if (!request.expectsReply) ctx.log(`hive: the signal ${request.name} has failed: ${message}`, "stderr");
       await this.#settle(request, undefined, { rejection: message, remark: halfDone(error, branch, runtime) });
-      return await request.reject(message);
+      return { answer: request.reject(message) };
     }
     await this.#settle(request, text);
-    await request.reply(reply);
+    return { answer: request.reply(reply) };
   }
 
   /** The first message starts from the recorded initial state. */
@@ -287,13 +295,15 @@ export async function serveEntity(
 async function serveMessages(entity: Entity, { idle, restartEvery }: ServeOptions, shield?: Shield): Promise<void> {
   const { ctx, runtime, payload, work, routes } = entity;
   const restarts = new EntityRestarts(runtime, work, [...routes.keys()], restartEvery ?? Number.POSITIVE_INFINITY);
+  const onlyWaitsNext = () => idle === undefined && !restarts.mayBeDue;
   ctx.publish("state", new Raw(entity.text));
   for (;;) {
     const request = await entity.next(idle, restarts);
     if (request === "idle") return;
     if (request === "drain") break;
     restarts.noteMessage(request.name);
-    await (shield ? shield.run(() => entity.handle(request)) : entity.handle(request));
+    const handle = () => entity.handle(request, onlyWaitsNext);
+    await (shield ? shield.run(handle) : handle());
     work.review();
     const isImplied = ctx.shouldRestart && work.isEmpty;
     if (restarts.isRecorded || (!isImplied && restarts.isDue(ctx.shouldRestart, entity.records.isNew))) {

@@ -52,9 +52,14 @@ export class EntityRecords {
     return this.text;
   }
 
+  /** The key of the current message. */
+  get key(): Key {
+    return new Key("signal", this.#message.name, this.#message.count);
+  }
+
   /** The number of the current message's entry. */
   get number(): number {
-    return this.runtime.closedEntry(new Key("signal", this.#message.name, this.#message.count))?.number as number;
+    return this.runtime.closedEntry(this.key)?.number as number;
   }
 
   /** The signal by which an operator lets the current message fail. */
@@ -73,7 +78,7 @@ export class EntityRecords {
 
   /** How people know the current message. */
   get title(): string {
-    return String(new Key("signal", this.#message.name, this.#message.count));
+    return String(this.key);
   }
 
   /**

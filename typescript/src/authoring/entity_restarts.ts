@@ -7,6 +7,11 @@ import type { HandlerWork } from "./handler_work.js";
 
 /** An entity that is suspended between its messages replays all earlier ones for each, which soon costs more. */
 const REPLAYED_MESSAGES_MAX = 10;
+/** Bounds the memory of an entity that is kept between its messages, and its replay once it is dropped. */
+const KEPT_MESSAGES_MAX = 32;
+/** After its handler, a message has up to two recorded states and a reply. */
+const RECORDS_MAX = 3;
+const RECORD_BYTES_MAX = 1 << 20;
 /** Leaves each message 48 MiB of the stream's limit. */
 const STREAM_BYTES_MAX = 16 << 20;
 /** Beyond these, a restart is no longer put off for the handlers' work, but waits for it. */
@@ -67,6 +72,14 @@ export class EntityRestarts {
     return (awaited.length === 0 && unawaited.every(({ key }) => this.runtime.hasClosed(key))) || this.#isOverdue();
   }
 
+  /** Whether a restart may be due once the current message has its reply. */
+  get mayBeDue(): boolean {
+    const { streamBytes } = this.runtime;
+    if (this.runtime.shouldRestartAfter(RECORDS_MAX, RECORDS_MAX * RECORD_BYTES_MAX)) return true;
+    if (this.#messages >= this.messagesMax || streamBytes >= STREAM_BYTES_MAX) return true;
+    return this.#isWorthwhile && streamBytes === 0;
+  }
+
   #isOverdue(): boolean {
     const entries = this.runtime.closedEntries();
     for (const { value } of entries.slice(this.#measured)) this.#journalBytes += jsonBytes(value);
@@ -78,8 +91,14 @@ export class EntityRestarts {
   get #isWanted(): boolean {
     if (this.#messages >= this.messagesMax && !this.#hasBacklog(this.#firstKnownNumber)) return true;
     if (this.#hasEmittedEnough) return true;
-    if (this.#replayedMessages < REPLAYED_MESSAGES_MAX || !this.#isFirstCall) return false;
-    return this.runtime.areReplaysCostly && this.#losesNothing;
+    return this.#isWorthwhile && this.#losesNothing;
+  }
+
+  /** Whether the journal costs more than a restart, in replays or in memory. */
+  get #isWorthwhile(): boolean {
+    const { areReplaysCostly, isResumed } = this.runtime;
+    if (!areReplaysCostly || !this.#isFirstCall) return false;
+    return this.#replayedMessages >= REPLAYED_MESSAGES_MAX || (isResumed && this.#messages >= KEPT_MESSAGES_MAX);
   }
 
   /** If a step of the current message has just run and emitted, no earlier attempt has got to the backlog. */

@@ -18,7 +18,7 @@ export class Key {
     this.id = `${kind} ${name}#${ordinal}`;
   }
 
-  static of({ key }: Entry): Key {
+  static of({ key }: { key?: Api.JournalKey }): Key {
     return new Key(key?.kind as Kind, key?.name as string, key?.count as number);
   }
 

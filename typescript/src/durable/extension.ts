@@ -5,6 +5,7 @@ import { isBug } from "./bugs.js";
 import type { Entry, Key } from "./entries.js";
 import type { Journal } from "./journal.js";
 import { Branch, Call, Group, type Wait } from "./machine/calls.js";
+import type { PausePoint } from "./machine/pause.js";
 import { type BatchEnd, Claim, countByName } from "./machine/signals.js";
 import { failedNumber } from "./outcomes.js";
 import { Pending } from "./pending.js";
@@ -117,6 +118,10 @@ export class Runtime {
 
   get shouldRestart(): boolean {
     return this.#machine.progress.shouldRestart;
+  }
+
+  shouldRestartAfter(results: number, bytes: number): boolean {
+    return this.#machine.progress.shouldRestartAfter(results, bytes);
   }
 
   /** The count of the last signal of this name that the function has taken. */
@@ -255,6 +260,16 @@ export class Runtime {
   /** From now on, a bug parks the run even if it has recorded nothing. */
   expectRequests(): void {
     this.#journal.tell((machine) => machine.tookRequest());
+  }
+
+  /** Whether the function has stayed in memory since an earlier attempt. */
+  get isResumed(): boolean {
+    return this.#machine.isResumed;
+  }
+
+  /** Lets the function stay in memory if it is suspended while it awaits only this call. See {@link PausePoint}. */
+  allowPause(promise: Promise<unknown>, reply?: PausePoint["reply"]): void {
+    if (promise instanceof Pending) this.#journal.tell((machine) => machine.allowPause({ wait: promise.wait, reply }));
   }
 
   /** Sets the one listener that is called if the function is suspended with nothing left to do. */

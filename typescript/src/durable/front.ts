@@ -47,6 +47,8 @@ import type { UndoCalls, Undos } from "./undo.js";
 
 /** What the calls need of their attempt. */
 export interface CallSource {
+  /** This attempt, or the latest one that has continued its function. */
+  readonly current: CallSource;
   readonly policy: Policy;
   readonly journal: Journal;
   /** Returns the journal, and marks the task type as a durable function. */
@@ -113,10 +115,14 @@ function snapshotOf(body: RecordBody): RecordBody {
  * `Time` is the type of a duration, and `TimedOut` is what `signal` returns at its timeout. Both differ in an app.
  */
 export class Front<Time extends Duration = Duration, TimedOut = undefined> {
-  readonly #source: CallSource;
+  readonly #firstSource: CallSource;
 
   constructor(source: CallSource) {
-    this.#source = source;
+    this.#firstSource = source;
+  }
+
+  get #source(): CallSource {
+    return this.#firstSource.current;
   }
 
   get [EDITION](): boolean {

@@ -21,10 +21,14 @@ export class FunctionEnd {
   readonly #shieldErrors = new Set<unknown>();
 
   constructor(
-    private readonly link: Link,
+    private readonly firstLink: Link,
     private readonly machine: Machine,
     private readonly onHiddenError: (message: string) => void,
   ) {}
+
+  private get link(): Link {
+    return this.firstLink.current;
+  }
 
   /** Call this at each rest. Returns true if it has ended the function, because a branch's signal must be rejected. */
   raiseMisfit(): boolean {

@@ -37,6 +37,7 @@ export class Journal {
   readonly restart = new Restart(this);
   readonly races = new Races((kind, message) => this.findInCode(kind, message));
   readonly strays = new Strays();
+  readonly #firstLink: Link;
   readonly #host: Host;
   /** Resumes the code that awaits each watched wait. */
   readonly #resumers = new Map<Wait, () => void>();
@@ -51,7 +52,8 @@ export class Journal {
   #isScheduled = false;
   #isPerforming = false;
 
-  constructor(readonly link: Link) {
+  constructor(link: Link) {
+    this.#firstLink = link;
     this.machine = new Machine(link.assignment.journal ?? {}, link.policy, performance.now());
     this.steps = new Steps(this);
     this.seen = new SeenValues(link, {
@@ -63,11 +65,16 @@ export class Journal {
     this.#host = {
       isDraining: () => link.services.isDraining(),
       isFull: () => link.services.isFull(),
+      canKeep: () => this.link.canKeep && link.activity.isIdle,
       objection: (decision) => this.outside.objection(decision),
       rivalTimers: () => this.outside.rivalTimers(),
       reportBranchErrors: () => this.functionEnd.reportBranches(),
       branchExit: () => this.functionEnd.branchExit(),
     };
+  }
+
+  get link(): Link {
+    return this.#firstLink.current;
   }
 
   /** Gives the machine an input, and carries out the actions that follow. */
@@ -215,6 +222,12 @@ export class Journal {
     this.tell((machine) => machine.reopen());
   }
 
+  /** Lets a paused function go on with these new entries, from the next turn. Returns false if it must replay. */
+  resume(page: Page): boolean {
+    this.steps.listening.clear(); // a stop reaches only the steps of its own attempt
+    return this.tell((machine) => machine.resume(page, performance.now()));
+  }
+
   /** Adds the journal's note to the attempt's last report. */
   close(report: Body): Body {
     const note = this.tell((machine) => machine.lastNote(report));
@@ -280,7 +293,7 @@ export class Journal {
   }
 
   #answered(send: Send, answer: Answer): void {
-    if (!send.id) return;
+    if (!this.machine.awaitsAnswer(send)) return;
     if (answer.advice?.action === "stop_attempt") this.stop();
     this.tell((machine) => machine.answered(send, answer, performance.now()));
     if (send.call) this.steps.release(send.call);
@@ -290,7 +303,7 @@ export class Journal {
 
   /** Each turn comes after the function's promise callbacks have run, so it finds the function at rest. */
   #wake(): void {
-    if (this.#isScheduled) return;
+    if (this.#isScheduled || this.machine.isPaused) return;
     this.#isScheduled = true;
     unscoped(() => setImmediate(() => this.#turn()));
   }
@@ -298,6 +311,7 @@ export class Journal {
   #turn(): void {
     this.#isScheduled = false;
     clearTimeout(this.#timer);
+    if (this.machine.isPaused) return;
     if (this.#onEnd && this.machine.phase === Phase.EXITED) this.#checkReturn();
     this.tell((machine) => machine.beginClosing(this.#host));
     if (!this.functionEnd.raiseMisfit()) this.#rest();
@@ -375,7 +389,7 @@ export class Journal {
   #end({ abandonsFunction }: End): void {
     this.#poll?.abort();
     if (this.#isSuspended) this.#onSuspension?.();
-    this.#onSuspension = undefined;
+    if (!this.machine.isPaused) this.#onSuspension = undefined;
     if (abandonsFunction) this.link.abandon();
     this.#onEnd?.();
   }

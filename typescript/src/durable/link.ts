@@ -11,6 +11,8 @@ import type { Activity } from "./places.js";
 
 /** What a journal needs of its attempt. A worker, a dry run and a direct call each implement this. */
 export interface Link {
+  /** This attempt, or the latest one that has continued its function. */
+  readonly current: Link;
   readonly task: TaskRef;
   readonly assignment: Api.TaskAssignment;
   readonly policy: Policy;
@@ -19,6 +21,8 @@ export interface Link {
   readonly activity: Activity;
   /** Whether the function has an aborted signal. */
   readonly hasSeenStop: boolean;
+  /** Whether the worker could keep the function in memory, and nothing ties the function to this attempt. */
+  readonly canKeep: boolean;
   /** Sends a report, in order with the others. */
   ask(body: Body, onAnswer: (answer: Answer) => void): void;
   /** Writes a line of the runtime to the task's log. */

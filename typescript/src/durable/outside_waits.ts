@@ -121,6 +121,12 @@ export class OutsideWaits {
     return this.#select("unknown");
   }
 
+  /** Whether no work is under way, no resource is open, and no unreferenced timer has yet to fire. */
+  get isEmpty(): boolean {
+    this.#prune();
+    return this.#jobs.length === 0 && ![...this.#hiddenTimers].some((asyncId) => uncalled.has(asyncId));
+  }
+
   clear(): void {
     this.#keep(() => false);
     for (const asyncId of this.#hiddenTimers) forget(asyncId);

@@ -188,7 +188,7 @@ export class Activity {
   #hasEnded = false;
 
   constructor(
-    readonly owner: {
+    public owner: {
       readonly policy: Policy;
       /** Whether this attempt has a journal. */
       readonly isDurable: boolean;
@@ -217,6 +217,19 @@ export class Activity {
   /** The errors of branches that nobody has handled so far, by their promises. */
   get unhandled(): ReadonlyMap<object, unknown> {
     return this.#unhandled;
+  }
+
+  /** Whether the code has left no outside work and no unhandled error. */
+  get isIdle(): boolean {
+    return this.#unhandled.size === 0 && this.outsideWaits.isEmpty;
+  }
+
+  /** Another attempt continues the code. */
+  resume(owner: Activity["owner"]): void {
+    this.owner = owner;
+    this.#hasEnded = false;
+    this.follow(false);
+    this.root.run(() => {}); // enables the storage, if it was disabled meanwhile
   }
 
   /** `isLate` says that the handler is already running. */

@@ -43,7 +43,7 @@ export class SeenValues {
   readonly #memos = new Map<string, Memo[]>();
 
   constructor(
-    private readonly link: { readonly policy: Policy; warn(message: string): void },
+    private readonly link: { readonly policy: Policy; readonly current: { warn(message: string): void } },
     private readonly store: { read(key: Key): unknown; write(key: Key, value: unknown): void },
   ) {}
 
@@ -92,7 +92,8 @@ export class SeenValues {
     const missing = issues.filter((issue) => keysOf(issue).reduce(partOf, value) === undefined);
     const { field, problem } = refusalOf(missing.length > 0 ? missing : issues, path);
     if (missing.length > 0) throw changedValue(field, problem, "this run has no such field, so give it a default");
-    this.link.warn(`the run keeps a value that its schema has accepted before, and now refuses: ${field}: ${problem}`);
+    const warning = "the run keeps a value that its schema has accepted before, and now refuses";
+    this.link.current.warn(`${warning}: ${field}: ${problem}`);
   }
 
   #read(name: string): Memo[] {

@@ -156,7 +156,6 @@ class Step implements StepTry {
 
 /** Runs the tries that the machine asks for, and tells it how each has ended. */
 export class Steps {
-  readonly link: Link;
   readonly streamBudget: StreamBudget;
   /** The tries that have read their signal. What they have left behind may still listen to it. */
   readonly listening = new Set<Step>();
@@ -167,8 +166,11 @@ export class Steps {
   #stopReason: Error | undefined;
 
   constructor(private readonly journal: StepJournal) {
-    this.link = journal.link;
     this.streamBudget = new StreamBudget(Number(journal.link.assignment.journal?.stream_bytes ?? 0));
+  }
+
+  get link(): Link {
+    return this.journal.link;
   }
 
   /** Keeps the body of a step that may have to run, with the async context of its caller. */

@@ -33,6 +33,7 @@ import { type Failure, failureOf, TaskError } from "../reports/failures.js";
 import { type Body, Reporter } from "../reports/reporter.js";
 import { callWithin } from "./around.js";
 import { completeAssignment, inputOf, isIncomplete, readJournal, sourceHashFor } from "./assignment.js";
+import { shareCaller } from "./executing.js";
 import { pathWarning } from "./path_inputs.js";
 import { describe, messageOf } from "./failure_log.js";
 import { Folder, withoutData } from "./folder.js";
@@ -46,6 +47,13 @@ const PROBE_MS = 1000;
 const NEWER_REPORTS_LEVEL = 22;
 const NO_PAYLOAD: Payload = { stored: undefined, parsed: undefined, schema: undefined };
 
+/** One call of a handler. The attempts of a kept entity share it. */
+interface Invocation {
+  readonly result: Promise<unknown>;
+  readonly adoptCaller: () => void;
+  current: Attempt;
+}
+
 /** One attempt of a task at a worker. */
 export class Attempt implements Link {
   readonly reporter: Reporter;
@@ -58,6 +66,9 @@ export class Attempt implements Link {
   readonly #uploaded: FileRef[] = [];
   #abort: AbortController | undefined;
   #isInterrupted = false;
+  #invocation: Invocation | undefined;
+  /** Whether code outside steps may hold `files`, which has the rights of this attempt only. */
+  #hasSharedFiles = false;
   #policy: Policy | undefined;
   #journal: Journal | undefined;
   #undos: Undos | undefined;
@@ -100,6 +111,22 @@ export class Attempt implements Link {
       );
   }
 
+  get current(): Attempt {
+    return this.#invocation?.current ?? this;
+  }
+
+  get asksForResources(): boolean {
+    const { resources = {}, resource_variants = [] } = this.spec;
+    return Boolean(this.assignment.grant) || Object.keys(resources).length + resource_variants.length > 0;
+  }
+
+  get canKeep(): boolean {
+    const { services, assignment } = this;
+    if (!services.keepsEntities || services.isDraining() || assignment.is_version_draining) return false;
+    if (this.stopReason || this.#cancelNumber !== undefined) return false;
+    return !this.#folder && !this.#hasSharedFiles && !this.asksForResources;
+  }
+
   /** Until the run timeout; negative after it. */
   get timeLeftMs(): number {
     return (this.assignment.run_limit_ms || Number.POSITIVE_INFINITY) - (performance.now() - this.arrivedAt);
@@ -133,6 +160,7 @@ export class Attempt implements Link {
   }
 
   get files(): Files {
+    this.#hasSharedFiles ||= !this.stepTry;
     const { task_id: taskId, attempt } = this.assignment;
     const report = (message: string) => {
       if (this.phase === "running") this.reporter.progress(0, message);
@@ -264,8 +292,8 @@ export class Attempt implements Link {
     });
   }
 
-  /** Runs the function, and returns the report of its end. Does not throw. */
-  async execute(): Promise<Body> {
+  /** Runs the function, and returns the report of its end. Does not throw. `kept` is an attempt that has paused it. */
+  async execute(kept?: Attempt): Promise<Body> {
     let report: Body;
     try {
       if (this.#needsPreparation()) await this.#prepare();
@@ -273,6 +301,7 @@ export class Attempt implements Link {
       if (hasEdition(this.task)) this.#warnOfMissingOptions();
       // The wait for inputs or resources may have outlasted the lease.
       while (!this.stopReason && !this.services.holdsLeases()) await sleep(LEASE_CHECK_MS);
+      if (kept) this.#tryToContinue(kept);
       const { around } = this.services;
       const value = await (around ? this.#callWithin(around) : this.#call(this.context));
       const { output } = this.task.config;
@@ -438,6 +467,29 @@ export class Attempt implements Link {
     if (!this.#isInterrupted) this.renewAbortSignal(); // the downloads have used it, but the function has not
   }
 
+  /** Takes over the function that an earlier attempt has paused, if a replay would arrive at the same place. */
+  #tryToContinue(kept: Attempt): void {
+    const { attempt, journal: page } = this.assignment;
+    const { journal } = kept;
+    // The node sends this number only to the session that has suspended the task, and only if no entry has changed.
+    if (page?.cached_number !== journal.machine.ledger.knownNumber || attempt !== kept.assignment.attempt + 1) return;
+    if (!this.canKeep || !kept.canKeep || this.policy !== kept.policy) return;
+    const entries = page.entries.filter(({ number }) => !number || number > page.cached_number);
+    if (!journal.resume({ ...page, entries })) return;
+    this.#invocation = kept.#invocation as Invocation;
+    this.#invocation.current = this;
+    this.#invocation.adoptCaller();
+    this.#journal = journal;
+    this.#context = kept.#context;
+    this.#undos = kept.#undos;
+    this.#abort = kept.#abort; // the function may have read its signal before `serve`
+    this.#cacheWarning = kept.#cacheWarning;
+    this.payload = kept.payload;
+    this.#activity = kept.activity;
+    this.#activity.resume(this);
+    this.#invokedAt = performance.now();
+  }
+
   #callWithin(around: Around): Promise<unknown> {
     const { context } = this;
     const call = () => this.#call(context);
@@ -453,13 +505,16 @@ export class Attempt implements Link {
     try {
       value = await new Promise((resolve, reject) => {
         this.#endCall = { resolve, reject };
-        this.#invoke(context).then(resolve, reject);
+        if (!this.#invocation || !this.#machine?.isResumed) {
+          this.#invocation = { result: this.#invoke(context), adoptCaller: shareCaller(), current: this };
+        }
+        this.#invocation.result.then(resolve, reject);
       });
     } catch (error) {
       thrown = { error };
     }
     this.#invokedAt = 0;
-    if (this.#journal) thrown = await this.#journal.finish(thrown);
+    if (this.#journal && !this.#machine?.isPaused) thrown = await this.#journal.finish(thrown);
     if (thrown) throw thrown.error;
     return value;
   }

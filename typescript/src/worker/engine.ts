@@ -21,6 +21,7 @@ import { FunctionTypes } from "./function_types.js";
 import { HeldList, LIST_INTERVAL_MS } from "./held_list.js";
 import { HeldShares } from "./held_shares.js";
 import { JournalCache } from "./journal_cache.js";
+import { KeptEntities } from "./kept_entities.js";
 import { Registration, type Session } from "./registration.js";
 import type { Around, Services } from "./services.js";
 import { Shared } from "./session_protocol.js";
@@ -61,6 +62,7 @@ export class Engine implements Services {
   readonly mode: Mode;
   readonly functionTypes = new FunctionTypes();
   readonly journalCache: JournalCache;
+  readonly keepsEntities: boolean;
   readonly outbox = new Outbox((batch, isLarge) => this.#sendReports(batch, isLarge));
   /** Resolves when the worker has ended. Rejects if it could not go on. */
   readonly done: Promise<void>;
@@ -70,6 +72,7 @@ export class Engine implements Services {
   readonly #registration: Registration;
   readonly #slots: Slots;
   readonly #shares: HeldShares;
+  readonly #kept = new KeptEntities<Attempt>();
   readonly #changed = new Bell();
   readonly #opened = new Bell();
   /** Every attempt whose end the node has not acknowledged. */
@@ -97,7 +100,9 @@ export class Engine implements Services {
     this.around = options.around;
     this.failures = new FailureLog(this.connection.logger, options.onFailure);
     this.mode = options.replaysAlways ? "replay_always" : "worker";
-    this.journalCache = new JournalCache(options.journalCacheBytes);
+    this.journalCache = new JournalCache(options.journalCacheBytes, (taskId) => this.#kept.take(taskId));
+    // A running function cannot move into the async context that the hook makes for the next attempt.
+    this.keepsEntities = options.journalCacheBytes > 0 && !options.around;
     this.#slots = new Slots(
       options.spec.slots,
       (attempt) => this.#run(attempt),
@@ -142,6 +147,7 @@ export class Engine implements Services {
     const ticker = setInterval(() => this.#changed.ring(), TICK_MS);
     for (; !this.#isOver(); await this.#changed.wait()) this.#lookAfterTasks();
     clearInterval(ticker);
+    this.#kept.clear();
     this.outbox.close();
     for (const attempt of this.#held.values()) attempt.stop("shut_down");
     if (this.#held.size > 0)
@@ -178,6 +184,7 @@ export class Engine implements Services {
     const { idleExitMs, lifetimeMs, drainTimeoutMs } = this.#options;
     this.#warnOfLoss(this.#lostResults, "finished tasks");
     this.#lostResults = 0;
+    this.#kept.trim(now);
     if (this.#held.size > 0) this.#busyAt = now;
     const isIdle = idleExitMs > 0 && now - this.#busyAt >= Math.max(idleExitMs, session ? 0 : IDLE_WITHOUT_SESSION_MS);
     if (isIdle || (lifetimeMs > 0 && now - this.#startedAt >= lifetimeMs)) {
@@ -292,12 +299,15 @@ export class Engine implements Services {
   async #run(attempt: Attempt): Promise<void> {
     this.#begun.push(attempt);
     this.#startTimer ??= setImmediate(() => this.#reportStarts()); // a task that ends at once needs no wake-up
-    const hasRequest = attempt.assignment.grant || attempt.spec.resources || attempt.spec.resource_variants;
-    const execute = () => (hasRequest ? this.#shares.execute(attempt) : attempt.execute());
+    const { task_id } = attempt.assignment;
+    const kept = this.#kept.take(task_id);
+    const execute = () => (attempt.asksForResources ? this.#shares.execute(attempt) : attempt.execute(kept));
     let report = await isolated(attempt.task, () => whileExecuting(execute));
     if (attempt.isDurable) warnIfHookIsMissing(this.connection.logger);
     if (report.suspended && attempt.policy.hasLevel) {
-      const cached_number = this.journalCache.keep(attempt.assignment, attempt.journal.machine.ledger);
+      const { machine, callCount } = attempt.journal;
+      const cached_number = this.journalCache.keep(attempt.assignment, machine.ledger);
+      if (cached_number && machine.isPaused) this.#kept.keep(task_id, attempt, callCount, performance.now());
       report = { ...report, suspended: { ...report.suspended, cached_number } };
     }
     this.#end(attempt, report);

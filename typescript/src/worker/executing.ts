@@ -6,9 +6,16 @@ import { captureContext } from "../durable/places.js";
 
 /** A request can start the worker, and can even be the first to import this package. */
 const rootContext = emptyContext();
+
+interface Caller {
+  isOver: boolean;
+  /** The latest attempt that has continued this one's function. */
+  successor?: Caller;
+}
+
 let count = 0;
 /** Only apps need it, and before Node.js 24 it slows down all promises of the process. */
-let callers: AsyncLocalStorage<{ isOver: boolean }> | undefined;
+let callers: AsyncLocalStorage<Caller> | undefined;
 
 export async function whileExecuting<Value>(execute: () => Promise<Value>): Promise<Value> {
   const attempt = { isOver: false };
@@ -36,6 +43,15 @@ export function followCallers(): void {
   callers ??= new AsyncLocalStorage();
 }
 
+/** Returns a function by which a later attempt makes the code of the running one count as its own. */
+export function shareCaller(): () => void {
+  const first = callers?.getStore();
+  return () => {
+    if (first) first.successor = callers?.getStore();
+  };
+}
+
 export function isInsideTask(): boolean {
-  return callers?.getStore()?.isOver === false;
+  const caller = callers?.getStore();
+  return (caller?.successor ?? caller)?.isOver === false;
 }

@@ -28,8 +28,11 @@ export class JournalCache {
   readonly #journals = new Map<string, Cached>();
   #bytes = 0;
 
-  /** `bytesMax` counts the entries as JSON. */
-  constructor(readonly bytesMax: number) {}
+  /** `bytesMax` counts the entries as JSON. `onRemove` is called when a task's entries leave the cache. */
+  constructor(
+    readonly bytesMax: number,
+    private readonly onRemove: (taskId: string) => void,
+  ) {}
 
   /** Returns the number up to which the entries are kept, or undefined if they are not. */
   keep({ task_id, attempt, journal }: Api.TaskAssignment, ledger: Ledger): number | undefined {
@@ -63,6 +66,7 @@ export class JournalCache {
     const cached = this.#journals.get(taskId);
     this.#journals.delete(taskId);
     this.#bytes -= cached?.bytes ?? 0;
+    if (cached) this.onRemove(taskId);
     return cached;
   }
 }

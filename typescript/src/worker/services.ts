@@ -22,6 +22,8 @@ export interface Services {
   readonly mode: Mode;
   readonly functionTypes: FunctionTypes;
   readonly journalCache?: JournalCache;
+  /** Whether entities may stay in memory between their messages. */
+  readonly keepsEntities?: boolean;
   isDraining(): boolean;
   isFull(): boolean;
   /** False after a silence in which the node may have taken the tasks back. */

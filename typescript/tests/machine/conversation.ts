@@ -63,6 +63,7 @@ function hostOf({ free, draining, outside }: Options = {}): Host {
   return {
     isDraining: () => Boolean(draining),
     isFull: () => !free,
+    canKeep: () => false,
     objection: (decision) => (decision === outside ? { ms: 1000 } : undefined),
     rivalTimers: () => "none",
     reportBranchErrors: () => undefined,

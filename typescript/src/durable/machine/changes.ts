@@ -23,7 +23,7 @@ export class Changes {
   /** The code has been compared with the journal, which happens once, before its first new work. */
   isJudged = false;
   /** The position of the last suspension, or -1. */
-  readonly suspendedPosition: number;
+  suspendedPosition: number;
   readonly #entries: readonly Entry[];
   /** The entries by position. The last is the highest one that may be unasked. */
   readonly #byPosition: Entry[];
@@ -52,6 +52,11 @@ export class Changes {
     this.#lastWork = this.#workByPosition.at(-1);
     const [lostAfter, highest] = [page.lost_after_number ?? 0, positionOf(placed.at(-1))];
     this.#lastOfLost = placed.filter((entry) => isTrue(entry) && entry.number <= lostAfter && entry.number > highest);
+  }
+
+  /** The next attempt continues the same function. */
+  resume(page: Page): void {
+    this.suspendedPosition = page.suspended_position ?? -1;
   }
 
   /** Whether the function is expected to ask for more recorded entries. */

@@ -14,6 +14,7 @@ import { type Finding, type FindingKind, isRemark, misuse, YIELD_TO_CANCEL } fro
 import { GuardOrder } from "./guards.js";
 import { Ledger, type Page } from "./ledger.js";
 import { Matcher } from "./matching.js";
+import { Pause, type PausePoint } from "./pause.js";
 import { bugReport, findingOf, type Policy } from "./policy.js";
 import { Progress } from "./progress.js";
 import type { Action, Decision, Deliver, Ending, Exit, Host, Idle, Send, Verdict } from "./protocol.js";
@@ -69,7 +70,10 @@ export class Machine {
   #phase = Phase.RUNNING;
   /** A result or a step is kept for the next attempt, so a suspension ends at once. */
   #isWithholding = false;
-  readonly #page: Page;
+  #page: Page;
+  #pausePoint: PausePoint | undefined;
+  #pause: Pause | undefined;
+  #isResumed = false;
   /** Results above this number are withheld. */
   readonly #horizon: number;
   #activeAt: number;
@@ -99,6 +103,7 @@ export class Machine {
 
   /** Finds the entry of a new call and queues its work, unless the call comes too late. */
   call(call: Call, { shields, branches }: Place): void {
+    this.#pause?.disturb();
     const shield = shields.at(-1) ?? 0;
     if (!this.#refusals.admit(call, shield, branches)) return;
     call.place(shield, this.progress.origin, branches);
@@ -116,6 +121,7 @@ export class Machine {
 
   /** The function begins to wait. */
   watch(wait: Wait): void {
+    this.#pause?.disturb();
     this.closing?.leftovers?.noteWatch(wait);
     this.waits.watch(wait);
     this.actions.push(WAKE);
@@ -145,6 +151,7 @@ export class Machine {
 
   /** Takes a value's JSON, to be sent at the next rest. Throws beyond the limits. */
   publish(name: string, text: string): void {
+    this.#pause?.disturb();
     this.published.set(name, text);
     this.actions.push(WAKE);
   }
@@ -159,6 +166,11 @@ export class Machine {
     if (!call || !(this.work.isBusyWith(call) || this.ledger.has(call.key))) return;
     this.work.withdraw(call, this.progress.origin);
     this.actions.push(WAKE);
+  }
+
+  /** While this is the function's only wait, it is suspended at once, and may stay in memory. */
+  allowPause(point: PausePoint): void {
+    if (this.policy.keepsEntities) this.#pausePoint = point;
   }
 
   /** Records a memo ahead of all later calls. Nothing awaits it, so it moves no position. */
@@ -181,6 +193,7 @@ export class Machine {
 
   /** The function asks for a restart. Unless it may clean up, it ends where it stands. */
   restart(report: Body): void {
+    this.#pause?.disturb();
     if (!this.policy.restartCleansUp) {
       this.#endInPlace(restartExit(report));
       return;
@@ -269,6 +282,21 @@ export class Machine {
     this.actions.push(WAKE);
   }
 
+  /** Begins the next attempt of a paused function, with the entries that are new. Returns false if it must replay. */
+  resume(page: Page, now: number): boolean {
+    if (!this.#pause?.canEndWith(page) || this.work.isBusy || this.ledger.hasCancel) return false;
+    this.#pause = undefined;
+    this.ending = undefined;
+    this.#phase = Phase.RUNNING;
+    this.#isResumed = true;
+    this.#page = page;
+    this.#activeAt = now;
+    this.#warnings.clear();
+    this.changes.resume(page);
+    this.heard(page, now);
+    return true;
+  }
+
   /** Warns, or ends the attempt for a bug. No cleanup runs then, as in a suspension. */
   found(given: Finding): void {
     const finding = this.ledger.hasCancel && YIELD_TO_CANCEL.includes(given.kind) ? { ...given, isBug: false } : given;
@@ -317,7 +345,7 @@ export class Machine {
     const earlier = this.#beforeWork(now, host);
     if (earlier) return earlier;
     if (this.closing && this.#phase >= Phase.CLOSING) return this.#close(this.closing, now, host);
-    const pause = this.#startWork(now, host);
+    const pause = this.#startWork(now, host) ?? this.#pauseEntity(host);
     if (pause) return pause;
     if (this.work.isBusy || this.waits.roots.size === 0) return this.#waitInPlace(now);
     const retries = this.work.retries().map(({ call }) => call.key);
@@ -328,6 +356,21 @@ export class Machine {
 
   get phase(): Phase {
     return this.#phase;
+  }
+
+  /** Whether the function is suspended in a way that {@link resume} may end. */
+  get isPaused(): boolean {
+    return this.#pause !== undefined;
+  }
+
+  /** Whether this attempt continues the function of an earlier one. */
+  get isResumed(): boolean {
+    return this.#isResumed;
+  }
+
+  /** Whether {@link answered} must get the answer to this record. */
+  awaitsAnswer(send: Send): boolean {
+    return this.#records.awaits(send);
   }
 
   /** Whether the code that runs now has run before. */
@@ -533,6 +576,36 @@ export class Machine {
     this.end({ suspended: suspension.report(this.progress, this.policy.hasDigests) });
   }
 
+  /** Suspends an entity that has nothing to do before its next message. */
+  #pauseEntity(host: Host): Idle | undefined {
+    const { waits, work, ledger } = this;
+    const point = this.#pausePoint;
+    if (!point || waits.roots.size > 1 || !waits.roots.has(point.wait)) return undefined;
+    if (this.#phase !== Phase.RUNNING || ledger.hasCancel) return undefined;
+    if (work.isRunning || work.queue.size > 0 || this.matcher.unaskedWork.size > 0) return undefined;
+    const suspension = this.#suspensionAt(point);
+    if (!suspension || !host.canKeep()) return undefined;
+    const delay = this.#putOff("suspend", host);
+    if (delay) return delay;
+    this.#pause = new Pause(this.#records.forget());
+    work.forgetRecords();
+    this.#suspend(suspension);
+    return UNTIL_WOKEN;
+  }
+
+  /**
+   * A suspension that travels with a reply also awaits that request, which the node ignores once it has the reply. If
+   * the node refuses the reply, the task so wakes at once. The replay is not resumed, and waits for the refusal.
+   */
+  #suspensionAt({ wait, reply }: PausePoint): Suspension | undefined {
+    const { policy, ledger } = this;
+    if (!reply) return this.work.isBusy ? undefined : Suspension.of(this.waits, ledger, [wait], []);
+    const nodeIgnoresAnswered = policy.hasUndo && !policy.predatesEdition;
+    if (!nodeIgnoresAnswered || !this.#isResumed || !this.#records.hasOnlyAnswers) return undefined;
+    const next = reply.names.map((name) => this.signals.next(name));
+    return next.some((key) => ledger.hasClosed(key)) ? undefined : new Suspension([...next, reply.request]);
+  }
+
   // News and cancels
 
   /** The ledger has changed, and the entries with these ids have closed. */
@@ -553,6 +626,7 @@ export class Machine {
   #withdraw(call: Call): void {
     if (!call.isAdmitted || call.entry || call.isWithdrawn) return;
     const { origin } = this.progress;
+    this.#pause?.disturb();
     call.withdraw(origin);
     const claim = call.isSignal && this.signals.claimOf(call);
     if (claim) this.waits.giveBack(claim);

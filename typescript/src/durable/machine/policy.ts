@@ -79,6 +79,8 @@ const PLAIN = {
   hasUndo: true,
   /** A function that only waits may keep its slot for a moment. */
   lingers: true,
+  /** An entity that is suspended between two messages stays in memory, and the next attempt continues it. */
+  keepsEntities: false,
   /** New results are withheld, so that only a replay receives them. */
   replaysAlways: false,
   /** Otherwise new work ends the attempt. */
@@ -125,6 +127,7 @@ const ROWS = {
     dropsStoppedValues: true,
     followsJoins: true,
     heedsDeclared: true,
+    keepsEntities: true,
     keepsGuardAnswers: true,
     keepsValues: true,
     refusesMisuse: true,
@@ -137,16 +140,31 @@ const ROWS = {
   parks: { parks: true },
   limits: { lingers: false },
   kept_limits: { ownsChildren: true },
-  replay_always: { avoidsReplays: false, lingers: false, replaysAlways: true },
+  replay_always: { avoidsReplays: false, keepsEntities: false, lingers: false, replaysAlways: true },
   unguarded: { predatesEdition: true },
   old_journal: { hasDigests: false, keepsValues: false },
   level_21: { hasUndo: false },
-  old_node: { hasLevel: false, hasUndo: false, keepsValues: false, opensSteps: false, parks: false },
-  local: { avoidsReplays: false, awaitsUnknownWork: false, hasNode: false, lingers: false, suspends: false },
+  old_node: {
+    hasLevel: false,
+    hasUndo: false,
+    keepsEntities: false,
+    keepsValues: false,
+    opensSteps: false,
+    parks: false,
+  },
+  local: {
+    avoidsReplays: false,
+    awaitsUnknownWork: false,
+    hasNode: false,
+    keepsEntities: false,
+    lingers: false,
+    suspends: false,
+  },
   dry: {
     abandonsStalls: true,
     avoidsReplays: false,
     hasNode: false,
+    keepsEntities: false,
     lingers: false,
     startsWork: false,
     warnsOfState: false,
@@ -155,12 +173,20 @@ const ROWS = {
 
 export type Trait = keyof typeof ROWS;
 
-/** The policy with these rows of the table. */
+const TRAITS = Object.keys(ROWS) as Trait[];
+const policies = new Map<string, Policy>();
+
+/** The policy with these rows of the table. Equal traits give the same object. */
 export function policyOf(traits: Partial<Record<Trait, boolean>>): Policy {
+  const chosen = TRAITS.filter((trait) => traits[trait]);
+  const known = policies.get(chosen.join());
+  if (known) return known;
   const policy = { ...PLAIN };
-  for (const [trait, row] of Object.entries<Partial<Policy>>(ROWS)) {
-    if (traits[trait as Trait]) Object.assign(policy, row, { bugs: policy.bugs.concat(row.bugs ?? []) });
+  for (const trait of chosen) {
+    const row: Partial<Policy> = ROWS[trait];
+    Object.assign(policy, row, { bugs: policy.bugs.concat(row.bugs ?? []) });
   }
+  policies.set(chosen.join(), policy);
   return policy;
 }
 

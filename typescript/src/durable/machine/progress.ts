@@ -29,10 +29,15 @@ export class Progress {
 
   /** Depends only on the results received so far, so a replay gives the same answer at the same place. */
   get shouldRestart(): boolean {
-    if (this.#results.size >= RESTART_RESULTS) return true;
+    return this.shouldRestartAfter(0, 0);
+  }
+
+  /** The same after so many more results, which have so many bytes in all. */
+  shouldRestartAfter(results: number, bytes: number): boolean {
+    if (this.#results.size + results >= RESTART_RESULTS) return true;
     for (const { value } of this.#unmeasured) this.#resultBytes += jsonBytes(value);
     this.#unmeasured = [];
-    return this.#resultBytes >= RESTART_BYTES;
+    return this.#resultBytes + bytes >= RESTART_BYTES;
   }
 
   /** The origin of a new call. Shielded and inserted results do not carry it past a cancel that is still to come. */

@@ -155,6 +155,8 @@ export interface Host {
   isDraining(): boolean;
   /** Whether the worker has no free slot. */
   isFull(): boolean;
+  /** Whether the function could stay in memory after this attempt. */
+  canKeep(): boolean;
   objection(decision: Decision): Objection | undefined;
   rivalTimers(): RivalTimers;
   /** Logs the errors of unawaited branches. Returns the message of a bug if one is a programming mistake. */

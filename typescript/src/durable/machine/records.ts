@@ -1,5 +1,6 @@
 // The records that an attempt sends, and the notes that travel with them.
 import type * as Api from "../../generated/api.js";
+import { Key } from "../entries.js";
 import type { Call } from "./calls.js";
 import type { Ledger } from "./ledger.js";
 import type { Action, Send } from "./protocol.js";
@@ -7,8 +8,7 @@ import type { Signals } from "./signals.js";
 
 /** At most one record on its way asks for news, or a thousand answers would each list the others. */
 export class Records {
-  /** How many records are on their way. */
-  unanswered = 0;
+  readonly #unanswered = new Set<Send>();
   #lastId = 0;
   /** The id of the record that asks for news, or 0. */
   #newsId = 0;
@@ -24,20 +24,41 @@ export class Records {
     private readonly actions: { push(action: Action): void },
   ) {}
 
+  /** How many records are on their way. */
+  get unanswered(): number {
+    return this.#unanswered.size;
+  }
+
+  /** Whether those records are only replies, an entity's states and memos, whose entries close at once. */
+  get hasOnlyAnswers(): boolean {
+    return [...this.#unanswered].every(({ call, record }) => call?.spec.isAnswer || record.is_memo);
+  }
+
+  awaits(send: Send): boolean {
+    return this.#unanswered.has(send);
+  }
+
+  /** Stops waiting for the node's answers. Returns the keys of those records. */
+  forget(): Key[] {
+    const sends = [...this.#unanswered];
+    for (const send of sends) this.answered(send, false);
+    return sends.map(({ record }) => Key.of(record));
+  }
+
   get isPublishing(): boolean {
     return this.#updateIds.size > 0;
   }
 
   /** Completes and sends a record. The answer to a quiet one lists no other entries. Returns the id of its Send. */
   send(record: Api.JournalRecord, call: Call | undefined, wantsQuiet: boolean, { hasNote = true } = {}): number {
-    const id = this.#newId();
+    const id = ++this.#lastId;
     if (wantsQuiet || this.#newsId) {
       record.is_quiet = true;
     } else {
       record.known_number = this.ledger.knownNumber;
       this.#newsId = id;
     }
-    this.actions.push({ type: "send", id, record, note: hasNote ? this.#takeNote() : undefined, call });
+    this.#ask({ type: "send", id, record, note: hasNote ? this.#takeNote() : undefined, call });
     return id;
   }
 
@@ -51,9 +72,10 @@ export class Records {
     if (!this.#newsId && this.ledger.lastNumber > this.ledger.knownNumber) this.send({}, undefined, false);
   }
 
-  answered({ id }: Send, isRefused: boolean): void {
+  answered(send: Send, isRefused: boolean): void {
+    const { id } = send;
     if (isRefused) this.#toldSignals.clear(); // the node has ignored the record's note too
-    this.unanswered--;
+    this.#unanswered.delete(send);
     if (id === this.#newsId) this.#newsId = 0;
     else this.#updateIds.delete(id);
   }
@@ -69,9 +91,9 @@ export class Records {
   /** Sends the published values that no record has taken along. */
   sendStaged(): void {
     if (!this.#staged) return;
-    const id = this.#newId();
+    const id = ++this.#lastId;
     this.#updateIds.add(id);
-    this.actions.push({ type: "send", id, record: { is_quiet: true }, note: this.#staged });
+    this.#ask({ type: "send", id, record: { is_quiet: true }, note: this.#staged });
     this.#staged = undefined;
   }
 
@@ -81,9 +103,9 @@ export class Records {
     return this.#takeNote();
   }
 
-  #newId(): number {
-    this.unanswered++;
-    return ++this.#lastId;
+  #ask(send: Send): void {
+    this.#unanswered.add(send);
+    this.actions.push(send);
   }
 
   #takeNote(): Api.JournalNote | undefined {

@@ -292,6 +292,12 @@ export class Work {
     return true;
   }
 
+  /** No answer will come for the records on their way. No step may be running. */
+  forgetRecords(): void {
+    this.#recording.clear();
+    this.#busy.clear();
+  }
+
   #takeRecording({ id }: Send): Job | undefined {
     const job = this.#recording.get(id);
     this.#recording.delete(id);

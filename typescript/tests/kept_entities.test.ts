@@ -1,0 +1,318 @@
+// An app's entity stays in memory between its messages, and behaves like one that is replayed for each.
+import { AsyncLocalStorage } from "node:async_hooks";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { text } from "node:stream/consumers";
+import { type Api, type Handle, type Hive, TaskError, type WorkflowContext, workflow } from "hive-orchestration";
+import { expect, onTestFinished } from "vitest";
+import { z } from "zod";
+import { KeptEntities } from "../src/worker/kept_entities.js";
+import { longTest, test } from "./run_length.js";
+import { launch, newApp, ownCluster, ownNode, pathOf, reaches, sharedNode, work } from "./scene.js";
+
+const { server, client } = await sharedNode();
+
+type Input = { state?: { total: number } };
+type Options = { idle?: "1h"; restartEvery?: number };
+
+/** A counter. `prepare` runs before `serve`, and returns the code that gives the reply to `probe`. */
+function counterOf(app: Hive, prepare?: (ctx: WorkflowContext) => () => unknown, options: Options = {}) {
+  const counts = { starts: 0, handlers: 0 };
+  const counter = app.workflow("counter", ({ state = { total: 0 } }: Input, ctx) => {
+    counts.starts++;
+    const probe = prepare?.(ctx) ?? (() => {});
+    const add = (own: typeof state) => {
+      counts.handlers++;
+      return ++own.total;
+    };
+    return ctx.serve(state, { add, probe }, options);
+  });
+  /** A run that has handled one message. */
+  const start = async (key = "") => {
+    const run = await counter.keyed(counter.type + key, {}).signal("add");
+    await reaches(run, "suspended");
+    return run;
+  };
+  return { counter, counts, start };
+}
+
+/** The reply, once the entity is suspended again. */
+async function ask(run: Handle, name: string, value?: unknown): Promise<unknown> {
+  const reply = await run.request(name, value);
+  await reaches(run, "suspended");
+  return reply;
+}
+
+/** Notes the kinds of the reports in each request, and counts the reads of journals. */
+async function watchedNode() {
+  const seen = { batches: [] as string[][], reads: 0, losesNextReply: false };
+  const proxy = createServer(async (request, response) => {
+    const body = request.method === "POST" ? await text(request) : undefined;
+    const reports: Api.TaskReport[] = JSON.parse(body || "{}").reports ?? [];
+    const ends = reports.filter(({ record, suspended }) => record?.reply ?? suspended);
+    const kinds = ends.map(({ suspended }) => (suspended ? "suspended" : "reply"));
+    if (kinds.length > 0) seen.batches.push(kinds);
+    if (request.url?.includes("/journal")) seen.reads++;
+    const isLost = seen.losesNextReply && kinds.includes("reply");
+    if (isLost) seen.losesNextReply = false;
+    const answer = await fetch(server.url + request.url, { method: request.method, body }).catch(() => undefined);
+    const content = await answer?.text().catch(() => "");
+    if (isLost) response.destroy();
+    else response.writeHead(answer?.status ?? 503).end(content);
+  });
+  await once(proxy.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void proxy.close().closeAllConnections());
+  return { seen, url: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}` };
+}
+
+test("a request takes one handler run, one report request and no poll, and survives a lost response", async () => {
+  const { seen, url } = await watchedNode();
+  const app = newApp({ url, token: "", logger: { warn() {} } });
+  const { counts, start } = counterOf(app);
+  await app.start();
+  const run = await start();
+  expect([await ask(run, "add"), await ask(run, "add")]).toEqual([2, 3]);
+  expect(seen.batches).toEqual([["suspended"], ["reply", "suspended"], ["reply", "suspended"]]);
+  seen.losesNextReply = true;
+  expect([await run.request("add"), await run.request("add")]).toEqual([4, 5]);
+  expect({ ...counts, reads: seen.reads }).toEqual({ starts: 1, handlers: 5, reads: 0 });
+});
+
+/** Sends the same messages to two entities, and returns all that their users can see. */
+async function historyWith(journalCacheBytes: number | undefined, options: Options) {
+  const app = newApp({ slots: 1, journalCacheBytes });
+  const effects: string[] = [];
+  let starts = 0;
+  const account = app.workflow("account", ({ state = { total: 0 } }: Input, ctx) => {
+    starts++;
+    let handled = 0;
+    const add = async (own: typeof state, amount: number) => {
+      own.total += amount;
+      ctx.log(`message ${++handled}`);
+      await ctx.step("book", () => void effects.push(ctx.stepKey.replace(/^[^/]*/, "")));
+      if (amount < 0) throw new TaskError("negative");
+      return [own.total, handled, await ctx.changed("guard")];
+    };
+    const read = { schema: z.number().default(1), handle: (own: typeof state, factor: number) => own.total * factor };
+    return ctx.serve(state, { add, read }, options);
+  });
+  await app.start();
+  const runs = [await account.submit({}), await account.submit({})];
+  const replies = [];
+  for (const amount of [1, -2, 3]) {
+    for (const run of runs) {
+      replies.push(await run.request("add", amount).catch((error) => error.message.includes("negative")));
+      replies.push(await ask(run, "read"));
+      await run.signal("add", amount);
+      await reaches(run, "suspended");
+    }
+  }
+  const ends = await Promise.all(runs.map(async (run) => [await run.published("state"), await logOf(run)]));
+  return { starts, seen: { replies, effects, ends } };
+}
+
+async function logOf(run: Handle): Promise<string[]> {
+  return (await run.logs()).match(/message \d+/g) ?? [];
+}
+
+async function compareCacheSizes(options: Options): Promise<void> {
+  const sizes = [0, 6000, undefined];
+  const [none, small, usual] = await Promise.all(sizes.map((bytes) => historyWith(bytes, options)));
+  expect(none?.seen.ends[0]).toEqual([{ total: 8 }, expect.objectContaining({ length: 6 })]);
+  expect(small?.seen).toEqual(none?.seen);
+  expect(usual?.seen).toEqual(none?.seen);
+  expect(usual?.starts).toBeLessThan(small?.starts as number);
+}
+
+test("replies, effects, states and logs are the same with any size of cache", () => compareCacheSizes({}));
+longTest.each([{ idle: "1h" }, { restartEvery: 7 }] as const)("they are also the same with %j", compareCacheSizes);
+
+test("the context shows the current attempt, and the function keeps its own async context", async () => {
+  const app = newApp();
+  const tenant = new AsyncLocalStorage<string>();
+  const { counts, start } = counterOf(app, (ctx) => {
+    tenant.enterWith("ada");
+    return () => ctx.step("look", () => [ctx.attempt, tenant.getStore()]);
+  });
+  await app.start();
+  const run = await start();
+  expect(await ask(run, "probe")).toEqual([2, "ada"]);
+  expect(await ask(run, "probe")).toEqual([3, "ada"]);
+  expect(counts.starts).toBe(1);
+});
+
+test("a signal that was read before serve aborts when a later attempt is stopped", async () => {
+  const app = newApp();
+  const events: string[] = [];
+  const { counts, start } = counterOf(app, (ctx) => {
+    const { abortSignal } = ctx;
+    const hang = async () => {
+      events.push("began");
+      await once(abortSignal, "abort");
+      events.push("aborted");
+    };
+    return () => ctx.step("hang", hang);
+  });
+  await app.start();
+  const run = await start();
+  await run.signal("probe");
+  await expect.poll(() => events).toEqual(["began"]);
+  await run.cancel({ now: true });
+  await expect.poll(() => events).toEqual(["began", "aborted"]);
+  expect(counts.starts).toBe(1);
+});
+
+test("with an around hook, each message runs in the async context of its own attempt", async () => {
+  const span = new AsyncLocalStorage<number>();
+  const app = newApp({ slots: 1, around: (ctx, next) => span.run(ctx.attempt, next) });
+  const { start } = counterOf(app, (ctx) => () => ctx.step("look", () => span.getStore()));
+  await app.start();
+  expect(await ask(await start(), "probe")).toBe(2);
+});
+
+test.each<[string, (ctx: WorkflowContext) => unknown]>([
+  ["its folder", (ctx) => ctx.folder],
+  ["the rights to files", (ctx) => ctx.files],
+  ["a waiting branch", (ctx) => ctx.start(async () => ctx.signal("other"))],
+  ["an unreferenced timer", () => AbortSignal.timeout(3_600_000)],
+])("an entity that holds %s is replayed", async (_, hold) => {
+  const app = newApp({ slots: 1 });
+  const { counts, start } = counterOf(app, (ctx) => {
+    hold(ctx);
+    return () => {};
+  });
+  await app.start();
+  expect(await ask(await start(), "add")).toBe(2);
+  expect(counts).toEqual({ starts: 2, handlers: 3 });
+});
+
+test("an entity whose code has acted between two attempts is replayed", async () => {
+  const app = newApp();
+  const contexts: WorkflowContext[] = [];
+  const { counts, start } = counterOf(app, (ctx) => {
+    contexts.push(ctx);
+    return () => {};
+  });
+  await app.start();
+  const run = await start();
+  contexts[0]?.publish("late", true);
+  expect(await ask(run, "add")).toBe(2);
+  expect([counts.starts, await run.published("late")]).toEqual([2, undefined]);
+});
+
+test("an entity is replayed outside an app, and with replayAlways", async () => {
+  let starts = 0;
+  const plain = workflow("plain", (_: object, ctx) => ctx.serve({}, { starts: ((count) => () => count)(++starts) }));
+  await work([plain], { slots: 1 });
+  const run = await plain.keyed("plain", {}).signal("starts");
+  await reaches(run, "suspended");
+  expect(await ask(run, "starts")).toBe(2);
+
+  const app = newApp({ replayAlways: true });
+  const { counts, start } = counterOf(app);
+  await app.start();
+  expect(await ask(await start(), "add")).toBe(2);
+  expect(counts.handlers).toBeGreaterThan(2);
+});
+
+test("a kept entity restarts before its journal is long", async () => {
+  const app = newApp();
+  const { counts, start } = counterOf(app);
+  await app.start();
+  const run = await start();
+  for (let total = 2; total <= 34; total++) expect(await ask(run, "add")).toBe(total);
+  expect([counts.handlers, (await run.get()).status.journal?.generation]).toEqual([34, 1]);
+});
+
+test("a kept entity ends when it has been idle, and its steps still know their scope", async () => {
+  const app = newApp();
+  let starts = 0;
+  const session = app.workflow("session", async (_: object, ctx) => {
+    starts++;
+    await ctx.shield(async () => {
+      await ctx.serve({}, { touch() {} }, { idle: "1500ms" });
+      await ctx.step("save", () => {});
+    });
+  });
+  await app.start();
+  const run = await session.keyed("session", {}).signal("touch");
+  await run.result();
+  const { journal } = await client.request<Api.GetJournalResponse>("GET", `/tasks/${run.id}/journal`);
+  expect([starts, journal?.entries.find(({ key }) => key.name === "save")?.is_shielded]).toEqual([1, true]);
+});
+
+test("an entity does not sleep on a reply that the node has refused", async () => {
+  const node = await ownNode({ env: { HIVE_LIMITS_PAYLOAD_BYTES_MAX: "1024" } });
+  const app = newApp({ url: node.url, token: "", logger: { warn() {} } });
+  const { start } = counterOf(app, () => () => "x".repeat(2000));
+  await app.start();
+  const run = await start();
+  await expect(run.request("probe")).rejects.toThrow();
+  await expect(run.result()).rejects.toThrow("the node refused the step probe.reply:1");
+});
+
+test("an entity keeps its state through a killed worker and a cancel, and loses it in a purge", async () => {
+  const startWorker = () => launch(server.url, process.execPath, [pathOf("programs/wallet.js")]);
+  const wallet = newApp({}, "bank").workflow<object>("wallet").keyed("wallet", {});
+  const first = startWorker();
+  const run = await wallet.signal("deposit", 1);
+  await ask(run, "deposit", 2);
+  await ask(run, "deposit", 4);
+  first.child.kill("SIGKILL");
+  const { lines } = startWorker();
+  await ask(run, "deposit", 8);
+  await ask(run, "deposit", 16);
+  await run.cancel();
+  await reaches(run, "canceled");
+  await run.retry();
+  expect(await ask(run, "balance")).toBe(31);
+  expect(lines.map((key) => key.split("/").at(-1))).toEqual(["book#4", "book#5"]);
+  await run.cancel({ now: true });
+  await run.purge();
+  expect(await wallet.request("balance")).toBe(0);
+});
+
+test("a worker does not continue an entity that has had a turn elsewhere", async () => {
+  const [first, second] = [newApp({ slots: 1 }, "turns"), newApp({}, "turns")];
+  const { counts, start } = counterOf(first);
+  counterOf(second);
+  const block = first.task("block", (_, ctx) => once(ctx.abortSignal, "abort").then(() => {}));
+  await first.start();
+  const run = await start();
+  const blocker = await block.submit();
+  await reaches(blocker, "running");
+  await second.start();
+  expect(await ask(run, "add")).toBe(2);
+  await second.stop();
+  await blocker.cancel();
+  expect([await ask(run, "add"), counts.starts]).toEqual([3, 2]);
+});
+
+longTest("kept entities handle each request once during a failover", async () => {
+  const { leader, url } = await ownCluster();
+  const app = newApp({ url, token: "", logger: { warn() {} } });
+  const { start } = counterOf(app);
+  await app.start();
+  const runs = await Promise.all(["a", "b", "c"].map(start));
+  const send = async (run: Handle) => {
+    for (let total = 2; total <= 20; total++) {
+      expect(await run.request("add")).toBe(total);
+      if (total === 5 && run === runs[0]) await leader.kill();
+    }
+  };
+  await Promise.all(runs.map(send));
+});
+
+test("the oldest entities are dropped at each limit", () => {
+  const kept = new KeptEntities<number>(2 ** 32);
+  for (let index = 0; index <= 2000; index++) kept.keep(`${index}`, index, 1, index);
+  expect([kept.take("0"), kept.take("1"), kept.take("1")]).toEqual([undefined, 1, undefined]);
+  kept.trim(30_010);
+  expect([kept.take("10"), kept.take("11")]).toEqual([undefined, 11]);
+  kept.keep("large", -1, 199_999, 30_010);
+  expect([kept.take("1999"), kept.take("2000"), kept.take("large")]).toEqual([undefined, 2000, -1]);
+  const inSmallHeap = new KeptEntities<number>(2 ** 28);
+  inSmallHeap.keep("large", -1, 30_000, 0);
+  expect(inSmallHeap.take("large")).toBeUndefined();
+});
