@@ -39,12 +39,14 @@ export function fingerprintOf(args: unknown): string {
 
 /** Steps are closures, so their digests cover only their counts. */
 export const [STEP_FINGERPRINT, MARKER_FINGERPRINT] = ["step", "marker"];
-const STEP_DIGESTS_MAX = 100;
-const stepDigests: string[] = [];
+const CACHED_DIGESTS_MAX = 100;
+/** The first digests of the most common calls: steps without arguments, and an entity's records. */
+const cachedDigests = new Map<string, string[]>([STEP_FINGERPRINT, "state", "reply"].map((common) => [common, []]));
 
 /** The digest of a call after so many earlier ones of the same name and fingerprint. */
 export function digestOf(fingerprint: string, earlier: number): string {
-  if (fingerprint !== STEP_FINGERPRINT || earlier >= STEP_DIGESTS_MAX) return hash(`${fingerprint}#${earlier}`);
-  stepDigests[earlier] ??= hash(`${fingerprint}#${earlier}`);
-  return stepDigests[earlier];
+  const cached = cachedDigests.get(fingerprint);
+  if (!cached || earlier >= CACHED_DIGESTS_MAX) return hash(`${fingerprint}#${earlier}`);
+  cached[earlier] ??= hash(`${fingerprint}#${earlier}`);
+  return cached[earlier];
 }

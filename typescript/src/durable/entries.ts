@@ -45,6 +45,7 @@ const NAME_BYTES_MAX = 128;
 
 /** The start of a name that may be too long. */
 export function cutName(name: string, bytesMax = NAME_BYTES_MAX): string {
+  if (Buffer.byteLength(name) <= bytesMax) return name;
   return name.slice(0, new TextEncoder().encodeInto(name, new Uint8Array(bytesMax)).read);
 }
 

@@ -13,6 +13,7 @@ import { OutsideWaits } from "./outside_waits.js";
 import { Restarting } from "./restarts.js";
 
 const SCOPE = Symbol("hive.scope");
+const CONTEXT_TYPE = "HIVE_SCOPE";
 const IDLE_MS = 1000; // switching the hook for every attempt would cost more than it saves
 
 type Carrier = { [SCOPE]?: Scope };
@@ -28,6 +29,7 @@ let holders = 0;
 let idleTimer: NodeJS.Timeout | undefined;
 
 function onResource(asyncId: number, type: string, _trigger: number, resource: object): void {
+  if (type === CONTEXT_TYPE) return;
   const scope = storage.getStore();
   if (type === "PROMISE") {
     isHookWorking = true;
@@ -122,7 +124,7 @@ export function unscoped<Value>(run: () => Value): Value {
 
 /** The current async context, with the program's AsyncLocalStorage values. */
 export function captureContext(): AsyncResource {
-  return new AsyncResource("HIVE_SCOPE", { requireManualDestroy: true });
+  return new AsyncResource(CONTEXT_TYPE, { requireManualDestroy: true });
 }
 
 /** What the body of a step sees of its try. */

@@ -47,7 +47,8 @@ export class Ledger {
   }
 
   closedEntries(): Entry[] {
-    return [...this.closed].flatMap(([id, entry]) => (id === FIRST_CANCEL.id ? [] : [entry]));
+    const entries = this.closed.values();
+    return [...(this.closed.has(FIRST_CANCEL.id) ? new Set(entries) : entries)]; // that id repeats an entry
   }
 
   /** The number of the step's try that is not recorded yet. */

@@ -112,8 +112,8 @@ export class Signals {
   /** The signals that have arrived, and were not delivered. */
   untaken(): Entry[] {
     return [...this.closed.values()].filter((entry) => {
-      const { kind, name, ordinal } = Key.of(entry);
-      return kind === "signal" && !isSkipped(entry) && ordinal > this.taken(name);
+      const { kind, name = "", count = 0 } = entry.key;
+      return kind === "signal" && count > this.taken(name) && !isSkipped(entry);
     });
   }
 
