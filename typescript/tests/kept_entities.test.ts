@@ -7,6 +7,7 @@ import { text } from "node:stream/consumers";
 import { type Api, type Handle, type Hive, TaskError, type WorkflowContext, workflow } from "hive-orchestration";
 import { expect, onTestFinished } from "vitest";
 import { z } from "zod";
+import { followCallers, isInsideTask, shareCaller, whileExecuting } from "../src/worker/executing.js";
 import { KeptEntities } from "../src/worker/kept_entities.js";
 import { longTest, test } from "./run_length.js";
 import { launch, newApp, ownCluster, ownNode, pathOf, reaches, sharedNode, work } from "./scene.js";
@@ -302,6 +303,17 @@ longTest("kept entities handle each request once during a failover", async () =>
     }
   };
   await Promise.all(runs.map(send));
+});
+
+test("kept code is inside a task only while an attempt continues it", async () => {
+  followCallers();
+  const kept = await whileExecuting(async () => ({ adopt: shareCaller(), run: AsyncLocalStorage.snapshot() }));
+  expect(kept.run(isInsideTask)).toBe(false);
+  await whileExecuting(async () => {
+    kept.adopt();
+    expect(kept.run(isInsideTask)).toBe(true);
+  });
+  expect(kept.run(isInsideTask)).toBe(false);
 });
 
 test("the oldest entities are dropped at each limit", () => {
