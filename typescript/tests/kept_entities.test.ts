@@ -10,7 +10,7 @@ import { z } from "zod";
 import { followCallers, isInsideTask, shareCaller, whileExecuting } from "../src/worker/executing.js";
 import { KeptEntities } from "../src/worker/kept_entities.js";
 import { longTest, test } from "./run_length.js";
-import { launch, newApp, ownCluster, ownNode, pathOf, reaches, sharedNode, work } from "./scene.js";
+import { bugOf, launch, newApp, ownCluster, ownNode, pathOf, reaches, sharedNode, work } from "./scene.js";
 
 const { server, client } = await sharedNode();
 
@@ -47,19 +47,20 @@ async function ask(run: Handle, name: string, value?: unknown): Promise<unknown>
 
 /** Notes the kinds of the reports in each request, and counts the reads of journals. */
 async function watchedNode() {
-  const seen = { batches: [] as string[][], reads: 0, losesNextReply: false };
+  const seen = { batches: [] as string[][], reads: 0, nextFault: "" as "" | "lost response" | "invalid reply" };
   const proxy = createServer(async (request, response) => {
-    const body = request.method === "POST" ? await text(request) : undefined;
+    let body = request.method === "POST" ? await text(request) : undefined;
     const reports: Api.TaskReport[] = JSON.parse(body || "{}").reports ?? [];
     const ends = reports.filter(({ record, suspended }) => record?.reply ?? suspended);
     const kinds = ends.map(({ suspended }) => (suspended ? "suspended" : "reply"));
     if (kinds.length > 0) seen.batches.push(kinds);
     if (request.url?.includes("/journal")) seen.reads++;
-    const isLost = seen.losesNextReply && kinds.includes("reply");
-    if (isLost) seen.losesNextReply = false;
+    const fault = kinds.includes("reply") && seen.nextFault;
+    if (fault) seen.nextFault = "";
+    if (fault === "invalid reply") body = body?.replace(".reply:", "#reply:");
     const answer = await fetch(server.url + request.url, { method: request.method, body }).catch(() => undefined);
     const content = await answer?.text().catch(() => "");
-    if (isLost) response.destroy();
+    if (fault === "lost response") response.destroy();
     else response.writeHead(answer?.status ?? 503).end(content);
   });
   await once(proxy.listen(0, "127.0.0.1"), "listening");
@@ -75,7 +76,7 @@ test("a request takes one handler run, one report request and no poll, and survi
   const run = await start();
   expect([await ask(run, "add"), await ask(run, "add")]).toEqual([2, 3]);
   expect(seen.batches).toEqual([["suspended"], ["reply", "suspended"], ["reply", "suspended"]]);
-  seen.losesNextReply = true;
+  seen.nextFault = "lost response";
   expect([await run.request("add"), await run.request("add")]).toEqual([4, 5]);
   expect({ ...counts, reads: seen.reads }).toEqual({ starts: 1, handlers: 5, reads: 0 });
 });
@@ -217,7 +218,7 @@ test("an entity is replayed outside an app, and with replayAlways", async () => 
   expect(counts.handlers).toBeGreaterThan(2);
 });
 
-test("a kept entity restarts before its journal is long", async () => {
+longTest("a kept entity restarts before its journal is long", async () => {
   const app = newApp();
   const { counts, start } = counterOf(app);
   await app.start();
@@ -244,13 +245,26 @@ test("a kept entity ends when it has been idle, and its steps still know their s
 });
 
 test("an entity does not sleep on a reply that the node has refused", async () => {
-  const node = await ownNode({ env: { HIVE_LIMITS_PAYLOAD_BYTES_MAX: "1024" } });
-  const app = newApp({ url: node.url, token: "", logger: { warn() {} } });
-  const { start } = counterOf(app, () => () => "x".repeat(2000));
+  const { seen, url } = await watchedNode();
+  const app = newApp({ url, token: "", logger: { warn() {} } });
+  const { counts, start } = counterOf(app);
   await app.start();
   const run = await start();
-  await expect(run.request("probe")).rejects.toThrow();
-  await expect(run.result()).rejects.toThrow("the node refused the step probe.reply:1");
+  seen.nextFault = "invalid reply";
+  expect([await ask(run, "add"), await ask(run, "add"), counts.starts]).toEqual([2, 3, 2]);
+});
+
+test("an entity does not go on with a state that the node has refused", async () => {
+  const node = await ownNode({ env: { HIVE_TASKS_PAYLOAD_BYTES_MAX: "1024" } });
+  const app = newApp({ url: node.url, token: "", logger: { warn() {} } });
+  const notes = app.workflow("notes", (_: object, ctx) =>
+    ctx.serve<string[], { add: string }>([], { add: (own, note) => own.push(note) }),
+  );
+  await app.start();
+  const run = await notes.submit({});
+  for (const letter of "ab") await ask(run, "add", letter.repeat(600));
+  await run.signal("add", "c");
+  expect(await bugOf(run)).toContain("the node refused the step add.state:2");
 });
 
 test("an entity keeps its state through a killed worker and a cancel, and loses it in a purge", async () => {
