@@ -22,6 +22,7 @@ class Server:
 
     def __init__(self):
         self.url = ""
+        self.head = b""
         self.writers = []
         self.requests = asyncio.Queue()
         self.ended = asyncio.Queue()
@@ -40,7 +41,7 @@ class Server:
 
     async def exchange(self, response=OK, *, hangs_up=False):
         call = self.ask()
-        _, writer = await self.requests.get()
+        self.head, writer = await self.requests.get()
         writer.write(response)
         if hangs_up:
             writer.close()
@@ -142,7 +143,8 @@ def test_requests_beyond_the_limit_wait_for_a_connection_within_their_time(monke
     run(scenario)
 
 
-def test_silent_and_refusing_addresses_of_a_host_are_skipped():
+@pytest.mark.parametrize("refusal", [ConnectionRefusedError, TimeoutError])
+def test_silent_and_refusing_addresses_of_a_host_are_skipped(refusal):
     async def scenario(server):
         loop, addresses, abandoned = asyncio.get_running_loop(), [], asyncio.Queue()
         create_connection = loop.create_connection
@@ -152,7 +154,7 @@ def test_silent_and_refusing_addresses_of_a_host_are_skipped():
 
         async def connect(protocol, address, port):
             if address == "refusing":
-                raise ConnectionRefusedError
+                raise refusal
             if address == "silent":
                 try:
                     await loop.create_future()
@@ -184,3 +186,32 @@ def test_a_login_in_the_url_becomes_a_header():
         assert b"\r\nAuthorization: Basic YWRhOmFAYg==\r\n" in head
 
     run(scenario, "ada:a%40b@127.0.0.1")
+
+
+def test_a_proxy_gets_its_cookies_back_and_the_usual_headers():
+    def setting(*cookies):
+        return OK.replace(HEAD, HEAD + b"".join(b"Set-Cookie: %s\r\n" % cookie for cookie in cookies))
+
+    async def scenario(server):
+        await server.exchange(setting(b"node=a; Path=/; HttpOnly", b"zone=1", b"other=1; Path=/other", b"a,b=1"))
+        assert b"\r\naccept: */*\r\naccept-encoding: identity\r\n" in server.head
+        await server.exchange(setting(b"node=d", b"zone=; Max-Age=0"))
+        assert b"\r\ncookie: node=a; zone=1\r\n" in server.head
+        await server.exchange()
+        assert b"\r\ncookie: node=d\r\n" in server.head
+        assert {cookie.key for cookie in (await server.connections.session()).cookie_jar} == {"node", "other"}
+
+    run(scenario, "localhost")
+
+
+def test_the_spare_connections_of_a_burst_are_closed_while_one_stays_in_use(monkeypatch):
+    async def scenario(server):
+        calls = [(server.ask(), await server.requests.get()) for _ in range(2)]
+        for idle_seconds, (call, (_, writer)) in zip((0, 3600), calls):
+            monkeypatch.setattr(loop_connection, "_IDLE_SECONDS_MAX", idle_seconds)
+            writer.write(OK)
+            await call
+        await server.exchange()
+        assert (await server.ended.get(), len(server.writers)) == (server.writers[0], 2)
+
+    run(scenario)

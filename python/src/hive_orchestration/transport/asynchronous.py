@@ -7,6 +7,8 @@ import functools
 import ssl
 import time
 from collections import OrderedDict, deque
+from contextlib import suppress
+from http.cookies import CookieError, SimpleCookie
 from typing import Any, AsyncGenerator, AsyncIterator, Callable, Deque, Dict, Optional, Tuple, TypeVar
 
 import aiohttp
@@ -32,6 +34,8 @@ _CONNECT_SECONDS = 10.0
 _ROUNDS_TO_NOTICE = 3
 """After so many rounds a loop that was held up knows which connections have ended: it reads the end, closes, and
 tells. What must not be sent twice should not go out on one of those."""
+_PROXY_HEADERS = "accept: */*\r\naccept-encoding: identity\r\n"
+"""Without these, a proxy may refuse the request, or compress the response."""
 
 Opened = Tuple[LoopConnection, Credentials]
 
@@ -56,6 +60,7 @@ class AsyncConnections:
         self._preparation = preparation
         self._closed = closed
         self._session: Optional[aiohttp.ClientSession] = None
+        self._cookies: Optional[aiohttp.CookieJar] = None
         self._life = self._live()
         self._has_begun = self._is_closed = False
         self._idle: Dict[str, Deque[Opened]] = {url: deque() for url in nodes.urls}
@@ -113,7 +118,8 @@ class AsyncConnections:
                 self._turns[turn] = None
                 await asyncio.wait_for(turn, timeout)
             connection, credentials = self._take_idle(url) or await self._connect(url, seconds_until(ends_at))
-            response = await connection.exchange(request_text(url, request, credentials), seconds_until(ends_at))
+            text = request_text(url, request, credentials, _PROXY_HEADERS + self._cookie_header(url + request.path))
+            status, headers, body = await connection.exchange(text, seconds_until(ends_at))
         except asyncio.TimeoutError:
             raise UnavailableError(f"no answer from {url} within {timeout:.1f} s") from None
         except ssl.CertificateError as failure:
@@ -124,13 +130,32 @@ class AsyncConnections:
             raise UnavailableError(f"lost the connection to {url}: {failure}") from None
         finally:
             self._end_turn(turn)
-        outcome = reply_or_error(*response)
+        if "set-cookie" in headers:
+            self._store_cookies(url + request.path, headers["set-cookie"])
+        outcome = reply_or_error(status, headers, body)
         is_misrouted = isinstance(outcome, HiveError) and outcome.is_from_proxy
         if is_misrouted or self._is_closed:  # a balancer may lead a new connection to a node
             connection.close()
         else:
             self._idle[url].append((connection, credentials))
         return self._settings.credentials.accept(outcome, credentials, request.path)
+
+    def _cookie_header(self, target: str) -> str:
+        if self._cookies is None or not (cookies := self._cookies.filter_cookies(URL(target, encoded=True))):
+            return ""
+        pairs = "; ".join(f"{name}={cookie.coded_value}" for name, cookie in sorted(cookies.items()))
+        return f"cookie: {pairs}\r\n"
+
+    def _store_cookies(self, target: str, lines: str) -> None:
+        for line in lines.split("\n"):
+            with suppress(CookieError):
+                self._cookie_jar().update_cookies(SimpleCookie(line), URL(target, encoded=True))
+
+    def _cookie_jar(self) -> aiohttp.CookieJar:
+        """A node sets no cookies, but a load balancer may route by them."""
+        if self._cookies is None:
+            self._cookies = aiohttp.CookieJar()
+        return self._cookies
 
     def _end_turn(self, turn: Optional[asyncio.Future[None]]) -> None:
         """A request has ended. Unless it was still waiting, the first one that waits takes its place."""
@@ -144,6 +169,8 @@ class AsyncConnections:
 
     def _take_idle(self, url: str) -> Optional[Opened]:
         idle, current = self._idle[url], self._settings.credentials.current()
+        while len(idle) > 1 and not idle[0][0].is_usable():  # left over from a burst
+            idle.popleft()[0].close()
         while idle:
             connection, credentials = idle.pop()
             if credentials is current and connection.is_usable():
@@ -183,7 +210,8 @@ class AsyncConnections:
     async def session(self) -> aiohttp.ClientSession:
         """The connections of event streams, opened at the first call."""
         if self._session is None:
-            self._session = aiohttp.ClientSession(connector=aiohttp.TCPConnector(limit=_CONNECTIONS_MAX))
+            connector = aiohttp.TCPConnector(limit=_CONNECTIONS_MAX)
+            self._session = aiohttp.ClientSession(connector=connector, cookie_jar=self._cookie_jar())
             await self._begin_life()
         return self._session
 

@@ -18,7 +18,7 @@ _CACHED_HEADS_MAX = 256
 _CACHED_URLS_MAX = 16
 
 Headers = Mapping[str, str]
-"""By names in lower case."""
+"""By names in lower case. ``set-cookie`` has a line for each cookie."""
 
 
 class HttpError(OSError):
@@ -131,10 +131,11 @@ def _parse_head(head: bytes) -> tuple[int, Headers, bool]:
     version, _, rest = lines[0].partition(" ")
     if not version.startswith("HTTP/1.") or not rest[:3].isdecimal():
         raise HttpError(f"not an HTTP response: {lines[0][:80]!r}")
-    headers = {}
+    headers: dict[str, str] = {}
     for line in lines[1:]:
         name, _, value = line.partition(":")
-        headers[name.lower()] = value.strip()
+        name, value = name.lower(), value.strip()
+        headers[name] = f"{headers[name]}\n{value}" if name == "set-cookie" and name in headers else value
     return int(rest[:3]), headers, version == "HTTP/1.1" and headers.get("connection", "").lower() != "close"
 
 
