@@ -32,6 +32,7 @@ from hive_orchestration import (
     testing,
     workflow,
 )
+from hive_orchestration.client import submit_timeout
 
 TASK_ID = "task-0000000000001"
 
@@ -188,10 +189,15 @@ def test_submit_timeout_limits_the_sending_but_not_the_wait_for_the_reply():
 
 
 @pytest.mark.usefixtures("worker")
-def test_a_quick_reply_takes_one_request_under_a_submit_timeout(hive_server):
+@pytest.mark.parametrize(("options", "wait"), [({}, b"?wait=250ms"), ({"submit_timeout": 3600}, b"")])
+def test_only_an_apps_default_submit_timeout_lets_the_confirmation_wait_for_the_reply(
+    hive_server, monkeypatch, options, wait
+):
+    monkeypatch.setattr(submit_timeout, "_is_default_chosen", False)
+    in_app = counter.with_options(submit_timeout=submit_timeout.OutsideTasks(SECONDS))
     with LossyProxy(hive_server.url) as proxy, closing(Client(proxy.url)) as client:
-        assert counter.with_options(client=client, submit_timeout=3600).keyed("k").request("add", 2) == 2
-    assert proxy.heard.count(b" HTTP/1.1") == 1
+        assert in_app.with_options(client=client, **options).keyed("k").request("add", 2) == 2
+    assert b"/signals%s HTTP/1.1" % wait in proxy.heard
 
 
 def test_the_404_of_a_proxy_is_an_outage_and_not_a_missing_task():

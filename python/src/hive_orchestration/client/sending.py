@@ -6,7 +6,6 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any, cast
 
-from ..base.time_limit import current_deadline, seconds_until
 from ..context.creates import check_send
 from ..errors import (
     DeadlineExceededError,
@@ -30,8 +29,6 @@ from .journal_calls import plain_value, signaled
 from .submit_timeout import SubmitClock
 from .targets import LATE_SECONDS, Target, ask, checked_key, checked_wait, decoder, long_poll
 from .waiting import Deadline, as_poll
-
-_REPLY_SHARE_OF_LIMIT = 0.05
 
 
 class Message:
@@ -79,10 +76,7 @@ class Message:
     def _request(self, deadline: Deadline | None) -> Request:
         if deadline is None:
             return Request("POST", API + self._path, self._body, is_repeatable=True)
-        wait = deadline.next_wait()
-        if (limit := current_deadline()) is not None:
-            # A submit_timeout limits only the sending. A quick reply saves a request; a later one needs a poll.
-            wait = min(wait, seconds_until(limit) * _REPLY_SHARE_OF_LIMIT)
+        wait = min(deadline.next_wait(), self.clock.reply_seconds_max)  # a later reply needs a poll
         path = API + self._path + query_text({"wait": seconds_text(wait, "wait") if wait else ""})
         ends_at = deadline.ends_at + LATE_SECONDS
         return as_poll(Request("POST", path, self._body, is_repeatable=True, wait=wait, ends_at=ends_at))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import time
 from types import TracebackType
 
@@ -11,6 +12,7 @@ from ..errors import DeadlineExceededError, HiveError, InvalidArgumentError, Not
 from ..messages.durations import Duration, seconds_of
 
 _SECONDS_MAX = 86_400
+_QUICK_REPLY_SECONDS = 0.25
 _NO_ANSWER = (UnavailableError, NotLeaderError, DeadlineExceededError)
 _MAY_EXIST = "the task may have been created, so submit it again only if it has an idempotency_key or can run twice"
 
@@ -71,6 +73,14 @@ class SubmitClock:
         self._subject = subject
         self._advice = advice
         self._spent = 0.0
+
+    @property
+    def reply_seconds_max(self) -> float:
+        """How long a node may delay its confirmation of a request, to send the reply along. A timeout that the program
+        has chosen is all for the sending; only the edition's default has time to spare."""
+        if self._seconds is None:
+            return math.inf
+        return _QUICK_REPLY_SECONDS if isinstance(self._seconds, OutsideTasks) else 0.0
 
     def __enter__(self) -> None:
         if self._seconds is not None:
