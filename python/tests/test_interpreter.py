@@ -1,6 +1,7 @@
 """The internals in base/interpreter.py. Most of its functions would only go blind if one disappeared."""
 
 import asyncio
+import contextlib
 import contextvars
 import functools
 import gc
@@ -271,3 +272,32 @@ print(is_outer_timeout(timeout))
         [sys.executable, "-c", program], cwd=Path(interpreter.__file__).parents[2], text=True
     )
     assert output.split() == ["True", "False"]
+
+
+def test_a_handler_is_found_only_inside_a_with_or_try_block():
+    found = []
+
+    async def look(is_expected):
+        _, code, offset = next(interpreter.callers())
+        found.append(interpreter.has_handler_at(code, offset) == is_expected)
+
+    async def blocks():
+        await look(is_expected=False)
+        with contextlib.nullcontext():
+            await look(is_expected=True)
+        async with asyncio.Lock():
+            await look(is_expected=True)
+        try:
+            await look(is_expected=True)
+        except ValueError:
+            return
+        try:
+            int("no number")
+        except ValueError:
+            await look(is_expected=True)
+        finally:
+            found.append(True)
+        await look(is_expected=False)
+
+    asyncio.run(blocks())
+    assert found == [True] * 7

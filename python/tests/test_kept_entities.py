@@ -4,6 +4,7 @@ import asyncio
 import contextvars
 import json
 import random
+import threading
 from collections import Counter
 
 import pytest
@@ -13,6 +14,8 @@ from test_commands import command
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import Client, RequestRejectedError, TaskError, Worker, current_context
+from hive_orchestration.base.interpreter import has_handler_at
+from hive_orchestration.durable import pausing
 from hive_orchestration.durable.journal import Journal
 from hive_orchestration.durable.link import NodeLink
 from hive_orchestration.worker import kept_entities
@@ -22,6 +25,13 @@ from hive_orchestration.worker.session import Session
 # ruff: noqa: F811 - the fixture is imported
 
 label = contextvars.ContextVar("label")
+
+
+@pytest.fixture(autouse=True)
+def _ignore_the_block_that_counts_live_functions(monkeypatch):
+    monkeypatch.setattr(
+        pausing, "has_handler_at", lambda code, at: code.co_name != "counter" and has_handler_at(code, at)
+    )
 
 
 class Counters:
@@ -271,6 +281,83 @@ def test_a_turn_on_another_worker_is_not_overlooked(scene):
     stop(other)
     scene.note("free")
     assert (counters.ask(), counters.seen["live"]) == (4, 1)
+
+
+@only_async
+@pytest.mark.parametrize("holds_lock", [False, True])
+def test_an_entity_is_kept_only_if_it_has_left_its_with_block(scene, holds_lock):
+    lock = threading.Lock()
+
+    async def add(ctx, state, _):
+        scene.note("handled")
+
+    async def serve(ctx, state):
+        await ctx.serve(state or {}, {"add": add})
+
+    @scene.workflow(edition=True)
+    async def locking(ctx, state=None):
+        with lock:
+            if holds_lock:
+                await serve(ctx, state)
+        await serve(ctx, state)
+
+    scene.work()
+    run = locking.submit()
+    for _ in range(2):
+        run.request("add", timeout=SECONDS)
+        scene.wait_suspended(run)
+        assert not lock.locked()
+    assert len(scene.notes()) == (3 if holds_lock else 2)
+
+
+@only_async
+def test_entities_restart_early_when_memory_is_short(scene, monkeypatch):
+    monkeypatch.setattr(kept_entities, "SHORT_SHARE", 0)
+    counters = Counters(scene, before=lambda ctx: scene.note(ctx.payload.get("state")))
+    scene.work()
+    counters.count_to(9)
+    assert (counters.seen["handled"], set(scene.notes())) == (9, {"None", "{'total': 4}", "{'total': 8}"})
+
+
+@only_async
+def test_the_memory_limit_counts_a_state_in_the_payload(scene, monkeypatch):
+    monkeypatch.setattr(kept_entities, "KEPT_SECONDS", 3600)
+    monkeypatch.setattr(kept_entities, "BYTES_MAX", 1_000_000)
+    monkeypatch.setattr(kept_entities.gc, "collect", lambda: scene.note("collected"))
+    counters = Counters(scene)
+    scene.work()
+    for size in (15_000, 15_000, 15_000, 100_000):
+        scene.wait_suspended(counters.function.submit({"notes": "x" * size}))
+    eventually(lambda: counters.seen["live"] == 2, "the oldest entity and the oversized one are unwound")
+    scene.wait_note("collected")
+
+
+@only_async
+def test_the_successor_of_a_purged_entity_does_not_get_its_state(scene):
+    counters = Counters(scene)
+    worker = scene.work()
+    keyed = counters.function.keyed("purged")
+    counters.runs["a"] = counters.function.handle(keyed.signal("add", 0).task_id)
+    run = counters.count_to(2)
+    scene.client.cancel_task(run.task_id, now=True)
+    run.purge()
+    assert (keyed.request("add", 1, timeout=SECONDS), counters.seen["handled"]) == (1, 4)
+    stop(worker)
+    assert counters.seen["live"] == 0
+
+
+@only_async
+def test_a_kept_entity_leaves_a_draining_version_with_its_state(scene, monkeypatch):
+    monkeypatch.setattr(kept_entities, "KEPT_SECONDS", 3600)
+    counters = Counters(scene)
+    scene.work(version="kept-old")
+    counters.count_to(2)
+    assert counters.seen == {"handled": 2, "live": 1}
+    scene.work(version="kept-new", journal_cache_bytes=0)
+    scene.client.drain_worker_version("kept-old")
+    eventually(lambda: not scene.client.list_tasks(version="kept-old"), "the entity restarts")
+    assert counters.ask() == 3
+    counters.wait_unwound()
 
 
 PROGRAM = """

@@ -8,7 +8,7 @@ import { type Api, type Handle, type Hive, TaskError, type WorkflowContext, work
 import { expect, onTestFinished } from "vitest";
 import { z } from "zod";
 import { followCallers, isInsideTask, shareCaller, whileExecuting } from "../src/worker/executing.js";
-import { KeptEntities } from "../src/worker/kept_entities.js";
+import { estimateBytes, KeptEntities } from "../src/worker/kept_entities.js";
 import { longTest, test } from "./run_length.js";
 import { bugOf, launch, newApp, ownCluster, ownNode, pathOf, reaches, sharedNode, work } from "./scene.js";
 
@@ -288,6 +288,43 @@ test("an entity keeps its state through a killed worker and a cancel, and loses 
   expect(await wallet.request("balance")).toBe(0);
 });
 
+test("a kept entity leaves a draining version with its state", async () => {
+  const [old, next] = [newApp({ version: "kept-old" }, "drained"), newApp({ version: "kept-new" }, "drained")];
+  const { counts, start } = counterOf(old);
+  const later = counterOf(next).counts;
+  await old.start();
+  const run = await start();
+  expect([await ask(run, "add"), counts.starts]).toEqual([2, 1]);
+  await next.start();
+  await client.drainWorkerVersion("kept-old");
+  await expect.poll(async () => (await run.get()).status.run?.version).toBe("kept-new");
+  expect([await ask(run, "add"), later.handlers]).toEqual([3, 1]);
+});
+
+test("the successor of a purged entity does not get its state", async () => {
+  const app = newApp();
+  const { counts, start } = counterOf(app);
+  await app.start();
+  const run = await start();
+  expect(await ask(run, "add")).toBe(2);
+  await run.cancel({ now: true });
+  await run.purge();
+  expect([await ask(await start(), "add"), counts.starts]).toEqual([2, 2]);
+});
+
+longTest("entities restart early when memory is short", async () => {
+  const app = newApp();
+  const { counter, counts, start } = counterOf(app);
+  await app.start();
+  const input = { state: { total: 0 }, notes: "x".repeat(1_000_000) };
+  for (let index = 0; index < 10; index++) {
+    await reaches(await counter.keyed(`large-${index}`, input).signal("probe"), "suspended");
+  }
+  const run = await start();
+  for (let total = 2; total <= 5; total++) expect(await ask(run, "add")).toBe(total);
+  expect([counts.handlers, (await run.get()).status.journal?.generation]).toEqual([5, 1]);
+});
+
 test("a worker does not continue an entity that has had a turn elsewhere", async () => {
   const [first, second] = [newApp({ slots: 1 }, "turns"), newApp({}, "turns")];
   const { counts, start } = counterOf(first);
@@ -336,9 +373,11 @@ test("the oldest entities are dropped at each limit", () => {
   expect([kept.take("0"), kept.take("1"), kept.take("1")]).toEqual([undefined, 1, undefined]);
   kept.trim(30_010);
   expect([kept.take("10"), kept.take("11")]).toEqual([undefined, 11]);
-  kept.keep("large", -1, 199_999, 30_010);
+  kept.keep("large", -1, (160 << 20) - 1, 30_010);
+  expect(kept.isMemoryShort).toBe(true);
   expect([kept.take("1999"), kept.take("2000"), kept.take("large")]).toEqual([undefined, 2000, -1]);
   const inSmallHeap = new KeptEntities<number>(2 ** 28);
-  inSmallHeap.keep("large", -1, 30_000, 0);
-  expect(inSmallHeap.take("large")).toBeUndefined();
+  inSmallHeap.keep("small", 1, estimateBytes(1, 0, 0), 0);
+  inSmallHeap.keep("large", -1, estimateBytes(1, 0, 8 << 20), 0);
+  expect([inSmallHeap.isMemoryShort, inSmallHeap.take("large"), inSmallHeap.take("small")]).toEqual([false, undefined, 1]);
 });

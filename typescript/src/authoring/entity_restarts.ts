@@ -9,6 +9,7 @@ import type { HandlerWork } from "./handler_work.js";
 const REPLAYED_MESSAGES_MAX = 10;
 /** Bounds the memory of an entity that is kept between its messages, and its replay once it is dropped. */
 const KEPT_MESSAGES_MAX = 32;
+const KEPT_MESSAGES_MIN = 4;
 /** After its handler, a message has up to two recorded states and a reply. */
 const RECORDS_MAX = 3;
 const RECORD_BYTES_MAX = 1 << 20;
@@ -96,9 +97,10 @@ export class EntityRestarts {
 
   /** Whether the journal costs more than a restart, in replays or in memory. */
   get #isWorthwhile(): boolean {
-    const { areReplaysCostly, isResumed } = this.runtime;
+    const { areReplaysCostly, isResumed, isMemoryShort } = this.runtime;
     if (!areReplaysCostly || !this.#isFirstCall) return false;
-    return this.#replayedMessages >= REPLAYED_MESSAGES_MAX || (isResumed && this.#messages >= KEPT_MESSAGES_MAX);
+    const keptMessages = isMemoryShort ? KEPT_MESSAGES_MIN : KEPT_MESSAGES_MAX;
+    return this.#replayedMessages >= REPLAYED_MESSAGES_MAX || (isResumed && this.#messages >= keptMessages);
   }
 
   /** If a step of the current message has just run and emitted, no earlier attempt has got to the backlog. */

@@ -267,6 +267,11 @@ export class Runtime {
     return this.#machine.isResumed;
   }
 
+  /** Whether the worker will soon have to drop entities that it keeps. */
+  get isMemoryShort(): boolean {
+    return this.#journal.link.services.isMemoryShort ?? false;
+  }
+
   /** Lets the function stay in memory if it is suspended while it awaits only this call. See {@link PausePoint}. */
   allowPause(promise: Promise<unknown>, reply?: PausePoint["reply"]): void {
     if (promise instanceof Pending) this.#journal.tell((machine) => machine.allowPause({ wait: promise.wait, reply }));

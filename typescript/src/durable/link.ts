@@ -17,7 +17,7 @@ export interface Link {
   readonly assignment: Api.TaskAssignment;
   readonly policy: Policy;
   readonly reporter: Reporter;
-  readonly services: { isDraining(): boolean; isFull(): boolean };
+  readonly services: { isDraining(): boolean; isFull(): boolean; readonly isMemoryShort?: boolean };
   readonly activity: Activity;
   /** Whether the function has an aborted signal. */
   readonly hasSeenStop: boolean;

@@ -2,7 +2,7 @@
 // next tasks, so a busy worker needs one request per batch.
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { HiveError } from "../base/errors.js";
-import { Raw } from "../base/json.js";
+import { jsonBytes, Raw } from "../base/json.js";
 import { Queue } from "../base/queue.js";
 import type { TaskRef } from "../base/target.js";
 import { warnIfHookIsMissing } from "../durable/places.js";
@@ -21,7 +21,7 @@ import { FunctionTypes } from "./function_types.js";
 import { HeldList, LIST_INTERVAL_MS } from "./held_list.js";
 import { HeldShares } from "./held_shares.js";
 import { JournalCache } from "./journal_cache.js";
-import { KeptEntities } from "./kept_entities.js";
+import { estimateBytes, KeptEntities } from "./kept_entities.js";
 import { Registration, type Session } from "./registration.js";
 import type { Around, Services } from "./services.js";
 import { Shared } from "./session_protocol.js";
@@ -126,6 +126,10 @@ export class Engine implements Services {
 
   isDraining(): boolean {
     return this.#stopsAt !== undefined || (this.#registration.session?.isDrained ?? false);
+  }
+
+  get isMemoryShort(): boolean {
+    return this.#kept.isMemoryShort;
   }
 
   isFull(): boolean {
@@ -307,7 +311,10 @@ export class Engine implements Services {
     if (report.suspended && attempt.policy.hasLevel) {
       const { machine, callCount } = attempt.journal;
       const cached_number = this.journalCache.keep(attempt.assignment, machine.ledger);
-      if (cached_number && machine.isPaused) this.#kept.keep(task_id, attempt, callCount, performance.now());
+      if (cached_number && machine.isPaused) {
+        const bytes = estimateBytes(callCount, this.journalCache.bytesOf(task_id), jsonBytes(attempt.spec.payload));
+        this.#kept.keep(task_id, attempt, bytes, performance.now());
+      }
       report = { ...report, suspended: { ...report.suspended, cached_number } };
     }
     this.#end(attempt, report);

@@ -62,6 +62,11 @@ export class JournalCache {
     return cached.entries.filter((entry) => entry.number <= journal.cached_number);
   }
 
+  /** The size of a task's cached entries. */
+  bytesOf(taskId: string): number {
+    return this.#journals.get(taskId)?.bytes ?? 0;
+  }
+
   #remove(taskId: string): Cached | undefined {
     const cached = this.#journals.get(taskId);
     this.#journals.delete(taskId);

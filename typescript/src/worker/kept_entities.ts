@@ -3,29 +3,42 @@
 import { getHeapStatistics } from "node:v8";
 
 const ENTITIES_MAX = 2000;
-/** Of all entities together. A wait that has lost takes memory too, but has no entry that the journal cache counts. */
-const CALLS_MAX = 200_000;
-/** A call takes about 2 KiB, so calls fill at most a sixth of a small heap. */
-const HEAP_BYTES_PER_CALL = 12 << 10;
+const BYTES_MAX = 160 << 20;
+const HEAP_SHARE_MAX = 0.4;
+/** Above this share of the bytes, entities restart early. That is cheaper than the replay of a dropped one. */
+const SHORT_SHARE = 0.85;
+const ENTITY_BYTES = 20_000;
+/** A wait that has lost takes memory too, but has no entry. */
+const CALL_BYTES = 1500;
+const BYTES_PER_JSON_BYTE = 5;
 /** The worker is not told if an entity is purged, or goes on elsewhere. */
 const KEPT_MS = 30_000;
+
+/** The memory of a paused function. It has several copies of its payload. The sizes are those of JSON. */
+export function estimateBytes(calls: number, journalBytes: number, payloadBytes: number): number {
+  return ENTITY_BYTES + CALL_BYTES * calls + BYTES_PER_JSON_BYTE * (journalBytes + 3 * payloadBytes);
+}
 
 /** Holds the last attempt of each kept entity. Times are by `performance.now()`. */
 export class KeptEntities<Attempt> {
   /** By task, from the one that was suspended longest ago. */
-  readonly #kept = new Map<string, { attempt: Attempt; calls: number; keptAt: number }>();
-  readonly #callsMax: number;
-  #calls = 0;
+  readonly #kept = new Map<string, { attempt: Attempt; bytes: number; keptAt: number }>();
+  readonly #bytesMax: number;
+  #bytes = 0;
 
   constructor(heapBytes = getHeapStatistics().heap_size_limit) {
-    this.#callsMax = Math.min(CALLS_MAX, heapBytes / HEAP_BYTES_PER_CALL);
+    this.#bytesMax = Math.min(BYTES_MAX, heapBytes * HEAP_SHARE_MAX);
   }
 
-  /** `calls`: how many journal calls the function has made. */
-  keep(taskId: string, attempt: Attempt, calls: number, now: number): void {
+  get isMemoryShort(): boolean {
+    return this.#bytes >= SHORT_SHARE * this.#bytesMax;
+  }
+
+  keep(taskId: string, attempt: Attempt, bytes: number, now: number): void {
     this.take(taskId);
-    this.#kept.set(taskId, { attempt, calls, keptAt: now });
-    this.#calls += calls;
+    if (bytes > this.#bytesMax) return;
+    this.#kept.set(taskId, { attempt, bytes, keptAt: now });
+    this.#bytes += bytes;
     this.trim(now);
   }
 
@@ -34,14 +47,14 @@ export class KeptEntities<Attempt> {
     const kept = this.#kept.get(taskId);
     if (!kept) return undefined;
     this.#kept.delete(taskId);
-    this.#calls -= kept.calls;
+    this.#bytes -= kept.bytes;
     return kept.attempt;
   }
 
   /** Drops the oldest entities until all limits hold. */
   trim(now: number): void {
     for (const [taskId, { keptAt }] of this.#kept) {
-      if (now - keptAt < KEPT_MS && this.#kept.size <= ENTITIES_MAX && this.#calls <= this.#callsMax) return;
+      if (now - keptAt < KEPT_MS && this.#kept.size <= ENTITIES_MAX && this.#bytes <= this.#bytesMax) return;
       this.take(taskId);
     }
   }

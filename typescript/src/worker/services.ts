@@ -24,6 +24,8 @@ export interface Services {
   readonly journalCache?: JournalCache;
   /** Whether entities may stay in memory between their messages. */
   readonly keepsEntities?: boolean;
+  /** Whether the worker will soon have to drop some of them. */
+  readonly isMemoryShort?: boolean;
   isDraining(): boolean;
   isFull(): boolean;
   /** False after a silence in which the node may have taken the tasks back. */

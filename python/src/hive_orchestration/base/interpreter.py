@@ -7,13 +7,14 @@ from __future__ import annotations
 
 import asyncio
 import contextvars
+import dis
 import functools
 import gc
 import inspect
 import sys
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from types import FrameType
+from types import CodeType, FrameType
 from typing import Any, Callable
 
 thread_loop, set_thread_loop = asyncio._get_running_loop, asyncio._set_running_loop
@@ -205,3 +206,24 @@ def override(future: asyncio.Future[Any], **methods: Callable[..., Any] | None) 
             delattr(future, name)
         else:
             setattr(future, name, method)
+
+
+def callers() -> Iterator[tuple[str, CodeType, int]]:
+    """The module, code and instruction of each call that has led to the iterating function, the innermost first."""
+    frame = sys._getframe(1).f_back
+    while frame is not None:
+        yield frame.f_globals.get("__name__", ""), frame.f_code, frame.f_lasti
+        frame = frame.f_back
+
+
+@functools.lru_cache(maxsize=1024)
+def has_handler_at(code: CodeType, offset: int) -> bool:
+    """Whether an exception at this instruction would reach a ``with``, ``except`` or ``finally`` of the same code."""
+    bytecode: Any = dis.Bytecode(code)
+    if sys.version_info < (3, 11):
+        blocks = (one for one in bytecode if one.opname in ("SETUP_FINALLY", "SETUP_WITH", "SETUP_ASYNC_WITH"))
+        return any(block.offset < offset < block.argval for block in blocks)
+    for entry in bytecode.exception_entries:
+        if entry.start <= offset < entry.end:  # the compiler's own handlers only pass the exception on
+            return dis.opname[code.co_code[entry.target]] == "PUSH_EXC_INFO" or has_handler_at(code, entry.target)
+    return False

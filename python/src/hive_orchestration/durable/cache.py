@@ -90,6 +90,11 @@ class Collector:
                 self._parts.append(self._part_of(closed))
 
     @property
+    def size(self) -> int:
+        """The bytes that the cache counts for this journal."""
+        return self._size
+
+    @property
     def fits(self) -> bool:
         """Whether the cache is large enough for this journal."""
         return self._size <= self._cache.bytes_max

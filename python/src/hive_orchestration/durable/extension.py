@@ -214,6 +214,11 @@ class Runtime:
         return self._machine.is_resumed
 
     @property
+    def is_memory_short(self) -> bool:
+        """Whether the function was kept by a worker that will soon have to drop entities."""
+        return self._machine.is_memory_short
+
+    @property
     def will_be_repeated(self) -> bool:
         """Whether the attempt has ended without a restart, so that what the function does now has no effect."""
         return self._machine.ending is not None and self._machine.ending.kind != "restarted"

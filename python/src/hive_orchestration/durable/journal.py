@@ -414,12 +414,12 @@ class Journal:
         """The reports of :attr:`Machine.last_records`."""
         return list(map(self._encode, self.machine.last_records))
 
-    def resume(self, name: str, link: Link, page: Mapping[str, Any]) -> None:
+    def resume(self, name: str, link: Link, page: Mapping[str, Any], *, is_memory_short: bool) -> None:
         """The function of a kept entity goes on, in the attempt with this name."""
         with self as machine:
             self.name, self.link = name, link
             self._warned.clear()
-            machine.resume(page, time.monotonic())
+            machine.resume(page, time.monotonic(), is_memory_short=is_memory_short)
 
     def reopen(self, rules: Rules) -> None:
         """Another direct call begins to use this journal."""

@@ -192,6 +192,10 @@ class NodeLink:
         """Whether the worker has a cache that is large enough for this journal."""
         return self._collector is not None and self._collector.fits
 
+    def cached_bytes(self) -> int:
+        """The size of this journal in the worker's cache."""
+        return 0 if self._collector is None else self._collector.size
+
     def resume(self, first: Mapping[str, Any]) -> None:
         """Takes the place of :meth:`whole` for a kept entity, which still has the cached entries."""
         assert self._collector is not None

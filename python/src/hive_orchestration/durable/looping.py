@@ -27,7 +27,7 @@ from .machine.protocol import (
     Verdict,
 )
 from .outside import OutsideWork
-from .pausing import pause_here
+from .pausing import can_pause_here, pause_here
 from .pending import Listeners, Pending
 from .turns import turns_of
 from .unwinding import Unwinding
@@ -82,6 +82,8 @@ class LoopDriver:
 
     async def wait_or_pause(self, pending: Pending, pause: Pause, on_pause: Callable[[], None]) -> Any:
         """The result of ``pending``, which may come in a later attempt. Calls ``on_pause`` as each attempt ends."""
+        if not can_pause_here():
+            return await pending
         with self._journal.lock:
             self._machine.offer_pause(pause)
         while True:

@@ -6,9 +6,22 @@ import types
 from collections.abc import Coroutine, Generator
 from typing import Any
 
+from ..base.interpreter import callers, has_handler_at
 from .outcomes import Suspended
 
 _PAUSE = object()
+_OWN_MODULES = __name__.rpartition("durable.")[0]
+
+
+def can_pause_here() -> bool:
+    """Whether the caller runs in a :class:`Pausable`, and in no ``with`` or ``try`` block of the program. Such a block
+    may hold a lock or a connection, which only unwinding releases."""
+    for module, code, offset in callers():
+        if module == __name__:
+            return True
+        if not module.startswith(_OWN_MODULES) and has_handler_at(code, offset):
+            return False
+    return False
 
 
 @types.coroutine
@@ -29,7 +42,7 @@ class Pausable(Generator[Any, Any, Any]):
         return self
 
     def __getattr__(self, name: str) -> Any:
-        """Code that follows ``cr_await`` must still find where the coroutine waits."""
+        """Code that follows a chain of awaits must still find where the coroutine waits."""
         return getattr(self._coroutine, name)
 
     def send(self, value: Any) -> Any:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import contextvars
 import inspect
+import marshal
 from collections.abc import Coroutine
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
@@ -22,6 +23,9 @@ from ..reports.encoding import Report
 if TYPE_CHECKING:
     from ..durable.front import Front
 
+_ENTITY_BYTES = 40_000
+_BYTES_PER_ENCODED_BYTE = 10  # measured with small messages, and with states that consist of small dicts
+
 
 class KeptEntity:
     """One call of an async function that may turn out to be an entity. Use it on the function's event loop."""
@@ -32,6 +36,11 @@ class KeptEntity:
         self.first = run
         """The function's ``ctx``."""
         self.latest = run
+        self.is_memory_short = False
+        """Whether the entity should restart soon, which frees its journal."""
+        self.size = 0
+        """The estimated bytes of the function at its latest pause."""
+        self._spec_bytes = 0
         self._task = asyncio.current_task()
         self._hooks_variables = dict(contextvars.copy_context())
 
@@ -67,6 +76,13 @@ class KeptEntity:
             note = None if records else machine.last_note("suspended")  # the records have their own notes
             return Report("suspended", machine.ending.body, journal=note, records=records)
 
+    def measure(self, suspension: Report) -> None:
+        """Sets :attr:`size`. The function has its own copies of the payload and the latest state."""
+        self._spec_bytes = self._spec_bytes or len(marshal.dumps(self.latest._assignment["spec"]))
+        copied = self._spec_bytes + sum(map(len, suspension.records))
+        journal = self.latest.node_link().cached_bytes()
+        self.size = _ENTITY_BYTES + _BYTES_PER_ENCODED_BYTE * (journal + 2 * copied)
+
     def can_resume(self, run: Any) -> bool:
         """Whether nothing but new entries lies between the latest attempt and this one. The journal cache checks the
         generation and the attempt, and the node checks the session."""
@@ -85,7 +101,7 @@ class KeptEntity:
         self._hooks_variables = {variable: variable.get(None) for variable in self._hooks_variables}
         link, page = run.node_link(), run._assignment["journal"]
         link.resume(page)
-        self._front.journal.resume(run.name, link, page)
+        self._front.journal.resume(run.name, link, page, is_memory_short=self.is_memory_short)
         return self._front
 
     async def unwind(self) -> None:

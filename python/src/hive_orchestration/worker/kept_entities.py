@@ -3,16 +3,22 @@
 from __future__ import annotations
 
 import asyncio
+import gc
 from collections.abc import Awaitable
 from concurrent import futures
 from contextlib import suppress
 from typing import Any, Callable
 
 from ..durable.activity import unowned_variables
+from ..reports.encoding import Report
 from .entity import KeptEntity
 from .run import Run
 
 ENTITIES_MAX = 2000
+BYTES_MAX = 160 * 1024 * 1024
+SHORT_SHARE = 0.85
+"""Above this share of the bytes, entities restart early. That is cheaper than the replay of a dropped one."""
+_GARBAGE_SHARE = 0.25
 KEPT_SECONDS = 30.0
 """Nobody tells a worker that a suspended task was purged, or has moved to another worker."""
 _CLOSE_SECONDS = 5.0  # a hung function may be blocking the loop
@@ -26,17 +32,24 @@ class KeptEntities:
         self._attempt = attempt
         self._start = start
         self._waiting: dict[str, asyncio.Future[Run | None]] = {}  # by task id, the oldest first
+        self._sizes: dict[str, int] = {}
+        self._bytes = self._garbage_bytes = 0
         self._next_runs: dict[KeptEntity, asyncio.Future[Run | None]] = {}
         self._tasks: set[Any] = set()  # those in serve
         self._loop: asyncio.AbstractEventLoop | None = None
         self._variables = unowned_variables()
 
-    def add(self, entity: KeptEntity) -> None:
+    def add(self, entity: KeptEntity, suspension: Report) -> None:
         """The entity has paused. Call this before the node can assign it again."""
         self._loop, task_id = asyncio.get_running_loop(), entity.first.task_id
         self._wake(task_id)
         self._waiting[task_id] = self._next_runs[entity] = self._loop.create_future()
-        if len(self._waiting) > ENTITIES_MAX:
+        entity.measure(suspension)
+        self._sizes[task_id] = entity.size
+        self._bytes += entity.size
+        if entity.size > BYTES_MAX:  # dropping the others would not help
+            self._wake(task_id)
+        while len(self._waiting) > ENTITIES_MAX or self._bytes > BYTES_MAX:
             self._wake(next(iter(self._waiting)))
 
     def hand_over(self, run: Run) -> bool:
@@ -48,12 +61,14 @@ class KeptEntities:
         self._tasks.add(task := asyncio.current_task())
         try:
             while (run := await self._next_run(entity)) is not None and entity.can_resume(run):
+                entity.is_memory_short = self._should_shrink(entity)
                 run.continue_entity(entity)
                 await self._attempt(run)
             if entity.function.is_paused:
                 await entity.unwind()
             if run is not None:  # only now, because its replay may need what the function was holding
                 self._start(run)
+            self._note_garbage(entity.size)
         finally:
             self._tasks.discard(task)
 
@@ -66,6 +81,18 @@ class KeptEntities:
         """Unwinds all entities, and waits for that. Call it on another thread, when no more attempts begin."""
         if self._loop is not None:
             futures.wait([asyncio.run_coroutine_threadsafe(self._unwind_all(), self._loop)], _CLOSE_SECONDS)
+
+    def _should_shrink(self, entity: KeptEntity) -> bool:
+        """Only large entities do, or the same few would restart again and again while the others grow."""
+        is_large = entity.size * len(self._waiting) >= SHORT_SHARE * BYTES_MAX
+        return is_large and self._bytes >= SHORT_SHARE * BYTES_MAX
+
+    def _note_garbage(self, size: int) -> None:
+        """An ended entity is an old reference cycle. Python collects those by their count, however large they are."""
+        self._garbage_bytes += size
+        if self._garbage_bytes > _GARBAGE_SHARE * BYTES_MAX and gc.isenabled():
+            self._garbage_bytes = 0
+            gc.collect()
 
     async def _unwind_all(self) -> None:
         for task_id in list(self._waiting):
@@ -85,6 +112,7 @@ class KeptEntities:
 
     def _wake(self, task_id: str, run: Run | None = None) -> bool:
         next_run = self._waiting.pop(task_id, None)
+        self._bytes -= self._sizes.pop(task_id, 0)
         if next_run is None or next_run.cancelled():
             return False
         next_run.set_result(run)

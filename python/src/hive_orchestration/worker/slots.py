@@ -228,7 +228,7 @@ class Slots:
         report = await (self._execute_with_shares(run) if run.has_grant else run.execute_async())
         self._tasks.pop(run, None)  # a done callback would cost the loop another call
         if run.entity is not None and run.entity.has_paused(run):
-            self.kept.add(run.entity)
+            self.kept.add(run.entity, report)
         self._note_end(run, report, may_block=False)
         following = self._next()
         if following is None:

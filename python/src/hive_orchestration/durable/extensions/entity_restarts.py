@@ -14,6 +14,7 @@ IDLE = "idle"
 
 _REPLAYED_MESSAGES_MAX = 4
 _KEPT_MESSAGES_MAX = 32
+_KEPT_MESSAGES_MIN = 4
 _STREAM_BYTES_MAX = 16 * 1024 * 1024  # leaves each message 48 MiB of the stream's limit
 # Beyond these, a restart is no longer put off for the handlers' work, but waits for it.
 _OVERDUE_ENTRIES = 10_000
@@ -101,7 +102,8 @@ class EntityRestarts:
     def _is_worth_restarting(self, messages: int) -> bool:
         """An entity that is suspended between its messages replays all earlier ones for each, or keeps them in memory.
         That soon costs more than a restart, unless the restart would repeat a call or drop a stream."""
-        is_large = self._runtime.is_resumed and messages >= _KEPT_MESSAGES_MAX
+        kept_messages = _KEPT_MESSAGES_MIN if self._runtime.is_memory_short else _KEPT_MESSAGES_MAX
+        is_large = self._runtime.is_resumed and messages >= kept_messages
         is_costly = is_large or self._replayed_messages >= _REPLAYED_MESSAGES_MAX
         return is_costly and self._is_first_call and not self._runtime.stream_bytes
 

@@ -97,6 +97,8 @@ class Machine:
         """To be sent right before the suspension. Their answers do not matter."""
         self.is_resumed = False
         """The function was kept from an earlier attempt."""
+        self.is_memory_short = False
+        """It was kept by a worker that will soon have to drop entities."""
 
     # ---- what the function does
 
@@ -318,12 +320,13 @@ class Machine:
         has_records = all(outcomes.get(Key.of(send.record["key"])) == COMPLETED for send in self.last_records)
         return has_records and CANCELED not in outcomes.values()
 
-    def resume(self, page: Mapping[str, Any], now: float) -> None:
+    def resume(self, page: Mapping[str, Any], now: float, *, is_memory_short: bool) -> None:
         """Begins that attempt."""
         assert self.ending is not None
         assert not self.ending.is_stopped
         self.phase, self.ending, self.is_resumed = Phase.RUNNING, None, True
         self.findings, self.last_records, self.active_at = [], [], now
+        self.is_memory_short = is_memory_short
         self.ledger.begin_attempt()
         self.changes.note_suspension(page.get("suspended_position", -1))
         self.published.confirm_last()
