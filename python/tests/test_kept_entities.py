@@ -18,7 +18,7 @@ from hive_orchestration.base.interpreter import has_handler_at
 from hive_orchestration.durable import pausing
 from hive_orchestration.durable.journal import Journal
 from hive_orchestration.durable.link import NodeLink
-from hive_orchestration.worker import kept_entities
+from hive_orchestration.worker import hooks, kept_entities
 from hive_orchestration.worker.engine import Engine
 from hive_orchestration.worker.session import Session
 
@@ -77,12 +77,6 @@ class Counters:
 
     def wait_unwound(self):
         eventually(lambda: self.seen["live"] == 0, "the function is unwound")
-
-
-def worker_with(scene, hook):
-    worker = Worker(tasks=scene.functions.values(), url=scene.server.url, token="", capture_output=True)
-    worker.around_task(hook)
-    return worker
 
 
 @only_async
@@ -147,14 +141,11 @@ def test_other_entities_are_unwound_before_they_are_suspended(scene, entity, wor
 
 @only_async
 @pytest.mark.parametrize("suffix", ["", " and more"])
-def test_each_attempt_has_its_own_hooks_variables_and_log(scene, suffix):
-    def hook(ctx):
+def test_each_attempt_has_its_own_trace_and_log(scene, monkeypatch, suffix):
+    def trace(ctx):
         token = label.set(f"attempt {ctx.attempt}")
         try:
             yield
-        except BaseException as failure:
-            scene.note(f"{ctx.attempt} {type(failure).__name__}")
-            raise
         finally:
             label.reset(token)
 
@@ -163,26 +154,38 @@ def test_each_attempt_has_its_own_hooks_variables_and_log(scene, suffix):
         ctx.log("logged")
         return [ctx.attempt, label.get(), await ctx.step("look", label.get), current_context() is ctx]
 
+    monkeypatch.setattr(hooks, "has_opentelemetry", lambda: True)
+    monkeypatch.setattr(hooks, "continuing_trace", trace)
     counters = Counters(scene, look, before=lambda _: suffix and label.set(label.get() + suffix))
-    with worker_with(scene, hook):
-        for attempt in (2, 3, 4):
-            assert counters.ask("look") == [attempt, *[f"attempt {attempt}{suffix}"] * 2, True]
-        assert scene.log(counters.waiting()).count("printed\nlogged\n") == 3
-        assert counters.seen["live"] == (0 if suffix else 1)
-    assert scene.notes() == [f"{attempt} Suspended" for attempt in (1, 2, 3, 4)]
+    scene.work(capture_output=True)
+    for attempt in (2, 3, 4):
+        assert counters.ask("look") == [attempt, *[f"attempt {attempt}{suffix}"] * 2, True]
+    assert scene.log(counters.waiting()).count("printed\nlogged\n") == 3
+    assert counters.seen["live"] == (0 if suffix else 1)
 
 
 @only_async
-def test_a_hook_that_fails_leads_to_a_replay(scene):
-    def hook(ctx):
-        if ctx.attempt == 3:
-            raise TaskError("no connection")
-        yield
+def test_a_unit_of_work_from_a_hook_gets_the_writes_of_every_message(scene):
+    unit, sessions, committed = contextvars.ContextVar("unit"), [], []
 
-    counters = Counters(scene)
-    with worker_with(scene, hook):
-        counters.count_to(3)
-        assert counters.seen == {"handled": 4, "live": 1}
+    def unit_of_work(ctx):
+        unit.set([])
+        try:
+            yield
+        finally:
+            committed.extend(unit.get())
+
+    async def write(ctx, state, row):
+        await ctx.step("write", lambda: sessions[-1].append(row))
+
+    counters = Counters(scene, write, before=lambda _: sessions.append(unit.get()))
+    worker = Worker(tasks=scene.functions.values(), url=scene.server.url, token="")
+    worker.around_task(unit_of_work)
+    with worker:
+        for row in range(3):
+            counters.ask("write", row)
+        counters.waiting()
+        assert (committed, counters.seen["live"]) == ([0, 1, 2], 0)
 
 
 @only_async

@@ -127,6 +127,7 @@ class Engine:
             settings=settings,
             functions=self._functions,
             uses_sentry=options.sentry,
+            has_program_hooks=bool(hooks.around),
         )
         renew_in_children(self)
 

@@ -1,7 +1,7 @@
 """Carries the running function of an entity from one attempt to the next.
 
 All attempts of a kept entity run in one asyncio task, because task groups and the tokens of context variables belong to
-a task. Each attempt enters and leaves the hooks, and between them continues the function where it has paused.
+a task. Each attempt enters and leaves the package's own hooks, and between them continues the paused function.
 """
 
 from __future__ import annotations

@@ -78,6 +78,8 @@ class Host(NamedTuple):
     functions: Mapping[str, TaskFunction[Any, Any, Any]] = {}
     """All functions of the worker, by type."""
     uses_sentry: bool = True
+    has_program_hooks: bool = False
+    """Whether ``around`` has more than the package's own hooks. What those give a function ends with its attempt."""
 
 
 class Run(Context):
@@ -414,8 +416,8 @@ class Run(Context):
 
     def _begin(self) -> Any:
         self.raise_if_canceled()
-        function, has_hook_used_journal = self.function, self._durable is not None
-        if self.entity is not None and not has_hook_used_journal:
+        function = self.function
+        if self.entity is not None:
             return self._resume(self.entity)
         if function.durable.has_edition and not has_history(self._assignment):
             for warning in function.declared.warnings_for(self._assignment["spec"]):
@@ -436,7 +438,7 @@ class Run(Context):
         if has_edition and self._assignment["spec"].get("cache") is not None:
             self._cache_warning = check_paths({"ctx.item": self.item, **arguments}, self._assignment["spec"])
         called = function.function(**arguments)
-        if is_workflow and not has_hook_used_journal and KeptEntity.may_be(self, called):
+        if is_workflow and KeptEntity.may_be(self, called):
             self.entity = KeptEntity(self, called)
             return self.entity.function
         return called
@@ -461,7 +463,7 @@ class Run(Context):
 
     def can_keep_function(self) -> bool:
         """Whether a worker's cache can take the journal, and the function has got nothing that ends with the attempt."""
-        if self._host.services is None or self.has_grant or self._files is not None:
+        if self._host.services is None or self._host.has_program_hooks or self.has_grant or self._files is not None:
             return False
         return not self._assignment.get("is_version_draining") and self.node_link().can_cache()
 
