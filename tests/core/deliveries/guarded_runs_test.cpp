@@ -138,6 +138,32 @@ TEST_CASE_METHOD(deliveries_fixture, "an idle entity is woken once when its vers
   CHECK(is_suspended(id));
 }
 
+TEST_CASE_METHOD(deliveries_fixture, "an awaited request wakes a guarded run only if it has no reply") {
+  const bool is_by_key = GENERATE(false, true);
+  const auto id = is_by_key ? ask_key("a") : run();
+  if (!is_by_key) ask(id, "a");
+  SECTION("without a reply") { suspend(id, {signal_named("say", 1), signal_named("say", 2)}); }
+  SECTION("with a reply, the next request wakes it") {
+    reply(id, 1, "7");
+    suspend(id, {signal_named("say", 1), signal_named("say", 2)});
+    CHECK(is_suspended(id));
+    ask(id, "b");
+  }
+  SECTION("with a reply, and nothing else to wait for") {
+    reply(id, 1, "7");
+    suspend(id, {signal_named("say", 1)});
+  }
+  CHECK(take().size() == 1);
+}
+
+TEST_CASE_METHOD(messages_fixture, "an answered request wakes a run that is not guarded") {
+  const auto id = run();
+  ask(id, "a");
+  reply(id, 1, "7");
+  suspend(id, {signal_named("say", 1), signal_named("say", 2)});
+  CHECK(take().size() == 1);
+}
+
 TEST_CASE_METHOD(deliveries_fixture, "a dropped signal is a failure that outlasts a restart, and then expires") {
   const auto id = tell();
   v1::TaskReport made = step_report(id, step_named("say.state:1"));
