@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "core/durable/records.hpp"
-#include "core/records/sender_key_rows.hpp"
+#include "core/journal/sender_keys.hpp"
 #include "core/runs/run_options.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -34,12 +34,8 @@ readiness readiness_of(const open_journal& journal, const v1::JournalKey& awaite
 /// A guarded run can suspend right behind a reply, before it knows that the reply was accepted. It then also awaits the
 /// request, which wakes it only if the reply is missing.
 bool awaits_answered_request(const open_journal& journal, const v1::JournalKey& awaited) {
-  if (!journal.status.run().is_guarded() || !is_awaited_signal(awaited)) return false;
-  const v1::JournalEntry signal = journal.require(awaited);
-  if (!signal.is_request()) return false;
-  const key row = sender_row(journal.id.value, signal.origin().unique_key(), signal.origin().idempotency_key());
-  const auto sender = read_sender(journal.on.tables, row);
-  return sender && sender->has_reply();
+  return journal.status.run().is_guarded() && is_awaited_signal(awaited) &&
+         is_request_answered(journal, journal.require(awaited));
 }
 
 /// The packed keys of signals.

@@ -151,6 +151,11 @@ void answer_sender(const open_journal& journal, const v1::JournalEntry& request,
   pass_reply_to_ask(journal.on, journal.id, row);
 }
 
+bool is_request_answered(const open_journal& journal, const v1::JournalEntry& signal) {
+  const auto sender = find_sender_of(journal.on, journal.name(), signal.key().count(), signal);
+  return sender && sender->has_reply();
+}
+
 void expire_sender_keys(context& on) {
   const key prefix = sender_prefix(sender_part::check);
   std::uint64_t bytes = 0;

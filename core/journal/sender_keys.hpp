@@ -28,6 +28,9 @@ void move_sender(context& on, journal_id from, std::uint32_t count, journal_id t
 void answer_sender(const open_journal& journal, const v1::JournalEntry& request, sender_state outcome,
                    std::string_view reply);
 
+/// Whether the signal is a request whose answer is still stored.
+bool is_request_answered(const open_journal& journal, const v1::JournalEntry& signal);
+
 /// Timer sender_key_expiry: forgets the keys that have expired, within the command's budget.
 void expire_sender_keys(context& on);
 

@@ -156,6 +156,19 @@ TEST_CASE_METHOD(deliveries_fixture, "an awaited request wakes a guarded run onl
   CHECK(take().size() == 1);
 }
 
+TEST_CASE_METHOD(deliveries_fixture, "a reply does not count for an older request whose expired key it has") {
+  const auto id = run();
+  ask(id, "a");
+  reply(id, 1, "7");
+  suspend(id, {signal_named("say", 2)});
+  for (int i = 0; i < 3; ++i) pass(10 * day_ms);
+  REQUIRE(ask(id, "a").count() == 2);
+  take();
+  reply(id, 2, "8");
+  suspend(id, {signal_named("say", 1), signal_named("say", 3)});
+  CHECK(take().size() == 1);
+}
+
 TEST_CASE_METHOD(messages_fixture, "an answered request wakes a run that is not guarded") {
   const auto id = run();
   ask(id, "a");
