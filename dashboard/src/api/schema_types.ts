@@ -1549,7 +1549,7 @@ export interface components {
             changed: string[];
             /** @description True if the plan was told not to use the cache for this step. */
             is_forced: boolean;
-            /** @description True if a worker reported another `source_hash` than the step's, or none. The result is then not stored. */
+            /** @description True if a worker reported another `source_hash` than the step's, or none, or if it lacks the feature `guarded_steps` while the step has withheld variables. The result is then not stored. */
             has_other_source: boolean;
             /** @description True if a need was retried after the lookup and has another outcome. The result is then not stored. */
             has_changed_needs: boolean;
@@ -1710,7 +1710,7 @@ export interface components {
          * @description What a warning is about.
          *
          *     - `reported`: The worker has reported it, for example for a path that the key does not cover.
-         *     - `other_code`: The worker's function is not known to be the one that the plan was submitted with.
+         *     - `other_code`: The worker may have other code than the plan, or cannot withhold variables.
          *     - `no_fingerprint`: An external input has no fingerprint.
          *     - `changed_input`: An external input may have changed while the step ran.
          * @enum {string}
@@ -1934,7 +1934,7 @@ export interface components {
             failed_try?: components["schemas"]["PastAttempt"];
             /** @description True during the backoff of a failed attempt, or of a suspended workflow's step. */
             is_retrying: boolean;
-            /** @description For the task that stands for a plan: the plan's, once it has ended. */
+            /** @description The warnings that came with a result from elsewhere: from the task's plan or sub-plan, or from a reused step. */
             cache_warnings: components["schemas"]["CacheWarning"][];
         };
         /** @description A file or folder that a task has made. */
