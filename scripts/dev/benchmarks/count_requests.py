@@ -22,6 +22,8 @@ from bench_node import Node
 
 WARM_UP_ROUNDS = 50
 COUNTED_ROUNDS = 300
+# It is chance whether one of these periodic jobs falls into so short a run.
+UNCOUNTED_JOBS = ("hive::persistence::write_checkpoint(*)", "hive::apps::history_watch::look(*)")
 
 
 class Connection:
@@ -111,8 +113,7 @@ def warm_node(workload: str, wrapper: list[str]) -> Iterator[tuple[int, Callable
 
 def count_instructions(workload: str, profile: Path) -> int:
     callgrind = ["valgrind", "--quiet", "--tool=callgrind", "--instr-atstart=no", f"--callgrind-out-file={profile}"]
-    # Leave out checkpoints, because it is chance whether one falls into so short a run.
-    callgrind += ["--toggle-collect=*::write_checkpoint(*)", "--collect-atstart=yes"]
+    callgrind += [*(f"--toggle-collect={job}" for job in UNCOUNTED_JOBS), "--collect-atstart=yes"]
     with warm_node(workload, callgrind) as (pid, run_rounds):
         switch = ["vgdb", f"--pid={pid}", "instrumentation"]
         subprocess.run([*switch, "on"], check=True, capture_output=True)
