@@ -24,15 +24,15 @@ bool can_skip_itself(const v1::PlanStepSpec& step) {
   return step.repeat().on_max() == v1::ON_LIMIT_SKIP || std::ranges::any_of(step.on_exit(), skips);
 }
 
-skip_cause skip_cause_of(const v1::PlanStepSpec& step, std::uint32_t position, std::set<skip_cause> of_needs) {
-  if (can_skip_itself(step)) return position;
+skip_cause skip_cause_of(const v1::PlanStepSpec& step, std::uint32_t step_index, std::set<skip_cause> of_needs) {
+  if (can_skip_itself(step)) return step_index;
   const v1::StepTrigger trigger = step.trigger();
   if (trigger == v1::STEP_TRIGGER_NONE_FAILED || trigger == v1::STEP_TRIGGER_ENDED ||
       trigger == v1::STEP_TRIGGER_ALWAYS)
     return std::nullopt;
   if (trigger == v1::STEP_TRIGGER_ALL_COMPLETED) of_needs.erase(std::nullopt);
   if (of_needs.empty() || of_needs.contains(std::nullopt)) return std::nullopt;
-  return of_needs.size() == 1 ? *of_needs.begin() : position;
+  return of_needs.size() == 1 ? *of_needs.begin() : step_index;
 }
 
 }  // namespace
