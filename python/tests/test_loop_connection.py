@@ -131,7 +131,7 @@ def test_requests_beyond_the_limit_wait_for_a_connection_within_their_time(monke
 
     async def scenario(server):
         first, canceled, hurried, last = server.ask(), server.ask(), server.ask(0.01), server.ask()
-        with pytest.raises(UnavailableError, match="no answer"):
+        with pytest.raises(UnavailableError, match="all 1 connections of this client"):
             await hurried
         canceled.cancel()
         for call in (first, last):

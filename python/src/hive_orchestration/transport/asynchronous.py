@@ -121,6 +121,11 @@ class AsyncConnections:
             text = request_text(url, request, credentials, _PROXY_HEADERS + self._cookie_header(url + request.path))
             status, headers, body = await connection.exchange(text, seconds_until(ends_at))
         except asyncio.TimeoutError:
+            if turn in self._turns:
+                raise UnavailableError(
+                    f"all {_CONNECTIONS_MAX} connections of this client on this event loop are in use",
+                    next_step="each stream reader and each waiting call holds one, so spread them over more clients",
+                ) from None
             raise UnavailableError(f"no answer from {url} within {timeout:.1f} s") from None
         except ssl.CertificateError as failure:
             raise untrusted_node(url, failure) from None
