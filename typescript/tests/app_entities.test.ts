@@ -295,3 +295,50 @@ describe.each([false, true])("with replayAlways %s, an app's entity", (replayAlw
     expect(await after.keyed(type, {}).request("add")).toBe(2);
   });
 });
+
+describe("blocks around serve", () => {
+  const add = (own: Account) => ++own.cents;
+
+  for (const hasSetup of [false, true]) {
+    test(`a restart ${hasSetup ? "that repeats a setup runs" : "skips"} the steps of a finally block`, async () => {
+      const app = newApp();
+      const notes: string[] = [];
+      const account = app.workflow("account", async ({ state = { cents: 0 } }: { state?: Account }, ctx) => {
+        if (hasSetup) await ctx.step("open", () => notes.push("open"));
+        try {
+          await ctx.serve(state, { add }, { restartEvery: 2 });
+        } finally {
+          await ctx.shield(() => ctx.step("close", () => notes.push("close")));
+        }
+      });
+      const run = await account.submit({});
+      await app.start();
+      for (const total of [1, 2, 3]) expect(await run.request("add")).toBe(total);
+      expect((await run.get()).spec.payload).toEqual({ state: { cents: 2 } });
+      expect(notes.splice(0)).toEqual(hasSetup ? ["open", "close", "open"] : []);
+      await run.cancel();
+      await reaches(run, "canceled");
+      expect(notes).toEqual(["close"]);
+    });
+  }
+
+  test("a loop that swallows the restart parks the run", async () => {
+    const app = newApp();
+    const account = app.workflow("account", async ({ state = { cents: 0 } }: { state?: Account }, ctx) => {
+      for (;;) await ctx.serve(state, { add }, { restartEvery: 1 }).catch(() => {});
+    });
+    const run = await account.submit({});
+    await run.signal("add");
+    await app.start();
+    expect(await bugOf(run)).toContain("catches Restarting");
+  });
+
+  test("an undo block parks the run before its first message", async () => {
+    const app = newApp();
+    const account = app.workflow("account", ({ state = { cents: 0 } }: { state?: Account }, ctx) =>
+      ctx.undo("release", decline, () => ctx.serve(state, { add })),
+    );
+    await app.start();
+    expect(await bugOf(await account.submit({}))).toContain("ctx.serve is inside ctx.undo(release)");
+  });
+});

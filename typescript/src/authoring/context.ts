@@ -208,6 +208,7 @@ export class Context<Time extends Duration = Duration, TimedOut = undefined> ext
   ): Promise<State> {
     const { payload, context } = this.#attempt;
     const attempt = { payload, context, runtime: this.#runtime };
+    this.#attempt.undos.checkServe();
     return serveEntity(new Context(this.#attempt), attempt, state, handlers, options) as Promise<State>;
   }
 

@@ -91,6 +91,16 @@ export class Undos {
     }
   }
 
+  /** Throws if the calling code is inside a block. */
+  checkServe(): void {
+    if (this.#open.size === 0) return;
+    const [block] = this.journal.scopeFor("ctx.serve").branches.flatMap((branch) => this.#open.get(branch) ?? []);
+    if (!block) return;
+    const problem = `ctx.serve is inside ctx.undo(${block.name}), which cannot outlast the entity's restarts`;
+    this.journal.tell((machine) => machine.tookRequest()); // so that the run is parked, and keeps its messages
+    this.journal.refuse(`${problem}; end the block before ctx.serve, or move it into a handler`);
+  }
+
   #prepare(name: string, undo: StepFunction, how: GivenStepOptions): () => Promise<unknown> {
     const prepare = () => prepareStep(this.journal, name, withoutValue(undo), how);
     prepare(); // checks the options

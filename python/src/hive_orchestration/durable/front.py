@@ -409,6 +409,7 @@ class Front:
         """See :meth:`Context.serve`."""
         self.journal.require_level("ctx.serve()")
         self.journal.refuse_in_fork()
+        self.undos.refuse_serving()
         is_first, self._has_served = not self._has_served, True
         declared = self._signature or (self._direct.signature if self._direct.count == 1 else None)
         return serve(

@@ -78,6 +78,15 @@ class Undos:
             problem = f"ctx.restart was called inside ctx.undo({undo.name!r}), which could then never run"
             self.journal.note(USAGE, f"{problem}; restart after the block")
 
+    def refuse_serving(self) -> None:
+        """Ends the attempt if the calling code is inside a block."""
+        here = in_scope.get()
+        for scope in here.outwards() if here is not None else ():
+            if block := self._open.get(scope):
+                problem = f"ctx.serve is inside ctx.undo({block[0].name!r}), which cannot outlast the entity's restarts"
+                self._runtime.expect_requests()
+                self.journal.note(USAGE, f"{problem}; end the block before ctx.serve, or move it into a handler")
+
     def enter(self, undo: Compensation) -> Scope:
         """The calling code enters a block."""
         name = undo.name

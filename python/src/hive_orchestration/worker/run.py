@@ -79,7 +79,7 @@ class Host(NamedTuple):
     """All functions of the worker, by type."""
     uses_sentry: bool = True
     has_program_hooks: bool = False
-    """Whether ``around`` has more than the package's own hooks. What those give a function ends with its attempt."""
+    """Whether the program has added to ``around``. What its hooks give a function ends with the attempt."""
 
 
 class Run(Context):
