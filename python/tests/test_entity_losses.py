@@ -3,7 +3,6 @@
 import asyncio
 import dataclasses
 import threading
-from contextlib import suppress
 
 import pytest
 from durable_scene import only_async, only_plain, outcomes, scene  # noqa: F401
@@ -11,7 +10,6 @@ from waiting_for import SECONDS, eventually
 
 from hive_orchestration.durable.extensions import entity_restarts
 from hive_orchestration.durable.machine import progress
-from hive_orchestration.durable.outcomes import Restarted
 from hive_orchestration.testing import replay
 
 # ruff: noqa: F811 - the fixture is imported
@@ -190,9 +188,9 @@ def test_changing_an_attribute_that_is_no_field_parks_the_entity(scene):
 
 @pytest.mark.parametrize(
     ("edition", "has_setup", "notes"),
-    [(True, False, []), (True, True, ["open", "close", "open"]), (False, False, ["close"])],
+    [(True, False, ["close"]), (True, True, ["open", "close", "open"]), (False, False, ["close"])],
 )
-def test_the_restart_of_an_apps_entity_runs_cleanup_only_if_it_repeats_a_setup(scene, edition, has_setup, notes):
+def test_a_restart_runs_the_steps_of_a_finally_block(scene, edition, has_setup, notes):
     @scene.workflow(edition=edition)
     def entity(ctx, state):
         if has_setup:
@@ -223,16 +221,3 @@ def test_serving_inside_an_undo_block_parks_before_the_first_message(scene):
     scene.work()
     assert "ctx.serve is inside ctx.undo('release')" in scene.wait_parked(entity.submit({"count": 0}))
     assert scene.notes() == []
-
-
-def test_a_loop_that_swallows_the_restart_parks_the_run(scene):
-    @scene.workflow(edition=True)
-    def entity(ctx, state):
-        while True:
-            with suppress(Restarted):
-                yield ctx.serve(state, {"count": count}, restart_every=1)
-
-    handle = entity.submit({"count": 0})
-    handle.signal("count")
-    scene.work()
-    assert "must not catch Restarted" in scene.wait_parked(handle)

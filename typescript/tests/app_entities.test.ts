@@ -300,7 +300,7 @@ describe("blocks around serve", () => {
   const add = (own: Account) => ++own.cents;
 
   for (const hasSetup of [false, true]) {
-    test(`a restart ${hasSetup ? "that repeats a setup runs" : "skips"} the steps of a finally block`, async () => {
+    test(`a restart ${hasSetup ? "with" : "without"} a setup runs the steps of a finally block`, async () => {
       const app = newApp();
       const notes: string[] = [];
       const account = app.workflow("account", async ({ state = { cents: 0 } }: { state?: Account }, ctx) => {
@@ -315,23 +315,12 @@ describe("blocks around serve", () => {
       await app.start();
       for (const total of [1, 2, 3]) expect(await run.request("add")).toBe(total);
       expect((await run.get()).spec.payload).toEqual({ state: { cents: 2 } });
-      expect(notes.splice(0)).toEqual(hasSetup ? ["open", "close", "open"] : []);
+      expect(notes.splice(0)).toEqual(hasSetup ? ["open", "close", "open"] : ["close"]);
       await run.cancel();
       await reaches(run, "canceled");
       expect(notes).toEqual(["close"]);
     });
   }
-
-  test("a loop that swallows the restart parks the run", async () => {
-    const app = newApp();
-    const account = app.workflow("account", async ({ state = { cents: 0 } }: { state?: Account }, ctx) => {
-      for (;;) await ctx.serve(state, { add }, { restartEvery: 1 }).catch(() => {});
-    });
-    const run = await account.submit({});
-    await run.signal("add");
-    await app.start();
-    expect(await bugOf(run)).toContain("catches Restarting");
-  });
 
   test("an undo block parks the run before its first message", async () => {
     const app = newApp();

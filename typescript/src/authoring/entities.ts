@@ -314,6 +314,5 @@ async function serveMessages(entity: Entity, { idle, restartEvery }: ServeOption
     if (isImplied) break;
   }
   warnOfUnhandled(runtime, routes);
-  if (!restarts.needsCleanup) runtime.skipCleanup();
   return ctx.restart(await nextInput(payload, entity.text));
 }

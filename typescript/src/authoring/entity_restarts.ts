@@ -81,15 +81,6 @@ export class EntityRestarts {
     return this.#isWorthwhile && streamBytes === 0;
   }
 
-  /**
-   * Whether the calls in `finally` blocks run at this restart. An app's entity lives on, so they do only if the restart
-   * repeats earlier calls or ends another branch, or if an earlier attempt has begun them.
-   */
-  get needsCleanup(): boolean {
-    const { hasEdition, hasOtherBranches, hasUnasked } = this.runtime;
-    return !hasEdition || !this.#isFirstCall || hasOtherBranches || hasUnasked;
-  }
-
   #isOverdue(): boolean {
     const entries = this.runtime.closedEntries();
     for (const { value } of entries.slice(this.#measured)) this.#journalBytes += jsonBytes(value);

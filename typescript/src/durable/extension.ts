@@ -262,11 +262,6 @@ export class Runtime {
     this.#journal.tell((machine) => machine.tookRequest());
   }
 
-  /** The coming restart passes through `finally` blocks, but their calls throw instead of running. */
-  skipCleanup(): void {
-    this.#journal.restart.skipCleanup();
-  }
-
   /** Whether the function has stayed in memory since an earlier attempt. */
   get isResumed(): boolean {
     return this.#machine.isResumed;

@@ -112,7 +112,6 @@ export class Journal {
     checkName(spec.name);
     const call = new Call(spec);
     const scope = this.scopeFor(call.title);
-    this.restart.checkCall();
     this.#calledAt = performance.now();
     if (this.#isSuspended) this.outside.noteLateCall(call.title);
     this.tell((machine) => machine.call(call, scope));

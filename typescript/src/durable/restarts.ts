@@ -5,9 +5,6 @@ import type { Exit } from "./machine/protocol.js";
 import { SIGNAL_ADVICE } from "./machine/refusals.js";
 import { type Thrown, withdrawal } from "./outcomes.js";
 
-const SKIPPED_CALLS_MAX = 1000;
-const RESTARTING = "the function restarts; a catch block must throw this again";
-
 /** What a restart needs of its journal. The class Journal describes these members. */
 interface RestartJournal {
   readonly machine: Machine;
@@ -27,24 +24,10 @@ export class Restart {
   /** The report of a restart whose cleanup is running. */
   report: Body | undefined;
   #isThrown = false;
-  #skipsCleanup = false;
-  #skippedCalls = 0;
   /** The names of the signals whose waits the restart has ended, by their errors. */
   readonly #endedWaits = new WeakMap<object, string>();
 
   constructor(private readonly journal: RestartJournal) {}
-
-  /** The coming restart lets no further call run. */
-  skipCleanup(): void {
-    this.#skipsCleanup = true;
-  }
-
-  /** Throws in place of a call that the restart skips. */
-  checkCall(): void {
-    if (!this.#skipsCleanup || !this.report) return;
-    if (++this.#skippedCalls <= SKIPPED_CALLS_MAX) throw new Restarting(RESTARTING);
-    this.journal.bug("a loop around ctx.serve, or in its cleanup, catches Restarting; it must throw that again");
-  }
 
   /** The error of an unshielded wait for a signal. The new payload is fixed, so a signal that it took would be lost. */
   endOfWait(name: string): Error {
@@ -66,7 +49,7 @@ export class Restart {
     if (isRepeated) return void this.force("ctx.restart is called again before the function has ended");
     const reject = () => {
       this.#isThrown = true;
-      return Promise.reject(new Restarting(RESTARTING));
+      return Promise.reject(new Restarting("the function restarts; a catch block must throw this again"));
     };
     return {
       [Symbol.toStringTag]: "Promise",

@@ -38,8 +38,6 @@ from .values import Outcome, result_of
 _LATE_CALLS_MAX = 1000  # of one branch, after the function's end
 _NO_ARGUMENTS = fingerprint((), {})
 
-_SKIPPED_CALLS_MAX = 1000
-
 
 class Caller:
     """Chooses the driver of each call: that of the running event loop, or else the calling thread."""
@@ -60,7 +58,6 @@ class Caller:
         self._reads: dict[Call, Read] = {}
         self._late_calls: Counter[object] = Counter()
         self._skipped_calls = 0
-        self._skips_cleanup = False
         self._guards = GuardOrder()
         journal.before_unwinding(self._prepare_unwinding)
 
@@ -190,10 +187,6 @@ class Caller:
         handles = [Started(self.journal, call, self._reads[call]) for call in left]
         return self.group(handles, functools.partial(all_values, False), is_all=True) if handles else None
 
-    def skip_cleanup(self) -> None:
-        """The coming restart lets no further call run."""
-        self._skips_cleanup = True
-
     def restart(self, report: Mapping[str, Any], payload: Any, *, can_close: bool) -> NoReturn:
         """See :meth:`Machine.restart`."""
         journal, driver = self.journal, self.driver()
@@ -270,11 +263,6 @@ class Caller:
             if not self.journal.policy.restart_cleans_up and self._skipped_calls <= WARNINGS_MAX:
                 self.journal.warn(f"ctx.restart skips the {what}; make that call before the restart, or use @workflow")
             raise
-        if self._skips_cleanup and (restart := self.journal.restart) is not None:
-            self._skipped_calls += 1
-            if self._skipped_calls > _SKIPPED_CALLS_MAX:
-                self.journal.note(USAGE, "a loop around ctx.serve, or in its cleanup, must not catch Restarted")
-            self.journal.unwind(Restarted(restart.payload))
 
     def _warn_of_missed_suspension(self) -> None:
         """Call where a plain function goes on as usual. The future of a thread hands over any exception as a value."""

@@ -255,10 +255,6 @@ class Runtime:
         with self._journal as machine:
             return list(machine.signals.untaken())
 
-    def skip_cleanup(self) -> None:
-        """The coming restart passes through ``finally`` blocks, but their calls raise instead of running."""
-        self._caller.skip_cleanup()
-
     def expect_requests(self) -> None:
         """A bug then parks the run even if it has recorded nothing, so that it keeps its key."""
         with self._journal as machine:

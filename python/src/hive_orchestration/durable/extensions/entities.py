@@ -195,8 +195,6 @@ class _Entity:
     def _restart(self) -> Script:
         yield from self._shield.stop_work()
         state = json.loads(self._state.encode())  # a branch may have changed it since the message
-        if self._restarts is not None and not self._restarts.needs_cleanup():
-            self._runtime.skip_cleanup()
         self._ctx.restart(Verbatim({**json.loads(self._payload), PARAMETER: state}))
 
     def _start_wait(self, name: str) -> Any:

@@ -78,12 +78,6 @@ class EntityRestarts:
         is_due = runtime.is_version_draining and self._next_number() == math.inf
         return name if is_due or runtime.is_unasked(Key(SLEEP, name, 1)) else ""
 
-    def needs_cleanup(self) -> bool:
-        """Whether the calls in ``finally`` blocks run at this restart. An app's entity lives on, so they do only if the
-        restart repeats earlier calls or ends another branch, or if an earlier attempt has begun them."""
-        runtime = self._runtime
-        return runtime.has_entries_ahead or not (runtime.has_edition and self._is_first_call and runtime.is_alone)
-
     def _has_work_ended(self) -> bool:
         return not self._work.has_branches and all(
             self._runtime.closed_entry(call.key) for call in self._work.unawaited
