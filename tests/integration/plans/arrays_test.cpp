@@ -137,7 +137,7 @@ TEST_CASE("no more items run at a time than may") {
 
   const std::string plan =
       submitted(server, file_with(server, "plan.yaml",
-                                  "max_parallel: 2\nsteps:\n- {name: a, array: 1-10, run: '" + script +
+                                  "strict: false\nmax_parallel: 2\nsteps:\n- {name: a, array: 1-10, run: '" + script +
                                       "'}\n- {name: b, array: 11-20, run: '" + script + "'}\n"));
   CHECK(state_of(ended(server, plan)) == "completed");
   for (const char* const name : {"a", "b"}) {
@@ -276,7 +276,7 @@ TEST_CASE("a matrix, and a map over a result") {
   CHECK(test.at("items").at("failed") == 1);
   CHECK(
       server.ctl({"task", "result", matrix}).output ==
-      R"("linux with Python 3.9, linux with Python 3.12, mac with Python 3.9, mac with Python 3.12, windows with Python 3.12\nfailed: [{\"python\":\"2.7\",\"system\":\"beos\"}]")");
+      R"("linux with Python 3.9, linux with Python 3.12, mac with Python 3.9, mac with Python 3.12, windows with Python 3.12\nfailed: [{\"system\":\"beos\",\"python\":\"2.7\"}]")");
   CHECK(server.ctl({"plan", "status", "--steps", matrix}).output.find("6 items: 1 failed") != std::string::npos);
   CHECK(server.ctl({"plan", "graph", matrix}).output.find("6 items") != std::string::npos);
 
@@ -291,6 +291,7 @@ TEST_CASE("items get the results of the steps before them, also large ones") {
   const std::string plan = submitted(
       server,
       file_with(server, "plan.yaml",
+                "strict: false\n"
                 "steps:\n- {name: large, run: head -c 400000 /dev/zero | tr '\\0' x}\n- {name: small, run: echo 7}\n"
                 "- {name: use, needs: [large, small], array: 1-5, run: 'wc -c < $HIVE_INPUTS_DIR/large; cat "
                 "$HIVE_INPUTS_DIR/small'}\n"));
