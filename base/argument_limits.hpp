@@ -2,8 +2,8 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <utility>
 
+#include "base/thread_setting.hpp"
 #include "hive/v1/definition.pb.h"
 #include "hive/v1/plan_api.pb.h"
 #include "hive/v1/schedule.pb.h"
@@ -16,29 +16,11 @@ constexpr std::size_t plan_arguments_bytes_max = 8UL << 20U;
 constexpr std::size_t inline_arguments_bytes_max = 64UL << 10U;
 
 /// Chooses the limit of a rules level for its thread while it lives. Without a scope, large arguments are allowed.
-class large_arguments_scope {
- public:
-  explicit large_arguments_scope(bool is_allowed) : outer_(std::exchange(flag(), is_allowed)) {}
-  large_arguments_scope(const large_arguments_scope&) = delete;
-  large_arguments_scope& operator=(const large_arguments_scope&) = delete;
-  large_arguments_scope(large_arguments_scope&&) = delete;
-  large_arguments_scope& operator=(large_arguments_scope&&) = delete;
-  ~large_arguments_scope() { flag() = outer_; }
-
-  [[nodiscard]] static bool is_allowed() { return flag(); }
-
- private:
-  static bool& flag() {
-    thread_local bool is_allowed = true;
-    return is_allowed;
-  }
-
-  bool outer_;
-};
+using large_arguments_scope = thread_setting<struct large_arguments_tag, true>;
 
 /// Whether arguments of this size get rows of their own, and a wider budget for expressions.
 inline bool are_large_arguments(std::size_t bytes) {
-  return bytes > inline_arguments_bytes_max && large_arguments_scope::is_allowed();
+  return bytes > inline_arguments_bytes_max && large_arguments_scope::current();
 }
 
 /// Whether requests of this type carry arguments, and so may exceed the usual size of a request.

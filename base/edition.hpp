@@ -1,8 +1,8 @@
 #pragma once
 
 #include <cstdint>
-#include <utility>
 
+#include "base/thread_setting.hpp"
 #include "base/wording.hpp"
 
 namespace hive {
@@ -19,24 +19,16 @@ enum class edition : std::uint32_t {
 /// Sets the edition of its thread while it lives. Without a scope, the newest edition applies.
 class edition_scope {
  public:
-  explicit edition_scope(edition chosen) : outer_(std::exchange(chosen_edition(), chosen)) {}
+  explicit edition_scope(edition chosen) : chosen_(chosen) {}
   explicit edition_scope(std::uint32_t stored) : edition_scope(static_cast<edition>(stored)) {}
-  edition_scope(const edition_scope&) = delete;
-  edition_scope& operator=(const edition_scope&) = delete;
-  edition_scope(edition_scope&&) = delete;
-  edition_scope& operator=(edition_scope&&) = delete;
-  ~edition_scope() { chosen_edition() = outer_; }
 
   /// A command below rules level 20 always has the first edition.
-  [[nodiscard]] static edition current() { return wording_scope::is_level_19() ? edition::first : chosen_edition(); }
+  [[nodiscard]] static edition current() { return wording_scope::current() ? edition::first : setting::current(); }
 
  private:
-  static edition& chosen_edition() {
-    thread_local edition chosen = edition::second;
-    return chosen;
-  }
+  using setting = thread_setting<edition_scope, edition::second>;
 
-  edition outer_;
+  setting chosen_;
 };
 
 inline bool has_second_edition() { return edition_scope::current() >= edition::second; }

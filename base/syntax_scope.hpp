@@ -1,6 +1,6 @@
 #pragma once
 
-#include <utility>
+#include "base/thread_setting.hpp"
 
 namespace hive {
 
@@ -14,26 +14,8 @@ namespace hive {
 ///
 /// This scope chooses the behavior of level 20 for its thread while it lives. The changes follow the rules level, so
 /// plans do not store them as an edition.
-class level_20_syntax_scope {
- public:
-  explicit level_20_syntax_scope(bool is_active) : outer_(std::exchange(flag(), is_active)) {}
-  level_20_syntax_scope(const level_20_syntax_scope&) = delete;
-  level_20_syntax_scope& operator=(const level_20_syntax_scope&) = delete;
-  level_20_syntax_scope(level_20_syntax_scope&&) = delete;
-  level_20_syntax_scope& operator=(level_20_syntax_scope&&) = delete;
-  ~level_20_syntax_scope() { flag() = outer_; }
+using level_20_syntax_scope = thread_setting<struct level_20_syntax_tag, false>;
 
-  [[nodiscard]] static bool is_active() { return flag(); }
-
- private:
-  static bool& flag() {
-    thread_local bool is_active = false;
-    return is_active;
-  }
-
-  bool outer_;
-};
-
-inline bool has_newer_syntax() { return !level_20_syntax_scope::is_active(); }
+inline bool has_newer_syntax() { return !level_20_syntax_scope::current(); }
 
 }  // namespace hive

@@ -122,7 +122,7 @@ class json_reader {
   const budget& cost_;
   bool is_stored_;
   bool keeps_spelling_ = has_second_edition();
-  bool keeps_key_order_ = key_order_scope::is_active();
+  bool keeps_key_order_ = key_order_scope::current();
   std::uint64_t bytes_ = 0;
 };
 

@@ -47,7 +47,7 @@ result<expr::value> parse_large_argument(const table_reader& tables, std::uint64
   thread_local argument_memo memo;
   const v1::LargeArgument& argument = spec.large_arguments(index);
   std::string content = argument.digest() + std::to_string(edition_number());
-  if (expr::key_order_scope::is_active()) content += " ordered";
+  if (expr::key_order_scope::current()) content += " ordered";
   expr::spellings spellings;
   for (const v1::Label& spelling : spec.number_spellings()) {
     if (spelling.key() == argument.name() && spellings.add(spelling.value())) content += " " + spelling.value();

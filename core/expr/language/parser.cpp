@@ -306,7 +306,7 @@ class parser {
     made.called = find_function(name.text);
     if (made.called == nullptr) {
       // Level 19 stores this message, so only a node that checks a request may give the better hint.
-      const bool is_newer = !wording_scope::is_level_19() && is_newer_function(name.text);
+      const bool is_newer = !wording_scope::current() && is_newer_function(name.text);
       const std::string hint = is_newer ? " until all nodes of the cluster are upgraded" : suggest_function(name.text);
       return refuse_at(name.place, "there is no function '" + std::string{cut_utf8(name.text, 64)} + "'" + hint);
     }
