@@ -1,14 +1,17 @@
 """The connections of async calls, against servers that stall, hang up or misbehave."""
 
 import asyncio
+import gzip
 import socket
+import zlib
 from contextlib import suppress
 
+import aiohttp
 import pytest
 from waiting_for import SECONDS
 
-from hive_orchestration import Client
-from hive_orchestration.errors import UnavailableError
+from hive_orchestration import Client, Hive, task
+from hive_orchestration.errors import InternalError, UnavailableError
 from hive_orchestration.messages.exchange import Request
 from hive_orchestration.transport import asynchronous, loop_connection
 from hive_orchestration.transport.retries import NotReachedError
@@ -36,8 +39,8 @@ class Server:
         writer.close()
         self.ended.put_nowait(writer)
 
-    def ask(self, timeout=SECONDS):
-        return asyncio.ensure_future(self.connections.send_to(self.url, Request("GET", "/"), timeout))
+    def ask(self, timeout=SECONDS, method="GET", wait=0):
+        return asyncio.ensure_future(self.connections.send_to(self.url, Request(method, "/", wait=wait), timeout))
 
     async def exchange(self, response=OK, *, hangs_up=False):
         call = self.ask()
@@ -48,12 +51,12 @@ class Server:
         return (await call).body
 
 
-def run(scenario, host="127.0.0.1"):
+def run(scenario, host="127.0.0.1", *, has_edition=True):
     async def main():
         server = Server()
         listener = await asyncio.start_server(server.serve, "127.0.0.1", 0)
         server.url = f"http://{host}:{listener.sockets[0].getsockname()[1]}"
-        server.connections = Client(server.url, token="").here().connections
+        server.connections = Client(server.url, token="").here(has_edition=has_edition).connections
         try:
             await asyncio.wait_for(scenario(server), SECONDS)
         finally:
@@ -176,16 +179,88 @@ def test_silent_and_refusing_addresses_of_a_host_are_skipped(refusal):
     run(scenario, "localhost")
 
 
-def test_a_login_in_the_url_becomes_a_header():
+@pytest.mark.parametrize("has_edition", [False, True])
+def test_long_polls_leave_connections_for_other_calls(monkeypatch, has_edition):
+    monkeypatch.setattr(asynchronous, "_CONNECTIONS_MAX", 1)
+
+    async def scenario(server):
+        polls = [(server.ask(method=method, wait=10), await server.requests.get()) for method in ("GET", "POST")]
+        with pytest.raises(UnavailableError, match="all 1 connections of this client"):
+            await server.ask(0.01, wait=10)
+        assert await server.exchange() == b"ok"
+        for call, (_, writer) in polls:
+            writer.write(OK)
+            assert (await call).body == b"ok"
+
+    run(scenario, has_edition=has_edition)
+
+
+@pytest.mark.parametrize("has_edition", [False, True])
+def test_only_async_calls_send_the_login_of_a_url(has_edition):
+    async def scenario(server):
+        await server.exchange()
+        assert b"\r\nAuthorization: Basic YWRhOmFAYg==\r\n" in server.head
+        client = Client(server.url, token="")
+        server.ask = lambda: asyncio.ensure_future(asyncio.to_thread(client.blocking.send, Request("GET", "/")))
+        await server.exchange()
+        client.close()
+        assert b"authorization" not in server.head.lower()
+
+    run(scenario, "ada:a%40b@127.0.0.1", has_edition=has_edition)
+
+
+def encoded(encoding, body):
+    return HEAD + b"Content-Encoding: %b\r\nContent-Length: %d\r\n\r\n%b" % (encoding, len(body), body)
+
+
+@pytest.mark.parametrize("has_edition", [False, True])
+def test_a_proxy_may_compress_unasked(has_edition):
+    async def scenario(server):
+        assert await server.exchange(encoded(b"gzip", gzip.compress(b"ok"))) == b"ok"
+        assert await server.exchange(encoded(b"deflate", zlib.compress(b"ok"))) == b"ok"
+
+    run(scenario, has_edition=has_edition)
+
+
+def test_the_error_for_an_unknown_compression_points_to_the_proxy():
     async def scenario(server):
         call = server.ask()
-        head, writer = await server.requests.get()
-        writer.write(OK)
-        await call
-        assert b"\r\nhost: 127.0.0.1:" in head
-        assert b"\r\nAuthorization: Basic YWRhOmFAYg==\r\n" in head
+        _, writer = await server.requests.get()
+        writer.write(encoded(b"br", b"\x8b\x00\x80{}\x03"))
+        with pytest.raises(InternalError, match="no proxy compresses"):
+            (await call).json()
 
-    run(scenario, "ada:a%40b@127.0.0.1")
+    run(scenario)
+
+
+@pytest.mark.parametrize(
+    "call",
+    [
+        lambda function: function.submit_async(1),
+        lambda function: function.map_async([1]),
+        lambda function: function.keyed("key", 1).signal("name"),
+        lambda function: function.keyed("key", 1).request("name"),
+        lambda function: function.handle("task-1").result_async(),
+    ],
+)
+def test_a_mock_of_aiohttp_misses_only_the_calls_of_an_app_even_on_a_shared_client(monkeypatch, call):
+    async def refuse(*_, **__):
+        raise InternalError("mocked")
+
+    def echo(number):
+        return number
+
+    monkeypatch.setattr(aiohttp.ClientSession, "_request", refuse)
+
+    async def scenario(server):
+        app = Hive("shop", edition=2027, url=server.url, token="")
+        sending = asyncio.ensure_future(call(app.task(echo)))
+        await server.requests.get()
+        with pytest.raises(InternalError, match="mocked"):
+            await call(task(echo).with_options(client=app.client))
+        sending.cancel()
+
+    run(scenario)
 
 
 def test_a_proxy_gets_its_cookies_back_and_the_usual_headers():
@@ -199,7 +274,6 @@ def test_a_proxy_gets_its_cookies_back_and_the_usual_headers():
         assert b"\r\ncookie: node=a; zone=1\r\n" in server.head
         await server.exchange()
         assert b"\r\ncookie: node=d\r\n" in server.head
-        assert {cookie.key for cookie in (await server.connections.session()).cookie_jar} == {"node", "other"}
 
     run(scenario, "localhost")
 

@@ -63,6 +63,8 @@ class _OwnClient(Client):
 class _CheckedMessaging(Messaging):
     """Refuses the values that ``ctx.send`` refuses."""
 
+    _has_edition = True
+
     def _message(self, name: str, value: Any, idempotency_key: str, *, is_request: bool) -> Message:
         check_losses(value, f"the message {name}")
         return super()._message(name, value, idempotency_key, is_request=is_request)

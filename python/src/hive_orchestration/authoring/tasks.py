@@ -176,8 +176,9 @@ class TaskFunction(Generic[P, Returned, Result]):
         if submit_hook_async is not None:
             return await submit_hook_async(self, spec)
         client = self._sender()
+        part = client.here(has_edition=self.durable.has_edition)
         with clock or SubmitClock(self.submit_timeout):
-            return self.handle((await client.here().creator.create(spec)).task_id, client)
+            return self.handle((await part.creator.create(spec)).task_id, client)
 
     def map(self, *iterables: Iterable[Any]) -> List[Handle[Result]]:
         """A task for each element, as the builtin ``map`` makes a call for each; all are created together."""
@@ -197,8 +198,9 @@ class TaskFunction(Generic[P, Returned, Result]):
         if submit_hook_async is not None:
             return [await submit_hook_async(self, spec) for spec in specs]
         client = self._sender()
+        part = client.here(has_edition=self.durable.has_edition)
         with clock:
-            return await client.here().run(handles_of(specs, functools.partial(self.handle, client=client)))
+            return await part.run(handles_of(specs, functools.partial(self.handle, client=client)))
 
     def handle(self, task_id: str, client: Optional[Client] = None) -> Handle[Result]:
         """The handle of an existing task of this function, whose result has the annotated type."""

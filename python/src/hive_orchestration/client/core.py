@@ -33,7 +33,7 @@ class ClientCore(Calls):
         self.settings = settings
         self.is_blocking = is_blocking
         self._nodes = Nodes(self.settings.urls)
-        self._loops: dict[asyncio.AbstractEventLoop, LoopPart] = {}
+        self._loops: dict[tuple[asyncio.AbstractEventLoop, bool], LoopPart] = {}
         self._begin()
         renew_in_children(self)
 
@@ -46,14 +46,16 @@ class ClientCore(Calls):
         """Closes the connections of blocking calls. Those of an event loop close when it ends."""
         self.blocking.close()
 
-    def here(self) -> LoopPart:
-        """The part of this client that belongs to the running event loop."""
-        loop = asyncio.get_running_loop()
-        part = self._loops.get(loop)
+    def here(self, *, has_edition: bool = False) -> LoopPart:
+        """The part of this client that belongs to the running event loop. The calls of apps have their own."""
+        key = asyncio.get_running_loop(), has_edition
+        part = self._loops.get(key)
         if part is None:
-            for ended in [known for known in self._loops if known.is_closed()]:  # without having closed its connections
-                del self._loops[ended]
-            part = self._loops[loop] = LoopPart(self.settings, self._nodes, lambda: self._loops.pop(loop, None))
+            for known in list(self._loops):
+                if known[0].is_closed():  # without having closed its connections
+                    self._loops.pop(known, None)
+            part = LoopPart(self.settings, self._nodes, lambda: self._loops.pop(key, None), has_edition=has_edition)
+            self._loops[key] = part
         return part
 
     def run(self, steps: Steps[T]) -> T:
@@ -71,6 +73,8 @@ class ClientCore(Calls):
         steps: Steps[Any],
         then: Callable[[Any], Steps[Any]] | None = None,
         if_dropped: Steps[Any] | None = None,
+        *,
+        has_edition: bool = False,
     ) -> Any:
         """Like :meth:`run`, with ``steps`` inside a time limit. ``then`` continues with their value, outside it.
 
@@ -82,9 +86,10 @@ class ClientCore(Calls):
                 return self.blocking.run(limited)
 
         async def run_here() -> Any:
+            connections = self.here(has_edition=has_edition).connections
             with limit:
-                value = await self.here().run(steps)
-            return value if then is None else await self.here().run(then(value))
+                value = await connections.run(steps)
+            return value if then is None else await connections.run(then(value))
 
         if not self._blocks():
             return LazyCall(run_here(), lambda: None if if_dropped is None else partial(run_blocking, if_dropped))

@@ -69,8 +69,9 @@ class Handle(Messaging, Generic[T]):
         if self._may_be_retried():
             await self.client.here().run(self._notice_retry())
         if self.ended is None:
+            waiter = self.client.here(has_edition=self._has_edition).waiter
             try:
-                self.ended = await asyncio.wait_for(self.client.here().waiter.end_of(self.task_id), timeout)
+                self.ended = await asyncio.wait_for(waiter.end_of(self.task_id), timeout)
             except asyncio.TimeoutError:
                 raise DeadlineExceededError(f"{self.task_id} did not finish within {timeout:g} s") from None
         if lacks_items(self.ended):

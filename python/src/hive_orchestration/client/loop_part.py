@@ -7,6 +7,7 @@ from typing import Callable, TypeVar
 from ..files.renewal import renewal_for
 from ..messages.exchange import Steps
 from ..transport.asynchronous import AsyncConnections
+from ..transport.direct import DirectConnections
 from ..transport.retries import Nodes
 from ..transport.settings import Settings
 from .creating import AsyncCreator
@@ -18,8 +19,9 @@ T = TypeVar("T")
 class LoopPart:
     """What a client has on one event loop: connections, creates and waits that travel together."""
 
-    def __init__(self, settings: Settings, nodes: Nodes, closed: Callable[[], object]) -> None:
-        self.connections = AsyncConnections(settings, nodes, closed, preparation=renewal_for)
+    def __init__(self, settings: Settings, nodes: Nodes, closed: Callable[[], object], *, has_edition: bool) -> None:
+        kind = DirectConnections if has_edition else AsyncConnections
+        self.connections = kind(settings, nodes, closed, preparation=renewal_for)
         self.creator = AsyncCreator(self.connections.run)
         self.waiter = Waiter(self.connections.run)
 

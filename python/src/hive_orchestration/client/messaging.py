@@ -26,6 +26,7 @@ class Messaging:
 
     client: ClientCore
     _submit_timeout: float | None = None
+    _has_edition = False
 
     def request(
         self,
@@ -91,6 +92,7 @@ class Messaging:
             is_request=is_request,
             new_start=self._new_start,
             submit_timeout=self._submit_timeout,
+            has_edition=self._has_edition,
         )
 
 

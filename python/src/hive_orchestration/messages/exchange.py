@@ -86,7 +86,7 @@ class Reply:
         except ValueError:
             raise InternalError(
                 "the response is not valid JSON",
-                next_step="check that the URL points to a node's HTTP API",
+                next_step="check that the URL points to a node's HTTP API, and that no proxy compresses its responses",
             ) from None
 
 

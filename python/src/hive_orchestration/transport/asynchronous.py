@@ -1,15 +1,12 @@
-"""Carries requests without blocking. Event streams use aiohttp."""
+"""Carries requests over aiohttp, without blocking."""
 
 from __future__ import annotations
 
 import asyncio
 import functools
-import ssl
 import time
-from collections import OrderedDict, deque
-from contextlib import suppress
-from http.cookies import CookieError, SimpleCookie
-from typing import Any, AsyncGenerator, AsyncIterator, Callable, Deque, Dict, Optional, Tuple, TypeVar
+from collections import OrderedDict, defaultdict
+from typing import Any, AsyncGenerator, AsyncIterator, Callable, Dict, Optional, TypeVar
 
 import aiohttp
 from yarl import URL
@@ -17,27 +14,49 @@ from yarl import URL
 from ..base.time_limit import current_deadline, seconds_until
 from ..errors import HiveError, UnavailableError
 from ..messages.event_models import Event
-from ..messages.exchange import Reply, Request, Steps, reply_or_error
+from ..messages.exchange import CALL_ID_HEADER, Reply, Request, Steps, reply_or_error
 from .calls import Preparation
 from . import in_process
 from .credentials import Credentials
 from .event_stream import SILENCE_SECONDS, EventParser
-from .http_messages import request_text
-from .loop_connection import LoopConnection, connect
 from .retries import Nodes, NotReachedError, Tries, untrusted_node
 from .settings import Settings
 
 T = TypeVar("T")
 
 _CONNECTIONS_MAX = 256
+_CACHED_URLS_MAX = 16
 _CONNECT_SECONDS = 10.0
 _ROUNDS_TO_NOTICE = 3
 """After so many rounds a loop that was held up knows which connections have ended: it reads the end, closes, and
 tells. What must not be sent twice should not go out on one of those."""
-_PROXY_HEADERS = "accept: */*\r\naccept-encoding: identity\r\n"
-"""Without these, a proxy may refuse the request, or compress the response."""
 
-Opened = Tuple[LoopConnection, Credentials]
+
+class _Lane:
+    """The requests that share ``_CONNECTIONS_MAX`` connections."""
+
+    def __init__(self) -> None:
+        self._request_count = 0  # including those that wait for a turn
+        self.turns: OrderedDict[asyncio.Future[None], None] = OrderedDict()
+
+    def enter(self) -> Optional[asyncio.Future[None]]:
+        """The turn that a new request must await, if the lane is full. Pass the result to :meth:`leave`."""
+        self._request_count += 1
+        if self._request_count <= _CONNECTIONS_MAX:
+            return None
+        turn = asyncio.get_running_loop().create_future()
+        self.turns[turn] = None
+        return turn
+
+    def leave(self, turn: Optional[asyncio.Future[None]]) -> None:
+        """A request has ended. Unless it was still waiting, the first one that waits takes its place."""
+        self._request_count -= 1
+        if turn is not None and turn in self.turns:
+            del self.turns[turn]
+        elif self.turns:
+            following, _ = self.turns.popitem(last=False)
+            if not following.done():  # a canceled request is about to pass its turn on
+                following.set_result(None)
 
 
 class AsyncConnections:
@@ -60,12 +79,9 @@ class AsyncConnections:
         self._preparation = preparation
         self._closed = closed
         self._session: Optional[aiohttp.ClientSession] = None
-        self._cookies: Optional[aiohttp.CookieJar] = None
         self._life = self._live()
-        self._has_begun = self._is_closed = False
-        self._idle: Dict[str, Deque[Opened]] = {url: deque() for url in nodes.urls}
-        self._request_count = 0  # including those that wait for a turn
-        self._turns: OrderedDict[asyncio.Future[None], None] = OrderedDict()
+        self._has_begun = self._is_misrouted = False
+        self._lanes: Dict[str, _Lane] = defaultdict(_Lane)
 
     async def run(self, steps: Steps[T]) -> T:
         """Sends each request of ``steps`` in turn and returns their value."""
@@ -110,83 +126,54 @@ class AsyncConnections:
 
     async def send_to(self, url: str, request: Request, timeout: float) -> Reply:
         """One try at one node, within ``timeout`` seconds."""
-        ends_at, turn, connection = time.monotonic() + timeout, None, None
-        self._request_count += 1
+        ends_at = time.monotonic() + timeout
+        # Long polls must not hold up short requests. Nor must readers (GET) hold up messages and results (POST).
+        lane = self._lanes[request.method if request.wait else ""]
+        turn = lane.enter()
         try:
-            if self._request_count > _CONNECTIONS_MAX:
-                turn = asyncio.get_running_loop().create_future()
-                self._turns[turn] = None
+            if turn is not None:
                 await asyncio.wait_for(turn, timeout)
-            connection, credentials = self._take_idle(url) or await self._connect(url, seconds_until(ends_at))
-            text = request_text(url, request, credentials, _PROXY_HEADERS + self._cookie_header(url + request.path))
-            status, headers, body = await connection.exchange(text, seconds_until(ends_at))
+            return await self._exchange(url, request, ends_at)
+        except HiveError:  # DeadlineExceededError is a TimeoutError too
+            raise
         except asyncio.TimeoutError:
-            if turn in self._turns:
+            if turn in lane.turns:
                 raise UnavailableError(
-                    f"all {_CONNECTIONS_MAX} connections of this client on this event loop are in use",
-                    next_step="each stream reader and each waiting call holds one, so spread them over more clients",
+                    f"all {_CONNECTIONS_MAX} connections of this client for such calls are in use",
+                    next_step="each call holds one until its answer comes, so spread the calls over more clients",
                 ) from None
             raise UnavailableError(f"no answer from {url} within {timeout:.1f} s") from None
-        except ssl.CertificateError as failure:
-            raise untrusted_node(url, failure) from None
-        except OSError as failure:
-            if connection is None:
-                raise NotReachedError(f"no connection to {url}: {failure}") from None
-            raise UnavailableError(f"lost the connection to {url}: {failure}") from None
         finally:
-            self._end_turn(turn)
-        if "set-cookie" in headers:
-            self._store_cookies(url + request.path, headers["set-cookie"])
-        outcome = reply_or_error(status, headers, body)
-        is_misrouted = isinstance(outcome, HiveError) and outcome.is_from_proxy
-        if is_misrouted or self._is_closed:  # a balancer may lead a new connection to a node
-            connection.close()
-        else:
-            self._idle[url].append((connection, credentials))
-        return self._settings.credentials.accept(outcome, credentials, request.path)
+            lane.leave(turn)
 
-    def _cookie_header(self, target: str) -> str:
-        if self._cookies is None or not (cookies := self._cookies.filter_cookies(URL(target, encoded=True))):
-            return ""
-        pairs = "; ".join(f"{name}={cookie.coded_value}" for name, cookie in sorted(cookies.items()))
-        return f"cookie: {pairs}\r\n"
+    async def _exchange(self, url: str, request: Request, ends_at: float) -> Reply:
+        """Raises HiveError, or ``asyncio.TimeoutError`` at ``ends_at``."""
+        timeout = seconds_until(ends_at)
+        asking = self._ask_aiohttp(url, request, timeout)
+        # aiohttp rounds long timeouts up to a whole second.
+        return await (asking if current_deadline() is None else asyncio.wait_for(asking, timeout))
 
-    def _store_cookies(self, target: str, lines: str) -> None:
-        for line in lines.split("\n"):
-            with suppress(CookieError):
-                self._cookie_jar().update_cookies(SimpleCookie(line), URL(target, encoded=True))
-
-    def _cookie_jar(self) -> aiohttp.CookieJar:
-        """A node sets no cookies, but a load balancer may route by them."""
-        if self._cookies is None:
-            self._cookies = aiohttp.CookieJar()
-        return self._cookies
-
-    def _end_turn(self, turn: Optional[asyncio.Future[None]]) -> None:
-        """A request has ended. Unless it was still waiting, the first one that waits takes its place."""
-        self._request_count -= 1
-        if turn is not None and turn in self._turns:
-            del self._turns[turn]
-        elif self._turns:
-            following, _ = self._turns.popitem(last=False)
-            if not following.done():  # a canceled request is about to pass its turn on
-                following.set_result(None)
-
-    def _take_idle(self, url: str) -> Optional[Opened]:
-        idle, current = self._idle[url], self._settings.credentials.current()
-        while len(idle) > 1 and not idle[0][0].is_usable():  # left over from a burst
-            idle.popleft()[0].close()
-        while idle:
-            connection, credentials = idle.pop()
-            if credentials is current and connection.is_usable():
-                return connection, credentials
-            connection.close()
-        return None
-
-    async def _connect(self, url: str, timeout: float) -> Opened:
-        await self._begin_life()
+    async def _ask_aiohttp(self, url: str, request: Request, timeout: float) -> Reply:
+        session = self._session or await self.session()
+        target = _parsed_url(url + request.path)
+        limit = aiohttp.ClientTimeout(total=timeout)
         credentials = self._settings.credentials.current()
-        return await connect(url, credentials.tls, timeout), credentials
+        shown = _shown(credentials, **({CALL_ID_HEADER: request.call_id} if request.call_id else {}))
+        if self._is_misrouted:  # a balancer may lead a new connection to a node
+            shown["headers"]["Connection"] = "close"
+        try:
+            async with session.request(
+                request.method, target, data=request.body, timeout=limit, allow_redirects=False, **shown
+            ) as response:
+                outcome = reply_or_error(response.status, response.headers, await response.read())
+        except aiohttp.ClientConnectorCertificateError as failure:
+            raise untrusted_node(url, failure.certificate_error) from None
+        except aiohttp.ClientConnectorError as failure:
+            raise NotReachedError(f"no connection to {url}: {failure}") from None
+        except aiohttp.ClientError as failure:
+            raise UnavailableError(f"lost the connection to {url}: {failure or type(failure).__name__}") from None
+        self._is_misrouted = isinstance(outcome, HiveError) and outcome.is_from_proxy
+        return self._settings.credentials.accept(outcome, credentials, request.path)
 
     async def events(self, url: str, path: str, opened: Callable[[Callable[[], object]], None]) -> AsyncIterator[Event]:
         """Server-sent events as they come. Raises UnavailableError at the end of the connection. ``opened`` is told
@@ -213,10 +200,9 @@ class AsyncConnections:
         raise UnavailableError("the node closed the event stream")
 
     async def session(self) -> aiohttp.ClientSession:
-        """The connections of event streams, opened at the first call."""
+        """aiohttp's connections, opened at the first call. The lanes limit their number."""
         if self._session is None:
-            connector = aiohttp.TCPConnector(limit=_CONNECTIONS_MAX)
-            self._session = aiohttp.ClientSession(connector=connector, cookie_jar=self._cookie_jar())
+            self._session = aiohttp.ClientSession(connector=aiohttp.TCPConnector(limit=0))
             await self._begin_life()
         return self._session
 
@@ -229,13 +215,18 @@ class AsyncConnections:
         try:
             yield
         finally:
-            self._is_closed = True
             self._closed()
-            for idle in self._idle.values():
-                while idle:
-                    idle.pop()[0].close()
-            if self._session is not None:
-                await self._session.close()
+            await self._close()
+
+    async def _close(self) -> None:
+        if self._session is not None:
+            await self._session.close()
+
+
+@functools.lru_cache(maxsize=_CACHED_URLS_MAX)
+def _parsed_url(text: str) -> URL:
+    """A URL remembers the parts that aiohttp has asked for."""
+    return URL(text, encoded=True)
 
 
 def _shown(credentials: Credentials, **headers: str) -> Dict[str, Any]:

@@ -90,13 +90,13 @@ class HttpConnection:
         """Sends a request, head and body, and returns status, headers and body of the answer, within ``timeout``
         seconds. Without ``is_total``, each part of the answer has that time."""
         self._ends_at = time.monotonic() + timeout if is_total else None
-        status, headers = self.begin(request, timeout)
+        self.begin(request, timeout)
         response = self._response
         while not response.is_complete:
             self._receive()
         self._ends_at = None
         self._is_kept = response.keeps_connection
-        return status, headers, response.take_body()
+        return response.whole()
 
     def begin(self, request: bytes, silence: float) -> Tuple[int, Headers]:
         """The same up to the headers; :meth:`read_body` must follow. ``silence``: seconds without a byte after which it

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-import base64
 import functools
+import zlib
 from collections.abc import Generator, Mapping
-from urllib.parse import unquote, urlsplit
+from contextlib import suppress
+from urllib.parse import urlsplit
 
 from ..messages.exchange import CALL_ID_HEADER, Request
 from .credentials import Credentials
@@ -14,6 +15,7 @@ RECEIVE_BYTES = 64 * 1024  # malloc keeps buffers of this size, and maps larger 
 PORTS = {"http": 80, "https": 443}
 
 _HEAD_BYTES_MAX = 64 * 1024
+_GZIP_OR_DEFLATE = 32 + zlib.MAX_WBITS
 _CACHED_HEADS_MAX = 256
 _CACHED_URLS_MAX = 16
 
@@ -40,13 +42,9 @@ def request_text(url: str, request: Request, credentials: Credentials, more_head
 
 @functools.lru_cache(maxsize=_CACHED_URLS_MAX)
 def _fixed_parts(url: str, credentials: Credentials) -> tuple[str, str]:
-    """The path prefix and the header lines of every request. A user and password in the URL are for a proxy."""
+    """The path prefix and the header lines of every request."""
     address = urlsplit(url)
-    lines = f"host: {address.netloc.rpartition('@')[2]}\r\n{credentials.header_lines}"
-    if address.username is not None and not credentials.token:
-        login = unquote(f"{address.username}:{address.password or ''}")
-        lines += f"Authorization: Basic {base64.b64encode(login.encode('latin-1', 'replace')).decode()}\r\n"
-    return address.path, lines
+    return address.path, f"host: {address.netloc.rpartition('@')[2]}\r\n{credentials.header_lines}"
 
 
 class ResponseParser:
@@ -79,6 +77,14 @@ class ResponseParser:
         body = b"".join(self._pieces)
         self._pieces.clear()
         return body
+
+    def whole(self) -> tuple[int, Headers, bytes]:
+        """The status, headers and body of a complete response. A proxy may have compressed the body unasked."""
+        body = self.take_body()
+        if "content-encoding" in self.headers:
+            with suppress(zlib.error):  # the status still counts, and Reply.json explains the rest
+                body = zlib.decompress(body, _GZIP_OR_DEFLATE)
+        return self.status, self.headers, body
 
     def _parse(self) -> Generator[None, None, None]:
         """Yields whenever it needs more bytes."""

@@ -55,7 +55,7 @@ class LoopConnection(asyncio.BufferedProtocol):
         if not response.keeps_connection:
             self.close()
         self._usable_until = self._loop.time() + _IDLE_SECONDS_MAX
-        return response.status, response.headers, response.take_body()
+        return response.whole()
 
     def close(self) -> None:
         """Ends the connection, and drops what it has not sent yet."""
