@@ -4,6 +4,7 @@ import asyncio
 import logging
 import os
 import sys
+import threading
 import time
 from collections.abc import Awaitable
 from typing import Any, Callable, NamedTuple
@@ -129,11 +130,77 @@ class CeleryQueue:
         self._app.worker_main(["--quiet", "worker", "--pool", "solo", *alone])
 
 
+class TaskiqQueue:
+    """Taskiq on a Redis stream, without results. Its worker uses uvloop, like its own command."""
+
+    SENDERS = 16  # it has no call for a batch
+
+    def __init__(self, port: str, slots: int) -> None:
+        from taskiq_redis import RedisStreamBroker  # type: ignore[import]
+
+        self._slots = slots
+        self._broker = RedisStreamBroker(f"redis://127.0.0.1:{port}/0", max_connection_pool_size=2 * slots)
+        self._task = self._broker.register_task(run_task_async, task_name="noop")
+
+    async def connect(self) -> Producer:
+        from redis.asyncio import Redis  # type: ignore[import]
+
+        await self._broker.startup()
+        redis = Redis(connection_pool=self._broker.connection_pool)
+
+        async def send(texts: list[str]) -> None:
+            for text in texts:
+                await self._task.kiq(text)
+
+        async def submit_many(texts: list[str]) -> None:
+            await asyncio.gather(*(send(texts[first :: self.SENDERS]) for first in range(self.SENDERS)))
+
+        async def has_unfinished() -> bool:
+            (group,) = await redis.xinfo_groups(self._broker.queue_name)
+            return bool(group["lag"] or group["pending"])
+
+        return Producer(self._task.kiq, submit_many, has_unfinished)
+
+    def work(self) -> None:
+        import uvloop
+        from taskiq.receiver import Receiver  # type: ignore[import]
+
+        self._broker.is_worker_process = True
+        receiver = Receiver(self._broker, max_async_tasks=self._slots, max_prefetch=self._slots)
+        uvloop.run(receiver.listen(asyncio.Event()))
+
+
+class DramatiqQueue:
+    """Dramatiq on Redis, without results."""
+
+    def __init__(self, port: str, slots: int) -> None:
+        from dramatiq import Worker, actor  # type: ignore[import]
+        from dramatiq.brokers.redis import RedisBroker  # type: ignore[import]
+
+        self._broker = RedisBroker(url=f"redis://127.0.0.1:{port}/0")
+        self._task = actor(run_task, broker=self._broker)
+        self._worker = Worker(self._broker, worker_threads=slots)
+
+    async def connect(self) -> Producer:
+        return Producer(
+            blocking(self._task.send),
+            blocking(lambda texts: [self._task.send(text) for text in texts]),
+            blocking(lambda: self._broker.do_qsize(self._task.queue_name)),
+        )
+
+    def work(self) -> None:
+        self._broker.emit_after("process_boot")
+        self._worker.start()
+        threading.Event().wait()
+
+
 QUEUES: dict[str, Callable[[str, int], Any]] = {
     "hive-async": lambda url, slots: HiveQueue(url, slots, is_async=True),
     "hive-threads": lambda url, slots: HiveQueue(url, slots, is_async=False),
     "pgqueuer": PgQueuerQueue,
     "celery": CeleryQueue,
+    "taskiq": TaskiqQueue,
+    "dramatiq": DramatiqQueue,
 }
 
 if __name__ == "__main__":
