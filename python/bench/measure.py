@@ -33,8 +33,8 @@ from hive_orchestration.testing import Server
 
 SCALE = float(sys.argv[1])
 RATE = 100  # calls a second, for every latency
-SAMPLES = math.ceil(500 * SCALE)
-SECONDS = 2 * SCALE  # of a throughput run
+SAMPLES = math.ceil(300 * SCALE)
+SECONDS = 1.5 * SCALE  # of a throughput run
 BATCH = 500
 CALLERS = 32
 
@@ -156,7 +156,7 @@ def measure_workflows(system: str) -> Figures:
 
 def measure_entities(system: str) -> Figures:
     """One round of entities.py."""
-    sizes = {"requests": SAMPLES, "entities": scaled(250), "passes": scaled(8), "callers": CALLERS, "slots": CALLERS}
+    sizes = {"requests": SAMPLES, "entities": scaled(250), "passes": scaled(5), "callers": CALLERS, "slots": CALLERS}
     options = argparse.Namespace(**sizes, rate=RATE, only=None, restate=os.environ["RESTATE"])
     return asyncio.run(entities.measure_restate(options)) if system == "restate" else entities.measure_hive(options)
 
@@ -174,8 +174,9 @@ def hive_bench(arguments: str) -> Figures:
 
 def measure_native(nodes: str) -> Figures:
     """The figures of a task queue, through the C++ client."""
-    lifecycle = hive_bench(f"lifecycle --nodes {nodes} --count {scaled(100_000)} --warm-up {scaled(5000)}")
-    create = hive_bench(f"create --nodes {nodes} --count {scaled(100_000)}")
+    count = scaled(100_000 if nodes == "1" else 50_000)
+    lifecycle = hive_bench(f"lifecycle --nodes {nodes} --count {count} --warm-up {scaled(5000)}")
+    create = hive_bench(f"create --nodes {nodes} --count {count}")
     latency = hive_bench(f"dispatch-latency --nodes {nodes} --rate {RATE} --count {SAMPLES} --warm-up 20")
     figures = {
         "tasks_per_second": lifecycle["lifecycle_tasks_per_second"],
@@ -218,10 +219,13 @@ def measure_ageing() -> Figures:
 
 
 def measure_file_growth() -> Figures:
-    """The mean size of three members' databases under an even load, and after their compaction."""
+    """The mean size of three members' databases under an even load, and after their compaction.
+
+    A long delay shows that the cluster fell behind, so that its files also held a backlog.
+    """
     from cluster import Cluster  # type: ignore[import]
 
-    figures = {}
+    figures, delays_us = {}, []
     with Cluster({f"HIVE_{kind}_RETENTION_MS": str(scaled(60) * 1000) for kind in ("TASKS", "EVENTS")}) as cluster:
         folders: list[Path] = [node.folder / "data" for node in cluster.nodes]
 
@@ -231,15 +235,17 @@ def measure_file_growth() -> Figures:
         ports = [json.loads((folder / "ports.json").read_text())["clients"] for folder in folders]
         nodes = ",".join(f"127.0.0.1:{port}" for port in ports)
         for minute in range(10, 61, 10):
-            hive_bench(
+            load = hive_bench(
                 f"lifecycle --connect {nodes} --rate {scaled(2000)} --duration {scaled(600)} --payload-bytes 1024"
             )
             figures[f"minute_{minute}_mb"] = size_mb()
+            delays_us.append(load["lifecycle_dispatch_latency_max_us"])
+            print(figures, file=sys.stderr)  # a later failure then does not lose them
         for node in cluster.nodes:
             node.stop()
         for folder in folders:
             run_program("hivectl storage compact --data-dir", str(folder))
-        return {**figures, "compacted_mb": size_mb()}
+        return {**figures, "compacted_mb": size_mb(), "delay_max_seconds": max(delays_us) / 1e6}
 
 
 SCENARIOS: dict[str, Callable[..., Figures]] = {

@@ -51,6 +51,7 @@ class Report(unittest.TestCase):
     def test_the_summaries_draw_on_all_sections(self):
         results = {name: result(name, {"hive": [7]}) for name in SECTIONS}
         results["ageing"]["setup"]["Machine"] = "large"
+        results["file-growth"]["setup"]["Machine"] = "of a separate run"
         assert "| Workflows | One step | 7.00 ms |" in fill(page("headlines"), results)
         assert "| Machine | small; large |" in fill(page("setup"), results)
 

@@ -6,7 +6,7 @@ from html import escape
 from statistics import median
 from typing import TypedDict
 
-from bench_sections import HEADLINES, HIVE, SECTIONS, Row
+from bench_sections import DEFAULT_SECTIONS, HEADLINES, HIVE, SECTIONS, Row
 
 Rounds = list[dict[str, float]]
 
@@ -84,8 +84,10 @@ def headline_table(results: Results) -> str:
 
 
 def setup_table(results: Results) -> str:
-    """The machine and the versions. If sections differ in one of them, its row lists every value."""
-    setups = [result["setup"] for result in results.values() if result["is_publishable"]]
+    """The machine and the versions of the default run. If sections differ in one of them, its row lists every value."""
+    setups = [
+        result["setup"] for name, result in results.items() if name in DEFAULT_SECTIONS and result["is_publishable"]
+    ]
     parts = dict.fromkeys(part for setup in setups for part in setup)
     rows = [[part, "; ".join(dict.fromkeys(setup[part] for setup in setups))] for part in parts]
     return markdown(["Part", "Measured with"], rows)

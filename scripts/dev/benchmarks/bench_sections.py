@@ -37,18 +37,28 @@ SECTIONS = {
     "python-async": Section(
         "Python with asyncio",
         QUEUE_ROWS,
-        {HIVE: "python hive-async hive 100", "PgQueuer": "python pgqueuer postgres 100"},
+        {
+            "PgQueuer": "python pgqueuer postgres 100",
+            HIVE: "python hive-async hive 100",
+            "Taskiq, less durable": "python taskiq redis-everysec 100",
+        },
     ),
     "python-threads": Section(
-        "Python with threads", QUEUE_ROWS, {HIVE: "python hive-threads hive 8", "Celery": "python celery redis 8"}
+        "Python with threads",
+        QUEUE_ROWS,
+        {
+            "Celery": "python celery redis 8",
+            HIVE: "python hive-threads hive 8",
+            "Dramatiq, less durable": "python dramatiq redis-everysec 8",
+        },
     ),
     "typescript": Section(
         "TypeScript",
         QUEUE_ROWS,
         {
+            "BullMQ": "node bullmq redis 100",
             HIVE: "node hive hive 100",
-            "BullMQ, syncing once a second": "node bullmq redis-everysec 100",
-            "BullMQ, syncing every write": "node bullmq redis 100",
+            "BullMQ, less durable": "node bullmq redis-everysec 100",
         },
     ),
     "workflows": Section(
@@ -96,6 +106,7 @@ SECTIONS = {
         [
             *(Row(f"minute_{minute}_mb", f"After {minute} minutes", " MB") for minute in range(10, 61, 10)),
             Row("compacted_mb", "After compaction", " MB"),
+            Row("delay_max_seconds", "The longest time from submit to start", " s"),
         ],
         {HIVE: "file-growth"},
         minutes=60,
