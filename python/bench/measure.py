@@ -45,14 +45,17 @@ def scaled(count: int) -> int:
 
 
 async def per_second(work: Callable[[int], Awaitable[None]], warm_up: int) -> float:
-    """The rate of ``work(count)``. The rate of a warm-up decides the count."""
+    """The rate of ``work(count)``. A warm-up doubles its count until it is long enough to size the run."""
 
     async def rate(count: int) -> float:
         began = time.monotonic()
         await work(count)
         return count / (time.monotonic() - began)
 
-    return await rate(math.ceil(await rate(scaled(warm_up)) * SECONDS))
+    count = scaled(warm_up)
+    while count / (estimate := await rate(count)) < SECONDS / 4:
+        count *= 2
+    return await rate(math.ceil(estimate * SECONDS))
 
 
 def start_latencies(samples: list[float]) -> Figures:
@@ -76,7 +79,7 @@ async def time_tasks(producer: Producer, start_times: asyncio.StreamReader) -> F
             await asyncio.sleep(0.01)
 
     await start_one()
-    rate = await per_second(complete, warm_up=2000)
+    rate = await per_second(complete, warm_up=BATCH)
     return {"tasks_per_second": rate, **start_latencies(await paced_async(start_one, SAMPLES, RATE))}
 
 
@@ -110,7 +113,7 @@ def measure_node(system: str, server: str, slots: str) -> Figures:
     """A system of typescript/bench/systems.js."""
     program = FOLDER.parents[1] / "typescript/bench/measure.js"
     with SERVERS[server]() as address:
-        arguments = [program, system, address, slots, SECONDS, SAMPLES, RATE, scaled(5000)]
+        arguments = [program, system, address, slots, SECONDS, SAMPLES, RATE, scaled(BATCH)]
         return dict(json.loads(subprocess.check_output(["node", *map(str, arguments)])))
 
 
@@ -130,7 +133,7 @@ async def time_workflows(run: Callable[[int], Awaitable[list[float]]]) -> Figure
         return (await run(1))[0]
 
     await start_one()
-    rate = await per_second(complete, warm_up=200)
+    rate = await per_second(complete, warm_up=3 * CALLERS)
     runs = [await run(scaled(100)) for _ in range(5)]
     step_ms = percentile([(times[-1] - times[0]) * 1000 / (len(times) - 1) for times in runs], 50)
     samples = await paced_async(start_one, SAMPLES, RATE)

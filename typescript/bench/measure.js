@@ -69,9 +69,14 @@ worker.on("exit", (code) => code !== 0 && process.exit(1));
 await nextMessage(worker);
 const run = { producer, worker };
 
-// The second warm-up is timed, to choose the size of the run.
-await tasksPerSecond(run, warmUpTasks);
-const throughput = await tasksPerSecond(run, Math.ceil((await tasksPerSecond(run, warmUpTasks)) * seconds));
+// The warm-up doubles its count until it is long enough to size the run.
+let count = warmUpTasks;
+let estimate = await tasksPerSecond(run, count);
+while (count / estimate < seconds / 3) {
+  count *= 2;
+  estimate = await tasksPerSecond(run, count);
+}
+const throughput = await tasksPerSecond(run, Math.ceil(estimate * seconds));
 const delays = (await dispatchMs(run, WARM_UP_SAMPLES + samples)).slice(WARM_UP_SAMPLES);
 worker.disconnect();
 await once(worker, "exit");
