@@ -130,9 +130,9 @@ def chart(results: Results) -> str:
         '<text x="12" y="22" class="heading">How many times better hive is (below 1: worse; logarithmic scale)</text>',
     ]
     for power in range(lowest, highest + 1):
-        x = x_of(power)
+        x, label = x_of(power), "1/" * (power < 0) + str(2 ** abs(power))
         parts.append(f'<line x1="{x}" x2="{x}" y1="{PLOT_TOP}" y2="{height - 10}"/>')
-        parts.append(f'<text x="{x}" y="{PLOT_TOP - 6}" text-anchor="middle">{2**power:g}</text>')
+        parts.append(f'<text x="{x}" y="{PLOT_TOP - 6}" text-anchor="middle">{label}</text>')
     y: float = PLOT_TOP
     for heading, bars in groups.items():
         y += 1.5 * LINE_HEIGHT
