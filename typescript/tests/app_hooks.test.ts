@@ -1,6 +1,7 @@
 // The values that travel, or must not travel, between an app's submits and its tasks.
 import { AsyncLocalStorage } from "node:async_hooks";
-import type { Handle } from "hive-orchestration";
+import type { Api, Handle } from "hive-orchestration";
+import { replay } from "hive-orchestration/testing";
 import { expect, onTestFinished, test } from "vitest";
 import { collect, launch, newApp, pathOf, sharedNode } from "./scene.js";
 
@@ -98,6 +99,26 @@ test("a replay runs no hook for a recorded child or message, and recognizes a pl
   expect(payloads.filter((payload) => payload !== "step")).toEqual([undefined, "child", "child", "message"]);
   expect((await client.findTask("inbox-1"))?.spec.labels).toEqual({ count: "4" });
   expect(await collect(client.listTasks({ type: read.type, label: "count=5" }))).toHaveLength(1);
+});
+
+test("a replay recognizes a plan with other labels while the process holds an upload", async () => {
+  const app = newApp();
+  let count = 0;
+  app.onSubmit(({ labels }) => {
+    labels.count = String(++count);
+  });
+  const file = await client.files.put(pathOf("setup.ts"));
+  const read = app.task("read", (_: object) => {});
+  const parent = app.workflow("parent", async (_, ctx) => {
+    const plan = app.plan("more");
+    plan.call(read, {}, { files: { in: file } });
+    await ctx.call(plan, { result: false });
+  });
+  await app.start();
+  const run = await parent.submit();
+  await run.result();
+  const saved = await client.request<Api.GetJournalResponse>("GET", `/tasks/${run.id}/journal`);
+  expect(await replay(parent, saved)).toMatchObject({ isFinished: true });
 });
 
 test("a submit hook that throws or returns a promise stops the submit", async () => {

@@ -13,7 +13,7 @@ export function rememberName(file: FileRef, path: string): void {
   if (!name.includes("${{")) names.set(file, name);
 }
 
-/** A copy of the value in which each upload has its `name`. */
+/** The value with a `name` in each upload. Parts without one are not copied, because `digestForms` goes by identity. */
 export function withFileNames<Value>(value: Value): Value {
   return hasUploads() ? (namedCopy(value, new Map()) as Value) : value;
 }
@@ -24,12 +24,12 @@ function namedCopy(value: unknown, copies: Map<unknown, unknown>): unknown {
   copies.set(value, value); // ends a cycle, which the encoder then refuses
   if (Array.isArray(value)) {
     const elements = value.map((part) => namedCopy(part, copies));
-    copies.set(value, elements);
+    if (elements.some((part, index) => part !== value[index])) copies.set(value, elements);
   } else if (isRecord(value) && names.has(value)) {
     copies.set(value, { ...value, name: value.name ?? names.get(value) });
   } else if (isRecord(value) && Object.getPrototypeOf(value) === Object.prototype) {
-    const members = Object.entries(value).map(([key, part]) => [key, namedCopy(part, copies)]);
-    copies.set(value, Object.fromEntries(members));
+    const members = Object.entries(value).map(([key, part]) => [key, namedCopy(part, copies)] as const);
+    if (members.some(([key, part]) => part !== value[key])) copies.set(value, Object.fromEntries(members));
   }
   return copies.get(value);
 }
