@@ -6,7 +6,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { Client, task } from "hive-orchestration";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { Connection } from "../src/http/connection.js";
 import { nodeSender, sendWithFetch } from "../src/http/send.js";
 import { readSettings } from "../src/http/settings.js";
@@ -48,6 +48,17 @@ test.each([
     if (number % 2) await new Promise(setImmediate);
     http.closeAllConnections();
   }
+});
+
+test("an abort ends a stalled body, even if fetch has lost the signal", async () => {
+  const { fetch } = globalThis;
+  const spy = vi.spyOn(globalThis, "fetch").mockImplementation((url) => fetch(url));
+  onTestFinished(() => spy.mockRestore());
+  const { url } = await serve((_request, response) => response.write("{"));
+  const abort = new AbortController();
+  const response = await sendWithFetch(url, { method: "GET", headers: {}, body: undefined, signal: abort.signal });
+  const body = response.bytes(() => setImmediate(() => abort.abort(new Error("too late"))));
+  await expect(body).rejects.toThrow("too late");
 });
 
 test("an eager sender reads bodies of any size over one connection", async () => {

@@ -33,6 +33,20 @@ export interface Incoming {
 
 export type Send = (url: string, request: Outgoing) => Promise<Incoming>;
 
+/** Once the headers have arrived, a garbage collection can make the fetch of Node.js ignore its signal. */
+async function* chunksOf({ body }: Response, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+  if (!body) return;
+  const reader = body.getReader();
+  const cancel = () => void reader.cancel().catch(() => {});
+  signal.addEventListener("abort", cancel);
+  try {
+    for (let part = await reader.read(); !part.done; part = await reader.read()) yield part.value;
+    signal.throwIfAborted();
+  } finally {
+    cancel();
+  }
+}
+
 export const sendWithFetch: Send = async (url, request) => {
   const abort = new AbortController();
   request.signal.addEventListener("abort", () => abort.abort(request.signal.reason));
@@ -42,15 +56,14 @@ export const sendWithFetch: Send = async (url, request) => {
     status: response.status,
     retryAfter: response.headers.get("retry-after"),
     bytes: async (onData) => {
-      if (!onData) return Buffer.from(await response.arrayBuffer());
       const chunks: Uint8Array[] = [];
-      for await (const chunk of response.body ?? []) {
+      for await (const chunk of chunksOf(response, abort.signal)) {
         chunks.push(chunk);
-        onData();
+        onData?.();
       }
       return Buffer.concat(chunks);
     },
-    chunks: () => response.body ?? [],
+    chunks: () => chunksOf(response, abort.signal),
   };
 };
 
