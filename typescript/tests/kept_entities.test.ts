@@ -5,12 +5,12 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import { type Api, type Handle, type Hive, TaskError, type WorkflowContext, workflow } from "hive-orchestration";
-import { expect, onTestFinished } from "vitest";
+import { expect, onTestFinished, vi } from "vitest";
 import { z } from "zod";
 import { followCallers, isInsideTask, shareCaller, whileExecuting } from "../src/worker/executing.js";
 import { estimateBytes, KeptEntities } from "../src/worker/kept_entities.js";
 import { longTest, test } from "./run_length.js";
-import { bugOf, launch, newApp, ownCluster, ownNode, pathOf, reaches, sharedNode, work } from "./scene.js";
+import { bugOf, gate, launch, newApp, ownCluster, ownNode, pathOf, reaches, sharedNode, work } from "./scene.js";
 
 const { server, client } = await sharedNode();
 
@@ -163,6 +163,51 @@ test("a signal that was read before serve aborts when a later attempt is stopped
   await run.cancel({ now: true });
   await expect.poll(() => events).toEqual(["began", "aborted"]);
   expect(counts.starts).toBe(1);
+});
+
+longTest("each waking has its own run timeout, after which a replay handles the message once", async () => {
+  const app = newApp({ logger: { warn() {} }, url: server.url, token: "" });
+  const tries: number[][] = [];
+  const { counter, counts } = counterOf(app, (ctx) => () => {
+    return ctx.step("slow", async () => {
+      if (tries.push([ctx.attempt, counts.starts]) > 1) return "whole";
+      await once(ctx.abortSignal, "abort");
+      return "partial";
+    });
+  });
+  await app.start();
+  const submit = () => counter.submit({}, { runTimeout: "3s", backoff: "1ms" });
+  const [waiting, run] = [await submit(), await submit()];
+  for (const one of [waiting, run]) await reaches(one, "suspended");
+  expect([await ask(waiting, "add"), await ask(run, "add")]).toEqual([1, 1]);
+  counts.starts = 0;
+  expect([await ask(run, "probe"), await ask(run, "add")]).toEqual(["whole", 2]);
+  expect(tries).toEqual([[3, 0], [4, 1]]);
+  expect((await run.get()).status.past_attempts).toMatchObject([{ attempt: 3, reason: "run_timeout" }]);
+  // The other entity has now been in memory for longer than its timeout.
+  expect([await ask(waiting, "add"), counts.starts]).toEqual([2, 1]);
+});
+
+test.each(["strict", "fail"] as const)("with onChange %s, a wait for another entity's pool fails", async (onChange) => {
+  const app = newApp({ slots: 1, logger: { warn() {}, error() {} }, url: server.url, token: "" });
+  const [blocked, released] = [gate(), gate()];
+  let users = 0;
+  const holder = app.workflow("holder", { onChange }, async (_: object, ctx) => {
+    if (++users > 1) {
+      blocked.open();
+      await released.opened;
+    }
+    return ctx.serve({}, { ping() {} }).finally(released.open);
+  });
+  await app.start();
+  const first = await holder.keyed(holder.type, {}).signal("ping");
+  await reaches(first, "suspended");
+  const second = await holder.submit({});
+  await blocked.opened;
+  const now = performance.now.bind(performance);
+  const clock = vi.spyOn(performance, "now").mockImplementation(() => now() + 60_000);
+  onTestFinished(() => clock.mockRestore());
+  await expect(second.result()).rejects.toThrow(/for 60 s.*pool.*inside a step/);
 });
 
 test("with an around hook, each message runs in the async context of its own attempt", async () => {

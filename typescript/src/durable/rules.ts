@@ -41,6 +41,7 @@ export function policyFor(task: TaskRef, assignment: Api.TaskAssignment, mode: M
     fail: onChange === "fail",
     strict: onChange === "strict",
     edition: hasEdition(task),
+    app_workflow: hasEdition(task) && isWorkflow(task),
     parks: onBug === "park",
     limits: hasLimits && !keepLimits,
     kept_limits: hasLimits && keepLimits,

@@ -8,7 +8,8 @@ function causeOfStall({ activity }: Link, isCanceled: boolean): string {
   if (errors.length > 0)
     return `a branch that nobody is awaiting has thrown ${failureOf(errors[0]).message}; ${advice}`;
   if (isCanceled) return `the task was canceled, but a cancel reaches only code that awaits a journal call; ${advice}`;
-  return "if it waits for a shared lock or limiter, a function that was suspended may still hold that";
+  const cause = "if it waits for a shared lock, limiter or pool, a function that was suspended may still hold that";
+  return `${cause}; a suspension runs no finally block, so take and release it inside a step`;
 }
 
 /** What to say of a function that has neither made nor awaited a journal call for so long, if that is too long. */

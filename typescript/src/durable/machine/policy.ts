@@ -137,6 +137,7 @@ const ROWS = {
     stepAttempts: 10,
     undoPersists: true,
   },
+  app_workflow: { bugs: ["stall"], abandonsStalls: true, outsideMs: 60_000 },
   parks: { parks: true },
   limits: { lingers: false },
   kept_limits: { ownsChildren: true },
