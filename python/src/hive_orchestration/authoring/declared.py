@@ -19,11 +19,11 @@ class Declared:
         """A RetryPolicy with the declared fields. It applies to steps, and its ``max_attempts`` is a ceiling."""
         self._limits = {limit.get("name") for limit in limit_uses(options.get("limits") or ())}
         self._timeouts = [name for name in _TIMEOUTS if options.get(name)]
+        self.needs_node = bool(self._limits or self._timeouts)
+        """Whether it has an option that only the node can enforce."""
 
     def warnings_for(self, spec: Mapping[str, Any]) -> list[str]:
         """One warning for each declared option that the task lacks, and that only the node could enforce."""
-        if not self._timeouts and not self._limits:
-            return []
         missing = [name for name in self._timeouts if not spec.get("timeouts", {}).get(_TIMEOUTS[name])]
         if self._limits and self._limits - {limit["name"] for limit in spec.get("limits", ())}:
             missing.append("limits")

@@ -27,13 +27,8 @@ class UnenforcedRequests:
         if self._warns_of_memory and "grant" in assignment and "memory" in shares_of(assignment):
             self._warns_of_memory = False
             _log.warning("the worker cannot enforce memory requests name=%s: that needs processes and a cgroup", worker)
-        if self._warns_of_gpus and _asks_for_no_gpus(assignment):
+        spec = assignment["spec"]
+        has_request = "resources" in spec or "resource_variants" in spec
+        if has_request and self._warns_of_gpus and names_gpus(spec) and "gpus" not in shares_of(assignment):
             self._warns_of_gpus = False
             _log.warning("the worker cannot hide GPUs from tasks with gpus: 0 name=%s: that needs processes", worker)
-
-
-def _asks_for_no_gpus(assignment: Mapping[str, Any]) -> bool:
-    spec = assignment["spec"]
-    if not spec.get("resources") and not spec.get("resource_variants"):
-        return False
-    return names_gpus(spec) and "gpus" not in shares_of(assignment)

@@ -52,6 +52,7 @@ LEASE_POLL_SECONDS = 0.02
 STOPS = (TaskStoppedError, asyncio.CancelledError)
 _SWALLOWED: Any = object()
 _NEWER_REPORTS_LEVEL = 22
+_NO_RESULT = Report("completed", {})
 _UNCHANGED = nullcontext()
 
 # Why a task is asked to stop.
@@ -271,6 +272,8 @@ class Run(Context):
         return bool(spec.get("input_files") or spec.get("outputs"))
 
     def _needs_downloads(self) -> bool:
+        if self._assignment.keys().isdisjoint(("inputs", "inputs_omitted", "journal")):
+            return self._declares_files()
         if self._assignment.get("inputs") and missing_bytes(self._assignment, self.function.signature):
             return True
         return self._declares_files() or self._lacks_inputs() or self._lacks_entries()
@@ -294,9 +297,7 @@ class Run(Context):
     def _with_files(self, report: Report) -> Report:
         """Adds the attempt's files to its last report, and removes its folder. Does not raise."""
         try:
-            if files := self.attempt_files():
-                return files.added_to(report)
-            return report
+            return files.added_to(report) if (files := self.attempt_files()) else report
         except BaseException as failure:
             failed = self.failed(failure).replace(journal=report.journal)
             with suppress(Exception):
@@ -416,11 +417,11 @@ class Run(Context):
 
     def _begin(self) -> Any:
         self.raise_if_canceled()
-        function = self.function
+        function, spec, is_workflow = self.function, self._assignment["spec"], self.function.durable.is_workflow
         if self.entity is not None:
             return self._resume(self.entity)
-        if function.durable.has_edition and not has_history(self._assignment):
-            for warning in function.declared.warnings_for(self._assignment["spec"]):
+        if function.declared.needs_node and not has_history(self._assignment):
+            for warning in function.declared.warnings_for(spec):
                 self.log(f"hive: {warning}", "stderr")
         if "journal" in self._assignment:
             self._complete_journal()
@@ -430,13 +431,15 @@ class Run(Context):
             self._watch_for_stalls()
         if function.is_async and (function.may_use_journal or not is_standard_loop()):  # any task may turn out durable
             self._activity = watch(self)
-        inputs, is_workflow = self._results_of_needs(), function.durable.is_workflow
-        with self._naming_files():
-            arguments = function.signature.call_arguments(self, self.payload, inputs, is_workflow=is_workflow)
+        if "step_name" in self._assignment or "inputs" in self._assignment:
+            inputs = self._results_of_needs()
+            with self._naming_files():
+                arguments = function.signature.call_arguments(self, self.payload, inputs, is_workflow=is_workflow)
+        else:
+            arguments = function.signature.call_arguments(self, self.payload, {}, is_workflow=is_workflow)
         # Only a plan with the edition withholds variables.
-        has_edition = function.durable.has_edition or self._assignment.get("withheld_variables")
-        if has_edition and self._assignment["spec"].get("cache") is not None:
-            self._cache_warning = check_paths({"ctx.item": self.item, **arguments}, self._assignment["spec"])
+        if "cache" in spec and (function.durable.has_edition or self._assignment.get("withheld_variables")):
+            self._cache_warning = check_paths({"ctx.item": self.item, **arguments}, spec)
         called = function.function(**arguments)
         if is_workflow and KeptEntity.may_be(self, called):
             self.entity = KeptEntity(self, called)
@@ -588,7 +591,7 @@ class Run(Context):
             if value is None:
                 self.function.signature.check_no_result()
             if value is None or value is _SWALLOWED:
-                return Report("completed", {})
+                return _NO_RESULT
             with self._naming_files():
                 value = self.function.signature.encode_result(value)
         except InvalidArgumentError as failure:  # whatever retry_on says

@@ -190,11 +190,7 @@ class Slots:
     def _work(self) -> None:
         """A thread: waits for a task, runs it and all that follow in its slot."""
         separate_loop()
-
-        def execute(run: Run) -> Report:
-            return run.isolate(Run.execute)
-
-        call = execute if self._processes is None else self._processes.call
+        call: Callable[[Run], Report] = _execute if self._processes is None else self._processes.call
         run = self._plain.get()
         while run is not None:
             while run is not None and not (run.function.is_async and self._has_loop):
@@ -284,6 +280,10 @@ class Slots:
                 take_over(self._loop_thread.loop)
                 self._loop_thread.loop.set_default_executor(self._thread_jobs)
             return self._loop_thread.loop
+
+
+def _execute(run: Run) -> Report:
+    return run.isolate(Run.execute) if run.function.durable.has_edition else run.execute()
 
 
 def _give_up_waiting(run: Run) -> Optional[Report]:
