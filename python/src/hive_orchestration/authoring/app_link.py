@@ -16,7 +16,7 @@ from ..messages.records import Record
 from ..messages.specs import Spec
 from ..values.codec import Codec
 from ..values.losses import check_losses
-from ..values.references import files_at
+from ..values.references import FilesAt
 from .submission import SubmitHook
 
 
@@ -57,7 +57,7 @@ class _OwnClient(Client):
     """The default client may not reach these nodes, so this one also carries the files of its calls."""
 
     def _with_files(self) -> AbstractContextManager[None]:
-        return files_at(self)
+        return FilesAt(self)
 
 
 class _CheckedMessaging(Messaging):

@@ -124,6 +124,8 @@ class Signature:
     def encode(self, name: str, value: Any, *, is_step: bool = False) -> Any:
         """The JSON form of one argument."""
         codec = self._codec_of(name)
+        if codec is not None and type(value) in codec.unchanged_types:
+            return value
         self._check_losses(value, _WHOLE if self.is_whole else f"payload.{name}", codec)
         if codec is None or value is ITEM_MARKER or (self.is_whole and isinstance(value, (bytes, bytearray))):
             return value
@@ -177,6 +179,8 @@ class Signature:
     def encode_result(self, value: Any) -> Any:
         """The JSON form of what the function returned; bytes stay bytes. Raises InvalidArgumentError."""
         codec = self.result_codec
+        if codec is not None and type(value) in codec.unchanged_types:
+            return value
         self._check_losses(value, "result", codec)
         if codec is None or (isinstance(value, (bytes, bytearray)) and (codec.is_binary or not self._is_strict)):
             return value
@@ -272,6 +276,8 @@ class Signature:
             raise self._mismatch(
                 f"must be an object with the fields {', '.join(sorted(self._names)) or '(none)'}", field="payload"
             )
+        if fields.keys() == self._names:
+            return fields
         if not self._required <= fields.keys():
             raise self._mismatch("is missing", field=f"payload.{min(self._required - fields.keys())}")
         if not self._rest and not fields.keys() <= self._names:
@@ -315,8 +321,7 @@ class Signature:
     def _decoded(self, fields: Dict[str, Any]) -> Dict[str, Any]:
         if not self._codecs:
             return fields
-        codecs = {name: self._codec_of(name) for name in fields}
-        return {name: codec.decode(fields[name]) if codec else fields[name] for name, codec in codecs.items()}
+        return {name: codec.decode(one) if (codec := self._codec_of(name)) else one for name, one in fields.items()}
 
 
 ITEM_MARKER = {ITEM: True}

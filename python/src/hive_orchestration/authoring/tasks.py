@@ -41,8 +41,9 @@ from ..errors import InvalidArgumentError
 from ..messages.celery_hints import FUNCTION_ATTRIBUTES, missing_attribute
 from ..messages.entries import check_name
 from ..messages.exchange import Steps, text_of
-from ..messages.specs import Spec, merged_retention
+from ..messages.specs import Spec, merged_retention, spec_like
 from ..messages.type_modules import MODULE_BYTES_MAX, with_module
+from ..values.references import Referable
 from ..values.set_order import with_sorted_sets
 from . import edition
 from .app_link import AppHandle, AppKeyedHandle, AppLink
@@ -62,6 +63,9 @@ else:  # Python 3.9 has no ParamSpec, and none is needed to run
     P = TypeVar("P")
 Returned = TypeVar("Returned")
 Result = TypeVar("Result")
+
+_PER_CALL_OPTIONS = frozenset(("idempotency_key", "items", "items_of", "files", "outputs", "cache"))
+"""With these, :func:`spec_like` would give a wrong key, payload or list of files."""
 
 
 submit_hook: Optional[Callable[[TaskFunction[Any, Any, Any], Spec], Handle[Any]]] = None
@@ -134,6 +138,7 @@ class TaskFunction(Generic[P, Returned, Result]):
         """Its name in the journal or plan that calls it; empty for the task type."""
         self.is_async = inspect.iscoroutinefunction(function)
         self._client: Optional[Client] = None
+        self._model: Optional[Spec] = None
 
     def __call__(self, *args: P.args, **kwargs: P.kwargs) -> Returned:
         """Runs the function here, without any node."""
@@ -152,15 +157,13 @@ class TaskFunction(Generic[P, Returned, Result]):
         Inside Django's ``atomic``, an app's function raises FailedPreconditionError: use the outbox there."""
         self._check_transaction()
         clock = SubmitClock(self.submit_timeout)
-        with clock:
-            spec = self.spec_of(args, kwargs)
+        spec = self._timed_spec(args, kwargs, clock)
         return self.submit_spec(spec, clock)
 
     async def submit_async(self, *args: P.args, **kwargs: P.kwargs) -> Handle[Result]:
         """The same for ``async def``."""
         clock = SubmitClock(self.submit_timeout)
-        with clock:
-            spec = self.spec_of(args, kwargs)
+        spec = self._timed_spec(args, kwargs, clock)
         return await self.submit_spec_async(spec, clock)
 
     def submit_spec(self, spec: Spec, clock: Optional[SubmitClock] = None) -> Handle[Result]:
@@ -169,7 +172,7 @@ class TaskFunction(Generic[P, Returned, Result]):
             return submit_hook(self, spec)
         client = self._sender()
         with clock or SubmitClock(self.submit_timeout):
-            return self.handle(client.blocking_creator.create(spec).task_id, client)
+            return self.handle(client.blocking_creator.create(spec)["task_id"], client)
 
     async def submit_spec_async(self, spec: Spec, clock: Optional[SubmitClock] = None) -> Handle[Result]:
         """The same for ``async def``."""
@@ -178,7 +181,7 @@ class TaskFunction(Generic[P, Returned, Result]):
         client = self._sender()
         part = client.here(has_edition=self.durable.has_edition)
         with clock or SubmitClock(self.submit_timeout):
-            return self.handle((await part.creator.create(spec)).task_id, client)
+            return self.handle((await part.creator.create(spec))["task_id"], client)
 
     def map(self, *iterables: Iterable[Any]) -> List[Handle[Result]]:
         """A task for each element, as the builtin ``map`` makes a call for each; all are created together."""
@@ -255,7 +258,7 @@ class TaskFunction(Generic[P, Returned, Result]):
             options["retention"] = merged_retention(self.options["retention"], options["retention"])
         other: TaskFunction[P, Returned, Result] = object.__new__(type(self))
         vars(other).update(vars(self), options={**self.options, **options}, _client=client or self._client)
-        other.submit_timeout = submit_timeout
+        other.submit_timeout, other._model = submit_timeout, None
         if name is not None:
             check_name(name)
             other.call_name = name
@@ -314,10 +317,23 @@ class TaskFunction(Generic[P, Returned, Result]):
                 next_step="use labels to name other tasks",
             )
 
+    def _timed_spec(self, args: Any, kwargs: Any, clock: SubmitClock) -> Spec:
+        if not Referable.is_in_use and self._model is not None:  # nothing to upload
+            return self.spec_of(args, kwargs)
+        with clock:
+            return self.spec_of(args, kwargs)
+
     def _spec(self, args: Any, kwargs: Any) -> Spec:
+        """An app's function converts its options once, unless files or hooks can make them differ between calls."""
         if self._app is None:
             payload, options = self.parts_of(args, kwargs)
             spec = task_spec(self.task_type, payload, **options)
+        elif not Referable.is_in_use and not self._app.submit_hooks and _PER_CALL_OPTIONS.isdisjoint(self.options):
+            payload = self.signature.payload_of(args, kwargs)
+            if Referable.is_in_use:  # checking the arguments has made this process's first File
+                return self._spec(args, kwargs)
+            self._model = self._model or task_spec(self.task_type, **self._with_edition(self.options))
+            spec = spec_like(self._model, payload)
         else:
             with self._sender()._with_files():
                 payload, options = self._parts_to_send(args, kwargs)
@@ -373,8 +389,7 @@ class TaskFunction(Generic[P, Returned, Result]):
         for args in zip(*iterables):  # The caller's generators run outside the time limit.
             if len(specs) == 1 and self.durable.has_edition:
                 edition.check_map(self.options)
-            with clock:
-                specs.append(self.spec_of(args, {}))
+            specs.append(self._timed_spec(args, {}, clock))
         return specs
 
 

@@ -189,10 +189,12 @@ class AsyncCreator:
     """The same for the coroutines of an event loop.
 
     Creates under a time limit stay out of the line. Those that start together with nearly the same deadline have a
-    sender of their own, which inherits the limit of the first.
+    sender of their own, which inherits the limit of the first. With ``sends_inline``, one such create at a time is sent
+    by its caller. That saves a task and two rounds of the loop, but a cancel of the caller also ends the request.
     """
 
-    def __init__(self, run: Callable[[Steps[None]], Awaitable[None]]) -> None:
+    def __init__(self, run: Callable[[Steps[None]], Awaitable[None]], *, sends_inline: bool = False) -> None:
+        self._may_send_inline = sends_inline
         self._run = run
         self._warned: Set[str] = set()
         self._line: Deque[Creation] = deque()
@@ -202,9 +204,16 @@ class AsyncCreator:
 
     async def create(self, spec: Spec) -> TaskChange:
         """Returns when the task is on disk. Raises what the node refuses it for."""
-        creation = Creation(spec)
+        creation, deadline = Creation(spec), current_deadline()
+        if self._may_send_inline and deadline is not None and not self._group_senders:
+            self._may_send_inline = False
+            try:
+                await self._run(send_batch([creation], self._warned))
+            finally:
+                self._may_send_inline = True
+            return _value_of(creation)
         creation.told = asyncio.get_running_loop().create_future()
-        if (deadline := current_deadline()) is None:
+        if deadline is None:
             self._line.append(creation)
             self._start_sender()
         else:

@@ -216,7 +216,7 @@ def handles_of(specs: Sequence[Spec], handle_of: Callable[[str], Handle[Any]]) -
     for outcome in (yield from create_all(specs)):
         if isinstance(outcome, HiveError):
             raise outcome
-        handles.append(handle_of(outcome.task_id))
+        handles.append(handle_of(outcome["task_id"]))
     return handles
 
 

@@ -22,7 +22,7 @@ class LoopPart:
     def __init__(self, settings: Settings, nodes: Nodes, closed: Callable[[], object], *, has_edition: bool) -> None:
         kind = DirectConnections if has_edition else AsyncConnections
         self.connections = kind(settings, nodes, closed, preparation=renewal_for)
-        self.creator = AsyncCreator(self.connections.run)
+        self.creator = AsyncCreator(self.connections.run, sends_inline=has_edition)
         self.waiter = Waiter(self.connections.run)
 
     async def run(self, steps: Steps[T]) -> T:

@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from importlib import import_module
 from typing import Any, Dict, Iterator
 
-from . import Context, current_context
+from . import Context, current
 
 
 def has_opentelemetry() -> bool:
@@ -25,7 +25,8 @@ def current_trace_parent() -> str:
         _propagator().inject(carrier)
         if "traceparent" in carrier:
             return carrier["traceparent"]
-    return current_context().trace_parent
+    context = current.get(None)
+    return "" if context is None else context.trace_parent
 
 
 def traced(spec: Dict[str, Any]) -> Dict[str, Any]:

@@ -57,6 +57,14 @@ def converted_spec(task_type: str, payload: Any, options: Dict[str, Any]) -> Spe
     return spec
 
 
+def spec_like(model: Spec, payload: Any) -> Spec:
+    """Another task with the options of ``model``, which has no payload. Does not look for files."""
+    spec = {**model, "idempotency_key": unique_key()}
+    if payload is not None:
+        _put_payload(spec, payload)
+    return spec
+
+
 def _put_annotations(spec: Spec, take: _Take) -> None:
     annotations, tags = take("annotations", None), take("tags", None)
     workflow, phase = take("workflow", None), take("current_phase", "")
@@ -70,7 +78,10 @@ def _put_retry(spec: Spec, take: _Take) -> None:
         max_attempts = _attempts_of(max_retries, max_attempts)
     backoff = take("backoff", 0), take("backoff_multiplier", 0), take("backoff_max", 0), take("backoff_jitter", 0)
     if max_attempts or any(backoff):
-        spec["retry"] = _retry(max_attempts, *backoff)
+        spec.setdefault("retry", {}).update(_retry(max_attempts, *backoff))
+
+
+def _put_fallback_attempts(spec: Spec, take: _Take) -> None:
     if fallback := take("_fallback_attempts", 0):
         spec.setdefault("retry", {})["fallback_attempts"] = fallback
 
@@ -177,7 +188,7 @@ _CONVERTERS = {
     for converter, names in (
         (_put_annotations, "annotations tags workflow current_phase"),
         (_put_retry, "max_attempts max_retries backoff backoff_multiplier backoff_max backoff_jitter"),
-        (_put_retry, "_fallback_attempts"),
+        (_put_fallback_attempts, "_fallback_attempts"),
         (_put_context_labels, "_context_labels"),
         (_put_times, "start_at delay run_timeout total_timeout queue_timeout retention"),
         (_put_scheduling, "required_capabilities resources limits fair_key fair_weight unique"),

@@ -96,7 +96,7 @@ class BlockingConnections:
         connection, credentials = sent or self._connect(url, timeout)
         deadline = current_deadline()
         if deadline is not None:
-            timeout = min(timeout, seconds_until(deadline))
+            timeout = math.ceil(min(timeout, seconds_until(deadline)) * 100) / 100  # rounded, so that it seldom changes
         elif self._allows_slow_link and request.body:
             timeout += len(request.body) // _SLOW_BYTES_PER_SECOND  # an unchanged timeout saves a system call
         self._busy.add(connection)

@@ -16,7 +16,7 @@ from .comparison import Difference, Severity, differences, parts_of
 from .dict_keys import has_scalar_keys, with_scalar_keys
 from .references import Referable
 from .step_refs import has_markers, steps_for_bytes
-from .value_types import is_binary, is_reshaped, is_typed
+from .value_types import is_binary, is_reshaped, is_typed, scalar_types
 
 _log = logging.getLogger("hive_orchestration")
 
@@ -34,6 +34,8 @@ class Codec:
         self._is_strict = is_strict
         self._function = function
         self._restores_keys = not is_checked and has_scalar_keys(hint)
+        self.unchanged_types = scalar_types(hint)
+        """A value of exactly such a type fits, and is its own JSON form."""
         self.is_binary = is_binary(hint)
         self.is_bytes = hint in (bytes, bytearray)
         self.empty_result = b"" if self.is_bytes and is_strict else None
@@ -69,6 +71,8 @@ class Codec:
 
     def decode(self, data: Any) -> Any:
         """Rebuilds an argument. Raises InvalidArgumentError with the field that does not fit."""
+        if type(data) in self.unchanged_types:
+            return data
         if self._unsupported and not self._is_strict:
             return self._with_keys(data)
         try:
@@ -95,7 +99,7 @@ class Codec:
 
     def check(self, data: Any) -> None:
         """Raises InvalidArgumentError if the annotation is checked and supported, and refuses this JSON form."""
-        if self._is_checked and not self._unsupported:
+        if type(data) not in self.unchanged_types and self._is_checked and not self._unsupported:
             self._from_plain(data)
 
     def decode_result(self, data: Any) -> Any:
@@ -177,9 +181,7 @@ class Codec:
 
     @cached_property
     def _adapted(self) -> Any:
-        from .conversion import adapted
-
-        return adapted(self._hint)
+        return _conversion().adapted(self._hint)
 
     @cached_property
     def _unsupported(self) -> str:
@@ -192,17 +194,23 @@ class Codec:
 
     def _to_plain(self, value: Any) -> Any:
         try:
-            from .conversion import to_plain
+            conversion = _conversion()
         except ImportError:  # msgspec does not exist for PyPy
             return value
-        return to_plain(value, self._field)
+        return conversion.to_plain(value, self._field)
 
     def _from_plain(self, data: Any) -> Any:
         if self._unsupported:
             raise InvalidArgumentError(self._unsupported, field=self._field)
-        from .conversion import from_plain
+        return _conversion().from_plain(data, self._adapted, self._field)
 
-        return from_plain(data, self._adapted, self._field)
+
+@lru_cache(maxsize=1)
+def _conversion() -> Any:
+    """Loads msgspec at the first use. An import statement takes longer than the conversion of a small value."""
+    from . import conversion
+
+    return conversion
 
 
 def _initialized_again(value: Any) -> Any:

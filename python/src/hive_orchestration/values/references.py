@@ -15,17 +15,20 @@ Reference = dict[str, Any]
 _HASH = re.compile(r"[0-9a-f]{64}")
 
 file_client: ContextVar[Any] = ContextVar("hive_file_client", default=None)
-"""Set inside :func:`files_at`."""
+"""Set inside :class:`FilesAt`."""
 
 
-@contextmanager
-def files_at(client: object) -> Iterator[None]:
+class FilesAt:
     """The files that are uploaded or received inside the block use this client instead of the default one."""
-    token = file_client.set(client)
-    try:
-        yield
-    finally:
-        file_client.reset(token)
+
+    def __init__(self, client: object) -> None:
+        self._client = client
+
+    def __enter__(self) -> None:
+        self._token = file_client.set(self._client)
+
+    def __exit__(self, *_: object) -> None:
+        file_client.reset(self._token)
 
 
 names_files: ContextVar[bool] = ContextVar("hive_names_files", default=False)

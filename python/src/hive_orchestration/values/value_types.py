@@ -69,6 +69,12 @@ def is_reshaped(hint: Any) -> bool:
     )
 
 
+def scalar_types(hint: Any) -> frozenset[type]:
+    """The types that the annotation allows, if all are JSON's own scalars; otherwise nothing."""
+    members = get_args(hint) if is_union(hint) else (type(None) if hint is None else hint,)
+    return frozenset(members if all(one in (str, int, float, bool, type(None)) for one in members) else ())
+
+
 def is_binary(hint: Any) -> bool:
     """Whether the annotation is ``bytes`` or ``bytearray``, possibly optional."""
     members = get_args(hint) if is_union(hint) else (hint,)
