@@ -69,6 +69,16 @@ def bound_to(callback: object) -> Any:
     return getattr(callback, "__self__", None)
 
 
+def is_task_step(callback: object) -> bool:
+    """Whether a callback that is bound to a task runs it on, unlike a method such as ``cancel``."""
+    return getattr(callback, "__name__", "task_wakeup") == "task_wakeup"
+
+
+def has_cancel_due(task: object) -> bool:
+    """Whether a running task has been canceled, which it learns when it next waits."""
+    return getattr(task, "_must_cancel", False)
+
+
 def held_by(callback: Any) -> Iterator[Any]:
     """The objects that a callback is bound to, or closes over."""
     if isinstance(callback, functools.partial):

@@ -19,7 +19,7 @@ from weakref import WeakSet
 
 from ..base.awaiters import variables_of
 from ..base.forks import lock_of_module
-from ..base.interpreter import bound_to, handles_of, is_timeout, unhandled_error_of
+from ..base.interpreter import bound_to, handles_of, is_task_step, is_timeout, unhandled_error_of
 from ..context import current
 from .outcomes import Suspended
 from .places import in_hook, in_step, note_task
@@ -63,6 +63,8 @@ class Activity:
         """Some may be over."""
         self.woken_ticket = next_ticket()
         """That of its latest callback."""
+        self.only_task: asyncio.Task[Any] | None = None
+        """The function's task, as long as the function has started no other task, callback or timer."""
         self.has_set_timeout = False
         self.is_told = False
         """The loop reports to it."""
@@ -129,6 +131,7 @@ class Activity:
             self.tasks = [one for one in self.tasks if not one.done() or unhandled_error_of(one) is not None]
             self._tasks_max = max(2 * len(self.tasks), _KEPT_MIN)
         self.tasks.append(task)
+        self.only_task = None
         if self._on_task is not None:
             self._on_task(task)
 
@@ -139,6 +142,7 @@ class Activity:
         self._first_due = min(self._first_due, timer.when)
         self.has_set_timeout |= is_timeout(timer.callback)
         self.timers.append(timer)
+        self.only_task = None
 
     def _find_tasks(self, starting: dict[int, contextvars.Context]) -> None:
         for task in asyncio.all_tasks(self._loop).difference(self.tasks):
@@ -186,6 +190,8 @@ def watch(owner: object, *, has_begun: bool = False) -> Activity:
         activity._users += 1
     if is_new and has_begun:
         activity._catch_up()
+    elif is_new and is_told:
+        activity.only_task = asyncio.current_task(loop)
     return activity
 
 
@@ -215,7 +221,9 @@ def _telling_soon(base: type, method: str) -> Callable[..., Any]:
         handle = getattr(base, method)(loop, callback, *args, context=variables)
         if activity := _activity_of(loop, variables):
             activity.woken_ticket = next_ticket()
-            if not args and isinstance(task := bound_to(callback), asyncio.Task):
+            if (task := bound_to(callback)) is not activity.only_task or not is_task_step(callback):
+                activity.only_task = None
+            if not args and isinstance(task, asyncio.Task):
                 activity._started.add(task)
         return handle
 

@@ -47,6 +47,10 @@ class Branches:
                 self.held_cancels.adopt(task, shield)
         return task
 
+    def is_alone(self) -> bool:
+        """Whether all of the function's code on this loop has run in its own task, which has not ended."""
+        return self.main is not None and self._activity.only_task is self.main and not self.callers
+
     def is_caller_unordered(self) -> bool:
         """Whether the calling branch makes its first call, and a replay may start it at another place among its
         siblings. The journal orders its later calls."""
@@ -63,6 +67,8 @@ class Branches:
 
     def others(self) -> list[asyncio.Task[Any]]:
         """The tasks beside the function's own, without some that have ended well."""
+        if not (self._activity.tasks or self.callers):
+            return []
         return [task for task in dict.fromkeys([*self._activity.tasks, *self.callers]) if task is not self._own_task]
 
     def unfinished(self) -> list[asyncio.Task[Any]]:
@@ -133,7 +139,9 @@ class Branches:
         return next((f"a branch has raised {text_of(error)}; {advice}" for error in self._unhandled().values()), "")
 
     def _unhandled(self) -> dict[object, BaseException]:
-        errors = ((task, unhandled_error_of(task)) for task in self.others())
+        if not (others := self.others()):
+            return {}
+        errors = ((task, unhandled_error_of(task)) for task in others)
         return {task: error for task, error in errors if error is not None and not isinstance(error, Suspended)}
 
     def _unawaited(self) -> dict[object, BaseException]:

@@ -26,6 +26,7 @@ from .machine.findings import described
 from .machine.protocol import Pause, Phase
 from .machine.signals import Claim
 from .outcomes import Approval, DivergedError, Suspended
+from .pending import Pending
 from .places import Scope, cancel_count, in_scope
 from .requests import Request, entry_of
 from .shields import shields_here
@@ -42,6 +43,7 @@ from .values import (
     members_of,
     misfit_signal,
     plain_outcome,
+    result_of,
     slots_of,
 )
 
@@ -301,7 +303,20 @@ class Runtime:
     def wait_for_record(self, call: Call) -> Any:
         """Waits until the node has a step of :meth:`record`."""
         self._journal.check_call("result of another entry")
-        return self._caller.give(self._caller.driver(), call, None, plain_outcome, waits=True)
+        driver = self._caller.driver()
+        if driver is not None and driver.deliver_at_once(call):
+            return result_of(call, plain_outcome)
+        return self._caller.give(driver, call, None, plain_outcome, waits=True)
+
+    def take_recorded(self, given: Any) -> bool:
+        """Call right before yielding what a journal call has ``given``. Returns whether that will not have to wait."""
+        if not isinstance(given, Pending):
+            return True
+        driver = self._caller.drivers.get(given.get_loop())
+        if driver is None or not driver.deliver_at_once(given.wait):
+            return False
+        given.resolve()
+        return True
 
     def between_messages(
         self, given: Any, on_pause: Callable[[], None], request: Key | None = None, names: Sequence[str] = ()

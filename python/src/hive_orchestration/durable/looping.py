@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 import asyncio
+import time
 from contextlib import suppress
 from typing import Any, Callable
 
+from ..base.interpreter import has_cancel_due
 from ..context import current
 from .activity import Activity, watch
 from .branches import Branches
 from .function_end import FunctionEnd
 from .journal import Journal
 from .leftovers import OBSERVED_STEP_SECONDS, Leftovers
+from .machine.calls import Wait
 from .machine.protocol import (
     AnnounceCancel,
     Decision,
@@ -80,6 +83,17 @@ class LoopDriver:
         """Calls ``review`` without the lock whenever the code is at rest, until it returns False."""
         self._reviews.append(review)
 
+    def deliver_at_once(self, wait: Wait) -> bool:
+        """Call instead of awaiting, and await if this returns False. A function without branches is at rest as soon as
+        it waits, so a recorded result needs no round of the loop."""
+        branches = self.branches
+        if not branches.is_alone() or self._reviews or branches.held_cancels.released:
+            return False
+        if asyncio.current_task(self.turns.loop) is not branches.main or has_cancel_due(branches.main):
+            return False
+        with self._journal.lock:
+            return self._machine.deliver_at_once(wait, time.monotonic())
+
     async def wait_or_pause(self, pending: Pending, pause: Pause, on_pause: Callable[[], None]) -> Any:
         """The result of ``pending``, which may come in a later attempt. Calls ``on_pause`` as each attempt ends."""
         if not can_pause_here():
@@ -96,6 +110,8 @@ class LoopDriver:
                 self._is_paused = False
                 self.wake()
             self._journal.raise_if_over()
+            if self.deliver_at_once(pending.wait):
+                return pending.read()
             pending = Pending(self.listeners, pending.wait, pending.read)
 
     async def finish(self, end: FunctionEnd, *, is_canceled: bool) -> None:
@@ -127,6 +143,8 @@ class LoopDriver:
             self._journal.unsubscribe(self.wake)
 
     def _objection(self, decision: Decision) -> Objection | None:
+        if self.listeners.is_only_wait():
+            return None
         if decision is Decision.SUSPEND and self._leftovers and self._leftovers.observed_steps():
             return Objection(OBSERVED_STEP_SECONDS)  # each replay would give them their time anew
         objection = None if self._outside is None else self._outside.objection(decision)
@@ -138,7 +156,7 @@ class LoopDriver:
     def _can_keep(self) -> bool:
         if self._outside is None or self.branches.main is None or not self._journal.host.can_keep():
             return False
-        return self._outside.is_absent() and not self.branches.has_errors()
+        return self.branches.is_alone() or (self._outside.is_absent() and not self.branches.has_errors())
 
     # ---- turns
 

@@ -11,7 +11,7 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any, Callable
 
 from ..base.awaiters import is_awaited
-from ..base.interpreter import callbacks_of, calling_module, on_ensure_future, override
+from ..base.interpreter import callbacks_of, calling_module, on_ensure_future, override, waiter_of
 from ..messages.entries import SIGNAL
 from .branches import Branches
 from .handles import Handle, Member, Read
@@ -114,6 +114,10 @@ class Listeners:
     def _read_loser(self, task: asyncio.Task[Any], method: str, *args: Any, **options: Any) -> Any:
         self._unread = {name: other for name, other in self._unread.items() if other is not task}
         return getattr(type(task), method)(task, *args, **options)
+
+    def is_only_wait(self) -> bool:
+        """Whether the function awaits one journal call directly, and does nothing else."""
+        return len(self.awaited) == 1 and self.branches.is_alone() and isinstance(waiter_of(self.branches.main), Pending)
 
     def unshielded(self) -> list[Pending]:
         """The futures that are awaited outside all shields."""

@@ -35,9 +35,7 @@ class Unwinding:
         if self._joins is None:
             if self._branches.main is None and not self._activity.is_told:
                 return  # the tasks may be those of a direct call's caller
-            tasks = self._branches.unfinished()
-            self._joins = Joins(tasks, raises=self._journal.policy.joins_raise)
-            self._activity.report_tasks(self._joins.follow_new)
+            tasks, self._joins = self._branches.unfinished(), self._new_joins()
             jobs = [future for task in tasks for future in awaited_by(task) if is_thread_job(future)]
             for future in (*self._branches.others(), *self._listeners.awaited.values(), *jobs):
                 self._joins.follow(future)
@@ -49,6 +47,10 @@ class Unwinding:
     def for_ending(self) -> None:
         """Raises the attempt's ending wherever the function awaits a journal call."""
         for pending in list(self._listeners.awaited.values()):
+            if self._joins is None and self._listeners.is_only_wait():  # no join can see it
+                self._joins = self._new_joins()
+                pending.reject(self._journal.unwinding())
+                break
             self.prepare()
             if self._joins is not None:
                 self._joins.follow_call(pending)
@@ -84,6 +86,11 @@ class Unwinding:
             self._joins.exempt_caller()
         if self._timer is not None:
             self._timer.cancel()
+
+    def _new_joins(self) -> Joins:
+        joins = Joins(self._branches.unfinished(), raises=self._journal.policy.joins_raise)
+        self._activity.report_tasks(joins.follow_new)
+        return joins
 
     def _end_listeners(self, restart: Restart) -> bool:
         """Cancels the unshielded waits for signals. Returns whether there were any.

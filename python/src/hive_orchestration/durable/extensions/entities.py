@@ -239,7 +239,10 @@ class _Entity:
         return winner
 
     def _first(self, waits: list[Any]) -> Any:
-        return self._runtime.between_messages(self._ctx.first(*waits), self._warn_of_unhandled)
+        race = self._runtime.first(waits, ())
+        if self._runtime.take_recorded(race):
+            return race
+        return self._runtime.between_messages(race, self._warn_of_unhandled)
 
     def _handle(self, request: Request) -> Script:
         if flaw := flaw_of(entry_of(request)):  # no code could handle it
@@ -308,7 +311,7 @@ class _Entity:
     def _reply(self, request: Request, answer: bytes) -> Any:
         """If the entity has nothing to record before its next message, it can be suspended along with the reply."""
         recorded = request.reply(Encoded(answer))
-        if not request.expects_reply or self._has_timer or self._restarts is None or self._restarts.may_be_due():
+        if self._runtime.take_recorded(recorded) or self._has_timer or self._restarts is None or self._restarts.may_be_due():
             return recorded
         names = list(self._handlers)
         return self._runtime.between_messages(recorded, self._warn_of_unhandled, entry_of(request).key, names)

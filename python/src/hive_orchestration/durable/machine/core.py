@@ -7,9 +7,9 @@ from collections import deque
 from collections.abc import Container, Iterable, Mapping
 from typing import Any
 
-from ...messages.entries import APPROVAL, CALL, CANCELED, COMPLETED, FAILED, STEP, Key
+from ...messages.entries import APPROVAL, CALL, CANCELED, COMPLETED, FAILED, STEP, WITHDRAWN, Key
 from ...reports.advice import FAIL_STEP, STOP_ATTEMPT
-from .calls import Call, CancelReached, Wait
+from .calls import Call, CancelReached, Group, Wait
 from .changes import Changes
 from .closing import Closing
 from .findings import THREADS, USAGE, WITHDRAWAL, Finding, described, kind_text, named
@@ -349,6 +349,25 @@ class Machine:
         if self.phase > Phase.CLOSING:
             return self._finish()
         return self._linger_or_suspend(now, host) if self.waits.roots else self._wait_in_place(now)
+
+    def deliver_at_once(self, wait: Wait, now: float) -> bool:
+        """The function's only branch is about to wait. Delivers the result if :meth:`at_rest` would do just that, with
+        no question to the driver, and returns whether it has."""
+        waits, matcher = self.waits, self.matcher
+        if self.phase is not Phase.RUNNING or waits.roots or self.ledger.has_cancel:
+            return False
+        if matcher.deferred or matcher.is_threaded or self.work.new_markers:
+            return False
+        first = waits.first_result(wait.members if isinstance(wait, Group) and not wait.is_all else (wait,))
+        if first is None:
+            return False
+        call, entry = first
+        is_early = self.progress.has_entries_ahead and self.changes.is_overtaking(entry.number)
+        if is_early or entry.outcome == WITHDRAWN or entry.number > self._horizon:
+            return False
+        self.active_at = now
+        waits.deliver_unwatched(wait, call, entry)
+        return True
 
     def start_early(self, now: float, host: Host) -> None:
         """Starts the work of a plain function that goes on without waiting, unless the replay may still object. A

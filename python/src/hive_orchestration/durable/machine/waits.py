@@ -164,14 +164,37 @@ class Waits:
             if entry.outcome == CANCELED and agenda.announces_cancel:
                 agenda.announces_cancel = False
                 return AnnounceCancel()
-            if entry.key.kind == SIGNAL and entry.outcome != CANCELED:
-                self._signals.take(entry.key, wait)
-            wait.settle(entry)
+            self._settle(wait, entry)
         elif isinstance(wait, Group) and not wait.number:
             wait.settle(_AT_ONCE, None)
         heapq.heappop(agenda.ready)
         self._tell_watchers(wait, agenda)
         return agenda.take_delivered()
+
+    def first_result(self, calls: Sequence[Wait]) -> tuple[Call, Entry] | None:
+        """The call that would win a race now, and its result. None also unless all are undelivered ordinary calls."""
+        first = None
+        for call in calls:
+            if not isinstance(call, Call) or call.number or call.is_marker:
+                return None
+            entry = self._signal_entry(call) if call.is_signal else self._closed.get(call.key)
+            if entry is not None and (first is None or entry.number < first[1].number):
+                first = call, entry
+        return first
+
+    def deliver_unwatched(self, wait: Wait, call: Call, entry: Entry) -> None:
+        """Delivers what :meth:`first_result` has found for a call or a race."""
+        self._progress.receive(entry)
+        self._settle(call, entry)
+        if isinstance(wait, Group):
+            wait.settle(call.number, call)
+            self.ever_watched.update(wait.members)
+        self.ever_watched.discard(call)
+
+    def _settle(self, call: Call, entry: Entry) -> None:
+        if entry.key.kind == SIGNAL and entry.outcome != CANCELED:
+            self._signals.take(entry.key, call)
+        call.settle(entry)
 
     def peek(self, wait: Wait) -> bool:
         """Delivers what is older than a result that the function has received, so a replay does the same. Returns
