@@ -11,6 +11,7 @@ import dis
 import functools
 import gc
 import inspect
+import json
 import sys
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
@@ -26,6 +27,14 @@ _BLOCKING = "_asyncio_future_blocking"
 _RUN_CALLBACK = asyncio.Handle._run.__code__
 _AWAITING = inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
 _HEAP_TYPE = 1 << 9
+
+
+def json_encoder(default: Callable[[Any], Any]) -> Callable[[Any], str]:
+    """``JSONEncoder.encode`` for compact Unicode text. That method's own set-up costs more than a small value does."""
+    make, quote = getattr(json.encoder, "c_make_encoder", None), json.encoder.encode_basestring
+    if make is None:
+        return json.JSONEncoder(separators=(",", ":"), ensure_ascii=False, allow_nan=False, default=default).encode
+    return lambda value: "".join(make({}, default, quote, None, ":", ",", False, False, False)(value, 0))
 
 
 def waiter_of(task: object) -> Any:

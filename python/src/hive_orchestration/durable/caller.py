@@ -8,7 +8,7 @@ import functools
 import sys
 import threading
 import time
-from collections import Counter
+from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Callable, NoReturn
@@ -56,7 +56,7 @@ class Caller:
         self._thread = thread or threading.get_ident()
         self._watches_loops = not is_direct
         self._reads: dict[Call, Read] = {}
-        self._late_calls: Counter[object] = Counter()
+        self._late_calls: defaultdict[object, int] = defaultdict(int)
         self._skipped_calls = 0
         self._guards = GuardOrder()
         journal.before_unwinding(self._prepare_unwinding)
@@ -90,6 +90,10 @@ class Caller:
         if not self.journal.policy.has_digests:
             return b""
         return self.journal.fingerprint(args, kwargs) if args or kwargs else _NO_ARGUMENTS
+
+    def own_fingerprint(self, *parts: str | int) -> bytes:
+        """The same for a call of the runtime itself. All entities make the same few."""
+        return _fingerprint_of_parts(*parts) if self.journal.policy.has_digests else b""
 
     def begin(self, driver: LoopDriver | None, call: Call, spellings: Iterable[bytes] = ()) -> bool:
         """Finds the call's entry. Returns whether :meth:`give` needs its body. Raises if the call comes too late."""
@@ -302,6 +306,11 @@ class Caller:
         self.journal.raise_if_over()
         self.journal.log_warnings()
         raise (TaskStoppedError if driver is None else asyncio.CancelledError) from None
+
+
+@functools.lru_cache(maxsize=1024, typed=True)
+def _fingerprint_of_parts(*parts: str | int) -> bytes:
+    return fingerprint(parts, {})
 
 
 def _pending(driver: LoopDriver, wait: Wait, read: Read, *, is_question: bool = False) -> PendingCall:

@@ -293,7 +293,7 @@ class Runtime:
 
         ``is_rejection`` must be the same in every replay. ``is_quiet``: a later record will bring the news."""
         caller, driver = self._caller, self._caller.driver()
-        call = Call(STEP, name, caller.fingerprint((is_rejection,), {}), mismatch=OTHER_ANSWER)
+        call = Call(STEP, name, caller.own_fingerprint(is_rejection), mismatch=OTHER_ANSWER)
         if caller.begin(driver, call):
             body = {"step": {"outcome": COMPLETED, **fields()}}
             with self._journal as machine:
@@ -422,7 +422,7 @@ async def _run_async(script: Script) -> Any:
         except StopIteration as end:
             return end.value
         advance = script.send
-        if inspect.isawaitable(value):
+        if value is not None and inspect.isawaitable(value):
             try:
                 value = await value
             except BaseException as failure:

@@ -257,7 +257,8 @@ class Front:
         if rejection is not None:
             body.update(is_rejected=True, message=sendable(rejection[:_MESSAGE_MAX]))
         # A replay encodes it too, because the function may have caught the error of a bad value.
-        self._check_losses(value if expects_reply else None, f"the reply to {request.name}")
+        if expects_reply and type(value) is not values.Encoded:
+            self._check_losses(value, f"the reply to {request.name}")
         text = values.reply_json(value) if expects_reply and value is not None else b""
         if request in self._answered:
             journal.note(USAGE, f"the function answers {described(request)} twice; call reply or reject only once")
@@ -265,7 +266,7 @@ class Front:
         if not expects_reply:
             self._answered.add(request)
             return _nothing()
-        arguments = caller.fingerprint((request.name, request.ordinal, rejection is not None), {})
+        arguments = caller.own_fingerprint(request.name, request.ordinal, rejection is not None)
         call, driver = Call(STEP, reply_name(request), arguments, mismatch=values.OTHER_ANSWER), caller.driver()
         if caller.begin(driver, call) and text:
             renew_for_journal(journal.context, text)

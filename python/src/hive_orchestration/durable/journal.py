@@ -20,7 +20,6 @@ from .link import Item, Link, in_background, refusal_of
 from .machine.calls import Call
 from .machine.core import Machine
 from .machine.findings import USAGE, named
-from .machine.policy import Policy
 from .machine.protocol import OWN_END, WAKE, End, Host, Idle, Phase, RunStep, Send, StopStep, Stuck, Verdict, Warn
 from .machine.waits import Agenda
 from .outcomes import Restarted, Suspended
@@ -64,6 +63,8 @@ class Journal:
         self.key_prefix, self.foreseen, self.declared_retry = rules.key_prefix, rules.foreseen, rules.retry
         self.lock = threading.RLock()
         self.machine = Machine(page, rules.policy, time.monotonic())
+        self.policy = rules.policy
+        """That of the machine. Needs no lock."""
         self.name = name_of({"task_id": context.task_id, "attempt": context.attempt})
         self.stream_bytes = int(page.get("stream_bytes", 0))
         self.running: dict[Call, Try] = {}
@@ -77,11 +78,6 @@ class Journal:
         self._steps: dict[Call, Callable[[int], Try]] = {}
         self._children: dict[Call, object] = {}
         self._is_performing = self._is_polling = self._was_interrupted = False
-
-    @property
-    def policy(self) -> Policy:
-        """That of the machine. Needs no lock."""
-        return self.machine.policy
 
     def __enter__(self) -> Machine:
         self.lock.acquire()
@@ -108,7 +104,7 @@ class Journal:
 
     def require_level(self, feature: str, release: str = "1.2.0") -> None:
         """Raises FailedPreconditionError unless the cluster knows ``feature``, which came with this release."""
-        if not {"1.2.0": self.policy.has_level, "1.3.0": self.policy.has_undo}[release]:
+        if not (self.policy.has_level if release == "1.2.0" else self.policy.has_undo):
             raise FailedPreconditionError(
                 f"{feature} needs a cluster in which all members run release {release} or later",
                 next_step="upgrade the cluster",
@@ -425,6 +421,7 @@ class Journal:
         """Another direct call begins to use this journal."""
         with self as machine:
             self.key_prefix, self.foreseen, self.declared_retry = rules.key_prefix, rules.foreseen, rules.retry
+            self.policy = rules.policy
             machine.reopen(rules.policy)
             if machine.ending is None:
                 self.restart = None

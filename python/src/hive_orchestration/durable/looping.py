@@ -21,6 +21,7 @@ from .machine.protocol import (
     Deliver,
     End,
     Fate,
+    Host,
     Idle,
     Keep,
     Objection,
@@ -58,7 +59,7 @@ class LoopDriver:
         """The function is at rest, and has got no result since. Only outside work can make its code run now."""
         self._journal = journal
         self._machine = journal.machine
-        self._host = journal.host._replace(objection=self._objection, can_keep=self._can_keep)
+        self._host = Host(journal.host.is_draining, journal.host.is_full, self._objection, self._can_keep)
         self._outside = None if is_direct else OutsideWork(self.listeners, self._activity)
         self.unwinding = Unwinding(self.listeners, self._activity, self.turns)
         self._reviews: list[Callable[[], bool]] = []
@@ -143,8 +144,6 @@ class LoopDriver:
             self._journal.unsubscribe(self.wake)
 
     def _objection(self, decision: Decision) -> Objection | None:
-        if self.listeners.is_only_wait():
-            return None
         if decision is Decision.SUSPEND and self._leftovers and self._leftovers.observed_steps():
             return Objection(OBSERVED_STEP_SECONDS)  # each replay would give them their time anew
         objection = None if self._outside is None else self._outside.objection(decision)

@@ -14,7 +14,7 @@ from ..messages.exchange import milliseconds
 from ..messages.specs import _retry
 from ..values.hints import signature_of
 from .journal import Journal
-from .places import scope_here
+from .places import Scope, scope_here
 from .typed_errors import Classes, classes_of
 
 _RETRY_OPTIONS = ("max_attempts", "backoff", "backoff_multiplier", "backoff_max", "backoff_jitter")
@@ -43,6 +43,7 @@ class StepOptions:
     def __init__(self, journal: Journal) -> None:
         self._journal = journal
         self._passed_on: set[str] = set()
+        self._usual: Options | None = None  # of a step without keywords, outside all scopes
 
     def take(self, name: str, function: Callable[..., Any], kwargs: dict[str, Any]) -> Options:
         """Removes the options from ``kwargs``. Raises InvalidArgumentError."""
@@ -53,7 +54,15 @@ class StepOptions:
                 field="function",
                 next_step="pass the function and its arguments, as in ctx.step(name, function, argument)",
             )
-        policy, scope = self._journal.policy, scope_here(self._journal.context)
+        scope = scope_here(self._journal.context)
+        if kwargs or scope is not None or not self._journal.policy.has_node:  # direct calls bring their own rules
+            return self._take_all(name, function, kwargs, scope)
+        if self._usual is None:
+            self._usual = self._take_all(name, function, kwargs, None)
+        return self._usual
+
+    def _take_all(self, name: str, function: Callable[..., Any], kwargs: dict[str, Any], scope: Scope | None) -> Options:
+        policy = self._journal.policy
         persists = scope is not None and scope.persists and policy.has_undo
         retry = self._take_retry(name, function, kwargs) if kwargs else {}
         if policy.step_attempts:

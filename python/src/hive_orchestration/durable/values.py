@@ -5,11 +5,11 @@ from __future__ import annotations
 import base64
 import functools
 import inspect
-import json
 from collections.abc import Iterator, Sequence
 from types import MemberDescriptorType
 from typing import Any, Callable, NamedTuple, TypeVar, get_args, get_origin
 
+from ..base.interpreter import json_encoder
 from ..errors import InvalidArgumentError, SignalTimeoutError, TaskCanceledError, TaskFailedError, cache_remedy
 from ..messages.answers import JSON_TYPE, Task, decoded
 from ..messages.entries import CANCELED, COMPLETED, FAILED, SIGNAL, WITHDRAWN, Entry, Key
@@ -55,7 +55,7 @@ def _by_class(value: Any) -> Any:
     return data
 
 
-_encode = json.JSONEncoder(separators=(",", ":"), ensure_ascii=False, allow_nan=False, default=_by_class).encode
+_encode = json_encoder(_by_class)
 
 
 def json_of(value: Any, field: str = "value") -> bytes:

@@ -7,11 +7,12 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from ..base.interpreter import json_encoder
 from ..values.codec import plain
 
 _LOG_PIECE_MAX = 48 * 1024
 
-_encode = json.JSONEncoder(separators=(",", ":"), ensure_ascii=False, allow_nan=False, default=plain).encode
+_encode = json_encoder(plain)
 
 
 def name_of(attempt: Mapping[str, Any]) -> str:

@@ -11,7 +11,7 @@ from contextlib import suppress
 from typing import Any, Callable
 
 from ..errors import InvalidArgumentError
-from .class_fields import is_root_model, names_by_key, objects_in
+from .class_fields import _SCALARS, is_root_model, names_by_key, objects_in
 from .codec import Codec
 from .comparison import parts_of
 from .set_order import with_sorted_sets
@@ -51,7 +51,10 @@ def with_first_defaults(data: Any, rebuild: Callable[[Any], Any], remember: Reme
     """``rebuild(data)``, with the defaults that it had the first time. Calls ``remember`` only if there are any.
 
     Raises InvalidArgumentError if the type does not take them back."""
-    first = value = completed(rebuild(data))
+    value = rebuild(data)
+    if _SCALARS.issuperset(map(type, value.values() if type(value) is dict else (value,))) and value == data:
+        return value
+    first = completed(value)
     restored: dict[Path, Any] = {}
     while (output := _written(value)) != data:
         output = with_sorted_sets(output, value)

@@ -150,9 +150,9 @@ class _Entity:
 
     def _warn_of_unhandled(self) -> None:
         """Call as the attempt ends, when other branches have taken their signals."""
-        if not self._runtime.has_seen_all:
+        if not self._runtime.has_seen_all or not (untaken := self._runtime.untaken_signals()):
             return
-        names = (entry.key.name for entry in self._runtime.untaken_signals())
+        names = (entry.key.name for entry in untaken)
         counts = Counter(name for name in names if name not in self._handlers)
         for name, count in counts.most_common(_NAMES_LOGGED_MAX):
             self._runtime.warn(

@@ -663,6 +663,8 @@ class Machine:
     def _take_over_loose_calls(self, closing: Closing) -> None:
         self.match_deferred()
         calls, self._loose = [call for call in self._loose if not call.number], []
+        if not calls:
+            return
         drops_children = closing.returns_uncanceled and not self.policy.awaits_children
         for call in filter(self.waits.is_unawaited, calls if drops_children else ()):
             entry = self.ledger.closed.get(call.key)
@@ -680,7 +682,7 @@ class Machine:
         """Names the cancel or the signals that the function has returned without."""
         if self.ledger.canceled_number:
             self.actions.append(Warn(_MISSED_CANCEL))
-        elif not has_failed and self.restart_report is None:
+        elif not has_failed and self.restart_report is None and any(self.signals.untaken()):
             dropped = self.signals.dropped(has_restarted=self.ledger.generation > 0)
             if names := ", ".join(f"{name} ({count})" for name, count in sorted(dropped.items())):
                 message = f"the function has returned, so its untaken signals are dropped: {names:.1000}"

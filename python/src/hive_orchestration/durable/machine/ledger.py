@@ -25,6 +25,8 @@ class Ledger:
         self.canceled_number = 0
         """The highest number of an entry that a cancel has closed."""
         self.first_canceled_number = 0
+        self.has_cancel = False
+        """A cancel is pending, or has closed an entry."""
         self.attempts_left = 0
         """How many more attempts may fail, as the node has last said; 0 if it has not."""
         self._early: dict[Key, Entry] = {}
@@ -36,11 +38,6 @@ class Ledger:
     def is_cancel_pending(self) -> bool:
         """Whether the task was canceled, and no entry says so yet."""
         return self._pending_since >= self.canceled_number
-
-    @property
-    def has_cancel(self) -> bool:
-        """Whether a cancel is pending, or has closed an entry."""
-        return self.canceled_number > 0 or self._pending_since >= 0
 
     def has_closed(self, key: Key) -> bool:
         """Whether the node has closed the entry, even if it is still held back."""
@@ -93,6 +90,7 @@ class Ledger:
         self.last_number = max(self.last_number, source.get("last_number", 0))
         if source.get("is_cancel_pending"):  # answers can overtake each other
             self._pending_since = max(self._pending_since, source.get("last_number", 0))
+        self.has_cancel = self.canceled_number > 0 or self._pending_since >= 0
         if complete <= self.known_number:
             return []
         self.known_number = complete

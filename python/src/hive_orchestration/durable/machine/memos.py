@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections import Counter
+from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from typing import Any
 
@@ -22,7 +22,7 @@ class Memos:
         self.unsent: dict[str, dict[str, Any]] = {}
         self._records = records
         self._fields: dict[str, dict[str, Any]] = {}
-        self._counts: Counter[str] = Counter()
+        self._counts: defaultdict[str, int] = defaultdict(int)
         for key, entry in ledger.closed.items():
             if entry.is_memo:
                 self._fields.setdefault(key.name, {}).update(entry.fields.get("value") or {})

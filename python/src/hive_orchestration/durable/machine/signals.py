@@ -109,8 +109,9 @@ class Signals:
 
     def untaken(self) -> Iterator[Entry]:
         """The signals that have arrived, and were not delivered."""
-        signals = (entry for key, entry in self._closed.items() if key.kind == SIGNAL and not _is_skipped(entry))
-        return (entry for entry in signals if entry.key.ordinal > self.taken.get(entry.key.name, 0))
+        for (kind, name, count), entry in self._closed.items():
+            if kind == SIGNAL and count > self.taken.get(name, 0) and not _is_skipped(entry):
+                yield entry
 
     def dropped(self, *, has_restarted: bool) -> Counter[str]:
         """How many signals of each name were not delivered, and would not move to a successor."""
