@@ -73,7 +73,7 @@ class Activity:
         self._outer_step = in_step.get()  # an eager child can run inside its parent's step
         self._users = 0
         self._first_due = math.inf  # no pending timer is due earlier
-        self._started: WeakSet[asyncio.Task[Any]] = WeakSet()  # also without create_task
+        self._started: WeakSet[asyncio.Task[Any]] | None = None  # also without create_task
         self._markers: list[asyncio.TimerHandle] = []  # they tell when the timers from before the watch have fired
         self._on_task: Callable[[asyncio.Task[Any]], None] | None = None
         self._may_miss_tasks = False
@@ -85,7 +85,7 @@ class Activity:
 
     def own_tasks(self, branches: Iterable[asyncio.Task[Any]]) -> list[asyncio.Task[Any]]:
         """The waiting tasks that run with the function's variables. A branch can have been given others."""
-        waiting = ((task, variables_of(task)) for task in {*branches, *self._started})
+        waiting = ((task, variables_of(task)) for task in {*branches, *(self._started or ())})
         return [task for task, variables in waiting if variables is not None and self._is_branch(variables)]
 
     def pending_timers(self) -> list[Timer]:
@@ -119,12 +119,17 @@ class Activity:
                 return
             self.is_told = False
             del _activities[loop, id(self._owner)]
-        with suppress(RuntimeError):  # the loop is closed
-            while self._markers:
+        while self._markers:
+            with suppress(RuntimeError):  # the loop is closed
                 loop.call_soon_threadsafe(self._markers.pop().cancel, context=unowned_variables())
 
     def _is_branch(self, variables: contextvars.Context) -> bool:
         return self.owns(variables) and not variables.get(in_hook)
+
+    def _note_started(self, task: asyncio.Task[Any]) -> None:
+        if self._started is None:
+            self._started = WeakSet()
+        self._started.add(task)
 
     def _add_task(self, task: asyncio.Task[Any]) -> None:
         if len(self.tasks) >= self._tasks_max:
@@ -224,7 +229,7 @@ def _telling_soon(base: type, method: str) -> Callable[..., Any]:
             if (task := bound_to(callback)) is not activity.only_task or not is_task_step(callback):
                 activity.only_task = None
             if not args and isinstance(task, asyncio.Task):
-                activity._started.add(task)
+                activity._note_started(task)
         return handle
 
     return schedule

@@ -98,6 +98,8 @@ class Branches:
     def review_errors(self) -> None:
         """Call whenever the code is at rest. Ends the attempt if a branch's signal must be rejected."""
         machine = self._journal.machine
+        if self.main is None or not machine.policy.owns_work:
+            return
         if machine.progress.position == machine.changes.suspended_position and not machine.progress.has_begun_work:
             self._logged.update(self._unawaited())  # by the last suspension
         if machine.signals.has_had_misfit and (error := next(filter(misfit_signal, self._unawaited().values()), None)):

@@ -228,7 +228,9 @@ class NodeLink:
 
     def _collect(self, item: Item) -> Item:
         if self._collector is not None and (answer := item.get("journal")):
-            self._collector.add([*answer.get("closed", ()), answer.get("entry", {})])
+            closed, entry = answer.get("closed", ()), answer.get("entry", {})
+            if closed or entry.get("number"):
+                self._collector.add([*closed, entry])
         return item
 
 

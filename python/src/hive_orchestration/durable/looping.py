@@ -60,7 +60,8 @@ class LoopDriver:
         self._journal = journal
         self._machine = journal.machine
         self._host = Host(journal.host.is_draining, journal.host.is_full, self._objection, self._can_keep)
-        self._outside = None if is_direct else OutsideWork(self.listeners, self._activity)
+        self._is_direct = is_direct
+        self._outside_work: OutsideWork | None = None
         self.unwinding = Unwinding(self.listeners, self._activity, self.turns)
         self._reviews: list[Callable[[], bool]] = []
         self._is_scheduled = self._is_paused = False
@@ -73,6 +74,13 @@ class LoopDriver:
         self._dropped_errors: list[BaseException] = []
         self._finished = loop.create_future()
         journal.subscribe(self.wake)
+
+    @property
+    def _outside(self) -> OutsideWork | None:
+        """None in a direct call. Most functions never need it."""
+        if self._outside_work is None and not self._is_direct:
+            self._outside_work = OutsideWork(self.listeners, self._activity)
+        return self._outside_work
 
     def wake(self) -> None:
         """Has the driver ask the machine again, once the code is at rest."""
@@ -134,16 +142,18 @@ class LoopDriver:
             self._look_again_after(None)
             self.unwinding.close()
             self.branches.cancel_callers()
-        if holds_cancel and self._outside is None:  # it was meant for the caller of a direct call
+        if holds_cancel and self._is_direct:  # it was meant for the caller of a direct call
             raise asyncio.CancelledError
 
     def close(self) -> None:
         """The function has finished. Only futures that are still awaited need the driver. Needs the journal's lock."""
         self._activity.release()
-        if not self.listeners.awaited or self._outside is None:
+        if not self.listeners.awaited or self._is_direct:
             self._journal.unsubscribe(self.wake)
 
     def _objection(self, decision: Decision) -> Objection | None:
+        if self._outside_work is None and self.listeners.is_only_wait():
+            return None
         if decision is Decision.SUSPEND and self._leftovers and self._leftovers.observed_steps():
             return Objection(OBSERVED_STEP_SECONDS)  # each replay would give them their time anew
         objection = None if self._outside is None else self._outside.objection(decision)
@@ -153,9 +163,11 @@ class LoopDriver:
         return objection if seconds else Objection(0.0, [*findings, *self.branches.report_errors()])
 
     def _can_keep(self) -> bool:
-        if self._outside is None or self.branches.main is None or not self._journal.host.can_keep():
+        if self._is_direct or self.branches.main is None or not self._journal.host.can_keep():
             return False
-        return self.branches.is_alone() or (self._outside.is_absent() and not self.branches.has_errors())
+        if self.branches.is_alone():
+            return True
+        return self._outside is not None and self._outside.is_absent() and not self.branches.has_errors()
 
     # ---- turns
 
@@ -174,7 +186,7 @@ class LoopDriver:
         if self._reviews:
             self._reviews = [review for review in self._reviews if review()]
         with journal.lock:
-            if self.branches.main is not None and journal.policy.owns_work:
+            if self._activity.tasks or self.branches.callers:
                 self.branches.review_errors()
             if not self._moves_branches():
                 self._follow(journal.at_rest(self.agenda, self._host))
@@ -193,7 +205,7 @@ class LoopDriver:
         if held_cancels.deliver() or (restart and self.unwinding.for_restart(restart, ends_listeners=ends_listeners)):
             self.wake()
             return True
-        if self._outside is not None and machine.matcher.unasked:
+        if machine.matcher.unasked and not self.branches.is_alone() and self._outside is not None:
             self._outside.watch_races()
         return self._end is not None and self._close(self._end)
 
@@ -206,8 +218,9 @@ class LoopDriver:
             self.listeners.deliver(verdict.waits)
             self.wake()
         elif type(verdict) is Idle:
-            self.is_idle = self._outside is not None
-            self._look_again_after(verdict.seconds)
+            self.is_idle = not self._is_direct
+            if verdict.seconds is not None or self._timer is not None:
+                self._look_again_after(verdict.seconds)
         elif type(verdict) is Keep:
             self._is_paused = True
             self.listeners.awaited[verdict.wait].reject(_Kept())

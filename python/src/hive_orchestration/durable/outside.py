@@ -119,8 +119,6 @@ class OutsideWork:
         return len(tasks) == 1 and len(self._activity.own_tasks(tasks)) <= 1 and not self._timers()
 
     def _kinds(self, timers: list[Timer]) -> set[OutsideWait]:
-        if self._listeners.is_only_wait():
-            return set()
         self._activity.find_missed_tasks()
         tasks = self._activity.own_tasks(self._listeners.branches.unfinished())
         return OutsideWaits(tasks, self._listeners.awaited.values(), timers).kinds()

@@ -68,7 +68,8 @@ class Body:
 
     def __post_init__(self) -> None:
         self.has_objects = bool(self.args or self.kwargs) and can_change(self.args, self.kwargs)
-        self.args, self.kwargs = self._arguments()
+        if self.has_objects:
+            self.args, self.kwargs = self._arguments()
         self.activate_locale = framework.installed.capture_locale() if framework.installed else None
         self.variables = contextvars.copy_context()
         if current not in self.variables:  # a direct call has not made its context the current one
@@ -302,7 +303,7 @@ class Step:
         with journal.lock:
             if self._reasons:
                 return False
-            if step.is_exposed:
+            if step.is_exposed and step.has_objects:
                 self._check_arguments()
             if blocks and framework.installed is not None:
                 self._check_no_transaction(framework.installed)

@@ -44,7 +44,7 @@ class Key(NamedTuple):
     @classmethod
     def of(cls, key: Mapping[str, Any]) -> Key:
         """Reads a JournalKey."""
-        return cls(key["kind"], key["name"], key["count"])
+        return tuple.__new__(cls, (key["kind"], key["name"], key["count"]))
 
 
 FIRST_CANCEL = Key(SIGNAL, "#cancel", 0)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import enum
 from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
 from typing import Any, Callable, NamedTuple, Union
 
 from ...messages.entries import Key
@@ -63,9 +64,11 @@ class Pause(NamedTuple):
 
 
 # ---- Actions: any input can add some to ``Machine.actions``. The driver carries them out in order.
+# Those that every step needs are dataclasses, which take less than half as long to make as named tuples.
 
 
-class Send(NamedTuple):
+@dataclass
+class Send:
     """Send a record, and pass the node's answer to ``answered``."""
 
     id: int
@@ -77,7 +80,8 @@ class Send(NamedTuple):
     """Further fields of the record's ``step``, as ``step_ended`` got them."""
 
 
-class RunStep(NamedTuple):
+@dataclass
+class RunStep:
     """Run one try of a step, and then call ``step_ended``."""
 
     call: Call
@@ -109,7 +113,8 @@ Action = Union[Send, RunStep, StopStep, Warn, Wake]
 # ---- Verdicts: ``at_rest`` returns one.
 
 
-class Deliver(NamedTuple):
+@dataclass
+class Deliver:
     """Resume the code that awaits these, and ask again at rest. Empty if the result has only reached a group."""
 
     waits: Sequence[Wait]

@@ -5,7 +5,7 @@ from __future__ import annotations
 import itertools
 from collections import deque
 from collections.abc import Mapping
-from typing import Any, NamedTuple
+from typing import Any, Optional
 
 from ...messages.entries import SIGNAL, Key
 from .calls import Call
@@ -14,13 +14,8 @@ from .protocol import Action, Send
 from .published import Update
 from .signals import Signals
 
-
-class Unanswered(NamedTuple):
-    """A record on its way."""
-
-    is_quiet: bool
-    """Its answer leaves out the entries that have closed meanwhile."""
-    update: Update | None
+Unanswered = tuple[bool, Optional[Update]]
+"""A record on its way: whether its answer leaves out the entries that have closed meanwhile, and its update."""
 
 
 class Records:
@@ -49,7 +44,7 @@ class Records:
         if update is not None:
             note = self._with_update(note, update)
         send_id = next(self._ids)
-        self.unanswered[send_id] = Unanswered(is_quiet, update)
+        self.unanswered[send_id] = is_quiet, update
         self._actions.append(Send(send_id, record, note, call, details))
         return send_id
 
@@ -64,12 +59,12 @@ class Records:
 
     def answered(self, send_id: int, *, is_refused: bool) -> Unanswered:
         """Forgets a record, and returns what was known of it."""
-        sent = self.unanswered.pop(send_id)
-        if not sent.is_quiet:
+        is_quiet, update = self.unanswered.pop(send_id)
+        if not is_quiet:
             self._expects_news = False
         if is_refused:  # the node has ignored the record's note too
             self._told_signals.clear()
-        return sent
+        return is_quiet, update
 
     def last_note(
         self, failed_number: int, rejected: Key | None, update: Update | None, *, has_used_keys: bool
