@@ -140,15 +140,19 @@ class NodeLink:
         self._run = run
         self._checks_at = 0.0
         self.replays_always = services.replays_always
+        self.has_reported = False
+        """Any report of a journal tells the node that the attempt has started."""
         self._is_whole = False
         self._collector: Collector | None = None
         if services.cache is not None and run._assignment.get("journal_level", 0) >= WORKFLOW_LEVEL:
             self._collector = Collector(services.cache, run._assignment)
 
     def ask(self, report: bytes) -> Item:
+        self.has_reported = True
         return self._collect(self._services.ask(self._run, report))
 
     def ask_soon(self, report: bytes) -> Answer:
+        self.has_reported = True
         answer = Answer(self._collect)
         self._services.ask_soon(self._run, report, answer)
         return answer

@@ -398,7 +398,7 @@ class Engine:
         begun = self._slots.begun
         while begun and now - begun[0].began_at >= _START_SECONDS:
             run = begun.popleft()
-            if not run.has_ended:
+            if run.needs_start_report():
                 self._outbox.put(run, "started", _STARTED.encode(run.name))
         if not self._slots.is_full():  # tasks can then only be waiting for the node to confirm the worker's leases
             late = self._slots.take_waiting(max(_IN_LINE_SECONDS, self._registration.grace))

@@ -529,8 +529,7 @@ class Run(Context):
 
     def _is_parking(self, failure: Optional[BaseException]) -> bool:
         """Whether this exception parks the task. None stands for a bug that the SDK has found."""
-        function = self.function
-        return self.policy().parks and (failure is None or is_bug(failure, function.no_retry_on))
+        return self.policy().parks and (failure is None or is_bug(failure, self.function.no_retry_on))
 
     def _failure_body(self, failure: BaseException, traceback_text: str) -> Dict[str, Any]:
         """The body of the report of a function that has raised ``failure``."""
@@ -704,6 +703,10 @@ class Run(Context):
     def note_begun(self) -> None:
         """A slot has taken the attempt."""
         self.began_at = time.monotonic()
+
+    def needs_start_report(self) -> bool:
+        """Whether no other report has told the node that the attempt has begun."""
+        return not (self.has_ended or (self._link is not None and self._link.has_reported))
 
     def ran_ms(self) -> int:
         """The run time for the last report, rounded up. 0 if the attempt has not begun, or a node is too old for it."""
