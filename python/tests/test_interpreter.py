@@ -5,6 +5,7 @@ import contextlib
 import contextvars
 import functools
 import gc
+import json
 import re
 import socket
 import subprocess
@@ -301,3 +302,33 @@ def test_a_handler_is_found_only_inside_a_with_or_try_block():
 
     asyncio.run(blocks())
     assert found == [True] * 7
+
+
+@on_standard_loop
+async def test_the_wake_up_of_a_task_differs_from_its_cancel():
+    task = await waiting(future := asyncio.Future())
+    [(wake_up, _)] = interpreter.callbacks_of(future)
+    assert interpreter.is_task_step(wake_up)
+    assert not interpreter.is_task_step(task.cancel)
+
+
+@on_standard_loop
+async def test_a_running_task_shows_its_cancel_until_it_waits():
+    (task := asyncio.current_task()).cancel()
+    assert interpreter.has_cancel_due(task)
+    with pytest.raises(asyncio.CancelledError):
+        await asyncio.sleep(0)
+    assert not interpreter.has_cancel_due(task)
+
+
+@pytest.mark.parametrize("has_extension", [True, False])
+def test_the_json_encoder_writes_and_refuses_as_the_standard_one(has_extension, monkeypatch):
+    if not has_extension:
+        monkeypatch.setattr(json.encoder, "c_make_encoder", None)
+    encode, cycle = interpreter.json_encoder(sorted), []
+    cycle.append(cycle)
+    assert encode({"é": [1.5, None, {2, 1}], 1: True}) == '{"é":[1.5,null,[1,2]],"1":true}'
+    assert encode('"') == r'"\""'
+    for value in (cycle, float("nan"), {(): 1}):
+        with pytest.raises((TypeError, ValueError), match=r"Circular|Out of range|keys must"):
+            encode(value)
