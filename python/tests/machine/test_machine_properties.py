@@ -169,5 +169,6 @@ def test_the_machine_imports_only_pure_modules():
                 imported |= {alias.name for alias in node.names}
             elif isinstance(node, ast.ImportFrom) and node.level != 1:
                 imported.add(node.module)
-    standard = {"__future__", "collections", "collections.abc", "dataclasses", "enum", "functools", "heapq", "itertools", "json"}
-    assert imported - standard == {"math", "typing", "digests", "errors", "messages.entries", "reports.advice"}
+    standard = {"__future__", "collections", "collections.abc", "enum", "functools", "heapq", "itertools", "json"}
+    standard |= {"dataclasses", "math", "typing"}
+    assert imported - standard == {"digests", "errors", "messages.entries", "reports.advice"}

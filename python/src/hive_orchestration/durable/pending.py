@@ -117,7 +117,9 @@ class Listeners:
 
     def is_only_wait(self) -> bool:
         """Whether the function awaits one journal call directly, and does nothing else."""
-        return len(self.awaited) == 1 and self.branches.is_alone() and isinstance(waiter_of(self.branches.main), Pending)
+        return (
+            len(self.awaited) == 1 and self.branches.is_alone() and isinstance(waiter_of(self.branches.main), Pending)
+        )
 
     def unshielded(self) -> list[Pending]:
         """The futures that are awaited outside all shields."""

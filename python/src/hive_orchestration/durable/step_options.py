@@ -61,7 +61,9 @@ class StepOptions:
             self._usual = self._take_all(name, function, kwargs, None)
         return self._usual
 
-    def _take_all(self, name: str, function: Callable[..., Any], kwargs: dict[str, Any], scope: Scope | None) -> Options:
+    def _take_all(
+        self, name: str, function: Callable[..., Any], kwargs: dict[str, Any], scope: Scope | None
+    ) -> Options:
         policy = self._journal.policy
         persists = scope is not None and scope.persists and policy.has_undo
         retry = self._take_retry(name, function, kwargs) if kwargs else {}

@@ -311,7 +311,12 @@ class _Entity:
     def _reply(self, request: Request, answer: bytes) -> Any:
         """If the entity has nothing to record before its next message, it can be suspended along with the reply."""
         recorded = request.reply(Encoded(answer))
-        if self._runtime.take_recorded(recorded) or self._has_timer or self._restarts is None or self._restarts.may_be_due():
+        if (
+            self._runtime.take_recorded(recorded)
+            or self._has_timer
+            or self._restarts is None
+            or self._restarts.may_be_due()
+        ):
             return recorded
         names = list(self._handlers)
         return self._runtime.between_messages(recorded, self._warn_of_unhandled, entry_of(request).key, names)
