@@ -11,6 +11,7 @@ from datetime import timedelta
 from typing import Any, Dict, Generator, Mapping, Optional, Sequence, TypeVar, Union
 from urllib.parse import quote, urlencode
 
+from ..base.interpreter import json_encoder
 from ..errors import HiveError, InternalError, InvalidArgumentError, error_of
 from ..values.references import Referable
 from .durations import Duration, seconds_of
@@ -32,7 +33,7 @@ def _file_to_json(value: Any) -> Any:
 
 
 _decoder = json.JSONDecoder()
-_encoder = json.JSONEncoder(separators=(",", ":"), ensure_ascii=False, allow_nan=False, default=_file_to_json)
+_encode = json_encoder(_file_to_json)
 
 
 @dataclass(frozen=True)
@@ -116,7 +117,7 @@ def texts_of(**texts: str) -> Dict[str, Any]:
 def encode(value: Any) -> bytes:
     """JSON as bytes. InvalidArgumentError for what JSON cannot hold."""
     try:
-        return _encoder.encode(value).encode()
+        return _encode(value).encode()
     except (TypeError, ValueError, RecursionError) as failure:
         raise InvalidArgumentError(
             f"cannot be serialized as JSON: {failure}{_place_of_unfit(value)}",
@@ -137,7 +138,7 @@ def _place_of_unfit(value: Any) -> str:
                 pending += reversed([(form.format(place, key), one) for key, one in members])
             continue
         try:
-            _encoder.encode(part)
+            _encode(part)
         except (TypeError, ValueError, RecursionError):
             return f" (at {place.lstrip('.'):.200})" if place else ""
     return ""
