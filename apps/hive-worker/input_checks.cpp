@@ -236,9 +236,7 @@ std::string warn_of_undeclared_file(const task_context& task) {
       paths.push_back(path);
   }
   if (paths.empty()) return {};
-  const std::string rest = paths.size() > shown_max ? " and " + std::to_string(paths.size() - shown_max) + " more" : "";
-  paths.resize(std::min(paths.size(), shown_max));
-  return "the cache does not notice changes to " + join(paths) + rest +
+  return "the cache does not notice changes to " + join_first(paths, shown_max) +
          "; declare what the step reads as an external input, or set `cache: false`";
 }
 
