@@ -12,6 +12,7 @@
 #include "base/text.hpp"
 #include "core/expr/json.hpp"
 #include "core/files/cache_key_20.hpp"
+#include "core/plan_validation/result_readers.hpp"
 #include "core/records/limit_table.hpp"
 #include "core/records/lineage_digest.hpp"
 #include "core/scope/array_rows.hpp"
@@ -75,20 +76,13 @@ std::string_view take_key_part(std::string_view& parts) {
   return first;
 }
 
-bool reads_variable(const v1::TaskSpec& spec, std::string_view name) {
-  const auto& listed = spec.cache().vary();
-  return std::find(listed.begin(), listed.end(), name) != listed.end() || mentions_name(spec.payload(), name);
-}
-
 /// Whether the step gets only what its key covers. An uncached step gets everything.
 bool is_confined(const v1::TaskStatus& status, const v1::TaskSpec& spec) {
   return status.lineage().is_hermetic() && spec.has_cache();
 }
 
 bool gets_inputs(const v1::TaskStatus& status, const v1::TaskSpec& spec) {
-  return !is_confined(status, spec) || spec.type() != "process" || may_have_markers(spec) ||
-         spec.payload().find(inputs_variable_prefix) != std::string::npos ||
-         spec.cache().source_hash().starts_with(whole_list_prefix);
+  return !is_confined(status, spec) || may_read_results(spec);
 }
 
 bool is_result_record(const expr::map& fields) {
@@ -220,6 +214,11 @@ bool mentions_name(std::string_view text, std::string_view name) {
     if (end == text.size() || name_letters.find(text[end]) == std::string_view::npos) return true;
   }
   return false;
+}
+
+bool reads_variable(const v1::TaskSpec& spec, std::string_view name) {
+  const auto& listed = spec.cache().vary();
+  return std::find(listed.begin(), listed.end(), name) != listed.end() || mentions_name(spec.payload(), name);
 }
 
 std::string item_for_key(const expr::value& item, const v1::Lineage& array, bool keeps_prefix) {

@@ -37,6 +37,9 @@ std::string side_effects_of(const table_reader& tables, task_id id, const v1::Ta
 /// Whether the text has the name, other than as the start of a longer name.
 bool mentions_name(std::string_view text, std::string_view name);
 
+/// Whether the payload names the variable, or `cache.vary` lists it.
+bool reads_variable(const v1::TaskSpec& spec, std::string_view name);
+
 /// Whether the key describes the work that its task has done.
 inline bool is_key_reliable(const v1::CacheStatus& cache) {
   return !cache.has_other_source() && !cache.has_changed_needs() && cache.unverified_input().empty() &&

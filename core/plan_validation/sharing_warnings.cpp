@@ -3,22 +3,14 @@
 #include <map>
 #include <set>
 
-#include "base/cache_variables.hpp"
-#include "base/markers.hpp"
 #include "core/expr/process_words.hpp"
 #include "core/expr/strict_shell.hpp"
+#include "core/plan_validation/result_readers.hpp"
 #include "core/plan_validation/template_references.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
 namespace {
-
-/// Whether the task can get the results of its needs without a template.
-bool may_read_results(const v1::TaskSpec& task) {
-  return task.type() != "process" || may_have_markers(task) ||
-         task.payload().find(cache_variable::inputs_dir) != std::string::npos ||
-         task.payload().find(cache_variable::inputs_index) != std::string::npos;
-}
 
 /// The needs from which a cached command takes no file or value.
 std::set<std::string> order_only_needs(const v1::PlanStepSpec& step) {

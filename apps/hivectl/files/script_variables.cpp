@@ -1,15 +1,15 @@
 #include "apps/hivectl/files/script_variables.hpp"
 
-#include <algorithm>
 #include <cstddef>
 #include <filesystem>
 #include <map>
+#include <set>
 #include <string_view>
 #include <utility>
 
 #include "base/cache_variables.hpp"
 #include "core/files/cache_key.hpp"
-#include "core/scope/step_references.hpp"
+#include "core/plan_validation/result_readers.hpp"
 #include "core/validation/text_rules.hpp"
 #include "plan_files/file_text.hpp"
 
@@ -21,11 +21,20 @@ std::vector<std::string_view> unkeyed_variables(const v1::PlanStepSpec& step, co
   const v1::TaskSpec& task = step.task();
   std::vector names{cache_variable::step, cache_variable::schedule, cache_variable::fire_time};
   if (task.has_fan_out()) names.insert(names.end(), {cache_variable::item_index, cache_variable::item_count});
-  if (head.has_hermetic_cache() && task.payload().find(core::inputs_variable_prefix) == std::string::npos)
+  if (head.has_hermetic_cache() && !core::may_read_results(task))
     names.insert(names.end(), {cache_variable::inputs_dir, cache_variable::inputs_index});
-  std::erase_if(names, [&task](std::string_view name) {
-    return std::ranges::count(task.cache().vary(), name) != 0 || core::mentions_name(task.payload(), name);
-  });
+  std::erase_if(names, [&task](std::string_view name) { return core::reads_variable(task, name); });
+  return names;
+}
+
+/// The cache's variables that a file names. Empty if it cannot be read.
+std::set<std::string_view> variables_in_script(const std::filesystem::path& path) {
+  // "./" keeps a file named "-" from meaning standard input.
+  const auto text = plan_files::read_file_text(("." / path).string());
+  if (!text) return {};
+  std::set<std::string_view> names{cache_variable::inputs_dir, cache_variable::inputs_index};
+  names.insert(cache_variable::all.begin(), cache_variable::all.end());
+  std::erase_if(names, [&text](std::string_view name) { return !core::mentions_name(*text, name); });
   return names;
 }
 
@@ -64,28 +73,28 @@ class script_search {
 
   void search(const cached_command& command, const std::string& place, const scanned_file& local) {
     for (const v1::TreeEntry& entry : local.listing.entries()) {
-      if (scripts_ == scripts_max || ++entries_ > entries_max) return;
+      if (variables_by_script_.size() == scripts_max || ++entries_ > entries_max) return;
       const std::string& name = entry.path().empty() ? place : entry.path();
       if (entry.bytes() == 0 || entry.bytes() > script_bytes_max) continue;
       if (name.empty() || !core::mentions_name(command.payload, name)) continue;
-      ++scripts_;
       const std::filesystem::path path = entry.path().empty() ? local.path : local.path / entry.path();
-      // "./" keeps a file named "-" from meaning standard input.
-      if (const auto text = plan_files::read_file_text(("." / path).string())) check(command, name, *text);
+      const auto [script, is_new] = variables_by_script_.try_emplace(path);
+      if (is_new) script->second = variables_in_script(path);
+      check(command, name, script->second);
     }
   }
 
-  void check(const cached_command& command, const std::string& name, std::string_view text) {
+  void check(const cached_command& command, const std::string& name, const std::set<std::string_view>& named) {
     for (const std::string_view variable : command.unkeyed) {
       if (warnings_.size() == warnings_max) return;
-      if (!core::mentions_name(text, variable)) continue;
+      if (!named.contains(variable)) continue;
       warnings_.push_back("step " + command.step + ": " + core::in_quotes(name) + " names " + std::string{variable} +
                           ", which the cache key does not cover; pass it to the script as an argument");
     }
   }
 
   std::map<std::string, const scanned_file*> by_tree_;
-  std::size_t scripts_ = 0;
+  std::map<std::filesystem::path, std::set<std::string_view>> variables_by_script_;
   std::size_t entries_ = 0;
   std::vector<std::string> warnings_;
 };

@@ -143,3 +143,12 @@ def test_a_local_script_that_names_a_variable_outside_the_key(bare_rig: Rig) -> 
     bare_rig.write("bin/export.sh", "ls $HIVE_INPUTS_DIR")
     assert warned_steps(bare_rig, "edition: 2027", "names HIVE_INPUTS_DIR", file=script) == ["file"]
     assert warned_steps(bare_rig, STRICT, "names HIVE_INPUTS_DIR", file=script) == []
+    whole_list = {**script, "foreach": [1], "cache": {"item_only": False}}
+    assert warned_steps(bare_rig, "edition: 2027", "names HIVE_INPUTS_DIR", file=whole_list) == []
+
+
+def test_a_shared_script_counts_once_for_the_limit_of_searched_files(bare_rig: Rig) -> None:
+    bare_rig.write("run.sh", "echo $HIVE_STEP")
+    script = {"files": {"run.sh": {"local": "run.sh"}}, "run": "sh run.sh", "cache": True}
+    steps = {f"s{i}": {**script, "run": "sh run.sh $HIVE_STEP"} for i in range(1000)}
+    assert warned_steps(bare_rig, STRICT, "names HIVE_STEP", **steps, last=script) == ["last"]
