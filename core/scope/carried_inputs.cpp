@@ -57,13 +57,13 @@ bool names_own_inputs(const known_inputs& known, const expr::value& item) {
 /// Any text may stand for an input, so an item receives what its maker carries: the item that has made it, or else the
 /// step that lists the items. That step carries the inputs of all items, so one that names its own does without them.
 std::string inputs_of_maker(const table_reader& tables, task_id id, const v1::TaskStatus& status,
-                            const v1::TaskStatus& head, const v1::Array& row) {
+                            const v1::TaskStatus& head, const v1::Array& row, item_reader& items) {
   if (head.lineage().needs() == head.lineage().item_needs()) return {};  // no need is left out
   const auto spec = views::read_spec_without_payload(tables, row.task_id());
   const auto lister = spec ? find_item_lister(spec->fan_out()) : std::nullopt;
   if (!lister) return {};
   const auto index = static_cast<std::uint32_t>(id.value - status.array_id());
-  const expr::value item = item_reader{tables, status.array_id(), row}.at(index);
+  const expr::value item = items.at(index);
   const std::uint64_t maker =
       task_of_named_step(tables, head.plan_id(), row.task_id() - head.step_index(), lister->step);
   if (const auto step = views::read_status(tables, maker); step && step->array_id() != 0) {
@@ -73,6 +73,24 @@ std::string inputs_of_maker(const table_reader& tables, task_id id, const v1::Ta
   const std::uint64_t inner = status.sub_plan().plan_id();  // may have declared the item's paths itself
   if (names_own_inputs(known_inputs{tables, inner != 0 ? inner : status.plan_id()}, item)) return {};
   return input_lineage_of(tables, maker).carried();
+}
+
+std::set<std::string> received_by_step(const v1::TaskStatus& step, bool gets_results) {
+  std::set<std::string> parts{step.lineage().inputs().received()};
+  if (gets_results) parts.insert(step.lineage().inputs().received_in_items());
+  return parts;
+}
+
+std::string received_by_item(const table_reader& tables, task_id id, const v1::TaskStatus& status, const v1::Array& row,
+                             item_reader& items, bool gets_results) {
+  const v1::TaskStatus head = views::read_status(tables, row.task_id()).value_or(v1::TaskStatus{});
+  std::set<std::string> parts = received_by_step(head, gets_results);
+  parts.insert(inputs_of_maker(tables, id, status, head, row, items));
+  for (const std::string& name : row.items_of()) {
+    if (const auto earlier = read_earlier_task(tables, id, status, name))
+      parts.insert(earlier->status.lineage().inputs().carried());
+  }
+  return combine_inputs(parts);
 }
 
 /// The fingerprints of the inputs that a step or item has got. A sub-plan's arguments also have its defaults, and
@@ -136,21 +154,10 @@ void note_received_inputs(const table_reader& tables, const v1::TaskSpec& spec, 
 }
 
 std::string received_inputs(const table_reader& tables, task_id id, const v1::TaskStatus& status, bool gets_results) {
-  v1::InputLineage of_step = status.lineage().inputs();
-  std::set<std::string> parts;
-  if (views::is_item(status)) {
-    const v1::Array row = read_array(tables, status.array_id());
-    const v1::TaskStatus head = views::read_status(tables, row.task_id()).value_or(v1::TaskStatus{});
-    of_step = head.lineage().inputs();
-    parts.insert(inputs_of_maker(tables, id, status, head, row));
-    for (const std::string& name : row.items_of()) {
-      if (const auto earlier = read_earlier_task(tables, id, status, name))
-        parts.insert(earlier->status.lineage().inputs().carried());
-    }
-  }
-  parts.insert(of_step.received());
-  if (gets_results) parts.insert(of_step.received_in_items());
-  return combine_inputs(parts);
+  if (!views::is_item(status)) return combine_inputs(received_by_step(status, gets_results));
+  const v1::Array row = read_array(tables, status.array_id());
+  item_reader items{tables, status.array_id(), row};
+  return received_by_item(tables, id, status, row, items, gets_results);
 }
 
 v1::InputLineage inputs_passed_on(const table_reader& tables, task_id id, const v1::TaskStatus& status,
@@ -162,17 +169,22 @@ v1::InputLineage inputs_passed_on(const table_reader& tables, task_id id, const 
            std::ranges::count(status.cache().withheld_variables(), variable) == 0;
   };
   std::string item;
+  std::set<std::string> carried;
   std::set<std::string> in_items;
   if (views::is_item(status)) {
     const v1::Array row = read_array(tables, status.array_id());
     const auto index = static_cast<std::uint32_t>(id.value - status.array_id());
-    item = expr::write_json(item_reader{tables, status.array_id(), row}.at(index));
+    item_reader items{tables, status.array_id(), row};
+    item = expr::write_json(items.at(index));
     in_items.insert(fingerprint_text(known_inputs{tables, status.plan_id()}.find_in(item), id.value));
-  } else if (status.is_array()) {  // its needs include those that have supplied the items
+    carried.insert(received_by_item(tables, id, status, row, items, gets(cache_variable::inputs_dir)));
+  } else {
+    carried.insert(received_inputs(tables, id, status, gets(cache_variable::inputs_dir)));
+  }
+  if (status.is_array()) {  // its needs include those that have supplied the items
     for (const std::uint32_t need : step.needs())
       in_items.insert(input_lineage_of(tables, id.value - status.step_index() + need).carried());
   }
-  std::set<std::string> carried{received_inputs(tables, id, status, gets(cache_variable::inputs_dir))};
   if (has_own_inputs) carried.insert(own_fingerprints(tables, id, status, gets(cache_variable::item) ? item : ""));
   v1::InputLineage made;
   made.set_carried(combine_inputs(carried));
