@@ -14,6 +14,10 @@ result<void> renew_fingerprint_step(const table_reader& tables, const stored_pla
 /// By index in `next`: whether the step or its sub-plan names one of those inputs, or a parameter that contains one.
 std::vector<bool> find_input_readers(const table_reader& tables, const stored_plan& earlier, const plan_draft& next);
 
+/// Like find_input_readers(), for the inputs of `next` that have no earlier fingerprint to compare with.
+std::vector<bool> find_new_input_readers(const table_reader& tables, const stored_plan& earlier,
+                                         const plan_draft& next);
+
 /// Whether a sub-plan of this step has taken fingerprints of its own, which only running it can take again.
 bool has_inner_fingerprints(const table_reader& tables, task_id step);
 

@@ -161,6 +161,7 @@ class reuse_chooser {
         caller_(caller),
         is_chosen_(std::move(is_chosen)),
         reads_inputs_(find_input_readers(tables, earlier, next)),
+        reads_new_inputs_(find_new_input_readers(tables, earlier, next)),
         changes_(tables, earlier, next),
         approvals_(next.begin.documents(), [](const v1::PlannedStep& one) { return one.step().wait().is_approval(); }),
         steps_(next.steps.size()) {}
@@ -268,7 +269,9 @@ class reuse_chooser {
     choice.has_succeeded = end_of(*status) == need_end::good;
     if (request_.all()) return;
     const bool has_same_needs = have_same_needs(earlier_.draft, earlier_index, next_, index);
-    const std::string change = has_same_needs ? changes_.find(earlier_index, index) : "its needs have changed";
+    std::string change = has_same_needs ? changes_.find(earlier_index, index) : "its needs have changed";
+    if (change.empty() && reads_new_inputs_[index] && request_.only_steps().empty())
+      change = "it has a new external input";
     choice.is_changed = !change.empty();
     choice.is_stale = has_stale_inputs(tables_, source, *status);
     std::string& why = choice.obstacle = fault_of_outcome(old_step, *status);
@@ -408,6 +411,7 @@ class reuse_chooser {
   std::string_view caller_;
   std::vector<bool> is_chosen_;
   std::vector<bool> reads_inputs_;
+  std::vector<bool> reads_new_inputs_;
   step_changes changes_;
   step_search approvals_;
   std::vector<step_choice> steps_;

@@ -288,6 +288,25 @@ def test_a_rerun_says_that_it_uses_the_earlier_sheet(rig):
     assert 'for parameter "samples"; after an edit' in rig.try_ctl("plan", "rerun", plan, "--failed", "--wait").stderr
 
 
+@pytest.mark.parametrize("other_type", ["string", "external"], ids=["first input", "second input"])
+def test_a_rerun_that_declares_an_input_repeats_its_readers(rig: Rig, other_type: str) -> None:
+    head = ONE.replace("params: {", f"params: {{other: {{type: {other_type}, default: {rig.write('other', '')}}}, ")
+    steps = """
+      - {name: free, run: "echo free >> $RUNS; cat ${{ params.other }}; printf kept"}
+      - {name: read, run: "cat ${{ params.data }} >> $RUNS", cache: true}
+      - {name: after, needs: [free, read], run: "echo ${{ steps.free.output }} >> $RUNS"}
+    """
+    path = rig.write("data", "old\n")
+    plan, _ = rig.run(head.replace("data: {type: external", "data: {type: string") + steps, "-p", f"data={path}")
+    assert rig.runs() == ["free", "kept", "old"]
+    rig.write("data", "newer\n")
+    plan = rerun(rig, plan, "--failed", "--file", rig.write_plan(head + steps))
+    assert rig.runs() == ["kept", "newer"]
+    assert list(rig.steps(plan)) == ["hive.inputs", "free", "read", "after"]
+    plan = rerun(rig, plan, "--failed")
+    assert rig.runs() == []
+
+
 def test_a_retry_refuses_changed_inputs_and_a_rerun_repeats_their_readers(rig):
     steps = """
       - {name: free, run: echo free >> $RUNS}
@@ -396,6 +415,15 @@ def test_a_path_as_text_gets_a_warning(rig):
     rig.write("data_2", "1")
     ended = rig.try_submit(READ.replace("}}'", "}} ${{ params.data }}_2'"), "--wait")
     assert f"does not notice changes to {rig.folder}/data_2;" in ended.stderr
+
+
+def test_hivectl_warns_of_the_paths_that_a_worker_misses(rig: Rig) -> None:
+    in_command = SHEET.replace("reads: external", "reads: string")
+    in_variable = in_command.replace("wc -c < ${{ item.reads }}", "echo $HIVE_ITEM")
+    for text, name in [(in_command, "two words"), (in_variable, "a")]:
+        rows = json.dumps([{"id": "A", "reads": str(rig.write(name, "1"))}])
+        ended = rig.try_submit(text, "-p", f"samples={rows}", "--wait")
+        assert (ended.returncode, ended.stderr.count("does not notice"), ended.stderr.count("as text")) == (0, 1, 1)
 
 
 def test_mistakes_are_named(rig):
