@@ -3,8 +3,9 @@
 import json
 from pathlib import Path
 
+from cluster import Cluster
 from file_rig import Rig
-from waiting_for import SECONDS
+from waiting_for import SECONDS, eventually
 
 from hive_orchestration import PlanBuilder, Worker, task
 from hive_orchestration.testing import Server
@@ -69,6 +70,22 @@ def test_warnings_stay_with_reused_results_and_are_shown_with_the_outputs(rig: R
         shown = rig.try_ctl(*command)
         assert (shown.returncode, shown.stderr.count("does not notice")) == (0, 3), shown
     rig.check_tables()
+
+
+def test_a_new_leader_has_the_warnings_of_a_running_plan_and_of_the_cache(tmp_path: Path) -> None:
+    with Cluster({"HIVE_FILES_STORE": str(tmp_path / "store")}) as cluster, Rig(cluster.nodes, tmp_path) as rig:
+        rig.start_worker()
+        read = {"name": "read", "run": f"cat {rig.write('data', 'read')} >> $RUNS", "cache": True}
+        text = plan_of(read, {"name": "last", "needs": "read", "queue": "later", "run": "true"})
+        plan = rig.submit(text)
+        eventually(lambda: rig.steps(plan)["read"]["state"] == "completed", "the cached step has completed")
+        assert rig.runs() == ["read"]
+        cluster.kill_leader()
+        rig.start_worker("--queue", "later")
+        for one in (plan, rig.submit(text)):
+            assert rig.wait(one)["last"]["state"] == "completed"
+            assert (rig.runs(), causes(rig, one)) == ([], [("read", "reported")])
+        rig.check_tables()
 
 
 def test_a_repeated_sub_plan_keeps_the_warnings_of_earlier_rounds(rig: Rig) -> None:
