@@ -324,8 +324,9 @@ async def test_a_running_task_shows_its_cancel_until_it_waits():
 @pytest.mark.parametrize("has_extension", [True, False])
 def test_the_json_encoder_writes_and_refuses_as_the_standard_one(has_extension, monkeypatch):
     if not has_extension:
-        monkeypatch.setattr(json.encoder, "c_make_encoder", None)
+        monkeypatch.delattr(json.encoder, "c_make_encoder")  # as in PyPy
     encode, cycle = interpreter.json_encoder(sorted), []
+    monkeypatch.undo()
     cycle.append(cycle)
     assert encode({"é": [1.5, None, {2, 1}], 1: True}) == '{"é":[1.5,null,[1,2]],"1":true}'
     assert encode('"') == r'"\""'
