@@ -141,7 +141,7 @@ class NodeLink:
         self._checks_at = 0.0
         self.replays_always = services.replays_always
         self.has_reported = False
-        """Any report of a journal tells the node that the attempt has started."""
+        """A journal's report starts the attempt, if the node accepts it."""
         self._is_whole = False
         self._collector: Collector | None = None
         if services.cache is not None and run._assignment.get("journal_level", 0) >= WORKFLOW_LEVEL:

@@ -451,6 +451,8 @@ class Engine:
                 name = item["journal"]["entry"]["key"]["name"]
                 subject = "a call has a warning" if item["journal"].get("can_start") else "a call may never start"
                 _log.warning("%s %s call=%s: %s", subject, run.describe(), name, item["warning"])
+            if advice and advice["action"] != STOP_ATTEMPT and not run.has_ended:  # a refused record starts nothing
+                self._outbox.put(run, "started", _STARTED.encode(run.name))
             report.answer.set_result(item)
         elif advice and advice["action"] != DROP:
             self._heed_refusal(report, item)
