@@ -1,6 +1,7 @@
 """An entity without branches gets recorded results at once, and one with branches only when they are at rest."""
 
 import asyncio
+import contextvars
 
 import pytest
 from durable_scene import editions, only_async, scene  # noqa: F401
@@ -57,3 +58,28 @@ def test_a_handlers_branch_runs_before_the_next_replayed_message(scene, branch):
 
     send_three(scene, echo, edition=False, before_each=order.clear)
     assert order == [0, "branch", 1, "branch", 2, "branch"]
+
+
+@only_async
+def test_other_code_on_the_loop_runs_during_a_long_replay(scene):
+    order = []
+
+    def add(ctx, _state, number):
+        if ctx.attempt == 1:
+            assert number < 39
+            return
+        if not order:
+            asyncio.get_running_loop().call_soon(order.append, "other", context=contextvars.Context())
+        order.append(number)
+
+    @scene.workflow(on_bug="fail", max_attempts=2)
+    async def entity(ctx, state):
+        await ctx.serve(state, {"add": add})
+
+    handle = entity.submit({})
+    for number in range(40):
+        handle.signal("add", number)
+    scene.work(journal_cache_bytes=0)
+    scene.wait_suspended(handle)
+    assert order.index("other") <= 16
+    assert [one for one in order if one != "other"] == list(range(40))

@@ -36,6 +36,8 @@ from .pending import Listeners, Pending
 from .turns import turns_of
 from .unwinding import Unwinding
 
+_AT_ONCE_MAX = 16  # results between two turns; a long replay must not hold up the loop's other tasks
+
 
 class _Kept(BaseException):
     """Wakes the task that awaits the wait of a :class:`Keep`."""
@@ -65,7 +67,7 @@ class LoopDriver:
         self.unwinding = Unwinding(self.listeners, self._activity, self.turns)
         self._reviews: list[Callable[[], bool]] = []
         self._is_scheduled = self._is_paused = False
-        self._rounds = 0
+        self._rounds = self._at_once_count = 0
         self._timer: asyncio.TimerHandle | None = None
         # These are for the function's end.
         self._end: FunctionEnd | None = None
@@ -96,6 +98,9 @@ class LoopDriver:
         """Call instead of awaiting, and await if this returns False. A function without branches is at rest as soon as
         it waits, so a recorded result needs no round of the loop."""
         branches = self.branches
+        self._at_once_count += 1
+        if self._at_once_count > _AT_ONCE_MAX:
+            return False
         if not branches.is_alone() or self._reviews or branches.held_cancels.released:
             return False
         if asyncio.current_task(self.turns.loop) is not branches.main or has_cancel_due(branches.main):
@@ -172,7 +177,7 @@ class LoopDriver:
     # ---- turns
 
     def _turn(self) -> None:
-        self._is_scheduled = False
+        self._is_scheduled, self._at_once_count = False, 0
         if self._is_paused:
             return
         journal, machine = self._journal, self._machine
