@@ -2,9 +2,11 @@
 
 import asyncio
 import contextvars
+import gc
 import json
 import random
 import threading
+import weakref
 from collections import Counter
 
 import pytest
@@ -333,6 +335,27 @@ def test_the_memory_limit_counts_a_state_in_the_payload(scene, monkeypatch):
         scene.wait_suspended(counters.function.submit({"notes": "x" * size}))
     eventually(lambda: counters.seen["live"] == 2, "the oldest entity and the oversized one are unwound")
     scene.wait_note("collected")
+
+
+@only_async
+def test_entities_that_python_has_freed_cause_no_further_collection(scene, monkeypatch):
+    collect, serve, ended = gc.collect, kept_entities.KeptEntities.serve, []
+
+    async def note_end(kept, entity):
+        await serve(kept, entity)
+        ended.append(weakref.ref(entity.first._durable.journal))
+
+    monkeypatch.setattr(kept_entities.KeptEntities, "serve", note_end)
+    monkeypatch.setattr(kept_entities, "KEPT_SECONDS", 0)
+    monkeypatch.setattr(kept_entities, "BYTES_MAX", 500_000)  # allows two ended entities
+    monkeypatch.setattr(gc, "collect", lambda: scene.note("collected"))
+    counters = Counters(scene)
+    scene.work()
+    for count in range(1, 5):
+        counters.waiting(count)
+        eventually(lambda count=count: len(ended) == count, "the entity has ended")
+        eventually(lambda: collect() >= 0 and not any(one() for one in ended[:-1]), "the earlier ones are freed")
+    assert scene.notes() == []
 
 
 @only_async

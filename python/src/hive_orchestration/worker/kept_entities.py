@@ -8,6 +8,7 @@ from collections.abc import Awaitable
 from concurrent import futures
 from contextlib import suppress
 from typing import Any, Callable
+from weakref import WeakSet
 
 from ..durable.activity import unowned_variables
 from ..reports.encoding import Report
@@ -33,7 +34,8 @@ class KeptEntities:
         self._start = start
         self._waiting: dict[str, asyncio.Future[Run | None]] = {}  # by task id, the oldest first
         self._sizes: dict[str, int] = {}
-        self._bytes = self._garbage_bytes = 0
+        self._bytes = 0
+        self._garbage: WeakSet[KeptEntity] = WeakSet()  # ended, but not yet collected
         self._next_runs: dict[KeptEntity, asyncio.Future[Run | None]] = {}
         self._tasks: set[Any] = set()  # those in serve
         self._loop: asyncio.AbstractEventLoop | None = None
@@ -68,7 +70,7 @@ class KeptEntities:
                 await entity.unwind()
             if run is not None:  # only now, because its replay may need what the function was holding
                 self._start(run)
-            self._note_garbage(entity.size)
+            self._note_garbage(entity)
         finally:
             self._tasks.discard(task)
 
@@ -87,11 +89,13 @@ class KeptEntities:
         is_large = entity.size * len(self._waiting) >= SHORT_SHARE * BYTES_MAX
         return is_large and self._bytes >= SHORT_SHARE * BYTES_MAX
 
-    def _note_garbage(self, size: int) -> None:
+    def _note_garbage(self, entity: KeptEntity) -> None:
         """An ended entity is an old reference cycle. Python collects those by their count, however large they are."""
-        self._garbage_bytes += size
-        if self._garbage_bytes > _GARBAGE_SHARE * BYTES_MAX and gc.isenabled():
-            self._garbage_bytes = 0
+        if not (entity.size and gc.isenabled()):
+            return
+        self._garbage.add(entity)
+        if sum(one.size for one in self._garbage) > _GARBAGE_SHARE * BYTES_MAX:
+            self._garbage.clear()
             gc.collect()
 
     async def _unwind_all(self) -> None:
