@@ -365,6 +365,18 @@ def test_under_strict_that_is_a_bug(impatient, scene):
 
 
 @only_async
+@pytest.mark.parametrize("on_change", ["fail", "warn"])
+def test_in_an_app_it_is_a_bug_whatever_on_change_says(impatient, scene, on_change):
+    @scene.workflow(edition=True, on_change=on_change)
+    async def function(ctx):
+        await ctx.step("work", int)
+        await asyncio.Event().wait()
+
+    scene.work()
+    assert "neither made nor awaited a journal call" in scene.wait_parked(function.submit())
+
+
+@only_async
 def test_an_unknown_wait_that_does_not_end_gives_one_warning_and_does_not_park(scene, monkeypatch):
     monkeypatch.setattr(outside, "UNKNOWN_WAIT_SECONDS", PAUSE)
 

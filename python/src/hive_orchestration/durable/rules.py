@@ -56,4 +56,5 @@ def local_policy(options: DurableOptions) -> Policy:
 
 def _policy_of(options: DurableOptions, **traits: object) -> Policy:
     traits.update(workflow=options.is_workflow, edition=options.has_edition)
+    traits.update(app_workflow=options.is_workflow and options.has_edition)
     return policy_of(options.on_change, *(trait for trait, applies in traits.items() if applies))

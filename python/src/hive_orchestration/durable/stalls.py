@@ -9,7 +9,7 @@ from typing import Any
 
 from ..base.forks import renew_in_children
 from .link import in_background
-from .machine.findings import OUTSIDE, Finding
+from .machine.findings import STALL, Finding
 
 WAIT_SECONDS = 10.0
 STRICT_WAIT_SECONDS = 60.0
@@ -75,7 +75,7 @@ class Stalls:
             watched.progress, watched.since = progress, time.monotonic()
             return
         seconds = time.monotonic() - watched.since
-        is_bug = seconds >= STRICT_WAIT_SECONDS and OUTSIDE in run.policy().bugs
+        is_bug = seconds >= STRICT_WAIT_SECONDS and STALL in run.policy().bugs
         if not is_bug and (seconds < WAIT_SECONDS or watched.has_warned):
             return
         watched.has_warned = True
@@ -87,7 +87,7 @@ class Stalls:
         elif run in self._runs:
             front = run._front()
             with front.journal as machine:
-                machine.found(Finding(message, is_bug, OUTSIDE))
+                machine.found(Finding(message, is_bug, STALL))
             in_background("hive-stalls", front.journal.log_warnings)
             if is_bug:
                 front.caller.tell_main_driver(lambda driver: driver.wake())  # even if it has made no call

@@ -7,7 +7,7 @@ from typing import NamedTuple
 from ...messages.entries import SIGNAL, TIMEOUT, Key
 
 UNASKED, ARGUMENTS, SWAPPED, AMBIGUOUS, MARKER = "unasked", "arguments", "swapped", "ambiguous", "marker"
-OUTSIDE, USAGE, EXCEPTION, RESULT = "outside", "usage", "exception", "result"
+OUTSIDE, STALL, USAGE, EXCEPTION, RESULT = "outside", "stall", "usage", "exception", "result"
 LOST_TIMER, MODIFIED, CONDITION, WITHDRAWAL = "lost_timer", "modified", "condition", "withdrawal"
 ORDER, RACE, SHIELD, THREADS, UNWOUND = "order", "race", "shield", "threads", "unwound"
 OVERLOOKED, STRAY, MUTATED, PROMPT, LOST_SIGNAL = "overlooked", "stray", "mutated", "prompt", "lost_signal"
