@@ -50,13 +50,14 @@ test.each([
   }
 });
 
-test("an abort ends a stalled body, even if fetch has lost the signal", async () => {
+test.each(["before", "during"])("an abort %s a read ends it, even if fetch has lost the signal", async (when) => {
   const { fetch } = globalThis;
   const spy = vi.spyOn(globalThis, "fetch").mockImplementation((url) => fetch(url));
   onTestFinished(() => spy.mockRestore());
   const { url } = await serve((_request, response) => response.write("{"));
   const abort = new AbortController();
   const response = await sendWithFetch(url, { method: "GET", headers: {}, body: undefined, signal: abort.signal });
+  if (when === "before") abort.abort(new Error("too late"));
   const body = response.bytes(() => setImmediate(() => abort.abort(new Error("too late"))));
   await expect(body).rejects.toThrow("too late");
 });

@@ -40,6 +40,7 @@ async function* chunksOf({ body }: Response, signal: AbortSignal): AsyncGenerato
   const cancel = () => void reader.cancel().catch(() => {});
   signal.addEventListener("abort", cancel);
   try {
+    signal.throwIfAborted();
     for (let part = await reader.read(); !part.done; part = await reader.read()) yield part.value;
     signal.throwIfAborted();
   } finally {
