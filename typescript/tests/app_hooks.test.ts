@@ -112,6 +112,7 @@ test("a replay recognizes a plan with other labels while the process holds an up
   const parent = app.workflow("parent", async (_, ctx) => {
     const plan = app.plan("more");
     plan.call(read, {}, { files: { in: file } });
+    plan.call(read, { file }, { name: "with_upload" });
     await ctx.call(plan, { result: false });
   });
   await app.start();
