@@ -32,9 +32,9 @@ _HEAP_TYPE = 1 << 9
 def json_encoder(default: Callable[[Any], Any]) -> Callable[[Any], str]:
     """``JSONEncoder.encode`` for compact Unicode text. That method's own set-up costs more than a small value does."""
     module: Any = json.encoder
-    make, quote = getattr(module, "c_make_encoder", None), module.encode_basestring
-    if make is None:
+    if getattr(module, "c_make_encoder", None) is None:
         return json.JSONEncoder(separators=(",", ":"), ensure_ascii=False, allow_nan=False, default=default).encode
+    make, quote = module.c_make_encoder, module.encode_basestring
     return lambda value: "".join(make({}, default, quote, None, ":", ",", False, False, False)(value, 0))
 
 
