@@ -2,6 +2,7 @@
 
 import asyncio
 from contextlib import contextmanager
+from contextvars import ContextVar
 from dataclasses import dataclass
 from typing import Literal
 
@@ -571,3 +572,46 @@ def test_an_entity_that_is_canceled_before_any_worker_has_run_it_keeps_its_messa
     scene.client.retry_task(run.task_id)
     scene.work()
     assert balance_of(ada) == 50
+
+
+@pytest.mark.parametrize("has_edition", [False, True])
+def test_a_context_variable_ends_with_its_handler(scene, has_edition):
+    user = ContextVar("user", default="nobody")
+
+    def log_in(ctx, state, name):
+        user.set(name)
+        token = user.set("guest")
+        yield ctx.step("wait", int)
+        user.reset(token)
+        if name == "eve":
+            raise TaskError("denied")
+        return (yield ctx.step("look", user.get))
+
+    def who(ctx, state, _):
+        return (yield ctx.step("look", user.get))
+
+    account = account_of(scene, log_in, who, has_edition=has_edition)
+    scene.work()
+    assert account.request("log_in", "ada", timeout=SECONDS) == "ada"
+    with pytest.raises(RequestRejectedError, match="denied"):
+        account.request("log_in", "eve", timeout=SECONDS)
+    assert account.request("who", timeout=SECONDS) == ("nobody" if has_edition else "eve")
+
+
+def test_cleanup_runs_after_a_restart_in_a_handler(scene):
+    def reset(ctx, state, _):
+        yield ctx.restart(state={"is_reset": True})
+
+    @scene.workflow(edition=True)
+    def entity(ctx, state=None):
+        if state:
+            return state
+        try:
+            yield ctx.serve({}, {"reset": (as_async if scene.mode == "async" else as_plain)(reset)})
+        finally:
+            yield ctx.step("clean", scene.note, "cleaned")
+
+    run = entity.submit()
+    run.signal("reset")
+    scene.work()
+    assert (run.result(SECONDS), scene.notes()) == ({"is_reset": True}, ["cleaned"])

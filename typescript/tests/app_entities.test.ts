@@ -1,4 +1,5 @@
 // An app's entity loses no acknowledged message and no state.
+import { AsyncLocalStorage } from "node:async_hooks";
 import { type Handle, type Hive, type Started, TaskError, type WorkflowContext, workflow } from "hive-orchestration";
 import { describe, expect } from "vitest";
 import { z } from "zod";
@@ -330,4 +331,21 @@ describe("blocks around serve", () => {
     await app.start();
     expect(await bugOf(await account.submit({}))).toContain("ctx.serve is inside ctx.undo(release)");
   });
+});
+
+test("a value of an AsyncLocalStorage ends with its handler", async () => {
+  const app = newApp();
+  const user = new AsyncLocalStorage<string>();
+  const seen = new Set<unknown>();
+  const account = accountOf(app, async (ctx, cents) => {
+    seen.add(user.getStore());
+    user.enterWith("before");
+    await ctx.step("wait", () => 0);
+    user.enterWith("after");
+    if (cents < 0) await decline();
+  });
+  await app.start();
+  await expect(account.request("deposit", -1)).rejects.toThrow("declined");
+  for (const cents of [1, 2]) await account.request("deposit", cents);
+  expect([...seen]).toEqual([undefined]);
 });

@@ -43,6 +43,7 @@ from .entity_failures import can_be_retried, drop_name, half_done, is_deliberate
 from .entity_records import EntityRecords
 from .entity_restarts import IDLE, EntityRestarts
 from .entity_state import PARAMETER, EntityState
+from .handler_variables import call_isolated
 from .handler_work import HandlerWork, MessageShield
 
 Handler = Callable[..., Any]
@@ -337,7 +338,8 @@ class _Entity:
         self._ctx.publish(PARAMETER, Encoded(self._state.text))
 
     def _call(self, name: str, value: Any) -> Any:
-        reply = self._handlers[name](self._ctx, self._state.value, value)
+        handler, args = self._handlers[name], (self._ctx, self._state.value, value)
+        reply = call_isolated(handler, *args) if self._runtime.has_edition else handler(*args)
         if not self._is_async and inspect.isawaitable(reply):
             getattr(reply, "close", bool)()
             raise _needs_async(name)
