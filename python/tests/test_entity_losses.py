@@ -221,3 +221,39 @@ def test_serving_inside_an_undo_block_parks_before_the_first_message(scene):
     scene.work()
     assert "ctx.serve is inside ctx.undo('release')" in scene.wait_parked(entity.submit({"count": 0}))
     assert scene.notes() == []
+
+
+@dataclasses.dataclass(eq=False)
+class Trolley:
+    items: list[int]
+
+
+@dataclasses.dataclass
+class Shopper:
+    count: int
+    basket: Trolley
+
+
+@pytest.mark.parametrize("edition", [False, True])
+@pytest.mark.parametrize("kind", [dict, Shopper])
+def test_a_change_through_a_reference_from_before_serve_is_reported(scene, edition, kind):
+    def items_of(state):
+        return state["basket"]["items"] if kind is dict else state.basket.items
+
+    @scene.workflow(edition=edition)
+    def entity(ctx, state: kind):
+        items = items_of(state)
+        handlers = {"add": lambda _, own, item: items_of(own).append(item), "lose": lambda *_: items.append(0)}
+        yield ctx.serve(state, handlers)
+
+    shopper = Shopper(0, Trolley([]))
+    handle = entity.submit(dataclasses.asdict(shopper) if kind is dict else shopper)
+    scene.work()
+    handle.request("add", 1, timeout=SECONDS)
+    handle.signal("lose")
+    problem = ("state['basket']" if kind is dict else "state.basket") + " from before ctx.serve was changed"
+    if edition:
+        assert problem in scene.wait_parked(handle)
+    else:
+        handle.request("add", 2, timeout=SECONDS)
+        eventually(lambda: problem in scene.log(handle), "it is logged")

@@ -349,3 +349,18 @@ test("a value of an AsyncLocalStorage ends with its handler", async () => {
   for (const cents of [1, 2]) await account.request("deposit", cents);
   expect([...seen]).toEqual([undefined]);
 });
+
+test.each([false, true])("a change through a reference from before serve is reported; app: %s", async (isApp) => {
+  const serve = ({ state = { items: [] } }: { state?: { items: number[] } }, ctx: WorkflowContext) => {
+    const { items } = state;
+    return ctx.serve(state, { add: (own) => own.items.push(1), lose: () => items.push(0) });
+  };
+  const app = newApp();
+  const cart = isApp ? app.workflow("cart", serve) : workflow("cart", serve);
+  await (isApp ? app.start() : work([cart]));
+  const run = await cart.keyed(cart.type, {}).signal("add");
+  await run.signal("lose");
+  if (isApp) return expect(await bugOf(run)).toContain("only for reading");
+  expect(await run.request("add")).toBe(2);
+  await expect.poll(() => run.logs()).toContain("only for reading");
+});

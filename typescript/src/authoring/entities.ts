@@ -247,9 +247,13 @@ class Entity {
     }
     const state = parse(this.text) as object;
     const result = await route.handle(state, value, this.#context);
-    if (!this.passed.isChanged) return [state, result];
+    const { isChanged } = this.passed;
+    if (!isChanged && !this.passed.takeLostChange()) return [state, result];
     const problem = "changes the object that was passed to ctx.serve, which is only for reading";
-    throw invalid(`handlers.${request.name}`, problem, "change the handler's first parameter instead");
+    const advice = "change the handler's first parameter instead";
+    if (isChanged || this.runtime.hasEdition) throw invalid(`handlers.${request.name}`, problem, advice);
+    this.runtime.warn(`the handler of ${request.name} ${problem}; ${advice}`);
+    return [state, result];
   }
 }
 

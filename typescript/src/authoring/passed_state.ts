@@ -18,6 +18,8 @@ export class PassedState {
   /** False if this attempt has served the object before. */
   readonly isFirstUse: boolean;
   readonly #use: Use;
+  /** The nested objects from before the first update, to which the program may still refer, and their JSON. */
+  #first: { parts: unknown[]; text: string } | undefined;
   /** The JSON that the object was last given. */
   text: string;
 
@@ -38,6 +40,15 @@ export class PassedState {
       refill(value, this.#use.firstText);
     }
     this.checkIsOwn();
+    const parts = Object.values(value).filter((part) => typeof part === "object" && part !== null);
+    if (parts.length > 0) this.#first = { parts, text: stateText(parts) };
+  }
+
+  /** True, once, if other code has changed a nested object that an update has replaced. */
+  takeLostChange(): boolean {
+    if (!this.#first || isUnchanged(this.#first.parts, this.#first.text)) return false;
+    this.#first = undefined;
+    return true;
   }
 
   /** Whether other code has changed the object since the last update. */
@@ -56,6 +67,14 @@ export class PassedState {
   checkIsOwn(): void {
     if (!this.#use.isShared) return;
     throw invalid("state", "is shared with another run or replay, but ctx.serve updates it in place", COPY_ADVICE);
+  }
+}
+
+function isUnchanged(parts: unknown[], text: string): boolean {
+  try {
+    return stateText(parts) === text;
+  } catch {
+    return false; // they are no longer JSON
   }
 }
 

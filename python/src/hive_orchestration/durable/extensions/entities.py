@@ -297,6 +297,11 @@ class _Entity:
 
     def _finish(self, request: Request, scope: Scope, reply: Any, *, must_keep: bool) -> Script:
         state = self._state
+        if lost := state.take_lost_change():
+            advice = "make the change through the handler's parameter state"
+            if self._runtime.has_edition:
+                raise InvalidArgumentError(lost, field=PARAMETER, next_step=advice)
+            self._runtime.warn(f"{lost}; {advice}")
         text = state.encode()
         if self._runtime.has_edition and (self._records is None or not self._records.has_ended(request)):
             state.check_zones()

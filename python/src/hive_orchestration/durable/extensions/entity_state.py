@@ -62,7 +62,23 @@ class EntityState:
         self.text = b""
         """The JSON of the state that was last kept."""
         self.check_zones()
+        passed = {} if signature is None else _parts_of(value)
         self.keep(self.encode())
+        # The program may still refer to the parts that this has replaced, so they are compared with copies.
+        copies = _parts_of(self._decode(self.text)) if passed else {}
+        self._replaced = {key: part for key, part in passed.items() if _is_same(part, copies.get(key))}
+        self._copies = {key: copies[key] for key in self._replaced}
+
+    def take_lost_change(self) -> str:
+        """Describes, once, a change to a part that the state had before ``serve``. Empty if there is none."""
+        if self._replaced == self._copies:
+            return ""
+        for key, part in self._replaced.items():
+            if not _is_same(part, self._copies[key]):
+                self._replaced = self._copies = {}
+                place = f"[{key!r:.40}]" if isinstance(self.value, (dict, list)) else f".{key}"
+                return f"a reference to {PARAMETER}{place} from before ctx.serve was changed, but the state has a copy"
+        return ""
 
     def encode(self) -> bytes:
         """The JSON of the state as it is now. Raises InvalidArgumentError."""
@@ -193,6 +209,25 @@ class EntityState:
         if self._codec is None:
             return data
         return completed(self._codec.decode(data)) if self._has_edition else self._codec.decode(data)
+
+
+def _parts_of(state: Any) -> dict[Any, Any]:
+    """The collections and objects at the top level of a state, by key, index or field."""
+    parts: Any
+    if isinstance(state, (dict, list)):
+        parts = state.items() if isinstance(state, dict) else enumerate(state)
+    else:
+        parts = ((name, getattr(state, name, None)) for name in fields_of(type(state)) or ())
+    return {key: part for key, part in parts if _has_parts(part.__class__)}
+
+
+@functools.lru_cache(maxsize=128)
+def _has_parts(kind: Any) -> bool:
+    return issubclass(kind, (dict, list, tuple, set, deque)) or fields_of(kind) is not None
+
+
+def _is_same(given: Any, rebuilt: Any) -> bool:
+    return given == rebuilt or not _difference(given, rebuilt, "")
 
 
 def _contains(given: Any, wanted: Any, saved: Any) -> bool:
