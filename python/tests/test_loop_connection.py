@@ -14,7 +14,7 @@ from hive_orchestration import Client, Hive, task
 from hive_orchestration.errors import InternalError, UnavailableError
 from hive_orchestration.messages.exchange import Request
 from hive_orchestration.transport import asynchronous, loop_connection
-from hive_orchestration.transport.retries import NotReachedError
+from hive_orchestration.transport.retries import Nodes, NotReachedError, Tries
 
 HEAD = b"HTTP/1.1 200 OK\r\n"
 OK = HEAD + b"Content-Length: 2\r\n\r\nok"
@@ -289,3 +289,31 @@ def test_the_spare_connections_of_a_burst_are_closed_while_one_stays_in_use(monk
         assert (await server.ended.get(), len(server.writers)) == (server.writers[0], 2)
 
     run(scenario)
+
+
+def test_another_protocol_is_named_before_its_connection_ends():
+    async def scenario(server):
+        with pytest.raises(UnavailableError, match="not an HTTP response: 'junk"):
+            await server.exchange(b"junk\r\n")
+
+    run(scenario)
+
+
+@pytest.mark.parametrize("has_edition", [False, True])
+def test_the_error_for_a_web_page_names_its_url(has_edition):
+    async def scenario(server):
+        call = server.ask()
+        _, writer = await server.requests.get()
+        writer.write(HEAD + b"Content-Type: text/html\r\nContent-Length: 6\r\n\r\n<html>")
+        with pytest.raises(InternalError, match=f"not valid JSON: {server.url} sent text/html"):
+            (await call).json()
+
+    run(scenario, has_edition=has_edition)
+
+
+def test_a_last_try_that_runs_out_of_time_does_not_hide_the_cause():
+    tries = Tries(Nodes(["a"]), Request("GET", "/", is_repeatable=True), SECONDS)
+    tries.pause_after(UnavailableError("not HTTP"))
+    tries._ends_at = 0
+    with pytest.raises(UnavailableError, match=r"no answer \(the try before: not HTTP\)"):
+        tries.pause_after(UnavailableError("no answer"))

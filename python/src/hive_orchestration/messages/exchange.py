@@ -66,6 +66,8 @@ class Reply:
     status: int
     content_type: str
     body: bytes
+    url: str = "the node"
+    """Who has answered, for error messages."""
 
     def json(self) -> Any:
         """The body as JSON. Whatever is none did not come from a node."""
@@ -86,7 +88,7 @@ class Reply:
             return parse_leniently(self.body)
         except ValueError:
             raise InternalError(
-                "the response is not valid JSON",
+                f"the response is not valid JSON: {self.url} sent {self.content_type or 'no content type'}",
                 next_step="check that the URL points to a node's HTTP API, and that no proxy compresses its responses",
             ) from None
 
@@ -168,11 +170,11 @@ def in_path(text: str, field: str) -> str:
     return quote(text_of(text, field), safe="")
 
 
-def reply_or_error(status: int, headers: Mapping[str, str], body: bytes) -> Union[Reply, HiveError]:
+def reply_or_error(url: str, status: int, headers: Mapping[str, str], body: bytes) -> Union[Reply, HiveError]:
     """An answer as its reply, or as the error that it tells of."""
     content_type = headers.get("content-type", "")
     if 200 <= status < 300:
-        return Reply(status, content_type, body)
+        return Reply(status, content_type, body, url)
     problem: Dict[str, Any] = {}
     if "json" in content_type:
         with contextlib.suppress(ValueError):

@@ -165,7 +165,7 @@ class AsyncConnections:
             async with session.request(
                 request.method, target, data=request.body, timeout=limit, allow_redirects=False, **shown
             ) as response:
-                outcome = reply_or_error(response.status, response.headers, await response.read())
+                outcome = reply_or_error(url, response.status, response.headers, await response.read())
         except aiohttp.ClientConnectorCertificateError as failure:
             raise untrusted_node(url, failure.certificate_error) from None
         except aiohttp.ClientConnectorError as failure:
@@ -186,7 +186,7 @@ class AsyncConnections:
             async with session.get(URL(url + path, encoded=True), timeout=limit, **shown) as response:
                 opened(functools.partial(asyncio.get_running_loop().call_soon_threadsafe, response.close))
                 if response.status != 200:
-                    outcome = reply_or_error(response.status, response.headers, await response.read())
+                    outcome = reply_or_error(url, response.status, response.headers, await response.read())
                     raise (
                         outcome
                         if isinstance(outcome, HiveError)

@@ -114,7 +114,7 @@ class BlockingConnections:
             raise
         finally:
             self._busy.discard(connection)
-        outcome = reply_or_error(status, headers, body)
+        outcome = reply_or_error(url, status, headers, body)
         is_misrouted = isinstance(outcome, HiveError) and outcome.is_from_proxy
         if is_misrouted or len(self._idle[url]) >= _IDLE_MAX:  # a balancer may lead a new connection to a node
             connection.close()
@@ -133,7 +133,7 @@ class BlockingConnections:
             )
             if status == 200:
                 return EventConnection(connection, connection.read_body())
-            outcome = reply_or_error(status, headers, b"".join(connection.read_body()))
+            outcome = reply_or_error(url, status, headers, b"".join(connection.read_body()))
         except OSError as failure:
             connection.close()
             raise UnavailableError(f"no events from {url}: {failure}") from None

@@ -55,7 +55,7 @@ class DirectConnections(AsyncConnections):
             raise UnavailableError(f"lost the connection to {url}: {failure}") from None
         if "set-cookie" in headers:
             self._store_cookies(url + request.path, headers["set-cookie"])
-        outcome = reply_or_error(status, headers, body)
+        outcome = reply_or_error(url, status, headers, body)
         is_misrouted = isinstance(outcome, HiveError) and outcome.is_from_proxy
         if is_misrouted or self._is_closed:  # a balancer may lead a new connection to a node
             connection.close()

@@ -67,6 +67,8 @@ class ResponseParser:
         if data:
             self._unread += data
             next(self._parsing, None)
+            if not self.status and not b"HTTP/".startswith(self._unread[:5]):  # its head may never end
+                raise HttpError(f"not an HTTP response: {self._unread[:80].decode('latin-1')!r}")
         elif self._ends_with_connection:
             self.is_complete = True
         else:
