@@ -28,7 +28,7 @@ class UnenforcedRequests:
             self._warns_of_memory = False
             _log.warning("the worker cannot enforce memory requests name=%s: that needs processes and a cgroup", worker)
         spec = assignment["spec"]
-        has_request = "resources" in spec or "resource_variants" in spec
+        has_request = spec.get("resources") or spec.get("resource_variants")
         if has_request and self._warns_of_gpus and names_gpus(spec) and "gpus" not in shares_of(assignment):
             self._warns_of_gpus = False
             _log.warning("the worker cannot hide GPUs from tasks with gpus: 0 name=%s: that needs processes", worker)

@@ -272,9 +272,10 @@ class Run(Context):
         return bool(spec.get("input_files") or spec.get("outputs"))
 
     def _needs_downloads(self) -> bool:
-        if self._assignment.keys().isdisjoint(("inputs", "inputs_omitted", "journal")):
+        assignment = self._assignment
+        if not (assignment.get("inputs") or assignment.get("inputs_omitted") or "journal" in assignment):
             return self._declares_files()
-        if self._assignment.get("inputs") and missing_bytes(self._assignment, self.function.signature):
+        if assignment.get("inputs") and missing_bytes(assignment, self.function.signature):
             return True
         return self._declares_files() or self._lacks_inputs() or self._lacks_entries()
 
@@ -431,7 +432,7 @@ class Run(Context):
             self._watch_for_stalls()
         if function.is_async and (function.may_use_journal or not is_standard_loop()):  # any task may turn out durable
             self._activity = watch(self)
-        if "step_name" in self._assignment or "inputs" in self._assignment:
+        if "step_name" in self._assignment or self._assignment.get("inputs"):
             inputs = self._results_of_needs()
             with self._naming_files():
                 arguments = function.signature.call_arguments(self, self.payload, inputs, is_workflow=is_workflow)
