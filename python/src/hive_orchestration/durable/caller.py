@@ -235,6 +235,8 @@ class Caller:
     def close_drivers(self) -> None:
         """The function has finished, so its event loops need no more watching."""
         with self.journal.lock:
+            if self._watches_loops:  # a context for direct calls goes on
+                self._reads.clear()  # or each call would be left to the garbage collector
             self.main, self._watches_loops = None, False
             while self.drivers:
                 self.drivers.popitem()[1].close()

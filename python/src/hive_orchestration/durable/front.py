@@ -136,7 +136,7 @@ class Front:
         hint, raises, tries_max = options.result_type, options.raises, options.retry.get("max_attempts", 0)
         codec = values.codec_of(function) if hint is None else values.codec_for(hint)
         journal, driver = self.journal, self.caller.driver()
-        outcome: Outcome = functools.partial(values.step_outcome, codec)
+        outcome: Outcome = values.plain_outcome if codec is None else functools.partial(values.step_outcome, codec)
         if codec is not None and journal.machine.matcher.unasked and journal.policy.checks_renames:
             outcome = functools.partial(checked_outcome, journal, codec)
         outcome = stable(journal, codec, outcome)

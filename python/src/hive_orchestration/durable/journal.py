@@ -56,10 +56,18 @@ class Journal:
     ``with journal as machine:`` takes the lock, and afterwards carries out the machine's actions. ``lock`` alone is
     enough for reading. Methods take the lock themselves unless they say otherwise."""
 
-    def __init__(self, context: Context, link: Link, page: Mapping[str, Any], rules: Rules) -> None:
+    def __init__(
+        self,
+        context: Context,
+        link: Link,
+        page: Mapping[str, Any],
+        rules: Rules,
+        can_keep: Callable[[], bool] = lambda: False,
+    ) -> None:
+        """``can_keep``: see :attr:`Host.can_keep`."""
         self.context = context
         self.link = link
-        self.host = Host(link.is_draining, link.is_full, objection=lambda _: None)  # a thread has no outside work
+        self.host = Host(link.is_draining, link.is_full, lambda _: None, can_keep)  # a thread has no outside work
         self.key_prefix, self.foreseen, self.declared_retry = rules.key_prefix, rules.foreseen, rules.retry
         self.lock = threading.RLock()
         self.machine = Machine(page, rules.policy, time.monotonic())
@@ -401,10 +409,6 @@ class Journal:
         """The attempt is over for the node, or for the worker."""
         with self as machine:
             machine.end("stopped", {})
-
-    def allow_keeping(self, can_keep: Callable[[], bool]) -> None:
-        """Sets :attr:`Host.can_keep`."""
-        self.host = self.host._replace(can_keep=can_keep)
 
     def last_records(self) -> list[bytes]:
         """The reports of :attr:`Machine.last_records`."""

@@ -27,7 +27,7 @@ class Rules(NamedTuple):
         """The rules of an attempt that a node has assigned. ``more``: further traits."""
         options, prefix = function.durable, assignment.get("step_key_prefix", "")
         level = assignment.get("journal_level", 0)
-        has_limits = assignment.get("spec", {}).get("limits")
+        has_limits = bool(assignment.get("spec", {}).get("limits"))
         policy = _policy_of(
             options,
             structured=assignment.get("is_structured"),
@@ -54,7 +54,8 @@ def local_policy(options: DurableOptions) -> Policy:
     return _policy_of(options, structured=options.structured, local=True)
 
 
-def _policy_of(options: DurableOptions, **traits: object) -> Policy:
+@functools.cache
+def _policy_of(options: DurableOptions, **traits: bool | None) -> Policy:
     traits.update(workflow=options.is_workflow, edition=options.has_edition)
     traits.update(app_workflow=options.is_workflow and options.has_edition)
     return policy_of(options.on_change, *(trait for trait, applies in traits.items() if applies))

@@ -535,7 +535,8 @@ class LoopStep(Step):
         try:
             value = self._step.bound()() if _is_async(self._step.function) else await self._on_thread()
             if inspect.isawaitable(value):
-                value = await await_in_scope(self._interruptible(value))
+                value = self._interruptible(value)
+                value = await (value if framework.installed is None else await_in_scope(value))
         except BaseException as failure:
             with suppress(asyncio.CancelledError):  # the loop is closing
                 while jobs and self._reasons and self._step.options.is_undoable and not self.journal.is_stopped:

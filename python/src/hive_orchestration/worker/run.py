@@ -370,8 +370,7 @@ class Run(Context):
             rules = Rules.local(self.function)
         else:
             rules = Rules.of(self._assignment, self.function, replay_always=link.replays_always)
-        journal = Journal(self, link, page, rules)
-        journal.allow_keeping(lambda: self.entity is not None and self.entity.can_pause())
+        journal = Journal(self, link, page, rules, lambda: self.entity is not None and self.entity.can_pause())
         self.function._note_journal_use()
         self._watch_for_stalls()
         front = self._durable = Front(journal, self.function.signature, self.task, self.thread_id)

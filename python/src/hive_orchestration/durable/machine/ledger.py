@@ -31,7 +31,8 @@ class Ledger:
         """How many more attempts may fail, as the node has last said; 0 if it has not."""
         self._early: dict[Key, Entry] = {}
         self._pending_since = -1
-        self.add_page(page, now)
+        if page:
+            self.add_page(page, now)
         self._is_cancel_taken = self.canceled_number > 0
 
     @property
