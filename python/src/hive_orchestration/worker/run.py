@@ -272,10 +272,7 @@ class Run(Context):
         return bool(spec.get("input_files") or spec.get("outputs"))
 
     def _needs_downloads(self) -> bool:
-        assignment = self._assignment
-        if not (assignment.get("inputs") or assignment.get("inputs_omitted") or "journal" in assignment):
-            return self._declares_files()
-        if assignment.get("inputs") and missing_bytes(assignment, self.function.signature):
+        if self._assignment.get("inputs") and missing_bytes(self._assignment, self.function.signature):
             return True
         return self._declares_files() or self._lacks_inputs() or self._lacks_entries()
 
