@@ -7,6 +7,7 @@
 #include "core/admission/key_state.hpp"
 #include "core/admission/lines.hpp"
 #include "core/admission/task_index.hpp"
+#include "core/records/ticket_rows.hpp"
 #include "core/tables/scans.hpp"
 
 namespace hive::core {
@@ -74,7 +75,7 @@ void on_sort_timer(context& on, std::string_view value) {
     }
     const std::uint64_t id = read_u64(next, 8);
     cursor = key{}.u32(signature).u32(read_u32(next, 4)).u64(id + 1).view();
-    sort_one(on, task_id{id});
+    sort_one(on, task_id{task_in_line(on.tables, id)});
   }
   go_on_sorting(on, cursor, value.substr(cursor_bytes));
 }

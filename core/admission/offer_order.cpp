@@ -10,6 +10,7 @@
 #include "core/admission/queue_shares.hpp"
 #include "core/admission/reservations.hpp"
 #include "core/admission/worker_search.hpp"
+#include "core/records/ticket_rows.hpp"
 
 namespace hive::core {
 namespace {
@@ -79,7 +80,7 @@ class indexed_order final : public offer_order {
         --catch_ups_left;
       } else if (!reserve_for_overtaken(on_, *chosen, ready_place{*chosen->first}, /*is_plan=*/false)) {
         last_ = ready_head{*chosen->first, chosen->record.id()};
-        return task_id{last_->place.task};
+        return task_id{task_in_line(on_.tables, last_->place.task)};
       }
     }
     return std::nullopt;

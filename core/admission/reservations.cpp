@@ -9,6 +9,7 @@
 #include "core/admission/kept_units.hpp"
 #include "core/admission/key_state.hpp"
 #include "core/admission/worker_reservations.hpp"
+#include "core/records/ticket_rows.hpp"
 #include "core/scope/array_rows.hpp"
 #include "core/tables/scans.hpp"
 
@@ -68,8 +69,9 @@ bool has_worker(const machine_state& state, std::uint32_t worker_signature) {
 /// Whether reservations are all that a task needs to start. Otherwise one would keep units idle for nothing.
 bool lacks_only_units(const context& on, task_id id, const v1::TaskStatus& status, const entry& signature) {
   const std::int32_t priority = status.is_plan_parent() ? status.priority() : line_priority(status);
-  const ready_place place =
-      present_place(on, signature, {read_u32(key{}.inverted_priority(priority), 0), id.value}, status.is_plan_parent());
+  const ready_place place = present_place(
+      on, signature, {read_u32(key{}.inverted_priority(priority), 0), id_in_line(on.tables, id.value, status)},
+      status.is_plan_parent());
   const bool can_be_reserved = std::all_of(signature.asks.begin() + 1, signature.asks.end(), [&](const ask& one) {
     if (one.key->has_room(one.units, /*is_exempt=*/true)) return true;
     if (!is_listed(signature, one) || !one.key->has_room(0) || one.units > one.key->bounds.max_running) return false;
@@ -118,7 +120,7 @@ bool reserve_at(context& on, const ask& taken, const ready_place& place) {
   if (overtaken.empty()) return false;
   std::int64_t review_unix_ms = due_after(on.now, review_interval_ms);
   for (const auto& [head, units] : overtaken) {
-    const task_id id{head.place.task};
+    const task_id id{task_in_line(on.tables, head.place.task)};
     const v1::TaskStatus status = load_status(on, id).value();
     const std::int64_t due = reservation_due(key, status);
     if (due > on.now) {
@@ -160,7 +162,7 @@ std::vector<task_id> find_kept_out(const context& on, const limited_key& asked) 
         continue;
       }
       scan_prefix(on.tables, table::ready, key{}.u32(head->signature), [&](std::string_view at, std::string_view) {
-        found.push_back(task_id{read_u64(at, 8)});
+        found.push_back(task_id{task_in_line(on.tables, read_u64(at, 8))});
         return found.size() < kept_out_max;
       });
     }

@@ -12,6 +12,7 @@
 #include "core/admission/key_state.hpp"
 #include "core/admission/reservations.hpp"
 #include "core/admission/resource_classes.hpp"
+#include "core/records/ticket_rows.hpp"
 #include "core/scope/array_rows.hpp"
 #include "core/tables/scans.hpp"
 
@@ -101,8 +102,10 @@ class overtaking {
       : on_(on),
         room_(room),
         signature_(on.state.signatures.at(status.signature_id())),
-        place_(present_place(on, signature_, {read_u32(key{}.inverted_priority(line_priority(status)), 0), id.value},
-                             /*is_plan=*/false)),
+        place_(present_place(
+            on, signature_,
+            {read_u32(key{}.inverted_priority(line_priority(status)), 0), id_in_line(on.tables, id.value, status)},
+            /*is_plan=*/false)),
         queued_unix_ms_(status.queued_unix_ms()),
         request_(request) {}
 
@@ -167,15 +170,16 @@ class overtaking {
     std::optional<task_id> found;
     scan_prefix(on_.tables, table::ready, key{}.u32(signature), [&](std::string_view at, std::string_view) {
       const ready_place place{read_u32(at, 4), read_u64(at, 8)};
-      if (reserved.contains(place.task)) return true;
-      if (passes(beside, present_place(on_, beside, place, /*is_plan=*/false))) found = task_id{place.task};
+      const task_id id{task_in_line(on_.tables, place.task)};
+      if (reserved.contains(id.value)) return true;
+      if (passes(beside, present_place(on_, beside, place, /*is_plan=*/false))) found = id;
       return false;
     });
     return found;
   }
 
   bool reserve_in_class(const ready_place& head) {
-    const task_id first{head.task};
+    const task_id first{task_in_line(on_.tables, head.task)};
     const v1::TaskStatus status = load_status(on_, first).value();
     const auto reserved = reserved_tasks_of(status.signature_id());
     const auto own = reserved.find(first.value);

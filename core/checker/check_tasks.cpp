@@ -10,6 +10,7 @@
 #include "core/records/log_row.hpp"
 #include "core/records/signature_table.hpp"
 #include "core/records/step_limits.hpp"
+#include "core/records/ticket_rows.hpp"
 #include "core/tables/scans.hpp"
 #include "core/validation/annotation_rules.hpp"
 
@@ -87,7 +88,10 @@ struct task_subject {
 void check_index(const task_subject& on) {
   const auto state = on.status.state();
   if (state == v1::TASK_STATE_QUEUED) {
-    const key row = key{}.u32(on.status.signature_id()).inverted_priority(line_priority(on.status)).u64(on.id);
+    const key row = key{}
+                        .u32(on.status.signature_id())
+                        .inverted_priority(line_priority(on.status))
+                        .u64(id_in_line(on.run.tables, on.id, on.status));
     on.expect(on.run.has(table::ready, row), "is queued, but missing in the ready index");
     const key ready_counter = key{}.bytes("r").u32(on.status.signature_id());
     ++on.run.counted[std::string{ready_counter.view()}];
@@ -266,12 +270,30 @@ std::string task_name(std::uint64_t id) { return to_string(task_id{id}); }
 void check_index_rows(check_run& run, table where, std::size_t id_offset,
                       const std::function<bool(std::string_view, const v1::TaskStatus&)>& belongs) {
   run.for_each_row(where, [&](std::string_view at, std::string_view) {
-    const auto id = read_u64(at, id_offset);
+    const auto listed = read_u64(at, id_offset);
+    const auto id = where == table::ready ? task_in_line(run.tables, listed) : listed;
     const auto status = read_status(run.tables, id);
     if (!status || !belongs(at, *status)) {
       run.violate(check_run::row_name(where, at) + ": " + task_name(id) +
                   (status ? " is " + name_of(status->state()) + " and does not belong there" : " does not exist"));
     }
+  });
+}
+
+void check_tickets(check_run& run) {
+  scan_prefix(run.tables, table::meta, ticket_prefix, [&](std::string_view at, std::string_view ticket) {
+    const std::uint64_t id = read_u64(at, ticket_prefix.size());
+    run.expect(task_in_line(run.tables, read_u64(ticket, 0)) == id && !run.has(table::task_status, ticket),
+               task_name(id), "has a ticket that is not its own");
+    return !run.is_full();
+  });
+  scan_prefix(run.tables, table::meta, ticket_owner_prefix, [&](std::string_view at, std::string_view owner) {
+    const std::uint64_t id = read_u64(owner, 0);
+    const auto status = read_status(run.tables, id);
+    const bool is_queued = status && status->state() == v1::TASK_STATE_QUEUED;
+    run.expect(is_queued && id_in_line(run.tables, id, *status) == read_u64(at, ticket_owner_prefix.size()),
+               task_name(id), "has a ticket under which it is not queued");
+    return !run.is_full();
   });
 }
 
@@ -349,10 +371,12 @@ void check_task_rows(check_run& run) {
     run.expect(status && status->has_result(), task_name(read_u64(at, 0)),
                "has a result, but its status says it has none");
   });
-  check_index_rows(run, table::ready, 8, [](std::string_view at, const v1::TaskStatus& status) {
+  check_tickets(run);
+  check_index_rows(run, table::ready, 8, [&](std::string_view at, const v1::TaskStatus& status) {
     // Where an array stands its own record says.
     if (status.is_array()) return status.state() == v1::TASK_STATE_RUNNING && status.signature_id() == read_u32(at, 0);
-    const key expected = key{}.u32(status.signature_id()).inverted_priority(line_priority(status)).u64(read_u64(at, 8));
+    const std::uint64_t listed = id_in_line(run.tables, task_in_line(run.tables, read_u64(at, 8)), status);
+    const key expected = key{}.u32(status.signature_id()).inverted_priority(line_priority(status)).u64(listed);
     return status.state() == v1::TASK_STATE_QUEUED && expected.view() == at;
   });
   check_index_rows(run, table::lease, 8, [](std::string_view at, const v1::TaskStatus& status) {

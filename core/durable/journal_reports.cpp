@@ -7,6 +7,7 @@
 
 #include "base/journal_fields.hpp"
 #include "base/json_scanner.hpp"
+#include "core/admission/entity_turns.hpp"
 #include "core/admission/lingering.hpp"
 #include "core/admission/request_advice.hpp"
 #include "core/attempts/timeouts.hpp"
@@ -117,6 +118,9 @@ void suspend(const open_journal& journal, const v1::JournalSuspension& suspensio
   if (is_for_retry && !journal.status.journal().has_parking()) mark_retrying(journal.on, journal.status);
   if (needed == 0 || must_hear_of_drain(journal)) {
     wake(journal);
+    const auto is_for_message = [](const v1::JournalKey& one) { return one.kind() == v1::JournalKey::KIND_SIGNAL; };
+    if (suspension.awaited().empty() || std::ranges::any_of(suspension.awaited(), is_for_message))
+      queue_entity_last(journal.on, journal.id, journal.status);
   } else if (is_cancel_pending(journal.status)) {
     cancel_open_entries(journal);
   }
@@ -194,6 +198,7 @@ void restart(const open_journal& journal, const v1::JournalRestart& restarted) {
   emit_task(on, "task.restarted", journal.id, journal.status);
   mark_attempt_end(on, journal.status);
   wake(journal);
+  queue_entity_last(on, journal.id, journal.status);
   store_status(on, journal.id, journal.status);
 }
 

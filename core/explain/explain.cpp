@@ -18,6 +18,7 @@
 #include "core/queries/queries.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/signature_table.hpp"
+#include "core/records/ticket_rows.hpp"
 #include "core/scope/array_rows.hpp"
 #include "core/scope/fingerprints.hpp"
 #include "core/views/array_views.hpp"
@@ -182,7 +183,10 @@ void explain_blocked(const subject& on) {
 }
 
 std::uint64_t count_ahead(const subject& on) {
-  const key own = key{}.u32(on.status.signature_id()).inverted_priority(line_priority(on.status)).u64(on.id.value);
+  const key own = key{}
+                      .u32(on.status.signature_id())
+                      .inverted_priority(line_priority(on.status))
+                      .u64(id_in_line(on.tables, on.id.value, on.status));
   std::uint64_t ahead = 0;
   on.tables.scan_back(table::ready, own, [&](std::string_view entry, std::string_view) {
     if (read_u32(entry, 0) != on.status.signature_id()) return false;

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/json_scanner.hpp"
+#include "core/admission/entity_turns.hpp"
 #include "core/journal/journal.hpp"
 #include "core/journal/journal_rows.hpp"
 #include "core/journal/sender_keys.hpp"
@@ -107,12 +108,14 @@ void index_signal(const open_journal& journal, const v1::JournalEntry& signal, b
 }
 
 void deliver_signal(const open_journal& journal, v1::JournalEntry& signal) {
+  const bool was_suspended = is_suspended(journal.status);
   const auto before = count_as_next(journal, *signal.mutable_key());
   if (before) signal.set_opened_unix_ms(before->opened_unix_ms());
   close_entry(journal, signal, v1::JournalEntry::OUTCOME_COMPLETED, before ? &*before : nullptr);
   index_signal(journal, signal, /*is_untaken=*/true);
   // Newer code may have a handler for a name that the entity did not await when it suspended.
   if (is_entity_awaiting_signals(journal)) wake(journal);
+  if (was_suspended) queue_entity_last(journal.on, journal.id, journal.status);
 }
 
 void carry_signal(journal_id from, const open_journal& to, v1::JournalEntry& signal) {

@@ -8,6 +8,7 @@
 
 #include "core/records/record_reader.hpp"
 #include "core/records/signature_table.hpp"
+#include "core/records/ticket_rows.hpp"
 #include "core/tables/bounded_visitor.hpp"
 
 // Bulk changes use narrow_by_labels(), so the candidates that it yields are part of the rules.
@@ -141,16 +142,17 @@ class sorted_places final : public task_source {
 };
 
 void add_queue_place(const table_reader& tables, std::uint64_t id, queue_places& places) {
-  const auto add_if_ready = [&](std::uint32_t signature, std::int32_t priority) {
-    const key row = key{}.u32(signature).inverted_priority(priority).u64(id);
-    if (tables.get(table::ready, row)) places.emplace(read_u32(row, 4), id);
+  const auto add_if_ready = [&](std::uint32_t signature, std::int32_t priority, std::uint64_t listed) {
+    const key row = key{}.u32(signature).inverted_priority(priority).u64(listed);
+    if (tables.get(table::ready, row)) places.emplace(read_u32(row, 4), listed);
   };
   const auto status = read_status(tables, id);
   if (!status) return;
-  if (status->state() == v1::TASK_STATE_QUEUED) add_if_ready(status->signature_id(), line_priority(*status));
+  if (status->state() == v1::TASK_STATE_QUEUED)
+    add_if_ready(status->signature_id(), line_priority(*status), id_in_line(tables, id, *status));
   if (!status->is_array()) return;
   if (const auto array = read_record<v1::Array>(tables, table::array, key{}.u64(status->array_id())))
-    add_if_ready(array->signature_id(), array->priority());
+    add_if_ready(array->signature_id(), array->priority(), id);
 }
 
 bool can_use_label_index(const table_reader& tables, const label_list& labels) {

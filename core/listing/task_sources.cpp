@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "core/records/ticket_rows.hpp"
 #include "core/tables/keys.hpp"
 #include "core/tables/scans.hpp"
 
@@ -234,7 +235,8 @@ std::unique_ptr<task_source> collect_ids(const table_reader& tables, table where
   std::vector<std::uint64_t> ids;
   std::uint64_t entries = 0;
   tables.scan(where, "", [&](std::string_view entry, std::string_view) {
-    const auto id = read_u64(entry, id_offset);
+    const auto listed = read_u64(entry, id_offset);
+    const auto id = where == table::ready ? task_in_line(tables, listed) : listed;
     ++entries;
     if (id >= first && id <= last) ids.push_back(id);
     return true;

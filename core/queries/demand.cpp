@@ -16,6 +16,7 @@
 #include "core/records/record_reader.hpp"
 #include "core/records/run_kinds.hpp"
 #include "core/records/signature_table.hpp"
+#include "core/records/ticket_rows.hpp"
 #include "core/records/version_rows.hpp"
 #include "core/validation/limits.hpp"
 #include "core/validation/spec_rules.hpp"
@@ -138,8 +139,9 @@ class demand_counter {
     tables_.scan(table::ready, key{}.u32(signature.id()), [&](std::string_view at, std::string_view) {
       if (read_u32(at, 0) != signature.id() || reads_left_ == 0) return false;
       --reads_left_;
-      const auto status = views::read_status(tables_, read_u64(at, 8));
-      const auto spec = views::read_spec_without_payload(tables_, read_u64(at, 8));
+      const std::uint64_t task = task_in_line(tables_, read_u64(at, 8));
+      const auto status = views::read_status(tables_, task);
+      const auto spec = views::read_spec_without_payload(tables_, task);
       ++read;
       if (!status || !spec || has_held_label(*spec)) return true;
       const worker_load exact = kind_.load_of(*spec, status->is_array() ? 0 : status->failures());
@@ -286,7 +288,7 @@ void add_if_unmatched(const table_reader& tables, const std::vector<sized_worker
   group.set_resources(describe_requests(variants));
   group.set_count(demand_figure(count));
   tables.scan(table::ready, key{}.u32(signature.id()), [&](std::string_view at, std::string_view) {
-    if (read_u32(at, 0) == signature.id()) group.set_task_id(read_u64(at, 8));
+    if (read_u32(at, 0) == signature.id()) group.set_task_id(task_in_line(tables, read_u64(at, 8)));
     return false;
   });
 }

@@ -18,6 +18,7 @@
 #include "core/records/interrupted_holder.hpp"
 #include "core/records/key_holder_rows.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/records/ticket_rows.hpp"
 #include "core/views/array_views.hpp"
 
 namespace hive::core {
@@ -150,12 +151,14 @@ std::optional<page_position> fill_page(const table_reader& tables, const v1::Lis
   std::size_t bytes_read = 0;
   std::size_t bytes = 0;
   std::optional<page_position> position;
+  const bool has_tickets = is_queue_order(request, filter);
   while (const auto candidate = source.next()) {
     const bool is_full = response.tasks_size() == static_cast<int>(limit) || bytes >= page_bytes_max;
     if (position && (is_full || looked_at + bytes_read / entry_bytes >= entries_looked_at_max)) return position;
     ++looked_at;
     position = *candidate;
-    if (auto task = list_one(tables, request, candidate->task, filter, bytes_read)) {
+    const std::uint64_t id = has_tickets ? task_in_line(tables, candidate->task) : candidate->task;
+    if (auto task = list_one(tables, request, id, filter, bytes_read)) {
       bytes += task->ByteSizeLong();
       *response.add_tasks() = *std::move(task);
     }
@@ -249,21 +252,23 @@ v1::TaskCounts count_tasks(const table_reader& tables, const v1::ListTasksReques
   const auto source = choose_source(tables, request, filter, ids, std::nullopt);
   std::uint64_t looked_at = source->entries_read();
   std::size_t bytes_read = 0;
+  const bool has_tickets = is_queue_order(request, filter);
   while (const auto candidate = source->next()) {
     if (looked_at++ + bytes_read / entry_bytes >= entries_looked_at_max) {
       counts.set_is_at_least(true);
       break;
     }
-    const auto status = read_status(tables, candidate->task);
+    const std::uint64_t id = has_tickets ? task_in_line(tables, candidate->task) : candidate->task;
+    const auto status = read_status(tables, id);
     if (status) bytes_read += bytes_of_annotations(*status);
-    if (!status || !filter.passes_in_any_state(candidate->task, *status)) continue;
+    if (!status || !filter.passes_in_any_state(id, *status)) continue;
     const bool is_wanted = filter.is_wanted_state(status->state());
     const std::uint32_t items = has_items ? read_startable_items(tables, *status) : 0;
     if (!is_wanted && items == 0) continue;
     if (filter.needs_spec()) {
-      const auto spec = read_spec_without_payload(tables, candidate->task);
+      const auto spec = read_spec_without_payload(tables, id);
       if (spec) bytes_read += bytes_of_items(*spec);
-      if (!spec || !filter.passes(candidate->task, *status, *spec)) continue;
+      if (!spec || !filter.passes(id, *status, *spec)) continue;
     }
     if (is_wanted) add(status->state(), 1);
     add(v1::TASK_STATE_QUEUED, items);

@@ -4,6 +4,7 @@
 
 #include "core/records/limit_table.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/records/ticket_rows.hpp"
 
 namespace hive::core {
 
@@ -79,7 +80,7 @@ std::optional<std::int64_t> views::find_oldest_queued(const table_reader& tables
                   return false;
                 });
     if (!first) break;
-    const auto status = read_status(tables, first->task);
+    const auto status = read_status(tables, task_in_line(tables, first->task));
     if (status && (!oldest || status->queued_unix_ms() < *oldest)) oldest = status->queued_unix_ms();
     priority = std::uint64_t{first->inverted_priority} + 1;
   }
