@@ -109,6 +109,12 @@ test("a failed direct request says how to use the proxy, and is not sent there",
   expect(paths).toEqual([]);
 });
 
+test("an answer that is not JSON names the URL", async () => {
+  const proxy = await startProxy((_, response) => Boolean(response.end("<html>")));
+  const call = new Client({ url: proxy.url, token: "", logger }).findTask("key");
+  await expect(call).rejects.toThrow(`the response is not valid JSON: ${proxy.url}`);
+});
+
 test("a 504 ends a call that is not a long poll with deadline_exceeded", async () => {
   const proxy = await startProxy((_, response) => Boolean(response.writeHead(504).end("<html>")));
   const call = new Client({ url: proxy.url, token: "", logger }).findTask("key");

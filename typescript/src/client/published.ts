@@ -33,7 +33,7 @@ export const PUBLISHED_OPTIONS = optionsOf<PublishedOptions>()(["after", "timeou
 async function read(address: Address, request: Request): Promise<PublishedState> {
   const response = await address.connection
     .bytes(request)
-    .then((bytes) => jsonOf<Partial<Api.GetPublishedResponse>>(bytes))
+    .then((bytes) => jsonOf<Partial<Api.GetPublishedResponse>>(bytes, address.connection.url))
     .catch((error) => rethrowForOldNode(error, "published state"))
     .catch((error): Partial<Api.GetPublishedResponse> => {
       if (address.uniqueKey === undefined || !hasCode(error, "not_found")) throw error;

@@ -58,7 +58,7 @@ export async function* followStream(address: Address, options: StreamOptions): A
   for (let place = after || "0"; ; ) {
     const request = untilRead(address, readOf(address, "stream", { after: place }, LONG_POLL_MS), signal);
     const bytes = await address.connection.bytes(request).catch((error) => rethrowForOldNode(error, "a stream"));
-    const page = jsonOf<Api.GetStreamResponse>(bytes);
+    const page = jsonOf<Api.GetStreamResponse>(bytes, address.connection.url);
     for (const item of page.items) {
       signal?.throwIfAborted();
       yield itemOf(item);

@@ -299,7 +299,7 @@ export class Files {
   }
 
   async #change<Body>(method: string, path: string, body: unknown): Promise<Body> {
-    return jsonOf(await this.#send({ method, path, body, isRepeatable: true }));
+    return jsonOf(await this.#send({ method, path, body, isRepeatable: true }), this.#connection.url);
   }
 
   async #read(path: string, fields: Query = {}): Promise<Buffer> {

@@ -123,12 +123,12 @@ function networkError(url: string, error: unknown): HiveError {
   return new HiveError("unavailable", `lost the connection to ${url}: ${message || code}`, { cause: error });
 }
 
-export function jsonOf<Body>(bytes: Buffer): Body {
+export function jsonOf<Body>(bytes: Buffer, url: string): Body {
   try {
     return parse(bytes.toString()) as Body;
   } catch {
     const nextStep = "check that the URL points to a node's HTTP API";
-    throw new HiveError("internal", "the response is not valid JSON", { nextStep });
+    throw new HiveError("internal", `the response is not valid JSON: ${url} sent it`, { nextStep });
   }
 }
 
@@ -254,10 +254,10 @@ export class Connection {
   async json<Body>(method: string, path: string, options: Partial<Request> = {}): Promise<Body> {
     const request = { method, path, ...options };
     try {
-      return jsonOf(await this.bytes(request));
+      return jsonOf(await this.bytes(request), this.url);
     } catch (error) {
       if (!refusesAppField(error)) throw error;
-      return jsonOf(await this.bytes({ ...request, body: withoutAppFields(request.body, this.logger) }));
+      return jsonOf(await this.bytes({ ...request, body: withoutAppFields(request.body, this.logger) }), this.url);
     }
   }
 
@@ -305,7 +305,7 @@ export class Connection {
 
   /** Sends a request to one node, once. */
   async once<Body>(url: string, request: Request, timeoutMs: number): Promise<Body> {
-    return jsonOf(await this.#exchange(url, request, this.#bodyOf(request), timeoutMs));
+    return jsonOf(await this.#exchange(url, request, this.#bodyOf(request), timeoutMs), url);
   }
 
   /** The pieces of a stream of server-sent events from one node. Fails when the node is silent for `silenceMs`. */
