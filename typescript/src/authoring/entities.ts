@@ -316,6 +316,7 @@ async function serveMessages(entity: Entity, { idle, restartEvery }: ServeOption
       break;
     }
     if (isImplied) break;
+    runtime.offerSlot();
   }
   warnOfUnhandled(runtime, routes);
   return ctx.restart(await nextInput(payload, entity.text));

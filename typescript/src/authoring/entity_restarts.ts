@@ -67,7 +67,8 @@ export class EntityRestarts {
   /** Whether to restart after the current message. `isNew`: no earlier attempt has finished it. */
   isDue(isLong: boolean, isNew: boolean): boolean {
     if (this.runtime.hasUnasked) return false;
-    const isOwed = isLong && (isNew || !this.#hasBacklog(this.#firstKnownNumber));
+    const isLate = this.runtime.hasEdition && this.#replayedMessages >= this.messagesMax; // a turn leaves a backlog
+    const isOwed = (isLong || isLate) && (isNew || !this.#hasBacklog(this.#firstKnownNumber));
     if (!(isOwed || this.#isWanted)) return false;
     const { awaited, unawaited } = this.work;
     return (awaited.length === 0 && unawaited.every(({ key }) => this.runtime.hasClosed(key))) || this.#isOverdue();

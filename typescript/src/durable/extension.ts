@@ -277,6 +277,11 @@ export class Runtime {
     if (promise instanceof Pending) this.#journal.tell((machine) => machine.allowPause({ wait: promise.wait, reply }));
   }
 
+  /** Call after each message. On a full worker, the next wait may then suspend even if it has a result. */
+  offerSlot(): void {
+    this.#journal.tell((machine) => machine.offerSlot(performance.now(), this.#journal.link.services.isFull()));
+  }
+
   /** Sets the one listener that is called if the function is suspended with nothing left to do. */
   onSuspension(listener: (() => void) | undefined): void {
     this.#journal.onSuspension(listener);

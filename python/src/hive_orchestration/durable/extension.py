@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import functools
 import inspect
+import time
 from collections.abc import Generator, Mapping, Sequence
 from typing import Any, Callable
 
@@ -317,6 +318,11 @@ class Runtime:
             return False
         given.resolve()
         return True
+
+    def offer_slot(self) -> None:
+        """Call after each message. On a full worker, the next wait may then suspend even if it has a result."""
+        with self._journal as machine:
+            machine.offer_slot(time.monotonic(), self._journal.host.is_full)
 
     def between_messages(
         self, given: Any, on_pause: Callable[[], None], request: Key | None = None, names: Sequence[str] = ()

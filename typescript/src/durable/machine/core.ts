@@ -27,6 +27,8 @@ import { Suspension } from "./suspension.js";
 import { Waits } from "./waits.js";
 import { type Job, Work } from "./work.js";
 
+const TURN_MS = 1000;
+const TURN_OVER = -1; // a horizon below all entries
 const WARNINGS_MAX = 20; // of one kind, because changed arguments can affect every call
 const UNTIL_WOKEN: Idle = { type: "idle", ms: Number.POSITIVE_INFINITY };
 
@@ -75,7 +77,8 @@ export class Machine {
   #pause: Pause | undefined;
   #isResumed = false;
   /** Results above this number are withheld. */
-  readonly #horizon: number;
+  #horizon: number;
+  #turn: { readonly firstKnownNumber: number; beganAt: number };
   #activeAt: number;
   readonly #warnings = new Map<FindingKind, number>();
   /** What `ctx.request` has given the function. */
@@ -96,6 +99,7 @@ export class Machine {
     this.work = new Work(policy, this.ledger, this.changes, this.#records, this.actions);
     this.#page = page;
     this.#horizon = policy.replaysAlways ? this.ledger.knownNumber : Number.POSITIVE_INFINITY;
+    this.#turn = { firstKnownNumber: this.ledger.knownNumber, beganAt: now };
     this.#activeAt = now;
   }
 
@@ -171,6 +175,16 @@ export class Machine {
   /** While this is the function's only wait, it is suspended at once, and may stay in memory. */
   allowPause(point: PausePoint): void {
     if (this.policy.keepsEntities) this.#pausePoint = point;
+  }
+
+  /** An entity has finished a message. If its turn is over, all further results are for the next attempt. */
+  offerSlot(now: number, isFull: boolean): void {
+    if (this.progress.position <= this.#turn.firstKnownNumber) {
+      this.#turn.beganAt = now; // a replay does not count
+    } else if (now - this.#turn.beganAt >= TURN_MS && !this.work.isRunning && !this.ledger.hasCancel) {
+      this.#turn.beganAt = now;
+      if (this.policy.keepsEntities && isFull) this.#horizon = TURN_OVER;
+    }
   }
 
   /** Records a memo ahead of all later calls. Nothing awaits it, so it moves no position. */
@@ -294,6 +308,9 @@ export class Machine {
     this.#warnings.clear();
     this.changes.resume(page);
     this.heard(page, now);
+    this.#isWithholding = false;
+    this.#horizon = Number.POSITIVE_INFINITY;
+    this.#turn = { firstKnownNumber: this.ledger.knownNumber, beganAt: now };
     return true;
   }
 
@@ -573,7 +590,10 @@ export class Machine {
   }
 
   #suspend(suspension: Suspension): void {
-    this.end({ suspended: suspension.report(this.progress, this.policy.hasDigests) });
+    const suspended = suspension.report(this.progress, this.policy.hasDigests);
+    // After a turn, a replay must end at the last result, because the next message may be older.
+    if (this.#isWithholding && this.#horizon === TURN_OVER && suspended.seen_number) suspended.seen_number--;
+    this.end({ suspended });
   }
 
   /** Suspends an entity that has nothing to do before its next message. */
@@ -589,7 +609,7 @@ export class Machine {
     if (delay) return delay;
     this.#pause = new Pause(this.#records.forget());
     work.forgetRecords();
-    this.#suspend(suspension);
+    this.#suspend(this.#isWithholding ? new Suspension() : suspension);
     return UNTIL_WOKEN;
   }
 

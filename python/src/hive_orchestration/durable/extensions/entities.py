@@ -180,6 +180,7 @@ class _Entity:
                 self._work.review()
                 if (yield from restarts.is_due(request, was_replayed=was_replayed, is_new=records.is_new)):
                     yield from self._restart()
+                self._runtime.offer_slot()
             waits[request.name] = self._start_wait(request.name)
 
     def _handle_and_record(self, request: Request, records: EntityRecords) -> Script:

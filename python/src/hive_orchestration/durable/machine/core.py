@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from collections import deque
 from collections.abc import Container, Iterable, Mapping
-from typing import Any
+from typing import Any, Callable
 
 from ...messages.entries import APPROVAL, CALL, CANCELED, COMPLETED, FAILED, STEP, WITHDRAWN, Key
 from ...reports.advice import FAIL_STEP, STOP_ATTEMPT
@@ -45,6 +45,8 @@ from .waits import Agenda, Waits
 from .work import Job, Work
 
 WARNINGS_MAX = 20
+TURN_SECONDS = 1.0
+_TURN_OVER = -1  # a horizon below all entries
 _REFUSED_CALLS_MAX = 1000  # after a final cancel
 _RECORDS_OF_REPLY = 2  # an entity's state, and the reply itself
 _MISSED_CANCEL = (
@@ -90,6 +92,7 @@ class Machine:
         self.is_withholding = False
         """A result or a step is kept for the next attempt, so a suspension ends at once."""
         self._horizon = self.ledger.known_number if policy.replays_always else math.inf
+        self._first_known_number, self._turn_began_at = self.ledger.known_number, now
         self._loose: list[Call] = []  # the calls that the function's end may have to await or cancel
         self._refused_calls = 0
         self._pause: Pause | None = None
@@ -178,6 +181,15 @@ class Machine:
     def offer_pause(self, pause: Pause) -> None:
         """The function is about to wait between two messages."""
         self._pause = pause
+
+    def offer_slot(self, now: float, is_full: Callable[[], bool]) -> None:
+        """An entity has finished a message. If its turn is over, all further results are for the next attempt."""
+        if self.progress.position <= self._first_known_number:  # a replay does not count
+            self._turn_began_at = now
+        elif now - self._turn_began_at >= TURN_SECONDS and not (self.work.running or self.ledger.has_cancel):
+            self._turn_began_at = now
+            if self.policy.keeps_entities and self.policy.has_node and is_full():
+                self._horizon = _TURN_OVER
 
     def restart(
         self, report: Mapping[str, Any], shield: int, agenda: Agenda | None, now: float, host: Host, *, can_close: bool
@@ -331,6 +343,8 @@ class Machine:
         self.changes.note_suspension(page.get("suspended_position", -1))
         self.published.confirm_last()
         self.heard(page, now)
+        self.is_withholding, self._horizon = False, math.inf
+        self._first_known_number, self._turn_began_at = self.ledger.known_number, now
 
     # ---- what happens next
 
@@ -549,8 +563,14 @@ class Machine:
             return Idle(min([left, *self.work.seconds_to_retries(now)]), polls=True)
         if self.ending is None and policy.is_local:
             return Stuck(suspension.keys)
-        self.end("suspended", suspension.report(self.waits, self.progress, has_digests=policy.has_digests))
+        self._suspend(suspension)
         return End()
+
+    def _suspend(self, suspension: Suspension) -> None:
+        report = suspension.report(self.waits, self.progress, has_digests=self.policy.has_digests)
+        if self.is_withholding and self._horizon == _TURN_OVER:
+            report["seen_number"] -= 1  # a replay must end at the last result, because the next message may be older
+        self.end("suspended", report)
 
     def _suspend_at(self, pause: Pause, now: float, host: Host) -> Keep | None:
         """Suspends an entity at once if it can be kept, because its next message then needs no replay."""
@@ -562,8 +582,8 @@ class Machine:
         if pause.request is not None and records:  # the request wakes the function if the node refuses its reply
             suspension = Suspension([*map(self.signals.next, pause.names), pause.request])
         else:
-            suspension = Suspension.of(self.waits, self.ledger, ())
-        self.end("suspended", suspension.report(self.waits, self.progress, has_digests=self.policy.has_digests))
+            suspension = Suspension() if self.is_withholding else Suspension.of(self.waits, self.ledger, ())
+        self._suspend(suspension)
         self.last_records = records
         for send in records:
             self.actions.remove(send)
@@ -573,7 +593,7 @@ class Machine:
     def _waits_only_for(self, wait: Wait) -> bool:
         if self.phase is not Phase.RUNNING or wait not in self.waits.roots or len(self.waits.roots) > 1:
             return False
-        has_work = self.work.running or self.work.queue or self.is_withholding
+        has_work = self.work.running or self.work.queue
         return not (has_work or self.matcher.unasked or self.matcher.is_threaded or self.ledger.has_cancel)
 
     def _records_of_reply(self, pause: Pause) -> list[Send]:
