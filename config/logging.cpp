@@ -108,8 +108,9 @@ struct logging_state {
 };
 
 logging_state& shared_state() {
-  static logging_state state;
-  return state;
+  // Never destroyed, because the client's threads may still log while the process exits.
+  static auto* const state = new logging_state;
+  return *state;
 }
 
 result<spdlog::sink_ptr> open_sink(const log_config& log) {

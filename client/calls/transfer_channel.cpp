@@ -22,7 +22,7 @@ const std::shared_ptr<runtime>& second_runtime() {
 /// Whether the node serves `first` but does not accept `second`, for example because of node.connections_max.
 bool is_second_refused(const link& first, const std::shared_ptr<channel>& second) {
   static std::mutex mutex;
-  static std::weak_ptr<const link_session> refused_beside;  // so that not every transfer waits
+  static auto& refused_beside = *new std::weak_ptr<const link_session>;  // so that not every transfer waits
   const link_session_ptr session = first.current();
   if (!session || second->connection().current()) return false;
   {

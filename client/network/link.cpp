@@ -76,7 +76,7 @@ result<void> check_files(const gate::tls_files& files) {
 result<std::shared_ptr<link>> link::open(const config::client_config& settings, const std::shared_ptr<runtime>& shared,
                                          caf::strong_actor_ptr own_node) {
   static std::mutex mutex;
-  static std::map<std::pair<runtime*, std::string>, std::weak_ptr<link>> open_links;
+  static auto& open_links = *new std::map<std::pair<runtime*, std::string>, std::weak_ptr<link>>;
   auto addresses = config::parse_endpoints(settings.endpoint, "client.endpoint");
   if (!addresses) return addresses.failure();
   if (settings.prefer != "leader" && settings.prefer != "any")

@@ -46,7 +46,8 @@ void run_callback(const std::function<void()>& job) {
 
 std::shared_ptr<runtime> runtime::instance() {
   // Never destroyed: not by one of its own threads, and not at exit either, when CAF's thread-local logger of the main
-  // thread is gone already and would be released a second time.
+  // thread is gone already and would be released a second time. Its threads thus outlive the static destructors, so
+  // the statics that they use are never destroyed either.
   static const auto* const shared = new std::shared_ptr<runtime>(std::make_shared<runtime>());
   return *shared;
 }
@@ -98,7 +99,7 @@ std::uint64_t random_number() {
 }
 
 std::string unique_key() {
-  static const std::string start = to_hex(random_number(), 16) + to_hex(random_number(), 4);
+  static const auto& start = *new std::string(to_hex(random_number(), 16) + to_hex(random_number(), 4));
   static std::atomic<std::uint64_t> count{0};
   return start + to_hex(count.fetch_add(1, std::memory_order_relaxed), 12);
 }

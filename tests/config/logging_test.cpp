@@ -1,4 +1,6 @@
 #include <spdlog/spdlog.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
@@ -117,4 +119,34 @@ TEST_CASE("malformed logging settings are refused and change nothing") {
   REQUIRE_FALSE(configured);
   CHECK(configured.failure().code == errc::unavailable);
   CHECK(configured.failure().field == "log.file");
+}
+
+namespace {
+
+/// Constructed before main(), and so destroyed after the statics of functions.
+struct last_destructor {
+  bool logs = false;
+  std::weak_ptr<spdlog::logger> target;
+
+  ~last_destructor() {
+    if (!logs) return;
+    if (const auto alive = target.lock()) alive->warn("still logging");
+    _exit(0);
+  }
+} at_exit;
+
+}  // namespace
+
+TEST_CASE("loggers still work while the process exits") {
+  const temporary_folder folder;
+  const std::string path = folder.file("hive.log");
+  REQUIRE(configure_logging({.level = "warn", .components = {}, .format = "text", .file = path}));
+  const pid_t child = fork();
+  if (child == 0) {
+    at_exit.logs = true;
+    at_exit.target = logger("worker");
+    std::exit(0);
+  }
+  REQUIRE(waitpid(child, nullptr, 0) == child);
+  CHECK_THAT(read_text(path), Catch::Contains("[worker] still logging"));
 }
