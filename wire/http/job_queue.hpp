@@ -1,4 +1,4 @@
-// Only for server.cpp, because Boost's templates take long to compile.
+// Only for server.cpp and a test, because Boost's templates take long to compile.
 #pragma once
 
 #include <boost/asio/io_context.hpp>
@@ -62,7 +62,10 @@ class job_queue {
   }
 
   boost::asio::io_context& io_;
-  /// Never read. Asio registers every descriptor as edge-triggered, so each write makes run_one() return.
+  /// Never read or awaited. Each write makes run_one() return once, by two undocumented behaviours of Boost 1.74:
+  /// - epoll_reactor::register_descriptor() adds a descriptor with EPOLLIN | EPOLLET as soon as it is assigned.
+  /// - scheduler::do_run_one() counts a descriptor's event as a handler, even if no operation waits for it.
+  /// tests/wire/http/job_queue_test.cpp fails if either changes.
   boost::asio::posix::stream_descriptor wake_up_;
   std::mutex mutex_;  // for waiting_ and is_idle_
   std::vector<std::function<void()>> waiting_;

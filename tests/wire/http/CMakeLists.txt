@@ -1,1 +1,2 @@
-hive_test(http_tests SOURCES server_test.cpp LINKS hive::http nlohmann_json::nlohmann_json)
+hive_test(http_tests SOURCES job_queue_test.cpp server_test.cpp
+          LINKS hive::http Boost::headers nlohmann_json::nlohmann_json)
