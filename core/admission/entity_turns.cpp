@@ -2,9 +2,9 @@
 
 #include <string_view>
 
-#include "core/admission/aging.hpp"
 #include "core/admission/cached_wakings.hpp"
 #include "core/admission/task_index.hpp"
+#include "core/admission/ticket_age.hpp"
 #include "core/records/interrupted_holder.hpp"
 #include "core/records/ticket_rows.hpp"
 
@@ -21,16 +21,14 @@ bool has_several_queued(const table_reader& tables) {
 
 void queue_entity_last(context& on, task_id id, v1::TaskStatus& status) {
   if (status.state() != v1::TASK_STATE_QUEUED || status.plan_id() != 0 || status.array_id() != 0) return;
-  if (!is_guarded_entity(on.tables, id, status) || !has_several_queued(on.tables)) return;
+  if (!is_guarded_entity(on.tables, id, status)) return;
+  // A lone entity overtakes nobody, unless its age puts it before later tasks of a higher priority.
+  if (!status.has_aged_priority() && !has_several_queued(on.tables)) return;
   erase_index(on, id, status);
   const task_id ticket{make_id(on.state.shard, on.state.meta.next_task++)};
   on.tables.put(table::meta, ticket_row(id.value), key{}.u64(ticket.value));
   on.tables.put(table::meta, ticket_owner_row(ticket.value), key{}.u64(id.value));
-  if (status.has_aged_priority()) {
-    v1::TaskStatus as_new = status;
-    as_new.set_created_unix_ms(on.now);
-    status.set_aged_priority(place_in_line(on, as_new));
-  }
+  age_by_ticket(on, id, status);
   put_index(on, id, status);
   // The hints are looked up by the place in line.
   forget_cached_waking(on.state, id);

@@ -32,6 +32,12 @@ struct turns_fixture : deliveries_fixture {
     applied(command);
     tick_all();
   }
+  void set_priority(std::uint64_t id, std::int32_t priority) {
+    v1::Command command;
+    command.mutable_move_task()->set_task_id(id);
+    command.mutable_move_task()->set_priority(priority);
+    applied(command);
+  }
   task_ids leased(std::uint32_t slots = 10) {
     lease(slots);
     task_ids found;
@@ -54,6 +60,16 @@ TEST_CASE_METHOD(turns_fixture, "entities and new tasks start in the order in wh
   const auto late = newcomer();
   signal(younger, "say");  // it keeps its place
   CHECK(leased() == task_ids{early, younger, oldest, late});
+}
+
+TEST_CASE_METHOD(turns_fixture, "an entity that wakes in an empty queue has not aged while it was idle") {
+  set_aging(1'000);
+  const auto entity = idle_entity();
+  pass(5'000);
+  signal(entity, "say");
+  const auto urgent = newcomer();
+  set_priority(urgent, 1);
+  CHECK(leased() == task_ids{urgent, entity});
 }
 
 TEST_CASE_METHOD(turns_fixture, "entities whose inboxes are never empty take turns") {
@@ -92,6 +108,7 @@ TEST_CASE_METHOD(messages_fixture, "an entity that is not guarded keeps the plac
 
 TEST_CASE_METHOD(turns_fixture, "an entity that waits for its turn is treated like any queued task") {
   const auto entity = idle_entity();
+  pass(5'000);
   const auto early = newcomer();
   signal(entity, "say");
   const auto late = newcomer();
@@ -117,11 +134,13 @@ TEST_CASE_METHOD(turns_fixture, "an entity that waits for its turn is treated li
     CHECK(leased() == task_ids{early, entity, late});
   }
   SECTION("it can get another priority") {
-    v1::Command command;
-    command.mutable_move_task()->set_task_id(entity);
-    command.mutable_move_task()->set_priority(1);
-    applied(command);
+    set_priority(entity, 1);
     CHECK(leased() == task_ids{entity, early, late});
+  }
+  SECTION("a move does not give it the age of its creation") {
+    set_aging(1'000);
+    set_priority(entity, -1);
+    CHECK(leased() == task_ids{early, late, entity});
   }
   SECTION("it can be canceled") {
     cancel_and_confirm(entity);
