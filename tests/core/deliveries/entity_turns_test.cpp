@@ -19,8 +19,14 @@ struct turns_fixture : deliveries_fixture {
     label.set_value("chat");
     return made;
   }
-  std::uint64_t idle_entity() {
-    const auto id = run(labeled());
+  static v1::TaskSpec with_gpus(std::uint32_t units) {
+    v1::TaskSpec made = labeled();
+    made.add_limits()->set_name("gpu");
+    made.mutable_limits(0)->set_units(units);
+    return made;
+  }
+  std::uint64_t idle_entity(const v1::TaskSpec& made = labeled()) {
+    const auto id = run(made);
     idle(id, 0);
     return id;
   }
@@ -38,8 +44,21 @@ struct turns_fixture : deliveries_fixture {
     command.mutable_move_task()->set_priority(priority);
     applied(command);
   }
+  /// Also checks that a node which has just restarted writes the same rows.
   task_ids leased(std::uint32_t slots = 10) {
-    lease(slots);
+    v1::Command command;
+    command.set_time_unix_ms(now);
+    command.mutable_offer_slots()->set_worker_id(worker.id());
+    command.mutable_offer_slots()->set_session(worker.session());
+    command.mutable_offer_slots()->set_slots(slots);
+    memory_tables copied = tables.inner;
+    machine restarted;
+    REQUIRE(restarted.load(copied));
+    effects ignored;
+    restarted.apply(command, copied, ignored);
+    restarted.flush(copied);
+    applied(command);
+    CHECK(copied == tables.inner);
     task_ids found;
     for (const auto& made : out.assignments) found.push_back(made.message.task_id());
     return found;
@@ -96,6 +115,28 @@ TEST_CASE_METHOD(turns_fixture, "a started workflow or handler continues before 
   signal(entity, "say");
   reply(receiver, 1, "1");
   CHECK(leased() == task_ids{workflow, entity, backlog});
+}
+
+TEST_CASE_METHOD(turns_fixture, "an entity that waits for its turn can reserve units of a limit") {
+  v1::Command command;
+  command.mutable_set_limit()->mutable_limit()->set_name("gpu");
+  command.mutable_set_limit()->mutable_limit()->set_max_running(2);
+  applied(command);
+  const auto entity = idle_entity(with_gpus(2));
+  const auto holder = create_task("holder", with_gpus(1));
+  signal(entity, "say");
+  REQUIRE(tables.inner.get(table::meta, ticket_row(entity)));
+  pass(11'000);
+  const auto small = create_task("small", with_gpus(1));
+  REQUIRE(leased() == task_ids{holder});
+  SECTION("it gets the freed unit") {
+    idle(holder, 0);
+    CHECK(leased() == task_ids{entity});
+  }
+  SECTION("a lower priority ends the reservation") {
+    set_priority(entity, -1);
+    CHECK(leased() == task_ids{small});
+  }
 }
 
 TEST_CASE_METHOD(messages_fixture, "an entity that is not guarded keeps the place of its creation") {
