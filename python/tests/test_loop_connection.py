@@ -8,6 +8,7 @@ from contextlib import suppress
 
 import aiohttp
 import pytest
+from fake_node import FakeNode, run_program
 from waiting_for import SECONDS
 
 from hive_orchestration import Client, Hive, task
@@ -317,3 +318,32 @@ def test_a_last_try_that_runs_out_of_time_does_not_hide_the_cause():
     tries._ends_at = 0
     with pytest.raises(UnavailableError, match=r"no answer \(the try before: not HTTP\)"):
         tries.pause_after(UnavailableError("no answer"))
+
+
+ABANDONS_LOOPS = """
+import asyncio, gc, weakref
+from hive_orchestration import Client
+from hive_orchestration.messages.exchange import Request
+
+client, loops = Client(token=""), weakref.WeakSet()
+
+async def ask():
+    loops.add(asyncio.get_running_loop())
+    part = client.here(has_edition={})
+    await part.connections.send(Request("GET", "/"))
+    return weakref.ref(part)
+
+kept = asyncio.new_event_loop()
+first = kept.run_until_complete(ask())
+early = kept.create_task(ask())  # runs before its loop has given the part back
+for _ in range(5):
+    asyncio.new_event_loop().run_until_complete(ask())
+gc.collect()
+print(len(loops), kept.run_until_complete(early)() is first())
+"""
+
+
+@pytest.mark.parametrize("has_edition", [False, True])
+def test_abandoned_loops_are_freed_and_a_stopped_one_keeps_its_connections(has_edition):
+    with FakeNode(lambda *_: (200, {})) as node:
+        assert run_program(ABANDONS_LOOPS.format(has_edition), node.url).split() == ["2", "True"]

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+import contextvars
 import copy
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, suppress
 from functools import partial
 from typing import Any, Callable, Optional, TypeVar, cast
+from weakref import WeakValueDictionary
 
 from ..base.forks import renew_in_children
 from ..base.lazy_call import LazyCall
@@ -34,11 +36,13 @@ class ClientCore(Calls):
         self.is_blocking = is_blocking
         self._nodes = Nodes(self.settings.urls)
         self._loops: dict[tuple[asyncio.AbstractEventLoop, bool], LoopPart] = {}
+        self._handed_over: WeakValueDictionary[tuple[int, bool], LoopPart] = WeakValueDictionary()  # by the loop's id
         self._begin()
         renew_in_children(self)
 
     def renew(self) -> None:
         """In a forked process: gives up the parent's connections, and the creates that wait for its threads."""
+        self._inherited = list(self._handed_over.values())  # collecting a loop here would empty the parent's selector
         self.blocking.close()
         self._begin()
 
@@ -51,12 +55,24 @@ class ClientCore(Calls):
         key = asyncio.get_running_loop(), has_edition
         part = self._loops.get(key)
         if part is None:
-            for known in list(self._loops):
-                if known[0].is_closed():  # without having closed its connections
-                    self._loops.pop(known, None)
-            part = LoopPart(self.settings, self._nodes, lambda: self._loops.pop(key, None), has_edition=has_edition)
-            self._loops[key] = part
+            part = self._loops[key] = self._handed_over.get((id(key[0]), has_edition)) or self._new_part(key)
         return part
+
+    def _new_part(self, key: tuple[asyncio.AbstractEventLoop, bool]) -> LoopPart:
+        """A part keeps its loop alive. So each stopped loop now holds its own, and gives it back if it runs again."""
+        for known, part in self._loops.copy().items():
+            loop, has_edition = known
+            if not loop.is_running():
+                self._handed_over[id(loop), has_edition] = part
+                self._loops.pop(known, None)
+                with suppress(RuntimeError):  # it was closed without having closed its connections
+                    loop.call_soon_threadsafe(self._loops.setdefault, known, part, context=contextvars.Context())
+
+        def forget() -> None:
+            self._loops.pop(key, None)
+            self._handed_over.pop((id(key[0]), key[1]), None)
+
+        return LoopPart(self.settings, self._nodes, forget, has_edition=key[1])
 
     def run(self, steps: Steps[T]) -> T:
         if self._blocks():
