@@ -3,11 +3,13 @@
 import asyncio
 import dataclasses
 import threading
+from contextlib import asynccontextmanager
 
 import pytest
 from durable_scene import only_async, only_plain, outcomes, scene  # noqa: F401
 from waiting_for import SECONDS, eventually
 
+from hive_orchestration import TaskStoppedError
 from hive_orchestration.durable.extensions import entity_restarts
 from hive_orchestration.durable.machine import progress
 from hive_orchestration.testing import replay
@@ -186,12 +188,9 @@ def test_changing_an_attribute_that_is_no_field_parks_the_entity(scene):
     assert "state.baskets.0.visits is not a field" in scene.wait_parked(handle)
 
 
-@pytest.mark.parametrize(
-    ("edition", "has_setup", "notes"),
-    [(True, False, ["close"]), (True, True, ["open", "close", "open"]), (False, False, ["close"])],
-)
-def test_a_restart_runs_the_steps_of_a_finally_block(scene, edition, has_setup, notes):
-    @scene.workflow(edition=edition)
+@pytest.mark.parametrize(("has_setup", "notes"), [(False, ["close"]), (True, ["open", "close", "open"])])
+def test_without_an_app_a_restart_runs_the_steps_of_a_finally_block_and_warns(scene, has_setup, notes):
+    @scene.workflow(edition=False)
     def entity(ctx, state):
         if has_setup:
             yield ctx.step("open", scene.note, "open")
@@ -209,6 +208,64 @@ def test_a_restart_runs_the_steps_of_a_finally_block(scene, edition, has_setup, 
     assert (scene.client.get_task(handle.task_id).payload["state"], scene.notes()) == ({"count": 2}, notes)
     handle.cancel()
     assert (scene.ended(handle).status, scene.notes()) == ("canceled", [*notes, "close"])
+    assert scene.log(handle).count("although the entity lives on") == 1
+
+
+def test_an_apps_entity_parks_instead_of_cleaning_up_at_a_restart(scene):
+    def version(caught):
+        @scene.workflow(edition=True)
+        def entity(ctx, state):
+            try:
+                yield ctx.serve(state, {"count": count}, restart_every=1)
+            except caught:
+                with ctx.shield():
+                    yield ctx.step("close", scene.note, "close")
+                raise
+
+        return entity
+
+    handle = version(BaseException).submit({"count": 0})
+    worker = scene.work()
+    handle.signal("count")
+    assert "calls the step 'close' at a restart" in scene.wait_parked(handle)
+    worker.stop()
+    assert worker.wait(SECONDS)
+    version((TaskStoppedError, asyncio.CancelledError))
+    scene.work()
+    assert handle.request("count", timeout=SECONDS) == 2
+    scene.wait_suspended(handle)
+    assert scene.notes() == []
+    handle.cancel()
+    assert (scene.ended(handle).status, scene.notes()) == ("canceled", ["close"])
+
+
+@only_async
+@pytest.mark.parametrize("has_cleanup", [False, True])
+def test_only_cleanup_parks_an_entity_that_serves_in_a_branch(scene, has_cleanup):
+    @asynccontextmanager
+    async def seat(ctx):
+        try:
+            yield
+        finally:
+            if has_cleanup:
+                await ctx.step("release", scene.note, "released")
+
+    async def tick(ctx):
+        while True:
+            await ctx.step("tick", int)
+
+    @scene.workflow(edition=True)
+    async def entity(ctx, state):
+        if not state["count"]:
+            async with seat(ctx):
+                await asyncio.gather(ctx.serve(state, {"count": count}, restart_every=1), tick(ctx))
+        return state
+
+    handle = entity.submit({"count": 0})
+    handle.signal("count")
+    scene.work()
+    assert ("the entity lives on" in scene.finding(handle, is_bug=has_cleanup)) == has_cleanup
+    assert scene.notes() == []
 
 
 @only_async

@@ -1,6 +1,14 @@
 // An app's entity loses no acknowledged message and no state.
 import { AsyncLocalStorage } from "node:async_hooks";
-import { type Handle, type Hive, type Started, TaskError, type WorkflowContext, workflow } from "hive-orchestration";
+import {
+  type Handle,
+  type Hive,
+  Restarting,
+  type Started,
+  TaskError,
+  type WorkflowContext,
+  workflow,
+} from "hive-orchestration";
 import { describe, expect } from "vitest";
 import { z } from "zod";
 import { longTest, shortOnlyIf, test } from "./run_length.js";
@@ -300,28 +308,50 @@ describe.each([false, true])("with replayAlways %s, an app's entity", (replayAlw
 describe("blocks around serve", () => {
   const add = (own: Account) => ++own.cents;
 
-  for (const hasSetup of [false, true]) {
-    test(`a restart ${hasSetup ? "with" : "without"} a setup runs the steps of a finally block`, async () => {
-      const app = newApp();
-      const notes: string[] = [];
-      const account = app.workflow("account", async ({ state = { cents: 0 } }: { state?: Account }, ctx) => {
-        if (hasSetup) await ctx.step("open", () => notes.push("open"));
-        try {
-          await ctx.serve(state, { add }, { restartEvery: 2 });
-        } finally {
-          await ctx.shield(() => ctx.step("close", () => notes.push("close")));
-        }
-      });
-      const run = await account.submit({});
-      await app.start();
-      for (const total of [1, 2, 3]) expect(await run.request("add")).toBe(total);
-      expect((await run.get()).spec.payload).toEqual({ state: { cents: 2 } });
-      expect(notes.splice(0)).toEqual(hasSetup ? ["open", "close", "open"] : ["close"]);
-      await run.cancel();
-      await reaches(run, "canceled");
-      expect(notes).toEqual(["close"]);
+  test("a cleanup parks the run at a restart, until it lets the restart pass", async () => {
+    const app = newApp();
+    const notes: string[] = [];
+    let isFixed = false;
+    const account = app.workflow("account", async ({ state = { cents: 0 } }: { state?: Account }, ctx) => {
+      try {
+        await ctx.serve(state, { add }, { restartEvery: 1 });
+      } catch (error) {
+        if (isFixed && error instanceof Restarting) throw error;
+        await ctx.shield(() => ctx.step("close", () => notes.push("close")));
+        throw error;
+      }
     });
-  }
+    const run = await account.submit({});
+    await app.start();
+    await run.signal("add");
+    expect(await bugOf(run)).toContain("calls the step close at a restart");
+    isFixed = true;
+    await run.retry();
+    expect(await run.request("add")).toBe(2);
+    await run.waitUntilAsked("add");
+    expect(notes).toEqual([]);
+    await run.cancel();
+    await reaches(run, "canceled");
+    expect(notes).toEqual(["close"]);
+  });
+
+  test.each(["all", "first", "native"] as const)("the calls of another branch are no cleanup: %s", async (join) => {
+    const app = newApp();
+    const account = app.workflow("account", async ({ state }: { state?: Account }, ctx) => {
+      if (state) return state;
+      const serve = () => ctx.serve({ cents: 0 }, { add }, { restartEvery: 1 });
+      const tick = async (): Promise<Account> => {
+        for (;;) await ctx.step("tick", () => 0);
+      };
+      if (join === "native") await Promise.all([serve(), tick()]);
+      else if (join === "all") await ctx.all([ctx.start(serve), ctx.start(tick)]);
+      else await (await ctx.first([ctx.start(serve), ctx.start(tick)])).result();
+    });
+    const run = await account.submit({});
+    await run.signal("add");
+    await app.start();
+    expect(await run.result()).toEqual({ cents: 1 });
+  });
 
   test("an undo block parks the run before its first message", async () => {
     const app = newApp();

@@ -108,6 +108,7 @@ test.each([
     expect(await keyed.request("add")).toBe(count);
   }
   expect((await run.get()).status.journal?.generation).toBe(hasChild ? 0 : 1);
+  expect((await run.logs()).includes("although the entity lives on")).toBe(!hasChild);
   expect(await worker.rehearse()).toEqual({ checked: 1, runs: [] });
 });
 

@@ -319,5 +319,7 @@ async function serveMessages(entity: Entity, { idle, restartEvery }: ServeOption
     runtime.offerSlot();
   }
   warnOfUnhandled(runtime, routes);
-  return ctx.restart(await nextInput(payload, entity.text));
+  const restarting = ctx.restart(await nextInput(payload, entity.text));
+  runtime.noteEntityRestart();
+  return restarting;
 }

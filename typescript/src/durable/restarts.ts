@@ -8,6 +8,7 @@ import { type Thrown, withdrawal } from "./outcomes.js";
 /** What a restart needs of its journal. The class Journal describes these members. */
 interface RestartJournal {
   readonly machine: Machine;
+  readonly link: { warn(message: string): void };
   tell(input: (machine: Machine) => void): void;
   noteExit(exit: Exit): void;
   find(kind: "skipped", message: string): void;
@@ -23,6 +24,8 @@ export class Restarting extends Error {
 export class Restart {
   /** The report of a restart whose cleanup is running. */
   report: Body | undefined;
+  /** Whether `ctx.serve` has asked for it. */
+  isOfEntity = false;
   #isThrown = false;
   /** The names of the signals whose waits the restart has ended, by their errors. */
   readonly #endedWaits = new WeakMap<object, string>();
@@ -60,6 +63,15 @@ export class Restart {
     };
   }
 
+  /** The cleanup makes a call. The program has not asked for an entity's restarts, and cannot tell when they come. */
+  objectToCleanup(title: string): void {
+    const problem = `the cleanup around ctx.serve calls ${title} at a restart, although the entity lives on`;
+    const message = `${problem}; make that call after ctx.serve, or in a catch block unless the error is Restarting`;
+    const { policy } = this.journal.machine;
+    if (policy.refusesMisuse) this.journal.bug(message);
+    else if (policy.warnsOfState) this.journal.link.warn(message);
+  }
+
   /** Restarts before the function's end. The function is canceled like a branch. */
   force(why: string): void {
     const report = this.#take();
@@ -83,6 +95,7 @@ export class Restart {
   #take(): Body | undefined {
     const { report } = this;
     this.report = undefined;
+    this.isOfEntity = false;
     this.#isThrown = false;
     return report;
   }

@@ -33,7 +33,7 @@ from .pending import PendingCall
 from .places import branch_here, in_scope, in_step
 from .restarts import Restart
 from .shields import Shield, shield_here
-from .values import Outcome, result_of
+from .values import Outcome, Verbatim, result_of
 
 _LATE_CALLS_MAX = 1000  # of one branch, after the function's end
 _NO_ARGUMENTS = fingerprint((), {})
@@ -57,7 +57,7 @@ class Caller:
         self._watches_loops = not is_direct
         self._reads: dict[Call, Read] = {}
         self._late_calls: defaultdict[object, int] = defaultdict(int)
-        self._skipped_calls = 0
+        self._calls_in_restart = 0
         self._guards = GuardOrder()
         journal.before_unwinding(self._prepare_unwinding)
 
@@ -265,10 +265,26 @@ class Caller:
         try:
             self.journal.check_call(what)
         except Restarted:
-            self._skipped_calls += 1
-            if not self.journal.policy.restart_cleans_up and self._skipped_calls <= WARNINGS_MAX:
+            self._calls_in_restart += 1
+            if not self.journal.policy.restart_cleans_up and self._calls_in_restart <= WARNINGS_MAX:
                 self.journal.warn(f"ctx.restart skips the {what}; make that call before the restart, or use @workflow")
             raise
+        restart = self.journal.restart
+        if restart is not None and type(restart.payload) is Verbatim and restart.is_cleanup_here(self.main):
+            self._object_to_cleanup(what)
+
+    def _object_to_cleanup(self, what: str) -> None:
+        """The program has not asked for the restarts of ``ctx.serve``, and cannot tell when they come."""
+        message = (
+            f"the cleanup around ctx.serve calls the {what} at a restart, although the entity lives on;"
+            " make that call after ctx.serve, or in an except block that does not catch Restarted"
+        )
+        if self.journal.policy.refuses_misuse:
+            self.journal.note(USAGE, message)
+            self.journal.raise_if_over()
+        self._calls_in_restart += 1
+        if self._calls_in_restart <= WARNINGS_MAX:
+            self.journal.warn(message)
 
     def _warn_of_missed_suspension(self) -> None:
         """Call where a plain function goes on as usual. The future of a thread hands over any exception as a value."""

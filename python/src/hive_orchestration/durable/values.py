@@ -46,7 +46,7 @@ class Encoded(NamedTuple):
 
 
 class Verbatim(dict[str, Any]):
-    """A payload for a restart that is already in its JSON form."""
+    """The payload of a restart that ``ctx.serve`` makes. It is already in its JSON form."""
 
 
 def _by_class(value: Any) -> Any:
