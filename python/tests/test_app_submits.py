@@ -79,3 +79,21 @@ def test_submits_behind_a_stalled_one_share_a_request_and_outlast_its_cancel():
         asyncio.run(main(app.task(submit_timeout=SECONDS)(echo)))
         may_answer.set()
     assert max(map(len, batches)) > 1
+
+
+def test_only_the_first_of_several_groups_of_submits_is_split(monkeypatch):
+    monkeypatch.setattr("hive_orchestration.client.creating._SAME_DEADLINE_SECONDS", float("inf"))
+    sizes = []
+
+    def answer(_action, _place, specs):
+        sizes.append(len(specs))
+        return 200, {"items": [{"task_id": f"task-{spec['payload']}", "state": "queued"} for spec in specs]}
+
+    async def main(function):
+        for _ in range(3):
+            await asyncio.gather(*map(function.submit_async, range(10)))
+
+    with FakeNode(answer) as node:
+        app = Hive("shop", edition=2027, url=node.url, token="")
+        asyncio.run(main(app.task(submit_timeout=SECONDS)(echo)))
+    assert sorted(sizes) == [1, 9, 10, 10]

@@ -191,10 +191,12 @@ class AsyncCreator:
     Creates under a time limit stay out of the line. Those that start together with nearly the same deadline have a
     sender of their own, which inherits the limit of the first. With ``sends_inline``, one such create at a time is sent
     by its caller. That saves a task and two rounds of the loop, but a cancel of the caller also ends the request.
+    It would also split a group into two requests, so it is not done while creates come in groups.
     """
 
     def __init__(self, run: Callable[[Steps[None]], Awaitable[None]], *, sends_inline: bool = False) -> None:
         self._may_send_inline = sends_inline
+        self._last_group_size = 1
         self._run = run
         self._warned: Set[str] = set()
         self._line: Deque[Creation] = deque()
@@ -205,7 +207,7 @@ class AsyncCreator:
     async def create(self, spec: Spec) -> TaskChange:
         """Returns when the task is on disk. Raises what the node refuses it for."""
         creation, deadline = Creation(spec), current_deadline()
-        if self._may_send_inline and deadline is not None and not self._group_senders:
+        if self._may_send_inline and deadline is not None and not self._group_senders and self._last_group_size == 1:
             self._may_send_inline = False
             try:
                 await self._run(send_batch([creation], self._warned))
@@ -228,6 +230,7 @@ class AsyncCreator:
         group: List[Creation] = []
 
         async def send() -> None:
+            self._last_group_size = len(group)
             await self._send_line(deque(group))
 
         def end(sender: asyncio.Task[None]) -> None:
