@@ -16,6 +16,7 @@ namespace hive::core {
 //  20  text that hive words is marked (v1::Wording) and left out of the digest, revisions and error groups
 //  21  release 1.2.0: see core/tables/features.hpp
 //  22  release 1.3.0: see core/tables/features.hpp
+//  23  release 1.4.0: see core/tables/features.hpp
 //
 // Every released level is kept, because a member that was killed has its last writes only as commands in its log. Files
 // named *_19.cpp have code that only levels 5 and 19 use. No release stored a level from 6 to 18: such data is refused.
@@ -27,6 +28,7 @@ inline constexpr std::uint32_t level_19 = 19;
 inline constexpr std::uint32_t level_20 = 20;
 inline constexpr std::uint32_t level_21 = 21;
 inline constexpr std::uint32_t level_22 = 22;
+inline constexpr std::uint32_t level_23 = 23;
 
 /// The highest level up to `level` that a release has used.
 constexpr std::uint32_t usable_level(std::uint32_t level) { return level < level_19 ? rules_level_min : level; }
