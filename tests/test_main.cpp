@@ -70,7 +70,7 @@ int main(int argc, char** argv) {
   const auto selected = Catch::filterTests(Catch::getAllTestCasesSorted(config), config.testSpec(), config);
   if (selected.size() == 1) report_cpu_time(selected.front());
   if (skipped_tests.empty()) return EXIT_SUCCESS;
-  // scripts/dev/suites/summarize-tests reads these lines.
+  // scripts/dev/suites/runner/summary.py reads these lines.
   for (const auto& reason : skip_reasons) std::cout << "Skipped: " << reason << '\n';
   return skipped_tests.size() == selected.size() ? all_skipped_status : EXIT_SUCCESS;
 }

@@ -1,6 +1,7 @@
 """A pytest plugin that divides the tests between ``scripts/test`` and ``scripts/test --long``.
 
 HIVE_TEST_LENGTH is ``short`` or ``long``. Without it, every test runs at its full size.
+HIVE_TEST_SHARE, such as ``3/8``, keeps only that share of the tests.
 """
 
 from __future__ import annotations
@@ -15,6 +16,7 @@ import pytest
 _Size = TypeVar("_Size")
 
 LENGTH = os.environ.get("HIVE_TEST_LENGTH", "")
+_SHARE, _SHARES = map(int, (os.environ.get("HIVE_TEST_SHARE") or "1/1").split("/"))
 
 
 def size(*, short: _Size, full: _Size) -> _Size:
@@ -48,6 +50,8 @@ def _mark_other_cases_long(items: list[pytest.Item]) -> None:
 
 
 def _is_selected(item: pytest.Item) -> bool:
+    if zlib.crc32(item.nodeid.encode()) % _SHARES != _SHARE - 1:
+        return False
     if item.get_closest_marker("long"):
         return LENGTH != "short"
     return LENGTH != "long" or item.get_closest_marker("sized") is not None

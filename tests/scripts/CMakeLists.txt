@@ -15,3 +15,8 @@ hive_script_test(NAME "scripts: all suites and missing libraries are named"
                  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/entry_points_test.py)
 hive_script_test(NAME "scripts: benchmark results become tables and a chart"
                  COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/bench_report_test.py)
+hive_script_test(NAME "scripts: jobs share a pool" COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/jobs_test.py Pool)
+hive_script_test(NAME "scripts: processes are disturbed"
+                 COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/jobs_test.py Disturbance)
+# It needs ptrace, which some systems forbid.
+set_tests_properties("scripts: processes are disturbed" PROPERTIES LABELS long)

@@ -3,9 +3,13 @@
 import re
 import shutil
 import subprocess
+import sys
 import tempfile
 import unittest
 from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "scripts/dev/suites"))
+from runner.suites import LONG_SUITES
 
 ROOT = Path(__file__).resolve().parents[2]
 
@@ -20,8 +24,7 @@ class EntryPoints(unittest.TestCase):
 
     def test_the_list_names_every_suite_and_no_missing_script(self):
         listed = set(re.findall(r"^[a-z.]\S+", run(ROOT / "scripts/test", "--list").stdout, re.MULTILINE))
-        suites = " ".join(re.findall(r"_suites=\((.*)\)", (ROOT / "scripts/test").read_text())).split()
-        assert {name for name in listed if "/" not in name} == set(suites)
+        assert {name for name in listed if "/" not in name} == {suite.name for suite in LONG_SUITES}
         folder = ROOT / "scripts/dev"
         scripts = {str(path.relative_to(folder)) for path in folder.glob("*/test-*") if path.parent.name != "suites"}
         assert scripts - listed == set(), scripts - listed
