@@ -43,8 +43,8 @@ class Cluster:
         return ",".join(node.url for node in self.nodes)
 
     def leader(self) -> Server:
-        """The node that leads now."""
-        return next(node for node in self.nodes if _leads(node))
+        """The node that leads now, or after the election that is under way."""
+        return eventually(lambda: next(filter(_leads, self.nodes), None), "a node leads")
 
     def kill_leader(self) -> None:
         """Ends the node that leads as a crash would."""

@@ -13,6 +13,7 @@ from waiting_for import SECONDS, eventually
 
 from hive_orchestration import Hive, Worker, task
 from hive_orchestration.authoring.durable_options import WORKFLOW_DEFAULTS
+from hive_orchestration.durable.places import in_step
 
 MODES = ["plain", "async"]
 ALL_MODES = [*MODES, "plain-processes", "async-processes"]
@@ -65,6 +66,11 @@ def _like(generator, function):
 def result(handle):
     """Waits for a handle of ``ctx.start``; yield this."""
     return handle if inspect.isawaitable(handle) else handle.result()
+
+
+def expire_step_timeout():
+    """Fires the timer of the calling step now. A short ``step_timeout`` could fire before the step's body begins."""
+    in_step.get()._time_out()
 
 
 class Scene:

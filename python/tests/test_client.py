@@ -223,8 +223,8 @@ def test_a_forgotten_await_is_named() -> None:
 def test_a_call_that_waits_for_a_node_says_so(
     caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("hive_orchestration.transport.retries._WARN_AFTER", 0.1)
-    client = Client("http://127.0.0.1:1", timeout=0.8)
+    monkeypatch.setattr("hive_orchestration.transport.retries._WARN_AFTER", 0)
+    client = Client("http://127.0.0.1:1", timeout=2)
     with pytest.raises(UnavailableError):
         client.get_task(UNKNOWN)
     assert [record.levelname for record in caplog.records] == ["WARNING"]  # once, however often it is tried

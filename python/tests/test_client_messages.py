@@ -229,14 +229,14 @@ def test_a_connection_on_which_a_proxy_has_answered_is_replaced(is_async):
     async def ask():
         await client.get_cluster()
 
-    with FakeNode(balancer) as proxy, closing(Client(proxy.url, timeout=5)) as client:
+    with FakeNode(balancer) as proxy, closing(Client(proxy.url, timeout=SECONDS)) as client:
         asyncio.run(ask()) if is_async else client.get_cluster()
     assert len(connections) == 2
 
 
 def test_a_nodes_refusal_that_quotes_a_proxys_error_is_final():
     answers = [(200, {}), (400, {"code": "invalid_argument", "detail": "'did not come from a node' is no queue"})]
-    with FakeNode(lambda *_: answers.pop(0)) as node, closing(Client(node.url, timeout=1)) as client:
+    with FakeNode(lambda *_: answers.pop(0)) as node, closing(Client(node.url)) as client:
         client.get_cluster()
         with pytest.raises(InvalidArgumentError):
             client.get_cluster()

@@ -2,12 +2,14 @@
 
 import asyncio
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
 
 import pytest
-from durable_scene import in_all_modes, only_async, only_plain, outcomes, scene  # noqa: F401
+from durable_scene import Scene, in_all_modes, only_async, only_plain, outcomes, scene  # noqa: F401
 from waiting_for import eventually
 
 from hive_orchestration import PlanBuilder, TaskStoppedError, task, testing
+from hive_orchestration.testing import Server
 
 # ruff: noqa: F811 - the fixture is imported
 
@@ -138,9 +140,10 @@ def test_a_cancel_closes_all_that_the_function_asks_for_before_it_meets_the_canc
     assert not scene.client.list_tasks(task_type="nobody")
 
 
-@only_async
-def test_a_total_timeout_lets_the_function_undo_things(scene):
-    check_undone(scene, undoing(scene, WAITS["sleep"], total_timeout=1), "failed")
+def test_a_total_timeout_lets_the_function_undo_things(tmp_path):
+    with Server(skip_time=True) as server, ExitStack() as stack:
+        scene = Scene(server, "async", tmp_path, stack)
+        check_undone(scene, undoing(scene, WAITS["sleep"], total_timeout=HOUR / 2, client=server.client), "failed")
 
 
 @only_plain

@@ -150,7 +150,7 @@ def test_only_a_worker_that_supports_files_gets_the_task_and_reads_only_its_file
         return ask(hive_server, method, path, body, {"Authorization": f"Bearer {token}"})
 
     def claimed(**spec):
-        opened = as_worker("POST", "/sessions", {"name": str(len(spec)), "slots": 1, **spec}).json()
+        opened = as_worker("POST", "/sessions", {"name": str(len(spec)), "slots": 1, "grace_ms": 60_000, **spec}).json()
         return as_worker("POST", f"/sessions/{opened['session_id']}/claim", {}).json().get("tasks", [])
 
     assert claimed() == []

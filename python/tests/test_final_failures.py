@@ -280,7 +280,7 @@ def test_a_timeout_and_a_dead_process_call_the_hook_but_a_cancel_does_not(hive_s
     died = """hook 2 TaskError("the task's process exited with code 3")"""
     assert lines.read() == ["WARNING -", "WARNING -", "ERROR TaskError", died]
     with worker:
-        assert end_of(wait.with_options(run_timeout=0.2).submit(cancels=False)).reason == "run_timeout"
+        assert end_of(wait.with_options(run_timeout=2).submit(cancels=False)).reason == "run_timeout"
     assert lines.read()[-2] == "ERROR TaskError"
     assert lines.read()[-1].startswith("hook 1 TaskError('the task exceeded its")
 

@@ -6,6 +6,7 @@ from typing import Any, List, Mapping
 
 import pytest
 from programs import hivectl
+from waiting_for import eventually
 
 from hive_orchestration import (
     AlreadyExistsError,
@@ -34,6 +35,7 @@ def test_a_limit_lets_so_many_run_and_tells_who_they_are(hive_server: Server) ->
         with lock:
             running.append(key)
             most[key] = max(most[key], running.count(key))
+        eventually(lambda: most["other"] >= 2, "two tasks have run together")
         time.sleep(0.02)
         with lock:
             running.remove(key)

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any, Dict
 
 import pytest
+from waiting_for import eventually
 
 from hive_orchestration import (
     Context,
@@ -266,14 +267,14 @@ def test_a_running_task_outlives_its_node(hive_server: Server) -> None:
 
 
 WORKER = """
-import sys, time
+import sys
 from hive_orchestration import Worker
 worker = Worker("drained", slots=1)
 
 @worker.task()
-def work(seconds: float) -> str:
+def work() -> str:
     print("begun", flush=True)
-    time.sleep(seconds)
+    sys.stdin.read()
     return "done"
 
 worker.run()
@@ -286,12 +287,15 @@ def test_sigterm_lets_running_tasks_end(hive_server: Server, tmp_path: Path) -> 
     program.write_text(WORKER)
     environment = {"HIVE_URL": hive_server.url, "PYTHONPATH": ":".join(sys.path)}
     with subprocess.Popen(
-        [sys.executable, str(program)], env=environment, stdout=subprocess.PIPE, text=True
+        [sys.executable, str(program)], env=environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
     ) as process:
+        assert process.stdin is not None
         assert process.stdout is not None
-        running, waiting = (create_task("work", {"seconds": 0.3}) for _ in range(2))
+        running, waiting = (create_task("work") for _ in range(2))
         assert process.stdout.readline() == "begun\n"
         process.send_signal(signal.SIGTERM)
+        eventually(lambda: hive_server.client.get_worker("drained").status == "draining", "the worker drains")
+        process.stdin.close()
         assert result_of(running) == "done"
         assert process.stdout.readline() == "ended\n"
         assert process.wait(SECONDS) == 0

@@ -64,7 +64,7 @@ def test_functions_run_in_reused_children_with_their_context(hive_server):
 def test_a_hung_function_is_killed_with_its_subprocesses_at_its_timeout(hive_server):
     worker = Worker(tasks=[own_pid], processes=1, kill_grace=0.1)
 
-    @worker.task(run_timeout=0.5, max_attempts=1)
+    @worker.task(run_timeout=2, max_attempts=1)
     def hang(ctx: Context):
         with subprocess.Popen(["sleep", "600"]) as sleeper:
             ctx.log(f"{os.getpid()} {sleeper.pid}")

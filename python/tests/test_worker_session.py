@@ -2,6 +2,7 @@
 
 import threading
 import time
+from types import SimpleNamespace
 from typing import Any, Dict, Iterator, List, Tuple
 
 import pytest
@@ -10,6 +11,7 @@ from fake_node import FakeNode
 from hive_orchestration import Worker
 
 SECONDS = 5.0  # less than a claim waits
+GRACE_SECONDS = 60
 
 TASK = {"task_id": "task-0000000000001", "attempt": 1, "spec": {"type": "work"}}
 
@@ -17,11 +19,12 @@ TASK = {"task_id": "task-0000000000001", "attempt": 1, "spec": {"type": "work"}}
 class Scene:
     """A node with one task, and what happened there. Claims after the first are held back until ``may_claim``."""
 
-    def __init__(self, grace_ms: int = 60_000) -> None:
-        self.grace_ms = grace_ms
+    def __init__(self) -> None:
+        self.skipped_seconds = 0
         self.opened: List[Any] = []
         self.refusals: List[Tuple[int, str]] = []
         """For the reports of an end, one after the other."""
+        self.claim_waits = threading.Event()
         self.may_claim = threading.Event()
         self.has_ended = threading.Event()
         self.claims: Iterator[Dict[str, Any]] = iter([{"tasks": [TASK]}])
@@ -29,10 +32,11 @@ class Scene:
     def answer(self, _action: str, place: str, body: Any) -> Tuple[int, Any]:
         if place == "sessions":
             self.opened.append(body)
-            return 201, {"session_id": f"s{len(self.opened)}", "grace_ms": self.grace_ms}
+            return 201, {"session_id": f"s{len(self.opened)}", "grace_ms": GRACE_SECONDS * 1000}
         if place == "claim":
             claim = next(self.claims, None)
             if claim is None:
+                self.claim_waits.set()
                 self.may_claim.wait(2 * SECONDS)
             return 200, {"tasks": [], "is_draining": self.may_claim.is_set(), **(claim or {})}
         if place == "reports":
@@ -45,18 +49,29 @@ class Scene:
         return 200, {}
 
 
+@pytest.fixture
+def scene(monkeypatch: pytest.MonkeyPatch) -> Scene:
+    """Its ``skipped_seconds`` advance the clock of the worker's sessions."""
+    made = Scene()
+    clock = SimpleNamespace(monotonic=lambda: time.monotonic() + made.skipped_seconds)
+    monkeypatch.setattr("hive_orchestration.worker.session.time", clock)
+    return made
+
+
 @pytest.mark.parametrize(
     ("refusal", "sessions"), [((503, "unavailable"), 1), ((404, "not_found"), 2)], ids=["no leader", "no session"]
 )
-def test_a_result_that_a_node_could_not_take_is_told_again_at_once(refusal: Tuple[int, str], sessions: int) -> None:
-    scene = Scene(grace_ms=200)
+def test_a_result_that_a_node_could_not_take_is_told_again_at_once(
+    scene: Scene, refusal: Tuple[int, str], sessions: int
+) -> None:
     scene.refusals = [refusal]
     with FakeNode(scene.answer) as node:
         worker = Worker(url=node.url)
 
         @worker.task()
         def work() -> None:
-            time.sleep(0.5)  # longer than the grace, while the claim waits
+            scene.claim_waits.wait(SECONDS)
+            scene.skipped_seconds += 2 * GRACE_SECONDS
 
         with worker:
             has_ended = scene.has_ended.wait(SECONDS)
@@ -66,10 +81,15 @@ def test_a_result_that_a_node_could_not_take_is_told_again_at_once(refusal: Tupl
     assert all(session["running"] for session in scene.opened[1:])
 
 
-def test_a_worker_keeps_its_session_while_a_full_node_refuses_its_result() -> None:
-    scene = Scene(grace_ms=200)
-    scene.refusals = [(429, "resource_exhausted")] * 10  # the pauses between them outlast the grace
-    with FakeNode(scene.answer) as node, worker_that_notes([], node.url):
+def test_a_worker_keeps_its_session_while_a_full_node_refuses_its_result(scene: Scene) -> None:
+    scene.refusals = [(429, "resource_exhausted")] * 3
+
+    def answer(action: str, place: str, body: Any) -> Tuple[int, Any]:
+        if place == "reports":
+            scene.skipped_seconds += GRACE_SECONDS
+        return scene.answer(action, place, body)
+
+    with FakeNode(answer) as node, worker_that_notes([], node.url):
         has_ended = scene.has_ended.wait(12 * SECONDS)
         scene.may_claim.set()
     assert has_ended

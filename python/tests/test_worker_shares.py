@@ -241,7 +241,7 @@ def test_a_task_waits_for_a_gpu_that_an_abandoned_attempt_still_uses(tmp_path):
     script = f"""cd {tmp_path}; [ $HIVE_ATTEMPT = 1 ] || exec test ! -e used
         trap 'sleep 0.5; rm used; exit' TERM; touch used; sleep 60 & wait"""
     command = ("hive-worker", "--name", "w", "--slots", "4", "--resource", "gpus=[0]")
-    with Server(environment={"HIVE_WORKERS_GRACE_MS": "1000"}) as node, running(node, *command) as worker:
+    with Server() as node, running(node, *command) as worker:
         task = node.client.create_task("process", shell(script), resources={"gpus": 1}, max_attempts=1)
         eventually((tmp_path / "used").exists, "the first attempt runs")
         worker.send_signal(signal.SIGSTOP)
@@ -253,6 +253,7 @@ def test_a_task_waits_for_a_gpu_that_an_abandoned_attempt_still_uses(tmp_path):
 
 
 @pytest.mark.parametrize("is_async", [False, True])
+@pytest.mark.sampled
 def test_a_python_task_waits_for_the_share_of_a_function_that_ignores_its_timeout(is_async, monkeypatch):
     pools = {"gpus": ["a"], "memory": "1.5GiB"}
     may_end, order = threading.Event(), []
@@ -276,7 +277,7 @@ def test_a_python_task_waits_for_the_share_of_a_function_that_ignores_its_timeou
 
         with worker:
             share = {"gpus": 0.6, "memory": "1GiB"}
-            stuck = client.create_task("stuck", {"name": "stuck"}, resources=share, run_timeout=0.3, max_attempts=1)
+            stuck = client.create_task("stuck", {"name": "stuck"}, resources=share, run_timeout=2, max_attempts=1)
             assert client.get_task(stuck, wait=SECONDS).state == "failed"
             assert client.get_task(start("beside", gpus=0.4, memory="0.5GiB"), wait=SECONDS).state == "completed"
             # A namesake makes the node forget the function, so that only the worker can protect its share.

@@ -11,19 +11,17 @@ from typing import Iterator, List
 import pytest
 from file_rig import Rig
 from lossy_proxy import LossyProxy
-from waiting_for import eventually
+from waiting_for import SECONDS, eventually
 
-from hive_orchestration import Context, PlanBuilder, TaskFailedError, Worker, get_client, wait_all
+from hive_orchestration import Context, PlanBuilder, TaskFailedError, Worker, get_client, task, wait_all
 from hive_orchestration.client import set_client
 from hive_orchestration.testing import Server
-
-SECONDS = 10.0
 
 
 @pytest.fixture
 def strict_server(monkeypatch: pytest.MonkeyPatch) -> Iterator[Server]:
-    """A node that gives a worker up after 300 ms of silence."""
-    settings = {"HIVE_WORKERS_HEARTBEAT_INTERVAL_MS": "100", "HIVE_WORKERS_GRACE_MS": "300"}
+    """A node that gives a worker up after 1.5 s of silence."""
+    settings = {"HIVE_WORKERS_HEARTBEAT_INTERVAL_MS": "100", "HIVE_WORKERS_GRACE_MS": "1500"}
     with Server(environment=settings) as server:
         monkeypatch.setenv("HIVE_URL", server.url)
         set_client(None)
@@ -31,17 +29,44 @@ def strict_server(monkeypatch: pytest.MonkeyPatch) -> Iterator[Server]:
         set_client(None)
 
 
+def test_heartbeats_go_on_beside_a_blocked_loop_and_a_busy_thread(hive_server: Server) -> None:
+    have_begun, may_end = threading.Barrier(3), threading.Event()
+
+    @task
+    async def blocks_the_loop() -> None:
+        have_begun.wait(SECONDS)
+        may_end.wait()
+
+    @task
+    def keeps_the_processor() -> None:
+        have_begun.wait(SECONDS)
+        while not may_end.is_set():
+            pass
+
+    functions = [blocks_the_loop, keeps_the_processor]
+    with LossyProxy(hive_server.url) as proxy, Worker(url=proxy.url, slots=2, tasks=functions):
+        try:
+            for function in functions:
+                function.submit()
+            have_begun.wait(SECONDS)
+            before = proxy.heard.count(b"/heartbeat")
+            eventually(lambda: proxy.heard.count(b"/heartbeat") > before + 1, "two more heartbeats have come")
+        finally:
+            may_end.set()
+
+
+@pytest.mark.long
 def test_no_function_holds_up_the_heartbeat(strict_server: Server) -> None:
     worker = Worker(slots=2)
 
     @worker.task()
     async def blocks_the_loop(ctx: Context) -> int:
-        time.sleep(1)  # what nobody should do in async def
+        time.sleep(5)  # what nobody should do in async def
         return ctx.attempt
 
     @worker.task()
     def keeps_the_processor(ctx: Context) -> int:
-        ends_at = time.monotonic() + 1
+        ends_at = time.monotonic() + 5
         while time.monotonic() < ends_at:
             pass
         return ctx.attempt
@@ -176,7 +201,7 @@ def test_a_task_whose_time_is_over_is_stopped(hive_server: Server) -> None:
     worker = Worker()
     stopped = threading.Event()
 
-    @worker.task(run_timeout=0.2, max_attempts=1)
+    @worker.task(run_timeout=2, max_attempts=1)
     async def endless() -> None:
         try:
             await asyncio.sleep(SECONDS)

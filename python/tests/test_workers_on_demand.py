@@ -185,10 +185,10 @@ def worker_command(request, tmp_path):
     return (sys.executable, "-m", "hive_orchestration", "worker", tmp_path / "functions.py", "--drain-timeout", "0.01")
 
 
-@pytest.mark.sampled
+@pytest.mark.long
 def test_a_worker_is_not_idle_while_it_runs_a_task(node, worker_command):
-    tasks = [node.client.create_task("process", shell("sleep 0.4")) for _ in range(2)]
-    with running(node, *worker_command, "--slots", "1", "--idle-exit", "300ms", HIVE_WORKER_NAME="given") as worker:
+    tasks = [node.client.create_task("process", shell(script)) for script in ("sleep 3", "true")]
+    with running(node, *worker_command, "--slots", "1", "--idle-exit", "2s", HIVE_WORKER_NAME="given") as worker:
         assert worker.wait(SECONDS) == 0
     assert [(one.state, one.attempt) for one in map(node.client.get_task, tasks)] == [("completed", 1)] * 2
     assert node.client.get_worker("given").status == "gone"
@@ -220,7 +220,7 @@ def lines_until(process, text):
 
 def test_a_burst_scales_up_and_back_to_zero_without_interrupting_a_task(node):
     tasks = [node.client.create_task("process", shell("sleep 0.2")) for _ in range(9)]
-    start = f"sleep 0.3; exec {program('hive-worker')} --slots 1 --idle-exit 400ms"
+    start = f"sleep 0.3; exec {program('hive-worker')} --slots 1 --idle-exit 2s"
     told = hivectl(node, "scale", "--max", "3", "--interval", "50ms", "--until-idle", "--", "sh", "-c", start)
     assert (told.count("  starting "), told.count(" has left\n")) == (3, 3)
     assert {(one.state, one.attempt) for one in map(node.client.get_task, tasks)} == {("completed", 1)}
@@ -247,23 +247,23 @@ def test_workers_that_have_not_registered_count_until_their_timeout(node):
 
 def test_scale_pauses_ever_longer_after_repeated_failures_and_probes_with_one_worker(node):
     node.client.create_task("process", shell("true"), items=range(2))
-    words = ("scale", "--max", "5", "--interval", "100ms", "--failures-max", "2", "--pause", "400ms", "--", "false")
+    words = ("scale", "--max", "5", "--interval", "100ms", "--failures-max", "2", "--pause", "2s", "--", "false")
     with running(node, "hivectl", *words) as scaler:
         assert lines_until(scaler, "pausing")[-2:] == [
             "scaled failed: the command exited with 1",
-            "pausing for 400ms after 2 failures",
+            "pausing for 2s after 2 failures",
         ]
         assert list(itertools.dropwhile(lambda line: "failed" in line, lines_until(scaler, "pausing"))) == [
             "starting scaled",
             "scaled failed: the command exited with 1",
-            "pausing for 800ms after 3 failures",
+            "pausing for 4s after 3 failures",
         ]
 
 
 def test_a_worker_that_takes_none_of_the_waiting_tasks_is_a_failure(node):
     node.client.create_task("process", shell("true"))
     words = ("scale", "--max", "1", "--interval", "20ms", "--failures-max", "1", "--", program("hive-worker"))
-    with running(node, "hivectl", *words, "--queue", "other", "--idle-exit", "700ms") as scaler:
+    with running(node, "hivectl", *words, "--queue", "other", "--idle-exit", "3s") as scaler:
         assert "scaled has left without taking the waiting tasks" in lines_until(scaler, "pausing")[-2]
 
 

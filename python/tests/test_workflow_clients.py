@@ -24,7 +24,9 @@ def ids(tasks):
     return [one.id for one in tasks]
 
 
-def test_a_handle_waits_until_the_function_asks(scene):
+def test_a_handle_waits_until_the_function_asks(scene, monkeypatch):
+    monkeypatch.setattr("hive_orchestration.transport.retries._LATE_SECONDS", SECONDS)  # the node may answer late
+
     @scene.task
     def function(ctx):
         answer = ctx.approval("release", prompt="Ship it?")

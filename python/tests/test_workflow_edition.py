@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime, timedelta
 
 import pytest
-from durable_scene import as_async, as_plain, editions, only_async, only_plain, scene, stop  # noqa: F401
+from durable_scene import as_async, as_plain, editions, expire_step_timeout, only_async, only_plain, scene, stop  # noqa: F401
 from waiting_for import SECONDS
 
 from hive_orchestration import (
@@ -225,20 +225,21 @@ def test_a_restart_must_pass_every_given_argument(scene):
 @editions
 def test_the_value_of_a_step_that_has_noticed_its_timeout(scene, edition):
     async def read_async():
+        expire_step_timeout()
         try:
             await asyncio.Event().wait()
         except asyncio.CancelledError:
             return "half"
 
     def read():
+        expire_step_timeout()
         return current_context().canceled.wait(SECONDS) and "half"
 
     @scene.workflow(edition=edition)
     def function(ctx):
+        body = read if scene.mode == "plain" else read_async
         try:
-            return (
-                yield ctx.step("read", read if scene.mode == "plain" else read_async, step_timeout=0.2, max_attempts=1)
-            )
+            return (yield ctx.step("read", body, step_timeout="1h", max_attempts=1))
         except StepFailed as failure:
             return failure.error_type
 

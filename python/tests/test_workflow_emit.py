@@ -12,7 +12,7 @@ import threading
 
 import anyio
 import pytest
-from durable_scene import in_all_modes, only_async, only_plain, outcomes, result, scene  # noqa: F401
+from durable_scene import expire_step_timeout, in_all_modes, only_async, only_plain, outcomes, result, scene  # noqa: F401
 from programs import running
 from waiting_for import SECONDS
 
@@ -207,13 +207,14 @@ def test_a_try_that_has_timed_out_emits_nothing_and_cannot_complete(scene):
     def function(ctx):
         def answer():
             ctx.emit("early")
+            expire_step_timeout()
             ctx.canceled.wait(SECONDS)
             with pytest.raises(TaskStoppedError):
                 ctx.emit("late")
             return "cut short"
 
         try:
-            yield ctx.step("answer", answer, step_timeout=0.3, max_attempts=1)
+            yield ctx.step("answer", answer, step_timeout="1h", max_attempts=1)
         except StepFailed as failure:
             return failure.error_type
 

@@ -4,7 +4,7 @@ import asyncio
 import threading
 
 import pytest
-from durable_scene import as_async, as_plain, result
+from durable_scene import as_async, as_plain, expire_step_timeout, result
 from waiting_for import SECONDS
 
 from hive_orchestration import (
@@ -179,17 +179,17 @@ def test_the_result_of_an_abandoned_try_does_not_reach_the_next_one(style, monke
     def body():
         tries.append(len(tries) + 1)
         if len(tries) == 1:
+            expire_step_timeout()
             second_began.wait(SECONDS)
             first_ended.set()
             return "first"
-        monkeypatch.setattr(steps, "_ABANDON_SECONDS", SECONDS)
         second_began.set()
         return first_ended.wait(SECONDS) and "second"
 
     @workflow
     @style
     def function(ctx):
-        return (yield ctx.step("slow", body, step_timeout=0.2))
+        return (yield ctx.step("slow", body, step_timeout=HOUR))
 
     assert directly(function) == "second"
     assert "the step slow has ignored its timeout" in capsys.readouterr().err

@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import AsyncExitStack, ExitStack, suppress
 
 import pytest
-from durable_scene import editions, in_all_modes, only_async, only_plain, scene, stop  # noqa: F401
+from durable_scene import editions, expire_step_timeout, in_all_modes, only_async, only_plain, scene, stop  # noqa: F401
 from file_rig import Rig
 from waiting_for import SECONDS, eventually
 
@@ -356,13 +356,15 @@ def test_an_undo_that_fails_after_a_cancel_is_listed_as_a_failure(scene, tmp_pat
     assert handle.task_id in Rig([scene.server], tmp_path).ctl("task", "failures")
 
 
-@pytest.mark.parametrize("timeout", [None, 0.2])
+@pytest.mark.parametrize("timeout", [None, "1h"])
 def test_an_undo_waits_for_a_thread_that_ignores_its_stop(scene, monkeypatch, timeout):
     monkeypatch.setattr(steps, "_ABANDON_SECONDS", 0)
     refunded = threading.Event()
 
     def post():
         scene.note("posting")
+        if timeout:
+            expire_step_timeout()
         current_context().canceled.wait(SECONDS)
         scene.note("overtaken" if refunded.wait(0.3) else "posted")
 

@@ -14,7 +14,7 @@ scenarios:
       - submit:
           actions:
             - start: {as: other, action: {step: {name: other, actions: [{wait: end}, {value: 1}]}}}
-            - try: {actions: [{step: {name: slow, timeout_ms: 200, max_attempts: 2, actions: [{wait: never}]}}]}
+            - try: {actions: [{step: {name: slow, timeout_ms: 1500, max_attempts: 2, actions: [{wait: never}]}}]}
             - await: other
       - expect: {journal: [step slow failed]}
       - open: end
@@ -24,7 +24,7 @@ scenarios:
     steps:
       - submit:
           actions:
-            - try: {actions: [{step: {name: deaf, timeout_ms: 200, max_attempts: 1, actions: [{linger: end}]}}]}
+            - try: {actions: [{step: {name: deaf, timeout_ms: 1500, max_attempts: 1, actions: [{linger: end}]}}]}
             - *pause
       - expect: {journal: [step deaf failed], warnings: {contains: deaf}}
       - open: end
