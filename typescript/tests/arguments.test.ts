@@ -98,7 +98,8 @@ test("a refusal in the wrong form leaves the approval open", async () => {
   await work([order]);
   const run = await asking();
   const flags = [{ approved: false }, { approve: 0 }, { ok: false }, { is_rejected: true }, { rejcet: true }];
-  for (const answer of [false, 0, "no", "reject", { answer: "no" }, { decision: "denied" }, ...flags]) {
+  const unchecked = [{ approved: undefined }, { isAccepted: null }];
+  for (const answer of [false, 0, "no", "reject", { answer: "no" }, { decision: "denied" }, ...flags, ...unchecked]) {
     for (const handle of [run, client.plan(run.id)])
       await expect(call(handle, "approve", "release", answer)).rejects.toThrow("{ reject: true }");
   }

@@ -63,7 +63,7 @@ def test_a_function_reads_the_last_line_of_a_truncated_output(run_program, hive_
 
 @pytest.mark.parametrize("release", ["1.2.0", "today"])
 def test_harmless_unknown_options_are_ignored(run_program, release):
-    assert "true true false" in run_program(release, "extra_options.mjs")
+    assert "true true false true true" in run_program(release, "extra_options.mjs")
 
 
 @pytest.mark.parametrize("release", ["1.2.0", "today"])

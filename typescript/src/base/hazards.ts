@@ -14,6 +14,7 @@ export type Hazard = (stray: Stray) => boolean;
 
 const REFUSAL = /^(reject(ed)?|deny|denied|declined?|refused?)$/i;
 const CONSENT = /^((approv|accept|allow|confirm|grant).*|ok|yes|answer|decision|result|value|)$/;
+const VERDICT = /^(approved?|(accept|allow|confirm|grant)(ed)?|ok|yes|answer|decision)$/;
 
 /** Whether the texts differ by at most one added, missing or wrong letter, or by two swapped ones. */
 function isWithinOneTypo(text: string, word: string): boolean {
@@ -59,8 +60,11 @@ export const isRefusal: Hazard = ({ name, value, others }) => {
   if (namesRefusal(name)) return Boolean(value) && (name === "reject" || !others.reject);
   if (others.reject) return false;
   if (typeof value === "string" && REFUSAL.test(value)) return true;
+  const word = partsOf(name).at(-1) ?? "";
+  // An empty field says nothing, unless it is the verdict itself, such as an unchecked box.
+  if (value === undefined || value === null) return others.reject !== false && VERDICT.test(word);
   const isNo = typeof value === "string" ? /^(no|false)$/i.test(value) : !value;
-  return isNo && CONSENT.test(partsOf(name).at(-1) ?? "");
+  return isNo && CONSENT.test(word);
 };
 
 /** `"mail"`, or `{ startAt: "mail" }` as in Python: the other steps or items would run again too. */
