@@ -1,5 +1,6 @@
 // Programs for release 1.1.0 may use the names that contexts and handles have gained since.
-import { type Api, Client, type Context, type Handle, type Started, task, workflow } from "hive-orchestration";
+import type { Api, Context, FileRef, Handle, Started, TaskOptions } from "hive-orchestration";
+import { Client, PlanBuilder, task, workflow } from "hive-orchestration";
 import { expect, test, vi } from "vitest";
 
 /** The accessors of an object that cannot be assigned. */
@@ -69,4 +70,26 @@ test("a typed mock needs only the fields of release 1.2.0", async () => {
   const run = client.handle("task-1");
   vi.spyOn(run, "waitUntilAsked").mockResolvedValue(entry);
   expect(await run.waitUntilAsked()).toBe(entry);
+});
+
+test("the option files can be read and extended as in release 1.2.0, and written as in 1.3.0", () => {
+  const withModel = (options: TaskOptions): TaskOptions => {
+    const files = options.files ?? {};
+    files["model.bin"] = "model";
+    return { ...options, files };
+  };
+  const byPath = ({ files = {} }: TaskOptions): Record<string, FileRef | string> => files;
+  const sizes = ({ files = {} }: TaskOptions): (number | undefined)[] =>
+    Object.values(files).map((file) => (typeof file === "string" ? 0 : file.bytes));
+  expect([byPath(withModel({})), sizes(withModel({}))]).toEqual([{ "model.bin": "model" }, [0]]);
+
+  const forms: TaskOptions[] = [{ files: ["reads"] }, { files: { ref: { external: "/ref", fingerprint: "content" } } }];
+  const plan = new PlanBuilder("align");
+  for (const options of forms) plan.call("process", {}, options);
+  expect(plan.document().steps?.flatMap((step) => step.task?.input_files)).toEqual([
+    { keeps_name: true, source: "reads" },
+    { path: "ref", external: "/ref", fingerprint: "content" },
+  ]);
+  // @ts-expect-error
+  expect(() => plan.call("process", {}, { files: { ref: 1 } })).toThrow();
 });

@@ -31,6 +31,20 @@ type Output = ({ path: string; glob?: never } | { glob: string; path?: never }) 
   always?: boolean;
 };
 
+type InputFiles = Record<string, FileRef | string | {
+  /** The absolute path or the URL of an input that stays outside the file store. Only for a plan's commands. */
+  external: string;
+  /**
+   * How the cache notices a change: by `"metadata"`, such as size and time, or by a hash of the `"content"`, which
+   * every run reads in full. Default: `"metadata"`.
+   */
+  fingerprint?: Api.Fingerprint;
+}> | readonly string[];
+
+/** Lets a program read and extend `files` by path, without first ruling out the forms that only plans use. */
+// biome-ignore lint/suspicious/noExplicitAny: a list fits no other index signature
+type ByPath = Record<string, any>;
+
 /**
  * When, where and how often a task runs. Declare these with a function as its defaults, or pass them to one call. An
  * unknown option throws `invalid_argument`.
@@ -88,15 +102,7 @@ export interface TaskOptions extends RetryOptions {
    * What to put into `ctx.folder`, by path. In a plan, a string is a template that gives the file, and the files of a
    * list of templates keep their names. `external` gives a command a link to an absolute path on a shared disk.
    */
-  files?: Record<string, FileRef | string | {
-    /** The absolute path or the URL of an input that stays outside the file store. Only for a plan's commands. */
-    external: string;
-    /**
-     * How the cache notices a change: by `"metadata"`, such as size and time, or by a hash of the `"content"`, which
-     * every run reads in full. Default: `"metadata"`.
-     */
-    fingerprint?: Api.Fingerprint;
-  }> | readonly string[];
+  files?: InputFiles & ByPath;
   /** Paths in `ctx.folder` to store after the task, by name. A `glob` gives a folder of its matches. */
   outputs?: Record<string, string | Output>;
   /** The content type of a payload that is not JSON. */
@@ -228,7 +234,7 @@ export function timeText(time: Date, field: string): string {
   return time.toISOString();
 }
 
-function inputFiles(files: NonNullable<TaskOptions["files"]>): Api.FileInput[] {
+function inputFiles(files: InputFiles): Api.FileInput[] {
   return Object.entries(files).map(([path, file]) => {
     if (typeof file === "string") return { ...(Array.isArray(files) ? { keeps_name: true } : { path }), source: file };
     return "external" in file ? { ...file, path } : { path, file: { tree: file.$file, bytes: file.bytes } };
