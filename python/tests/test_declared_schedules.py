@@ -214,26 +214,30 @@ def test_a_removed_declaration_is_reported_when_its_last_worker_has_gone(client,
     assert client.get_schedule("clean").next_fire_at
 
 
-@pytest.mark.parametrize(
-    ("deploy", "off", "name"),
-    [(worker_with, {"every": None}, "clean"), (app_with, {}, "shop.clean")],
-    ids=["switched off", "removed from an app"],
-)
-def test_a_schedule_is_paused_while_no_worker_declares_it(client, logged, deploy, off, name):
+def test_none_pauses_no_schedule_of_a_function_that_only_shares_a_worker_with_an_app(client, logged):
+    run_once(worker_with(cron=OLD))
+    with_edition = Hive("bank", edition=2027).task("other")(lambda: None)
+    with Worker(tasks=[declare(cron=None), with_edition]):
+        logged("no longer in the code name=clean")
+    assert not client.get_schedule("clean").is_paused
+
+
+@pytest.mark.parametrize("off", [{"every": None}, {}], ids=["switched off", "removed"])
+def test_an_apps_schedule_is_paused_while_no_worker_declares_it(client, logged, off):
     def is_paused():
-        return client.get_schedule(name).is_paused
+        return client.get_schedule("shop.clean").is_paused
 
     with ExitStack() as later:
-        with deploy(cron=OLD) as old:
+        with app_with(cron=OLD) as old:
             checked(old)
-            checked(later.enter_context(deploy(**off)))
+            checked(later.enter_context(app_with(**off)))
             assert not is_paused()
-        logged(f"was paused name={name}")
+        logged("was paused name=shop.clean")
         assert is_paused()
-        with deploy(cron=OLD):
+        with app_with(cron=OLD):
             eventually(lambda: not is_paused(), "the rollback resumes the schedule")
         eventually(is_paused, "the schedule is paused again")
-    run_once(deploy(cron=NEW))
+    run_once(app_with(cron=NEW))
     assert not is_paused()
 
 
@@ -319,7 +323,7 @@ def test_an_operators_pause_between_the_read_and_the_write_stays(client, monkeyp
 
 
 def test_an_outage_only_delays_the_pause(client, logged, monkeypatch):
-    run_once(worker_with(cron=OLD))
+    run_once(app_with(cron=OLD))
     may = reconciler.Reconciler.may
 
     def fail_once(*_):
@@ -327,8 +331,8 @@ def test_an_outage_only_delays_the_pause(client, logged, monkeypatch):
         raise UnavailableError("no node answers")
 
     monkeypatch.setattr(reconciler.Reconciler, "may", fail_once)
-    with worker_with(cron=None):
-        logged("was paused name=clean")
+    with app_with(cron=None):
+        logged("was paused name=shop.clean")
 
 
 def test_only_the_programs_own_schedules_are_reported_as_removed(client, caplog, monkeypatch):

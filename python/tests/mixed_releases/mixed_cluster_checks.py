@@ -68,8 +68,10 @@ def test_workers_pause_only_after_the_upgrade_and_never_override_an_operator(clu
 
     def deploy(every):
         workers = ExitStack()
+        # Only an app's function pauses its schedule.
+        declare, options = (task, {}) if every else (Hive("shop", edition=2027).task, {"prefix": False})
         for names, token in ((("held", "plain"), None), (("scoped",), scoped)):
-            tasks = [task(name, every=every, queue=names[0])(lambda: None) for name in names]
+            tasks = [declare(name, every=every, queue=names[0], **options)(lambda: None) for name in names]
             workers.enter_context(Worker(tasks=tasks, queues=names[:1], url=cluster.entry.url, submitter_token=token))
         return workers
 

@@ -75,3 +75,8 @@ def test_another_server_can_take_the_place_of_a_test_node(run_program, release, 
 @pytest.mark.parametrize("release", ["1.2.0", "today"])
 def test_calls_that_an_app_refuses_still_work_outside_one(run_program, release):
     assert run_program(release, "doubtful_calls.py") == ["['a', 'b']", "{'7': 'x'} {'7': 'x'} canceled"]
+
+
+@pytest.mark.parametrize("release", ["1.2.0", "today"])
+def test_a_schedule_goes_on_while_only_workers_with_every_none_run(run_program, release):
+    assert "is_paused=False" in run_program(release, "schedule_by_setting.py")

@@ -37,12 +37,13 @@ def _has_left_module(mark: Mark, *, is_known: bool) -> bool:
 
 
 def may_pause(mark: Mark, functions: Mapping[str, Function]) -> bool:
-    """Whether a removed schedule is to be paused: under the edition, or after ``cron=None`` or ``every=None``."""
+    """Whether a removed schedule is to be paused, which needs an edition."""
     own = functions.get(mark.task_type)
     if own is None and not mark.app:
         return False  # only a module's name ties it to this program, and unrelated projects share such names
-    is_switched_off = own is not None and _is_switched_off(own)
-    return is_switched_off or any(function.durable.has_edition for function in functions.values())
+    if own is not None and _is_switched_off(own):
+        return own.durable.has_edition  # outside an app, None may leave the declaration to another process
+    return any(function.durable.has_edition for function in functions.values())
 
 
 def switched_off_names(functions: Mapping[str, Function], app: str) -> list[str]:
