@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import contextvars
+import functools
 import socket
 import sys
 import threading
@@ -114,8 +115,9 @@ OUTSIDE = {
 def test_a_suspension_and_a_replay_wait_for_outside_work(scene, monkeypatch, work, on_change):
     may_be_unknown = work in ("unknown driver", "socket", "stream", "anyio socket")  # uvloop connects without frames
     monkeypatch.setattr(outside, "UNKNOWN_WAIT_SECONDS", SECONDS if may_be_unknown else 0)
+    declare = functools.partial(scene.workflow, edition=True) if may_be_unknown else scene.task
 
-    @scene.task(on_change=on_change)
+    @declare(on_change=on_change)
     async def function(ctx):
         async def ask():
             await OUTSIDE[work]()
@@ -377,10 +379,31 @@ def test_in_an_app_it_is_a_bug_whatever_on_change_says(impatient, scene, on_chan
 
 
 @only_async
-def test_an_unknown_wait_that_does_not_end_gives_one_warning_and_does_not_park(scene, monkeypatch):
-    monkeypatch.setattr(outside, "UNKNOWN_WAIT_SECONDS", PAUSE)
+def test_without_an_edition_a_replay_still_awaits_the_future_that_precedes_a_recorded_call(scene, monkeypatch):
+    monkeypatch.setattr(outside, "UNKNOWN_WAIT_SECONDS", HOUR)
 
     @scene.workflow
+    async def function(ctx):
+        async def ask():
+            if ctx.attempt > 1:
+                await ask_driver()
+            return await ctx.approval("ship")
+
+        await ctx.first(ask(), ctx.signal("never"))
+
+    scene.work()
+    handle = function.submit()
+    scene.wait_suspended(handle)
+    handle.approve("ship")
+    assert scene.ended(handle).state == "completed"
+
+
+@only_async
+@pytest.mark.parametrize("edition", [False, True])
+def test_an_unknown_wait_that_does_not_end_gives_one_warning_and_does_not_park(scene, monkeypatch, edition):
+    monkeypatch.setattr(outside, "UNKNOWN_WAIT_SECONDS", PAUSE if edition else HOUR)  # only an app waits
+
+    @scene.workflow(edition=edition)
     async def function(ctx):
         await ctx.first(asyncio.Future(), ctx.signal("go"))
 
@@ -596,7 +619,7 @@ def test_a_patch_of_the_loops_class_outlasts_the_watch():
 def test_an_unknown_wait_holds_up_neither_a_replay_nor_a_cancel(scene, monkeypatch):
     monkeypatch.setattr(outside, "UNKNOWN_WAIT_SECONDS", HOUR)
 
-    @scene.workflow
+    @scene.workflow(edition=True)
     async def function(ctx):
         await ctx.first(asyncio.Future(), ctx.step("first", int))
         scene.note("waiting")

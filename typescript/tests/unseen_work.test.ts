@@ -18,9 +18,14 @@ import { gate, reaches, sharedNode, work } from "./scene.js";
 const { server, warnings } = await sharedNode();
 const start = flows();
 
+function declare(name: string, code: (ctx: Context) => unknown, isInApp: boolean) {
+  if (!isInApp) return workflow(name, (_, ctx) => code(ctx));
+  return new Hive("shop", { edition: 2027, url: server.url }).workflow(name, (_, ctx) => code(ctx as Context));
+}
+
 /** Runs a workflow on a full worker, which suspends it as soon as it can. */
-async function startAlone(name: string, code: (ctx: Context) => unknown) {
-  const flow = workflow(name, (_, ctx) => code(ctx));
+async function startAlone(name: string, code: (ctx: Context) => unknown, { isInApp = false } = {}) {
+  const flow = declare(name, code, isInApp);
   await work([flow], { slots: 1 });
   return flow.submit();
 }
@@ -32,8 +37,8 @@ function setClock(now: () => number): void {
 }
 
 /** Runs a workflow up to its suspension. The clock stands still, so the runtime never gives up on outside work. */
-function runWithoutTimeLimit(code: (ctx: Context) => unknown) {
-  const flow = workflow("timeless", (_, ctx) => code(ctx));
+function runWithoutTimeLimit(code: (ctx: Context) => unknown, { isInApp = false } = {}) {
+  const flow = declare("timeless", code, isInApp);
   setClock(() => 1);
   return replay(flow, []);
 }
@@ -78,7 +83,7 @@ test("in an app, such a timer is a bug", async () => {
   await expect(flow.invoke()).rejects.toThrow("a timer outside steps has fired");
 });
 
-test("a function is not suspended while a branch awaits an unknown resource", async () => {
+test("an app's function is not suspended while a branch awaits an unknown resource", async () => {
   const { next } = await runWithoutTimeLimit(async (ctx) => {
     const { port1, port2 } = new MessageChannel();
     const ask = async () => {
@@ -91,11 +96,29 @@ test("a function is not suspended while a branch awaits an unknown resource", as
     };
     AsyncResource.bind(() => {}); // only carries a context, so nothing must wait for it
     return Promise.race([ask(), ctx.signal("never")]);
-  });
+  }, { isInApp: true });
   expect(next).toEqual(["never", "asked"]);
 });
 
-test("an unknown resource that stays open gives one warning, and does not park", async () => {
+test("outside an app, a replay still awaits the resource that precedes a recorded call", async () => {
+  const run = await startAlone("recorded", (ctx) => {
+    const ask = async () => {
+      const { port1, port2 } = new MessageChannel();
+      for (let round = 0; ctx.attempt > 1 && round < 20; round++) {
+        port2.postMessage(round);
+        await once(port1, "message");
+      }
+      port1.close();
+      return (await ctx.approval("ship")).approved;
+    };
+    return Promise.race([ask(), ctx.signal("never")]);
+  });
+  await reaches(run, "suspended");
+  await run.approve("ship");
+  expect(await run.result()).toBe(true);
+});
+
+test.each([false, true])("an idle resource gives one warning, and does not park (app: %s)", async (isInApp) => {
   const channels: MessageChannel[] = [];
   onTestFinished(() => channels[0]?.port1.close());
   const now = performance.now.bind(performance);
@@ -108,13 +131,13 @@ test("an unknown resource that stays open gives one warning, and does not park",
     await nextTurn(); // the function has come to rest, and the time limit has begun
     skippedMs = 5000;
   };
-  void skipLimit();
+  if (isInApp) void skipLimit();
   const run = await startAlone("open", (ctx) => {
     begun.open();
     channels.push(new MessageChannel());
     channels[0]?.port1.on("message", () => {});
     return ctx.signal("never");
-  });
+  }, { isInApp });
   await reaches(run, "suspended");
   expect((await run.logs()).match(/MESSAGEPORT outside steps is still open/g)).toHaveLength(1);
 });
@@ -168,10 +191,10 @@ test("a request counts however long its connection has been silent", async () =>
 
 test("console output that nobody reads does not put off a suspension", async () => {
   const program = `
-    import { workflow } from "hive-orchestration";
+    import { Hive } from "hive-orchestration";
     import { replay } from "hive-orchestration/testing";
     performance.now = () => 1;
-    const flow = workflow("loud", (_, ctx) => {
+    const flow = new Hive("shop", { edition: 2027 }).workflow("loud", (_, ctx) => {
       console.log("x".repeat(4 << 20));
       return ctx.signal("never");
     });

@@ -80,3 +80,9 @@ def test_calls_that_an_app_refuses_still_work_outside_one(run_program, release):
 @pytest.mark.parametrize("release", ["1.2.0", "today"])
 def test_a_schedule_goes_on_while_only_workers_with_every_none_run(run_program, release):
     assert "is_paused=False" in run_program(release, "schedule_by_setting.py")
+
+
+@pytest.mark.parametrize("release", ["1.2.0", "today"])
+@pytest.mark.parametrize("program", ["idle_helper.py", "idle_helper.mjs"])
+def test_a_workflow_beside_an_idle_helper_suspends_at_once(run_program, release, program):
+    assert "waits for paid" in run_program(release, program)

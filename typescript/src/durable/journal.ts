@@ -61,7 +61,7 @@ export class Journal {
       write: (key, value) => unscoped(() => this.tell((machine) => machine.recordMemo(key.toJSON(), value))),
     });
     this.functionEnd = new FunctionEnd(link, this.machine, (message) => this.find("hidden_error", message));
-    this.outside = new OutsideWork(link, (kind, message) => this.findOnce(kind, message));
+    this.outside = new OutsideWork(link, this.machine, (kind, message) => this.findOnce(kind, message));
     this.#host = {
       isDraining: () => link.services.isDraining(),
       isFull: () => link.services.isFull(),

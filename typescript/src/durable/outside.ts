@@ -2,6 +2,7 @@
 import type { Link } from "./link.js";
 import type { Call } from "./machine/calls.js";
 import { STEP_ADVICE } from "./machine/changes.js";
+import type { Machine } from "./machine/core.js";
 import type { Finding, FindingKind } from "./machine/findings.js";
 import { findingOf } from "./machine/policy.js";
 import type { Decision, Objection, RivalTimers } from "./machine/protocol.js";
@@ -53,6 +54,7 @@ export class OutsideWork {
 
   constructor(
     private readonly link: Link,
+    private readonly machine: Machine,
     private readonly findOnce: (kind: FindingKind, message: string) => void,
   ) {
     this.#isBug = link.policy.bugs.includes("outside");
@@ -74,7 +76,7 @@ export class OutsideWork {
     const jobs = this.link.activity.outsideWaits.pending();
     if (jobs.length > 0 && this.#waitsForKnown(jobs, isBrief)) return { ms: LOOK_MS };
     this.#known.reset();
-    const unknown = this.#objectionOfUnknown(isBrief);
+    const unknown = this.#objectionOfUnknown(decision, isBrief);
     return { ms: unknown.ms, finding: (jobs[0] && this.#leave(jobs[0])) ?? unknown.finding };
   }
 
@@ -151,14 +153,21 @@ export class OutsideWork {
   }
 
   /** The function may not be waiting for such work at all, so the wait is short. */
-  #objectionOfUnknown(isBrief: boolean): Objection {
+  #objectionOfUnknown(decision: Decision, isBrief: boolean): Objection {
     const { activity, policy } = this.link;
     const [job] = policy.awaitsUnknownWork ? activity.outsideWaits.unknown() : [];
     if (!job) return {};
-    if (this.#unknown.wait(isBrief ? PAUSE_MS_MAX : UNKNOWN_WAIT_MS) !== undefined) return { ms: LOOK_MS };
+    const waits = decision !== "suspend" || policy.suspensionAwaitsUnknown || this.#expectsProgress();
+    if (waits && this.#unknown.wait(isBrief ? PAUSE_MS_MAX : UNKNOWN_WAIT_MS) !== undefined) return { ms: LOOK_MS };
     if (!this.#isFirst("unknown")) return {};
     const problem = `${job.what} outside steps is still open, and the function goes on without it`;
     return { finding: findingOf(policy, "unknown_wait", `${problem}; ${STEP_ADVICE}`) };
+  }
+
+  /** Whether a timer, an unanswered request or a missing recorded call suggests that an open resource is not idle. */
+  #expectsProgress(): boolean {
+    const hasRequest = this.link.activity.outsideWaits.unknown().some((job) => job.isRequest);
+    return hasRequest || this.#timers().length > 0 || this.machine.matcher.unaskedWork.size > 0;
   }
 
   #isFirst(subject: Subject): boolean {

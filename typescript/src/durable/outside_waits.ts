@@ -12,6 +12,8 @@ export interface Job {
   readonly what: string;
   /** Only a timer has this. It gives the time by `performance.now()`, or Infinity if the timer repeats. */
   dueAt?(): number;
+  /** True for a write to a connection that has had no answer yet. */
+  readonly isRequest?: boolean;
 }
 
 /**
@@ -108,7 +110,8 @@ export class OutsideWaits {
     const { bytesRead } = socket;
     const hasReader = () => socket.listenerCount("data") + socket.listenerCount("readable") > 0;
     const isOpen = () => socket.readable && socket.bytesRead === bytesRead && hasReader();
-    this.#addUnknown("a request on a connection", () => isOpen() && !internals.isUnreferenced(socket));
+    const state = () => (isOpen() && !internals.isUnreferenced(socket) ? "unknown" : "ended");
+    this.#add({ what: "a request on a connection", isRequest: true, state });
   }
 
   /** The work that is known to be under way. */

@@ -53,9 +53,10 @@ class _Patience:
         if self._has_warned:
             return None
         self._has_warned = True
+        lasting = f" that does not end within {limit:g} s, and a replay or" if limit else ", and"
         message = (
-            f"the function has {what} outside steps that does not end within {limit:g} s, and a replay or a suspension"
-            f" does not wait for it: move it into a step, or use {self._alternative}"
+            f"the function has {what} outside steps{lasting} a suspension does not wait for it:"
+            f" move it into a step, or use {self._alternative}"
         )
         return Objection(0.0, [self._policy.finding(kind, message)])
 
@@ -108,7 +109,10 @@ class OutsideWork:
             self._call_count = self._machine.matcher.call_count
         if OutsideWait.UNKNOWN not in kinds or (known and known.seconds):
             return known
-        unknown = self._unknown.objection(OutsideWait.UNKNOWN.value, UNKNOWN_WAIT_SECONDS)
+        # The future may be idle for good, but a timer or a recorded call that is still missing suggests otherwise.
+        machine = self._machine
+        waits = delays_calls or machine.policy.suspension_awaits_unknown or timers or machine.matcher.unasked
+        unknown = self._unknown.objection(OutsideWait.UNKNOWN.value, UNKNOWN_WAIT_SECONDS if waits else 0.0)
         return (
             Objection(unknown.seconds, [*known.findings, *unknown.findings]) if known and unknown else known or unknown
         )

@@ -40,6 +40,8 @@ const PLAIN = {
   allowsDeadlines: true,
   /** Decisions wait briefly for open resources that the function may be waiting for. */
   awaitsUnknownWork: true,
+  /** So does a suspension, even if nothing shows that the resource is in use. */
+  suspensionAwaitsUnknown: false,
   /** How long outside work may take. */
   outsideMs: 10_000,
   /** The attempt ends without a function that neither makes nor awaits a call for that long. */
@@ -135,6 +137,7 @@ const ROWS = {
     runsSingleOnce: true,
     signalTimeoutRaises: true,
     stepAttempts: 10,
+    suspensionAwaitsUnknown: true,
     undoPersists: true,
   },
   app_workflow: { bugs: ["stall"], abandonsStalls: true, outsideMs: 60_000 },

@@ -79,6 +79,8 @@ class Policy(NamedTuple):
     spares_other_loops: bool = True
     """On a loop other than asyncio's own, a timer outside steps only gets a short wait and a warning. Release 1.2.0 saw
     no timers there, except a sleep that held up a decision, so its programs can have them."""
+    suspension_awaits_unknown: bool = False
+    """A suspension waits briefly for any unknown future, even if nothing shows that it will ever be set."""
     checks_signals: bool = False
     """A signal must fit its ``result_type``."""
     needs_step_for_key: bool = False
@@ -177,6 +179,7 @@ _ROWS: dict[str, dict[str, Any]] = {
         "signal_timeout_raises": True,
         "spares_other_loops": False,
         "step_attempts": 10,
+        "suspension_awaits_unknown": True,
         "undo_persists": True,
     },
     "workflow": {
