@@ -86,3 +86,8 @@ def test_a_schedule_goes_on_while_only_workers_with_every_none_run(run_program, 
 @pytest.mark.parametrize("program", ["idle_helper.py", "idle_helper.mjs"])
 def test_a_workflow_beside_an_idle_helper_suspends_at_once(run_program, release, program):
     assert "waits for paid" in run_program(release, program)
+
+
+@pytest.mark.parametrize("release", ["1.2.0", "today"])
+def test_a_program_keeps_its_own_attributes(run_program, release):
+    assert "own own own" in run_program(release, "own_attributes.py")

@@ -130,7 +130,8 @@ class TaskFunction(Generic[P, Returned, Result]):
         """In seconds; None for the default."""
         self.options, self._own_options = split_options(options)
         self.durable = DurableOptions.among(self._own_options, has_edition=has_edition)
-        self.declared = Declared(self.options if has_edition else {})
+        self._declared = Declared(self.options if has_edition else {})
+        self.declared = self._declared  # never read here, because a program may have its own attribute of this name
         self.schedule = ScheduleOptions.among(self._own_options)
         """The schedule that it declares, if any."""
         self.signature = Signature(function, self._own_options.get("strict", False), has_edition=has_edition)
@@ -262,7 +263,7 @@ class TaskFunction(Generic[P, Returned, Result]):
             )
         if self.durable.has_edition:
             edition.check_options(options)
-            self.declared.check_attempts(options)
+            self._declared.check_attempts(options)
             options = edition.with_declared(edition.with_short_keys(options), self.options)
         else:
             edition.warn_of_replaced_limits(self.task_type, options.get("limits"), self.options.get("limits"))
@@ -424,7 +425,7 @@ def _unpickled(
     made: TaskFunction[Any, Any, Any] = TaskFunction(function, task_type, **options)
     if isinstance(source, TaskFunction):
         made._source = source._source  # a version from with_options is not the declared one
-        made._app, made.declared = source._app, source.declared
+        made._app, made._declared, made.declared = source._app, source._declared, source.declared
     return made.with_options(client=client_at(urls)) if urls else made
 
 

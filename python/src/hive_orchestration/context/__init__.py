@@ -81,6 +81,15 @@ class _StopEvent(threading.Event):
         return is_set
 
 
+class _Labels:
+    """Not a property, so that a subclass can still have an attribute of this name."""
+
+    def __get__(self, context: Optional[Context], owner: object = None) -> Mapping[str, str]:
+        if context is None:
+            return self  # type: ignore[return-value]  # a dataclass would refuse a dict as its field's default
+        return dict(context._assignment["spec"].get("labels", {}))
+
+
 class Context(DurableCalls):
     """A task at work. All methods may be called from any thread. Without a worker, as in a direct call of a task
     function or in a process that it forks, logs go to stderr and nothing is ever canceled.
@@ -190,10 +199,8 @@ class Context(DurableCalls):
         """For people."""
         return str(self._assignment["spec"].get("title", ""))
 
-    @property
-    def labels(self) -> Mapping[str, str]:
-        """The labels that the task was created with."""
-        return dict(self._assignment["spec"].get("labels", {}))
+    labels = _Labels()
+    """The labels that the task was created with."""
 
     @property
     def payload(self) -> Any:

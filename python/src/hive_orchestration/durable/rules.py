@@ -40,12 +40,12 @@ class Rules(NamedTuple):
             old_node=level < WORKFLOW_LEVEL,
             **more,
         )
-        return cls(policy, prefix, function.no_retry_on, function.declared.retry)
+        return cls(policy, prefix, function.no_retry_on, function._declared.retry)
 
     @classmethod
     def local(cls, function: TaskFunction[Any, Any, Any], key_prefix: str = "") -> Rules:
         """The rules without a node."""
-        return cls(local_policy(function.durable), key_prefix, function.no_retry_on, function.declared.retry)
+        return cls(local_policy(function.durable), key_prefix, function.no_retry_on, function._declared.retry)
 
 
 @functools.cache

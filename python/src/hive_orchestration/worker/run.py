@@ -321,7 +321,7 @@ class Run(Context):
     def _attempts_over_ceiling(self) -> int:
         """How many more attempts the task has than an app's function declares."""
         most = self._max_attempts()
-        return max(most - self.function.declared.retry.get("max_attempts", most), 0)
+        return max(most - self.function._declared.retry.get("max_attempts", most), 0)
 
     def _forbids_retry(self) -> bool:
         """Whether a failure is final, although the node would retry it."""
@@ -417,8 +417,8 @@ class Run(Context):
         function, spec, is_workflow = self.function, self._assignment["spec"], self.function.durable.is_workflow
         if self.entity is not None:
             return self._resume(self.entity)
-        if function.declared.needs_node and not has_history(self._assignment):
-            for warning in function.declared.warnings_for(spec):
+        if function._declared.needs_node and not has_history(self._assignment):
+            for warning in function._declared.warnings_for(spec):
                 self.log(f"hive: {warning}", "stderr")
         if "journal" in self._assignment:
             self._complete_journal()
