@@ -91,3 +91,8 @@ def test_a_workflow_beside_an_idle_helper_suspends_at_once(run_program, release,
 @pytest.mark.parametrize("release", ["1.2.0", "today"])
 def test_a_program_keeps_its_own_attributes(run_program, release):
     assert "own own own" in run_program(release, "own_attributes.py")
+
+
+@pytest.mark.parametrize("release", ["1.1.0", "today"])
+def test_a_strict_task_takes_and_returns_values_that_stamp_themselves(run_program, release):
+    assert "7 pages" in run_program(release, "stamped_values.py")

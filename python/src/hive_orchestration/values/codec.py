@@ -55,7 +55,7 @@ class Codec:
     def encode(self, value: Any, *, may_have_steps: bool = False) -> Any:
         """The JSON form of an argument. Raises InvalidArgumentError if it does not fit, or would arrive as another
         type. A field that would arrive with another value logs a warning. A strict task raises instead, unless the
-        field's class only normalizes it.
+        field's class only normalizes it, or does not compare it.
 
         With ``may_have_steps``, a value that contains steps or templates is left for the worker to validate.
         """

@@ -238,7 +238,10 @@ class _Comparison:
                 break
         field = next((step for step in reversed(steps) if isinstance(step, ClassField)), None)
         difference = Difference(steps, field, severity, type(given), type(rebuilt))
-        self.found.setdefault((severity, difference.may_normalize, *(field[:2] if field else ())), difference)
+        if difference.may_normalize and any(isinstance(step, ClassField) and not step.is_compared for step in steps):
+            difference = difference._replace(severity=Severity.NOBODY)  # by its class, the value is still the same
+        key = (difference.severity, difference.may_normalize, *(field[:2] if field else ()))
+        self.found.setdefault(key, difference)
 
 
 def _rejects_other_types(kind: type) -> bool:
