@@ -96,3 +96,9 @@ def test_a_program_keeps_its_own_attributes(run_program, release):
 @pytest.mark.parametrize("release", ["1.1.0", "today"])
 def test_a_strict_task_takes_and_returns_values_that_stamp_themselves(run_program, release):
     assert "7 pages" in run_program(release, "stamped_values.py")
+
+
+@pytest.mark.parametrize("program", ["nightly_script.py", "nightly_script.mjs"])
+def test_a_script_without_a_terminal_gets_no_advice(run_program, program):
+    # Release 1.2.0 is silent only with its own node, because its packages print the advice of a newer one.
+    assert run_program("today", program) == []

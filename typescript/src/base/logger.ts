@@ -11,6 +11,11 @@ export const consoleLogger: Logger = {
   error: (message, error) => console.error("%s\n", `hive: ${message}`, error),
 };
 
+/** Whether to log remarks about calls that may well be correct. They would disturb a pipe, or make cron send mail. */
+export function showsAdvice(logger: Logger): boolean {
+  return logger !== consoleLogger || Boolean(process.stderr.isTTY);
+}
+
 const WARNINGS_MAX = 1000;
 const warned = new WeakMap<Logger, Set<string>>();
 

@@ -17,6 +17,7 @@ import { checkCreate } from "../base/creates.js";
 import { type Duration, milliseconds } from "../base/duration.js";
 import { checkUniqueKey, optionsFor, shortened } from "../base/edition.js";
 import { HiveError, hasCode, invalid, isNewerField } from "../base/errors.js";
+import { showsAdvice } from "../base/logger.js";
 import { isIdempotencyKey, isPart } from "../base/hazards.js";
 import { decodeText } from "../base/text.js";
 import { dueIn } from "../files/renewal.js";
@@ -104,7 +105,13 @@ interface Warned {
   warning?: string;
   warnings?: string[];
   notes?: string[];
+  warning_codes?: Api.WarningCode[];
+  /** Those of the warnings that are mere advice. */
+  advice?: string[];
 }
+
+/** The routes whose warnings are all mere advice. */
+const ADVISING_ROUTES = /^\/(limits|queues|tasks\/[^/]+\/approve)$/;
 
 async function planFileOf(file: PlanFile): Promise<Api.PlanFile> {
   return typeof file === "string" ? { name: file, text: decodeText(await readFile(file)) } : file;
@@ -184,10 +191,13 @@ export class Client {
       return this.#connection.json<Body>(method, path, { ...options, body: withoutSourceHashes(options?.body) });
     });
     if (method === "GET") return body;
-    const { plan_id, task_id, warning, warnings, notes } = (body ?? {}) as Warned;
+    const { plan_id, task_id, warning, warnings, notes, warning_codes: codes, advice } = (body ?? {}) as Warned;
     const subject = plan_id ? `plan ${plan_id}` : (task_id ?? `${method} ${path}`);
-    for (const line of warning ? [warning] : (warnings ?? notes ?? []))
-      this.#connection.logger.warn(`${subject}: ${line}`);
+    const { logger } = this.#connection;
+    for (const [at, line] of (warning ? [warning] : (warnings ?? notes ?? [])).entries()) {
+      const isAdvice = ADVISING_ROUTES.test(path) || advice?.includes(line) || codes?.[at]?.kind === "dropped_settings";
+      if (!isAdvice || showsAdvice(logger)) logger.warn(`${subject}: ${line}`);
+    }
     return body;
   }
 

@@ -11,7 +11,7 @@ from ..client.submit_timeout import OutsideTasks
 from ..errors import InvalidArgumentError
 from ..messages.durations import seconds_of
 from ..messages.long_keys import short_key
-from ..messages.node_warnings import warn_once
+from ..messages.node_warnings import shows_advice, warn_once
 from ..messages.specs import Limits, limit_uses, retention_by_outcome
 
 EDITION = 2027
@@ -146,7 +146,7 @@ def _has_entries(value: object) -> bool:
 
 def warn_of_replaced_limits(task_type: str, given: object, declared: object) -> None:
     """Without an edition, a call's limits replace the declared ones. An empty list is the way to ask for that."""
-    if given and isinstance(given, (list, tuple)) and isinstance(declared, (list, tuple)):
+    if given and isinstance(given, (list, tuple)) and isinstance(declared, (list, tuple)) and shows_advice():
         for use in _omitted_limits(given, declared):
             problem = f"a call's limits replace the declared ones, so {use.get('name')} does not apply"
             warn_once(f"{task_type}: {problem}; repeat it in the call")

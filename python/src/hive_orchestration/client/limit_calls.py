@@ -153,12 +153,12 @@ def _settings(max_running: int = 0, rate: Rate = None, burst: int = 0) -> Dict[s
 
 
 def _limit_of(answer: Any) -> Record:
-    log_warnings(f"limit {answer['limit'].get('name')}", answer)
+    log_warnings(f"limit {answer['limit'].get('name')}", answer, is_advice=True)
     return Record(answer["limit"])
 
 
 def _queue_of(answer: Any) -> Record:
-    log_warnings(f"queue {answer['queue'].get('name')}", answer)
+    log_warnings(f"queue {answer['queue'].get('name')}", answer, is_advice=True)
     return Record(answer["queue"])
 
 

@@ -4,18 +4,28 @@ from __future__ import annotations
 
 import functools
 import logging
+import os
 from collections.abc import Mapping
 from typing import Any
 
 _log = logging.getLogger("hive_orchestration")
 
+_DROPPED = "dropped_settings"
 
-def log_warnings(subject: str, answer: Mapping[str, Any]) -> None:
-    """Logs each warning of the response, after ``subject``."""
-    if "warning" in answer:
-        _log.warning("%s: %s", subject, answer["warning"])
-    for warning in answer.get("warnings") or answer.get("notes") or ():
-        _log.warning("%s: %s", subject, warning)
+
+def shows_advice() -> bool:
+    """Whether to log remarks about calls that may well be correct. Without a handler they go to stderr, where they
+    would disturb a pipe or make cron send mail."""
+    return _log.hasHandlers() or os.isatty(2)
+
+
+def log_warnings(subject: str, answer: Mapping[str, Any], *, is_advice: bool = False) -> None:
+    """Logs each warning of the response, after ``subject``. ``is_advice``: all of them are mere advice."""
+    lines = [answer["warning"]] if "warning" in answer else answer.get("warnings") or answer.get("notes") or ()
+    kinds = {line: code.get("kind") for line, code in zip(lines, answer.get("warning_codes", ()))}
+    for line in lines:
+        if shows_advice() or not (is_advice or line in answer.get("advice", ()) or kinds.get(line) == _DROPPED):
+            _log.warning("%s: %s", subject, line)
 
 
 def log_cache_warnings(ended: Mapping[str, Any]) -> None:

@@ -1,0 +1,25 @@
+"""A script for cron, which mails any output, makes correct calls that hive has advice about."""
+
+from hive_orchestration import Context, Worker, get_client, task, workflow
+
+client = get_client()
+for replace in (client.set_limit, client.set_queue):
+    replace("api", rate=(1, 1))
+    replace("api", max_running=2)
+client.set_schedule("save", "save", cron="@yearly", queue="slow")
+client.set_schedule("save", "save", cron="@yearly")
+task("load", limits=["db"])(lambda: None).with_options(limits=["api"]).submit()
+
+
+@workflow
+def pay(ctx: Context):
+    ctx.approval("pay")
+    ctx.approval("pay")
+
+
+with Worker(tasks=[pay]):
+    run = pay.submit()
+    for _ in range(2):
+        run.wait_until_asked("pay")
+        run.approve("pay")
+    run.result()
