@@ -7,7 +7,7 @@ import { connect, type Socket } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { MessageChannel } from "node:worker_threads";
+import { MessageChannel, type MessagePort } from "node:worker_threads";
 import { type Context, Hive, workflow } from "hive-orchestration";
 import { replay } from "hive-orchestration/testing";
 import { expect, onTestFinished, vi } from "vitest";
@@ -62,6 +62,20 @@ async function askOften(socket: Socket): Promise<void> {
   }
 }
 
+/** Posts after many turns of the event loop, which belong to no function. */
+const postLater = AsyncResource.bind(async (port: MessagePort) => {
+  for (let turn = 0; turn < 100; turn++) await nextTurn();
+  port.postMessage("done");
+});
+
+/** Waits as for a thread: only the open port shows the work. */
+async function awaitMessage(): Promise<void> {
+  const { port1, port2 } = new MessageChannel();
+  void postLater(port2);
+  await once(port1, "message");
+  port1.close();
+}
+
 test("an unreferenced timer that wins against a step gives one warning, and does not park", async () => {
   const run = await start(async (ctx) => {
     const late = gate();
@@ -85,15 +99,7 @@ test("in an app, such a timer is a bug", async () => {
 
 test("an app's function is not suspended while a branch awaits an unknown resource", async () => {
   const { next } = await runWithoutTimeLimit(async (ctx) => {
-    const { port1, port2 } = new MessageChannel();
-    const ask = async () => {
-      for (let round = 0; round < 20; round++) {
-        port2.postMessage(round);
-        await once(port1, "message");
-      }
-      port1.close();
-      return ctx.signal("asked");
-    };
+    const ask = () => awaitMessage().then(() => ctx.signal("asked"));
     AsyncResource.bind(() => {}); // only carries a context, so nothing must wait for it
     return Promise.race([ask(), ctx.signal("never")]);
   }, { isInApp: true });
@@ -103,12 +109,7 @@ test("an app's function is not suspended while a branch awaits an unknown resour
 test("outside an app, a replay still awaits the resource that precedes a recorded call", async () => {
   const run = await startAlone("recorded", (ctx) => {
     const ask = async () => {
-      const { port1, port2 } = new MessageChannel();
-      for (let round = 0; ctx.attempt > 1 && round < 20; round++) {
-        port2.postMessage(round);
-        await once(port1, "message");
-      }
-      port1.close();
+      if (ctx.attempt > 1) await awaitMessage();
       return (await ctx.approval("ship")).approved;
     };
     return Promise.race([ask(), ctx.signal("never")]);
