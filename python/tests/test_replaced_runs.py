@@ -27,6 +27,22 @@ def assert_retry_is_refused(client: Client, task_type: str) -> None:
     assert "a newer task has replaced it" in change["refusals"][0]["message"]
 
 
+def test_replaced_tasks_alone_do_not_fail_a_retry_by_filter(rig: Rig) -> None:
+    create = ("task", "create", "--type", "sync", "--unique")
+    retry = ("task", "retry", "--type", "sync")
+    rig.ctl(*create, "a")
+    rig.ctl("task", "cancel", rig.json(*create, "a", "--on-conflict", "restart")["task_id"])
+    assert rig.ctl(*retry, "--dry-run").startswith("1 would be retried, 1 refused")
+    assert rig.ctl(*retry).startswith("1 retried, 1 refused")
+    assert rig.ctl(*retry).startswith("0 retried, 1 refused")
+
+    # This task is not replaced, but another one holds its key.
+    rig.ctl("task", "cancel", rig.json(*create, "b")["task_id"])
+    rig.ctl(*create, "b")
+    ended = rig.try_ctl(*retry)
+    assert (ended.returncode, ended.stdout.splitlines()[0]) == (3, "0 retried, 2 refused")
+
+
 def test_a_retry_by_filter_leaves_out_a_run_that_the_next_one_canceled(hive_server: Server, rig: Rig) -> None:
     client = hive_server.client
     client.set_schedule("sync", "sync", every=1, overlap="cancel_other", max_firings=2)

@@ -62,6 +62,17 @@ void print_change(const session& context, const v1::BulkChange& change) {
                            to_string(task_id{refusal.task_id()}) + ")");
 }
 
+/// How many tasks a retry has left out because newer ones have replaced them. They stay in the filter for good, and are
+/// no failure. A refusal's code begins with its error and field, and a retry blames the filter for nothing else.
+std::uint64_t count_replaced(const v1::BulkChange& change) {
+  if (change.action() != v1::BulkChange::ACTION_RETRY) return 0;
+  std::uint64_t count = 0;
+  for (const auto& refusal : change.refusals()) {
+    if (refusal.message_wording().code().starts_with("failed_precondition,change.filter")) count += refusal.count();
+  }
+  return count;
+}
+
 int list_changes(session& context, client& connection) {
   const auto page = connection.list_bulk_changes();
   if (!page) return fail(context, page.failure());
@@ -116,7 +127,7 @@ int follow_change(session& context, client& connection, const v1::BulkChange& st
   print_change(context, *change);
   if (change->is_dry_run() && change->changed_items() != 0 && context.out.is_table())
     std::cerr << "note: this also affects " << plural(change->changed_items(), "array item") << "\n";
-  return change->refused() == 0 && !change->is_stopped() ? 0 : exit_not_completed;
+  return change->refused() == count_replaced(*change) && !change->is_stopped() ? 0 : exit_not_completed;
 }
 
 void add_bulk_commands(CLI::App& app, session& context) {
