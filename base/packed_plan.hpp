@@ -25,6 +25,9 @@ class packed_plan {
   /// Likely mistakes in the plan's file that its document does not show. They are not sent to a node.
   [[nodiscard]] const std::vector<std::string>& warnings() const { return warnings_; }
   std::vector<std::string>& warnings() { return warnings_; }
+  /// Those of the warnings that are mere advice, because a correct plan gets them too.
+  [[nodiscard]] const std::vector<std::string>& advice() const { return advice_; }
+  std::vector<std::string>& advice() { return advice_; }
 
   /// Whether the plan's file, or a sub-plan in it, has shell code but neither `edition` nor `strict`.
   [[nodiscard]] bool has_unchecked_shell_code() const { return has_unchecked_shell_code_; }
@@ -51,6 +54,7 @@ class packed_plan {
 
   v1::PlanDocument head_;
   std::vector<std::string> warnings_;
+  std::vector<std::string> advice_;
   bool has_unchecked_shell_code_ = false;
   std::deque<std::string_view> steps_;  // in the blocks
   std::vector<std::unique_ptr<char[]>> blocks_;

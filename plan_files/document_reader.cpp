@@ -292,6 +292,7 @@ class plan_reader {
     warn_of_step(*unchecked_pipe_,
                  "a command that fails before a '|' does not fail the step; add 'edition: 2027' to change that, or "
                  "'strict: false' to keep it");
+    plan_.advice().push_back(plan_.warnings().back());
   }
 
   void warn_of_step(std::size_t index, const std::string& problem) {
@@ -305,11 +306,13 @@ class plan_reader {
     plan_.warnings().push_back("step " + *lax_sub_plan_ +
                                ": sub-plans do not inherit 'strict', so shell code in this one goes on after a "
                                "failed command; set 'strict' in each sub-plan");
+    plan_.advice().push_back(plan_.warnings().back());
   }
 
   /// The document of a sub-plan, whose warnings become this plan's.
   v1::PlanDocument adopt(const packed_plan& inner) {
     plan_.warnings().insert(plan_.warnings().end(), inner.warnings().begin(), inner.warnings().end());
+    plan_.advice().insert(plan_.advice().end(), inner.advice().begin(), inner.advice().end());
     if (inner.has_unchecked_shell_code()) plan_.note_unchecked_shell_code();
     return inner.document();
   }

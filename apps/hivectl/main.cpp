@@ -5,7 +5,9 @@
 
 #include "apps/command_line/command_line.hpp"
 #include "apps/hivectl/commands/command_tree.hpp"
+#include "apps/hivectl/output/advice.hpp"
 #include "apps/hivectl/output/standard_output.hpp"
+#include "apps/hivectl/output/terminal_text.hpp"
 #include "apps/hivectl/session.hpp"
 
 namespace {
@@ -48,6 +50,7 @@ int run(int argc, char** argv) {
     return status == 0 ? 0 : hive::hivectl::exit_usage;
   }
   context.out.set_format(context.format);
+  if (!context.out.is_table()) hive::hivectl::collect_advice();
   try {
     return context.action ? context.action() : hive::hivectl::exit_usage;
   } catch (const std::exception& problem) {
@@ -61,6 +64,9 @@ int main(int argc, char** argv) {
   hive::hivectl::hold_standard_descriptors();
   hive::hivectl::standard_output output;
   int status = run(argc, argv);
+  // Advice is left over if the command has failed before it printed its JSON.
+  for (const std::string& line : hive::hivectl::take_advice())
+    std::cerr << "note: " << hive::hivectl::one_line(line) << "\n";
   if (const int reason = output.finish(); reason != 0) {
     std::cerr << "error: the output could not be written: " << std::strerror(reason) << "\n";
     if (status == 0) status = hive::hivectl::exit_output_lost;

@@ -60,13 +60,15 @@ std::set<std::string> carried_file_parameters(const plan_draft& plan, const v1::
 
 void warn_of_earlier_uploads(const plan_draft& next, const v1::RerunPlanRequest& request,
                              v1::RerunPlanResponse& response) {
+  const auto advise = [&response](const std::string& line) {
+    response.add_warnings(line);
+    response.add_advice(line);
+  };
   if (const auto paths = request.has_document() ? std::set<std::string>{} : fixed_input_paths(next); !paths.empty())
-    response.add_warnings("the rerun uses the earlier upload of " + list_uploads(paths) +
-                          "; after an edit, add --file PLAN_FILE");
+    advise("the rerun uses the earlier upload of " + list_uploads(paths) + "; after an edit, add --file PLAN_FILE");
   if (const auto names = carried_file_parameters(next, request); !names.empty())
-    response.add_warnings("the rerun uses the earlier uploads for " +
-                          std::string{names.size() == 1 ? "parameter " : "parameters "} + list_uploads(names) +
-                          "; after an edit, add -p NAME=@PATH");
+    advise("the rerun uses the earlier uploads for " + std::string{names.size() == 1 ? "parameter " : "parameters "} +
+           list_uploads(names) + "; after an edit, add -p NAME=@PATH");
 }
 
 }  // namespace hive::core

@@ -63,12 +63,12 @@ def folder(tmp_path):
 
 
 def test_a_key_that_loses_a_setting_warns(folder: Folder) -> None:
-    command = ("apply", "-f", str(folder.path))
+    command = ("apply", "-f", str(folder.path), "-o", "json")
     warning = "settings.yml:4: limits.api: key acme has no max_running,"
-    assert warning in folder.run(*command, "--dry-run").stderr
-    assert warning in folder.run(*command).stderr
+    assert warning in json.loads(folder.run(*command, "--dry-run").stdout)["advice"][0]
+    assert warning in json.loads(folder.run(*command).stdout)["advice"][0]
     folder.edit("settings.yml", "rate: 5/1s", "rate: 5/1s, max_running: 2")
-    assert folder.run(*command).stderr == ""
+    assert "advice" not in json.loads(folder.run(*command).stdout)
 
 
 def test_applying_twice_changes_nothing(folder):

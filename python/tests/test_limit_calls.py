@@ -1,5 +1,6 @@
 """Limits and queues, against a real node and real workers."""
 
+import json
 import threading
 import time
 from typing import Any, List, Mapping
@@ -278,7 +279,8 @@ def test_a_key_that_loses_a_setting_warns(hive_server: Server, caplog: pytest.Lo
     hive_server.client.set_limit("api", **both, keys={"a": {"max_running": 5}, "b": {"rate": (9, 1)}})
     assert "key a has no rate, key b has no max_running" in caplog.text
     assert "drops keys.exempt" in caplog.text
-    command = ("limit", "set", "db")
-    assert "warning: key a has no rate," in hivectl(hive_server, *command, "--rate", "1/1s")
-    assert hivectl(hive_server, *command, "--key", "a", "--rate", "2/1s") == "limit db  set\n"
-    assert "warning: key b has no max_running," in hivectl(hive_server, *command, "--key", "b", "--rate", "2/1s")
+    command = ("-o", "json", "limit", "set", "db")
+    assert "key a has no rate," in json.loads(hivectl(hive_server, *command, "--rate", "1/1s"))["advice"][0]
+    assert "advice" not in json.loads(hivectl(hive_server, *command, "--key", "a", "--rate", "2/1s"))
+    (advice,) = json.loads(hivectl(hive_server, *command, "--key", "b", "--rate", "2/1s"))["advice"]
+    assert "key b has no max_running," in advice

@@ -266,7 +266,8 @@ def test_a_bulk_change_and_its_dry_run_count_the_items_of_an_array(node, api):
         worker.report(**{outcome: {}})
     api.ask("CloseSession", session_id=worker.id)
     assert api.ask("GetTasks", task_id=array, wait="30s")["status"]["state"] == "failed"
-    assert "affects 3 array items" in hivectl(node, "task", "retry", "--type", "rows", "--dry-run")
+    tried = json.loads(hivectl(node, "task", "retry", "--type", "rows", "--dry-run", "-o", "json"))
+    assert tried["advice"] == ["this also affects 3 array items"]
     for action, items in ((["retry"], 3), (["move", "--to-queue", "other"], 3), (["cancel"], 3), (["purge"], 4)):
         for mode in (["--dry-run"], []):
             change = json.loads(hivectl(node, "task", *action, "--type", "rows", *mode, "-o", "json"))

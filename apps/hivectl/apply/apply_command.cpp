@@ -1,12 +1,12 @@
 #include "apps/hivectl/apply/apply_command.hpp"
 
 #include <array>
-#include <iostream>
 #include <memory>
 #include <string>
 
 #include "apps/hivectl/apply/change_planner.hpp"
 #include "apps/hivectl/apply/scheduled_files.hpp"
+#include "apps/hivectl/output/advice.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
 #include "core/validation/apply_set_name.hpp"
 
@@ -58,7 +58,7 @@ int apply_files(session& context, const apply_options& options) {
     return fail(context, resolved.failure());
   const auto plan = plan_changes(*connection, *state, options.scope);
   if (!plan) return fail(context, plan.failure());
-  for (const std::string& line : plan->warnings) std::cerr << "warning: " << one_line(line) << "\n";
+  print_warnings(plan->warnings, plan->advice);
   if (const auto sent = options.is_dry_run ? result<void>{} : files.upload(*connection); !sent)
     return fail(context, sent.failure());
   change_report report{context.out, options.is_dry_run};

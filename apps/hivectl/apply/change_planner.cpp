@@ -159,8 +159,10 @@ class change_planner {
       if (is_pruned(state_.limits, view.limit())) add_removal("limit", view.limit().name(), &client::delete_limit);
     }
     for (const auto& entry : *state_.limits) {
-      if (const std::string partial = core::warn_of_partial_keys(entry.second.settings); !partial.empty())
+      if (const std::string partial = core::warn_of_partial_keys(entry.second.settings); !partial.empty()) {
         plan_.warnings.push_back(entry.second.place + ": limits." + entry.first + ": " + partial);
+        plan_.advice.push_back(plan_.warnings.back());
+      }
     }
     plan_settings("limit", *state_.limits, present, &client::set_limit);
     return {};
@@ -232,6 +234,7 @@ class change_planner {
     *next.mutable_definition() = tried.definition();
     *next.mutable_document() = asked.settings.document();
     for (const std::string& line : asked.warnings) plan_.warnings.push_back(asked.place + ": " + line);
+    for (const std::string& line : asked.advice) plan_.advice.push_back(asked.place + ": " + line);
     for (int i = 0; const std::string& line : tried.warnings()) {
       const v1::WarningCode code = warning_code_of(tried, i++, line);
       // The schedules of the files are checked against the new version, and updated with it.

@@ -26,6 +26,7 @@ struct planned_change {
 struct change_plan {
   std::vector<planned_change> changes;  // in an order in which they can be made
   std::vector<std::string> warnings;
+  std::vector<std::string> advice;  // those of the warnings that are mere advice
 };
 
 /// Compares the files with the node, and checks the changes as far as possible without making any. The changes refer to

@@ -77,7 +77,8 @@ result<void> read_applied_plan(const std::string& file, local_files& inputs, wan
   v1::DefinePlanRequest request = make_define_request(source->plan, file);
   if (const auto fits = core::check_definition_document(request.document(), request.source()); !fits)
     return error{fits.failure().code, file + ": " + fits.failure().message, fits.failure().field};
-  add_wanted(state.definitions, source->plan.head().name(), {std::move(request), file, source->plan.warnings()});
+  add_wanted(state.definitions, source->plan.head().name(),
+             {std::move(request), file, source->plan.warnings(), source->plan.advice()});
   return {};
 }
 

@@ -19,6 +19,7 @@ struct wanted {
   Settings settings;
   std::string place;                    // "FILE" or "FILE:LINE", for errors
   std::vector<std::string> warnings{};  // those that only the file shows, and that the node cannot find
+  std::vector<std::string> advice{};    // those of the warnings that are mere advice
 };
 
 /// The things of one kind, by name. Not set if no file mentions the kind, which --prune then leaves alone.

@@ -1,5 +1,4 @@
 #include <filesystem>
-#include <iostream>
 #include <nlohmann/json.hpp>
 
 #include "apps/hivectl/commands/restore.hpp"
@@ -21,9 +20,8 @@ struct backup_arguments {
   bool is_paused = false;
 };
 
-result<backup_summary> download(const session& context, client& connection, const backup_arguments& told) {
-  // A script may parse stderr together with the JSON.
-  transfer_line line{context.out.is_table() ? "backing up" : ""};
+result<backup_summary> download(client& connection, const backup_arguments& told) {
+  transfer_line line;
   line.show("waiting for the node ...");
   const auto draw = [&line](std::uint64_t done, std::uint64_t total) { line.draw(done, total); };
   if (told.with_files) return connection.backup_with_files(told.file, draw);
@@ -51,7 +49,7 @@ int back_up(session& context, const backup_arguments& told) {
   const auto connection = context.connection();
   if (!connection) return context.failed_status;
   const auto begun_at = std::chrono::steady_clock::now();
-  const auto made = download(context, *connection, told);
+  const auto made = download(*connection, told);
   if (!made && made.failure().field == "file")
     return fail(made.failure(), made.failure().code == errc::resource_exhausted
                                     ? "free some disk space on this machine, or choose a file on another disk"

@@ -16,6 +16,7 @@
 #include "apps/hivectl/definitions/text_diff.hpp"
 #include "apps/hivectl/files/file_arguments.hpp"
 #include "apps/hivectl/limits/limit_settings.hpp"
+#include "apps/hivectl/output/advice.hpp"
 #include "apps/hivectl/output/progress.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
 #include "apps/hivectl/output/yaml_text.hpp"
@@ -84,7 +85,8 @@ result<int> define_file(const session& context, client& connection, const defini
   }
   const auto defined = connection.define_plan(std::move(request));
   if (!defined) return defined.failure();
-  print_warnings_of(source->plan, files);  // only the file shows these, and the node gets a document
+  // Only the file shows these, and the node gets a document.
+  print_warnings(source->plan.warnings(), source->plan.advice(), source->plan.head().has_guarded_steps());
   print_warnings_of(*defined, files);
   const char* const outcome = defined->is_unchanged() ? "unchanged"
                               : options.is_dry_run    ? "valid; nothing was stored"

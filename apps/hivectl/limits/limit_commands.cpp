@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "apps/hivectl/limits/limit_settings.hpp"
+#include "apps/hivectl/output/advice.hpp"
 #include "base/duration.hpp"
 #include "core/queries/dropped_settings.hpp"
 
@@ -47,8 +48,7 @@ int set_limit(session& context, const limit_settings& told) {
     if (!wait_ms) return fail(wait_ms.failure(), {});
     limit.set_reserve_after_ms(std::max<std::int64_t>(1, *wait_ms));  // 0 stands for the default
   }
-  if (const std::string partial = core::warn_of_partial_keys(limit); !partial.empty())
-    std::cerr << "warning: " << one_line(partial) << "\n";
+  if (const std::string partial = core::warn_of_partial_keys(limit); !partial.empty()) advise("warning: ", partial);
   return print_change(context, connection->set_limit(std::move(limit)), "limit " + told.name + "  set");
 }
 

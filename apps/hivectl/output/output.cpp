@@ -6,7 +6,9 @@
 #include <cstdlib>
 #include <ctime>
 #include <iostream>
+#include <utility>
 
+#include "apps/hivectl/output/advice.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
 #include "apps/hivectl/output/text_width.hpp"
 #include "apps/hivectl/output/yaml_text.hpp"
@@ -34,7 +36,11 @@ std::string cell_text(const std::string& text) {
   return cell.empty() ? "-" : cell;
 }
 
-std::string formatted(const nlohmann::ordered_json& value, const std::string& format) {
+/// The text of `value`. An object also gets the advice that the command has collected.
+std::string formatted(nlohmann::ordered_json value, const std::string& format) {
+  if (value.is_object()) {
+    if (const auto advice = take_advice(); !advice.empty()) value["advice"] = advice;
+  }
   return format == "yaml" ? to_yaml(value) : schema::indented_json_text(value) + "\n";
 }
 
@@ -111,7 +117,7 @@ void output::print(const google::protobuf::Message& message) const {
 void output::print_list(const std::vector<const google::protobuf::Message*>& messages) const {
   nlohmann::ordered_json list = nlohmann::ordered_json::array();
   for (const auto* message : messages) list.push_back(schema::to_json(*message));
-  std::cout << formatted(list, format_) << std::flush;
+  std::cout << formatted(std::move(list), format_) << std::flush;
 }
 
 void output::print_value(const nlohmann::ordered_json& value) const {

@@ -8,8 +8,8 @@
 
 #include "apps/hivectl/arguments/id_arguments.hpp"
 #include "apps/hivectl/files/file_arguments.hpp"
+#include "apps/hivectl/output/advice.hpp"
 #include "apps/hivectl/output/progress.hpp"
-#include "apps/hivectl/output/terminal_text.hpp"
 #include "apps/hivectl/parameters/parameter_options.hpp"
 #include "apps/hivectl/rerun/forecast_output.hpp"
 #include "apps/hivectl/results/plan_outputs.hpp"
@@ -94,7 +94,7 @@ result<v1::RerunPlanRequest> make_rerun_request(plan_id id, const plan_rerun_opt
   if (!options.file.empty()) {
     const auto read = plan_files::read_plan_file(options.file, files.finder());
     if (!read) return read.failure();
-    for (const std::string& line : read->warnings()) std::cerr << "warning: " << one_line(line) << "\n";
+    print_warnings(read->warnings(), read->advice(), read->head().has_guarded_steps());
     *request.mutable_document() = read->document();
   }
   return request;
@@ -145,6 +145,11 @@ result<v1::RerunPlanResponse> send_rerun(client& connection, v1::RerunPlanReques
   }
 }
 
+bool rerun_has_edition(client& connection, const v1::RerunPlanRequest& request) {
+  const auto head = parameters_of(connection, request);
+  return head && head->has_guarded_steps();
+}
+
 std::string describe_choice(const v1::RerunPlanResponse& response) {
   const auto if_any = [](std::uint32_t count, const char* word) {
     return count == 0 ? std::string{} : ", " + std::to_string(count) + word;
@@ -182,7 +187,9 @@ int rerun_plan(session& context, const plan_rerun_options& options) {
   plan_waiter waiter;
   const auto response = send_rerun(*connection, *request, options, files, waiter);
   if (!response) return fail(context, response.failure());
-  for (const std::string& line : response->warnings()) std::cerr << "warning: " << one_line(line) << "\n";
+  const auto& advice = response->advice();
+  print_warnings({response->warnings().begin(), response->warnings().end()}, {advice.begin(), advice.end()},
+                 !advice.empty() && rerun_has_edition(*connection, *request));
   const plan_id created{response->plan_id()};
   if (options.is_waiting || options.is_watching) return waiter.wait(context, *connection, created, options.is_watching);
   if (!context.out.is_table()) {

@@ -5,6 +5,7 @@
 
 #include "apps/hivectl/arguments/word_argument.hpp"
 #include "apps/hivectl/definitions/definition_arguments.hpp"
+#include "apps/hivectl/output/advice.hpp"
 #include "apps/hivectl/output/scope_text.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
 #include "base/duration.hpp"
@@ -251,19 +252,19 @@ void warn_of_missing_zone(const cron::calendar& times, const char* option, const
             << " in the schedule's time zone; for its local time, write " << zone.text_of(local_unix_ms) << "\n";
 }
 
-/// Prints to stderr the time of each run in `fired`, and any warnings about the range.
+/// Gives the time of each run in `fired` as advice, and prints any warnings about the range.
 void report_backfill(client& connection, const trigger_schedule_options& options,
                      const v1::TriggerScheduleRequest& request, const v1::TriggerScheduleResponse& fired) {
   const auto found = connection.get_schedule(options.name);
   const auto times = found ? cron::calendar::make(found->schedule().spec()) : result<cron::calendar>{found.failure()};
   if (!times) {
-    if (!fired.task_ids().empty())
-      std::cerr << "warning: cannot show the times of the runs: " << one_line(times.failure().message) << "\n";
+    if (!fired.task_ids().empty()) advise("warning: ", "cannot show the times of the runs: " + times.failure().message);
     return;
   }
+  const bool has_edition = found->schedule().spec().plan().has_guarded_steps();
   auto at = times->next(request.from_unix_ms() - 1);
   for (int i = 0; at && i < fired.task_ids_size(); ++i, at = times->next(*at))
-    std::cerr << to_string(task_id{fired.task_ids(i)}) << " runs for " << times->zone().text_of(*at) << "\n";
+    advise("", to_string(task_id{fired.task_ids(i)}) + " runs for " + times->zone().text_of(*at), has_edition);
   warn_of_missing_zone(*times, "--from", options.from, request.from_unix_ms());
   warn_of_missing_zone(*times, "--to", options.to, request.to_unix_ms());
 }
@@ -412,8 +413,7 @@ int trigger_schedule(session& context, const trigger_schedule_options& options) 
   const auto fired = connection->trigger_schedule(request);
   // The time zone can also be why the node has refused the range.
   if (!options.from.empty() && (fired || fired.failure().code == errc::invalid_argument))
-    report_backfill(*connection, options, request,
-                    fired && context.out.is_table() ? *fired : v1::TriggerScheduleResponse{});
+    report_backfill(*connection, options, request, fired ? *fired : v1::TriggerScheduleResponse{});
   if (!fired) return fail(context, fired.failure());
   if (!context.out.is_table()) return print_data(context, *fired);
   for (const std::uint64_t id : fired->task_ids()) context.out.print_line(to_string(task_id{id}));

@@ -1,5 +1,4 @@
-#include <iostream>
-
+#include "apps/hivectl/output/advice.hpp"
 #include "apps/hivectl/tasks/task_sets.hpp"
 #include "base/duration.hpp"
 #include "base/text.hpp"
@@ -124,9 +123,9 @@ int follow_change(session& context, client& connection, const v1::BulkChange& st
     return fail(change.failure(),
                 "the change continues on the server: hivectl bulk show " + std::to_string(started.id()));
   }
+  if (change->is_dry_run() && change->changed_items() != 0)
+    advise("note: ", "this also affects " + plural(change->changed_items(), "array item"));
   print_change(context, *change);
-  if (change->is_dry_run() && change->changed_items() != 0 && context.out.is_table())
-    std::cerr << "note: this also affects " << plural(change->changed_items(), "array item") << "\n";
   return change->refused() == count_replaced(*change) && !change->is_stopped() ? 0 : exit_not_completed;
 }
 

@@ -173,7 +173,7 @@ def test_a_rerun_names_the_earlier_uploads_that_it_uses(rig):
     plan = rig.json("plan", "submit", file, "-p", "data=@x", "--wait")["id"]
 
     def warnings(*options):
-        return rig.try_ctl("plan", "rerun", plan, "--failed", "--wait", *options).stderr.splitlines()
+        return rig.json("plan", "rerun", plan, "--failed", "--wait", *options)["advice"]
 
     scripts, data = warnings()
     assert 'earlier upload of "a.sh", "c.sh"; after an edit, add --file' in scripts

@@ -89,14 +89,17 @@ def test_a_backfill_prints_its_times_and_warns_of_dates_that_are_not_local(bare_
     for name, zone in (("east", "Asia/Shanghai"), ("utc", "UTC")):
         rig.ctl("schedule", "create", name, "--cron", "@daily", "--time-zone", zone, "--", "true")
     dates = ("--from", "2024-07-13", "--to", "2024-07-14")
-    ended = rig.try_ctl("schedule", "backfill", "east", *dates)
-    time, start, end = ended.stderr.splitlines()
-    assert time == f"{ended.stdout.strip()} runs for 2024-07-14T00:00:00+08:00"
+
+    def warnings(time, *arguments):
+        ended = rig.try_ctl("-o", "json", "schedule", "backfill", *arguments)
+        fired = json.loads(ended.stdout)
+        assert fired["advice"] == [f"{fired['task_ids'][0]} runs for {time}"]
+        return ended.stderr.splitlines()
+
+    start, end = warnings("2024-07-14T00:00:00+08:00", "east", *dates)
     assert start.startswith("warning: --from 2024-07-13 is in UTC")
-    ended = rig.try_ctl("schedule", "backfill", "east", "--from", start.split()[-1], "--to", end.split()[-1])
-    assert ended.stderr == f"{ended.stdout.strip()} runs for 2024-07-13T00:00:00+08:00\n"
-    ended = rig.try_ctl("schedule", "backfill", "utc", *dates)
-    assert ended.stderr == f"{ended.stdout.strip()} runs for 2024-07-13T00:00:00Z\n"
+    assert warnings("2024-07-13T00:00:00+08:00", "east", "--from", start.split()[-1], "--to", end.split()[-1]) == []
+    assert warnings("2024-07-13T00:00:00Z", "utc", *dates) == []
 
 
 def test_a_backfill_warns_of_a_date_that_is_the_day_before_in_the_schedules_zone(bare_rig):

@@ -12,15 +12,17 @@ PARAMS = "params: {rows: {type: list, columns: {id: string, n: integer, reads: f
 EACH = {"foreach": "${{ params.rows }}"}
 
 
-def warned_steps(rig: Rig, head: str, words: str, **steps: dict[str, Any]) -> list[str]:
-    """The steps that submit warns of. Every warning must contain `words`."""
+def warned_steps(rig: Rig, head: str, words: str, *, is_advice: bool = False, **steps: dict[str, Any]) -> list[str]:
+    """The steps that submit warns of, on stderr or as advice. Every warning must contain `words`."""
     rig.write("data/a.fq", "read")
     rig.write("sheet.csv", "id,n,status,reads\nA,2,1,data/a.fq\n")
     text = f"{PARAMS}steps: {json.dumps([{'name': name, **step} for name, step in steps.items()])}\n{head}"
-    ended = rig.try_submit(text, "-p", "rows=@sheet.csv", "-p", "data=@data")
+    ended = rig.try_submit(text, "-p", "rows=@sheet.csv", "-p", "data=@data", "-o", "json")
     assert ended.returncode == 0, ended.stderr
-    assert ended.stderr.count("warning:") == ended.stderr.count(words), ended.stderr
-    return sorted(re.findall(r"warning: step \W?([\w/]+)", ended.stderr))
+    advice = "".join(f"warning: {line}\n" for line in json.loads(ended.stdout).get("advice", []))
+    found, other = (advice, ended.stderr) if is_advice else (ended.stderr, advice)
+    assert (found.count("warning:"), other) == (found.count(words), ""), found
+    return sorted(re.findall(r"warning: step \W?([\w/]+)", found))
 
 
 def test_a_text_column_that_is_compared_with_a_number(bare_rig: Rig) -> None:
@@ -74,7 +76,7 @@ def test_a_sub_plan_that_does_not_inherit_strict(bare_rig: Rig) -> None:
         "no_shell": {"plan": {"steps": [{"name": "a", "argv": ["true"]}]}},
         "lax": {"plan": lax},
     }
-    assert warned_steps(bare_rig, STRICT, "do not inherit 'strict'", **steps) == ["lax"]
+    assert warned_steps(bare_rig, STRICT, "do not inherit 'strict'", is_advice=True, **steps) == ["lax"]
     assert warned_steps(bare_rig, "", "inherit", **steps) == []
 
 
@@ -87,7 +89,7 @@ def test_a_pipe_that_hides_a_failure(bare_rig: Rig) -> None:
         "first": {"script": 'echo "$(cat missing | wc -l)"'},
         "second": {"run": "false | true"},
     }
-    assert warned_steps(bare_rig, "", "fails before a '|'", **steps) == ["first"]
+    assert warned_steps(bare_rig, "", "fails before a '|'", is_advice=True, **steps) == ["first"]
     for head in (STRICT, "strict: false", "edition: 2027"):
         assert warned_steps(bare_rig, head, "fails before a '|'", **steps) == []
 

@@ -203,7 +203,7 @@ TEST_CASE("a schedule is paused, resumed, triggered for the past, and deleted") 
   CHECK(has(ctl(server, {"schedule", "resume", "s"}).output, "next in"));
   const auto fired =
       ctl(server, {"schedule", "backfill", "s", "--from", "2026-01-01T00:00:00Z", "--to", "2026-01-01T00:05:00Z"});
-  CHECK(std::count(fired.output.begin(), fired.output.end(), '\n') == 10);  // five ids, and their times on stderr
+  CHECK(std::count(fired.output.begin(), fired.output.end(), '\n') == 5);
   ctl(server, {"schedule", "backfill", "s", "--from", "2026-01-01T00:00:00Z"}, 2);
   CHECK(has(
       ctl(server, {"schedule", "backfill", "s", "--from", "2026-01-01T00:00:00Z", "--to", "2026-02-01T00:00:00Z"}, 11)

@@ -7055,6 +7055,8 @@ export interface components {
              * @description In a dry run: how many steps of `run_count` use the cache with a key that is not known yet.
              */
             unknown_count: number;
+            /** @description Those of `warnings` that a correct rerun gets too, such as its use of earlier uploads. */
+            advice?: string[];
         };
         /**
          * @description What to do with a plan.

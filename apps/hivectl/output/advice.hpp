@@ -1,0 +1,24 @@
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+/// Advice is a remark about a command that may well be correct. Unlike a warning of a wrong result, it must not disturb
+/// a script that parses both streams, or that takes any output for trouble. Only main's thread may use these functions.
+namespace hive::hivectl {
+
+/// Prints `prefix` and `text` on stderr if that is a terminal, or if the plan in question has an edition.
+/// After collect_advice(), keeps `text` instead.
+void advise(std::string_view prefix, const std::string& text, bool has_edition = false);
+
+/// Prints each of `warnings` on stderr, but passes those that are also in `advice` to advise().
+void print_warnings(const std::vector<std::string>& warnings, const std::vector<std::string>& advice,
+                    bool has_edition = false);
+
+/// Keeps all further advice for the command's JSON or YAML.
+void collect_advice();
+/// Returns the advice that was kept, and forgets it.
+std::vector<std::string> take_advice();
+
+}  // namespace hive::hivectl
