@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <ctime>
 #include <filesystem>
-#include <iostream>
 #include <map>
 #include <set>
 #include <system_error>
@@ -11,9 +10,8 @@
 #include <vector>
 
 #include "apps/hivectl/files/file_arguments.hpp"
-#include "apps/hivectl/output/output.hpp"
-#include "apps/hivectl/output/terminal_text.hpp"
 #include "apps/hivectl/results/output_record.hpp"
+#include "apps/hivectl/results/result_archive.hpp"
 #include "base/file_tree.hpp"
 #include "base/text.hpp"
 #include "base/utf8.hpp"
@@ -58,9 +56,9 @@ struct path_change {
 
 class folder_update {
  public:
-  folder_update(const confined_folder& folder, const file_client& files, const std::string& plan_name,
+  folder_update(const confined_folder& folder, const file_client& files, const v1::PlanSpec& plan,
                 const v1::TaskResult& outputs)
-      : folder_(folder), files_(files), plan_name_(plan_name), outputs_(outputs) {}
+      : folder_(folder), files_(files), plan_(plan), outputs_(outputs) {}
 
   result<update_counts> run() {
     discard_downloads();
@@ -72,7 +70,7 @@ class folder_update {
       if (done) done = (this->*stage)();
     }
     discard_downloads();
-    report_archive();
+    if (done || !archive_.is_empty()) archive_.finish(plan_.has_guarded_steps());
     return done ? result<update_counts>{counts_} : done.failure();
   }
 
@@ -214,7 +212,7 @@ class folder_update {
 
   /// A file of the user that happens to equal an output stays the user's.
   result<void> record() {
-    output_record next{plan_name_, {}};
+    output_record next{plan_.name(), {}};
     for (const auto& [path, change] : changes_) {
       if (change.is_ours) next.paths.emplace(path, written_path{change.present, change.stamp});
       if (change.needs_writing()) next.paths.emplace(path, written_path{change.wanted, {}});
@@ -231,41 +229,11 @@ class folder_update {
     return content && *content == change.present ? result<void>{} : refusal({path});
   }
 
-  /// Each update has an archive of its own, so that no archived result replaces another.
-  result<void> choose_archive() {
-    for (std::uint64_t number = 1; archive_.empty(); ++number) {
-      const std::string path = std::string{output_state_folder} + "/earlier/" + std::to_string(number);
-      const auto state = folder_.inspect(path);
-      if (!state) return state.failure();
-      if (state->what == path_kind::absent) archive_ = path;
-    }
-    return {};
-  }
-
-  /// The node may have purged the plan that made a result, so this can be its only copy.
-  result<void> archive(const std::string& path) {
-    const auto state = folder_.inspect(path);
-    if (!state) return state.failure();
-    if (state->what == path_kind::absent || state->what == path_kind::folder) return {};
-    if (auto chosen = choose_archive(); !chosen) return chosen;
-    if (auto moved = folder_.move(path, archive_ + "/" + path); !moved) return moved;
-    ++archived_count_;
-    archived_bytes_ += state->bytes;
-    return {};
-  }
-
-  void report_archive() const {
-    if (archived_count_ == 0) return;
-    std::cerr << "note: moved " << plural(archived_count_, "earlier result") << " (" << byte_count(archived_bytes_)
-              << ") that this run did not produce to " << one_line(as_utf8((folder_.root() / archive_).string()))
-              << "\n";
-  }
-
   result<void> remove_stale() {
     for (auto& [path, change] : changes_) {
       if (!change.needs_removal()) continue;
       if (auto checked = check_untouched(path, change); !checked) return checked;
-      if (auto archived = archive(path); !archived) return archived;
+      if (auto archived = archive_.add(path); !archived) return archived;
       if (auto removed = folder_.remove(path); !removed) return removed;
       if (change.wanted.empty()) ++counts_.removed;
       change.is_ours = false;
@@ -305,14 +273,12 @@ class folder_update {
 
   const confined_folder& folder_;
   const file_client& files_;
-  const std::string& plan_name_;
+  const v1::PlanSpec& plan_;
   const v1::TaskResult& outputs_;
   std::string downloads_ = std::string{output_state_folder} + "/downloads";
   std::map<std::string, path_change> changes_;
   std::uint64_t staged_count_ = 0;
-  std::string archive_;  // empty until it is needed
-  std::uint64_t archived_count_ = 0;
-  std::uint64_t archived_bytes_ = 0;
+  result_archive archive_{folder_};
   // One time for all files, because tools distrust an index that is older than its data.
   std::timespec written_at_{};
   update_counts counts_;
@@ -320,9 +286,9 @@ class folder_update {
 
 }  // namespace
 
-result<update_counts> update_folder(const confined_folder& folder, const file_client& files,
-                                    const std::string& plan_name, const v1::TaskResult& outputs) {
-  return folder_update{folder, files, plan_name, outputs}.run();
+result<update_counts> update_folder(const confined_folder& folder, const file_client& files, const v1::PlanSpec& plan,
+                                    const v1::TaskResult& outputs) {
+  return folder_update{folder, files, plan, outputs}.run();
 }
 
 }  // namespace hive::hivectl

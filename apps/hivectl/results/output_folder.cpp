@@ -114,7 +114,7 @@ result<void> output_folder::announce(const v1::Plan& plan) const {
 
 result<update_counts> output_folder::write(const client& connection, const v1::Plan& plan,
                                            const v1::TaskResult& outputs) const {
-  auto counts = update_folder(folder_, file_client{connection}, plan.spec().name(), outputs);
+  auto counts = update_folder(folder_, file_client{connection}, plan.spec(), outputs);
   if (!counts || plan.status().state() != v1::PLAN_STATE_COMPLETED) return counts;
   if (const auto removed = folder_.remove(notice_name); !removed) return removed.failure();
   return counts;

@@ -172,12 +172,22 @@ int plan_waiter::wait(const session& context, client& connection, plan_id id, bo
   }
   const auto plan = watch_plan(connection, id, 0, is_shown);
   if (!plan) return fail(context, plan.failure());
+  if (context.out.is_table() || !folder_) {
+    print_plan(context.out, *plan);
+    return conclude(connection, *plan);
+  }
+  // JSON comes last, so that it has the advice about the folder.
+  const int status = conclude(connection, *plan);
   print_plan(context.out, *plan);
-  if (has_completed(*plan) && !folder_) report_failed_items(connection, *plan);
-  if (has_completed(*plan)) return folder_ ? write_outputs(connection, *plan) : 0;
-  report_first_failure(connection, id);
-  if (folder_ && has_stored_outputs(connection, *plan)) {
-    write_outputs(connection, *plan);
+  return status;
+}
+
+int plan_waiter::conclude(client& connection, const v1::Plan& plan) const {
+  if (has_completed(plan) && !folder_) report_failed_items(connection, plan);
+  if (has_completed(plan)) return folder_ ? write_outputs(connection, plan) : 0;
+  report_first_failure(connection, plan_id{plan.id()});
+  if (folder_ && has_stored_outputs(connection, plan)) {
+    write_outputs(connection, plan);
   } else if (folder_) {
     std::cerr << "warning: " << one_line(output_dir_) << " is out of date: the plan did not complete\n";
   }

@@ -25,6 +25,8 @@ class plan_waiter {
   int wait(const session& context, client& connection, plan_id id, bool is_shown) const;
 
  private:
+  /// Reports the failures of a finished plan, writes its outputs, and returns the exit status.
+  int conclude(client& connection, const v1::Plan& plan) const;
   /// Prints what it has done or why it could not, and returns the exit status.
   int write_outputs(client& connection, const v1::Plan& plan) const;
 

@@ -77,4 +77,4 @@ def test_a_failed_plan_writes_its_other_samples_and_moves_stale_results_aside(ri
         assert "a result is missing, because sample[y] failed" in ended.stderr
         assert {path.parent.name: path.read_text() for path in folder.glob("calls/*/o")} == {"x": "y\n"}
         assert (folder / "HIVE-OUT-OF-DATE.txt").exists()
-    assert (rig.folder / "results/.hive-outputs/earlier/1/calls/y/o").read_text() == "none\n"
+    assert (rig.folder / ".hive-earlier-results/1/calls/y/o").read_text() == "none\n"

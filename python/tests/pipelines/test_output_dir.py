@@ -2,12 +2,13 @@
 
 import fcntl
 import itertools
+import json
 import os
 import shutil
 import subprocess
 
 import pytest
-from file_rig import objects_in
+from file_rig import objects_in, program
 
 NOTICE = "HIVE-OUT-OF-DATE.txt"
 
@@ -51,14 +52,54 @@ def test_only_changes_are_written_and_stale_results_go(rig):
 
 def test_the_results_of_earlier_batches_are_moved_aside(rig):
     produce(rig, "mkdir -p out/jan; echo 1 | tee out/jan/a out/sum")
-    ended = produce(rig, "mkdir out; echo 2 | tee out/feb out/sum")
-    assert "1 earlier result (2 B) that this run did not produce to results/.hive-outputs/earlier/1" in ended.stderr
+    ended = rig.try_submit(plan_of("mkdir out; echo 2 | tee out/feb out/sum"), "--output-dir", "results", "-o", "json")
+    moved = "moved 1 earlier result (2 B) that this run did not produce to .hive-earlier-results/1"
+    assert json.loads(ended.stdout)["advice"] == [moved]
     assert content_of(rig.folder / "results/out") == {"feb": "2", "sum": "2"}
-    assert "moved 2 earlier results" in produce(rig, "echo 3 > out").stderr
-    assert "note: moved" not in produce(rig, "echo 4 > out").stderr
-    earlier = rig.folder / "results/.hive-outputs/earlier"
+    assert produce(rig, "echo 3 > out").stderr == "results: 1 written, 0 unchanged, 2 removed\n"
+    assert produce(rig, "echo 4 > out").returncode == 0
+    earlier = rig.folder / ".hive-earlier-results"
     kept = {str(path.relative_to(earlier)): path.read_text() for path in earlier.rglob("*") if path.is_file()}
     assert kept == {"1/out/jan/a": "1\n", "2/out/feb": "2\n", "2/out/sum": "2\n"}
+
+
+def plans_that_withdraw_a_sample(rig):
+    return [rig.run(plan_of(f"mkdir out; cd out; touch {names}"))[0] for names in ("kept withdrawn", "kept")]
+
+
+def withdrawn_samples(folder):
+    return sorted(str(path.parents[1].relative_to(folder)) for path in folder.rglob("withdrawn"))
+
+
+def test_removed_results_go_beside_the_real_folder_and_stay_private(rig):
+    plans = plans_that_withdraw_a_sample(rig)
+    results = rig.folder / "disk/results"
+    results.mkdir(0o700, parents=True)
+    (rig.folder / "link").symlink_to(results)
+    for spelling in (".", "../results/", "out/..", rig.folder / "link"):
+        for plan in plans:
+            command = [program("hivectl"), "plan", "outputs", plan, "--output-dir", spelling]
+            subprocess.run(command, env=rig.environment, cwd=results, timeout=60, check=True)
+    assert withdrawn_samples(results.parent) == [f".hive-earlier-results/{number}" for number in (1, 2, 3, 4)]
+    assert (results.parent / ".hive-earlier-results").stat().st_mode & 0o777 == 0o700
+
+
+def test_removed_results_stay_inside_until_the_place_beside_can_be_written(rig):
+    before, after = plans_that_withdraw_a_sample(rig)
+    obstacle = rig.write("disk/.hive-earlier-results", "")
+    write = ("plan", "outputs", "--output-dir", "disk/results")
+    rig.ctl(*write, before)
+    ended = rig.try_ctl(*write, after)
+    assert ended.returncode == 0
+    assert "to disk/results/.hive-outputs/earlier/1, which is inside the output folder: cannot create" in ended.stderr
+    assert withdrawn_samples(rig.folder / "disk") == ["results/.hive-outputs/earlier/1"]
+    assert rig.try_ctl(*write, after).stderr == ""
+
+    obstacle.unlink()
+    rig.write("disk/.hive-earlier-results/1/out/withdrawn", "")
+    moved = "moved disk/results/.hive-outputs/earlier/1 to disk/.hive-earlier-results/2"
+    assert rig.json(*write, after)["advice"] == [moved]
+    assert withdrawn_samples(rig.folder / "disk") == [".hive-earlier-results/1", ".hive-earlier-results/2"]
 
 
 @pytest.mark.long
