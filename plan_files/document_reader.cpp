@@ -34,9 +34,11 @@ v1::FailurePolicy read_failure_policy(const field& where) {
   refuse(where, "must be fail_fast or continue, not " + kind_of(where.node));
 }
 
-void check_edition(const field& where) {
-  if (!where.node.is_text() || where.node.text() != "2027")
-    refuse(where, "must be 2027, not " + kind_of(where.node) + "; a later edition needs a newer release of hive");
+int read_edition(const field& where) {
+  for (const int known : {2027, 2028}) {
+    if (where.node.is_text() && where.node.text() == std::to_string(known)) return known;
+  }
+  refuse(where, "must be 2027 or 2028, not " + kind_of(where.node) + "; a later edition needs a newer release of hive");
 }
 
 bool has_unchecked_pipe(const v1::TaskSpec& task) {
@@ -112,7 +114,8 @@ class plan_reader {
   }
 
   void see_entry(const yaml_node& key, const yaml_node& value) {
-    if (key.text() == "edition" && !has_seen_steps_) defaults_.has_edition = true;  // read_flags() checks its value
+    if (key.text() == "edition" && !has_seen_steps_)
+      defaults_.edition = read_edition({file_name_, "edition", value, key.line()});
     if (key.text() != "defaults" || value.is_null() || has_defaults_ || has_seen_steps_) return;
     defaults_ = read_defaults({file_name_, "defaults", value, key.line()}, defaults_);
     has_defaults_ = true;
@@ -137,7 +140,7 @@ class plan_reader {
     const map_reader map{root, keys(), extension};
     v1::PlanDocument& head = plan_.head();
     if (const auto name = map.find("name")) head.set_name(read_name(*name, limits.name_bytes_max));
-    const bool is_edition_late = map.find("edition") && !defaults_.has_edition;
+    const int edition_of_steps = defaults_.edition;
     read_flags(map, head);
     if (const auto policy = map.find("failure_policy")) head.set_failure_policy(read_failure_policy(*policy));
     if (const auto deadline = map.find("deadline")) head.set_deadline_ms(read_duration_ms(*deadline));
@@ -149,7 +152,7 @@ class plan_reader {
       head.set_description(read_bounded(*text, core::description_bytes_max));
     if (const auto labels = map.find_filled("labels")) read_labels(*labels, *head.mutable_labels(), false);
     const auto defaults = map.find_filled("defaults");
-    late_defaults_ = is_edition_late || (defaults && !has_defaults_);
+    late_defaults_ = defaults_.edition != edition_of_steps || (defaults && !has_defaults_);
     if (defaults && !has_defaults_) defaults_ = read_defaults(*defaults, defaults_);
     has_defaults_ = true;
     // What is a list was read on the way, unless it stands elsewhere.
@@ -180,16 +183,13 @@ class plan_reader {
     const std::string problem =
         "expressions in the name of an output are not evaluated; use a fixed name, and give each run its own "
         "--output-dir";
-    if (defaults_.has_edition) refuse(where, problem);
+    if (defaults_.edition != 0) refuse(where, problem);
     plan_.warnings().push_back("output " + core::in_quotes(name) + ": " + problem);
   }
 
   void read_flags(const map_reader& map, v1::PlanDocument& head) {
-    if (const auto edition = map.find("edition")) {
-      check_edition(*edition);
-      defaults_.has_edition = true;
-    }
-    const bool has_edition = defaults_.has_edition;
+    if (const auto edition = map.find("edition")) defaults_.edition = read_edition(*edition);
+    const bool has_edition = defaults_.edition != 0;
     const auto strict = map.find("strict");
     if (strict && has_edition && !read_boolean(*strict))
       refuse(*strict, "cannot be false in a plan with an edition; write 'set +e' in code that may fail");
@@ -230,7 +230,7 @@ class plan_reader {
     if (!sub_plan.name().empty()) sub_plan.set_name(files_.path_of(sub_plan.name()));
     if (sub_plan.has_document()) {
       plan_reader reader{where, inherited_defaults(defaults_, map, step), files_, depth_ + 1};
-      if (defaults_.has_edition) reader.passed_params_ = map.find_filled("params");
+      if (defaults_.edition != 0) reader.passed_params_ = map.find_filled("params");
       *sub_plan.mutable_document() = adopt(reader.read());
       if (!lax_sub_plan_ && plan_.has_unchecked_shell_code()) lax_sub_plan_ = step.name();
       // Aliases can repeat a document many times over.
@@ -271,7 +271,7 @@ class plan_reader {
         has_shell_code_ || (step.task().type() == process_type && expr::has_shell_code(step.task().payload()));
     if (!unchecked_pipe_ && has_unchecked_pipe(step.task())) unchecked_pipe_ = plan_.size();
     has_rules_ = has_rules_ || core::has_rules(step) || step.task().type().empty() || step.task().has_fan_out();
-    if (defaults_.has_edition && step.task().has_cache() && !map_reader{where, step_keys()}.find("cache"))
+    if (defaults_.edition != 0 && step.task().has_cache() && !map_reader{where, step_keys()}.find("cache"))
       cached_by_default_.insert(step.name());
     plan_.add(step);
   }

@@ -13,7 +13,7 @@ struct step_defaults {
   v1::PlanStepSpec step;
   json process = json::object();         // keys of a process payload; used by process steps only
   std::optional<v1::CachePolicy> cache;  // used only by steps that can have one
-  bool has_edition = false;              // the plan's own, or an inherited one
+  int edition = 0;                       // the plan's own, or an inherited one; 0: none
 };
 
 /// What a step may say.

@@ -191,7 +191,7 @@ def test_defining_an_app_starts_nothing(monkeypatch):
 @pytest.mark.parametrize(
     ("name", "options", "error"),
     [
-        ("shop", {"edition": 2030}, "edition: must be 2027, got 2030"),
+        ("shop", {"edition": 2030}, "edition: must be 2027 or 2028, got 2030"),
         ("shop", {"edition": "2027"}, "edition: must be 2027"),
         ("", {"edition": 2027}, "name: must not be empty"),
         ("my.shop", {"edition": 2027}, "name: must be at most 64 letters"),
@@ -201,6 +201,13 @@ def test_defining_an_app_starts_nothing(monkeypatch):
 def test_a_wrong_app_is_refused(name, options, error):
     with refused(error):
         Hive(name, **options)
+
+
+@pytest.mark.parametrize("number", [2027, 2028])
+def test_a_function_has_the_edition_of_its_app_also_after_pickling(number):
+    function = pickle.loads(pickle.dumps(Hive("shop", edition=number).task(echo)))
+    assert function.durable.edition == number
+    assert function.spec_of((), {})["retry"] == FALLBACK
 
 
 @pytest.mark.parametrize(

@@ -171,11 +171,15 @@ test("find gives the task that holds a function's key", async () => {
   await expect(client.findTask("")).rejects.toThrow("uniqueKey: must be a string of 1 to 128 bytes");
 });
 
+test.each([2027, 2028] as const)("a function has its app's edition, %i", (edition) => {
+  expect(new Hive("shop", { edition }).task("ship").app?.edition).toBe(edition);
+});
+
 test("the compiler and the app refuse a wrong name, edition or option", () => {
   const app = newApp();
   expect(() => new Hive("a.b", { edition: 2027 })).toThrow("name: must be 1 to 64 letters");
   // @ts-expect-error
-  expect(() => new Hive("shop")).toThrow("edition: must be 2027, got undefined");
+  expect(() => new Hive("shop")).toThrow("edition: must be 2027 or 2028, got undefined");
   // @ts-expect-error
   expect(() => new Hive("shop", { edition: 2030 })).toThrow("a later edition needs a newer package");
   expect(() => newApp({ client, url: server.url })).toThrow("url: cannot be combined with client");

@@ -81,6 +81,12 @@ def test_a_task_waits_for_the_commit_and_keeps_one_id(worker, heard, alias):
     assert {one.id for one in heard} == {result.id}
 
 
+def test_a_rollback_drops_the_task_under_edition_2028_too(node):
+    with override_settings(TASKS={"default": {"BACKEND": BACKEND, "OPTIONS": {"edition": 2028}}}), rolled_back():
+        tasks.fail_until.enqueue(1)
+    assert (relay(), sent()) == (0, [])
+
+
 def test_a_task_from_aenqueue_waits_too_and_has_one_attempt(worker):
     with transaction.atomic():
         result = async_to_sync(tasks.fail_until.aenqueue)(2)

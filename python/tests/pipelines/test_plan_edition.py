@@ -58,7 +58,7 @@ def post(rig, route, body):
 
 def test_a_file_cannot_name_another_edition_or_turn_strict_off(shared):
     steps = listed(a={})
-    assert ":2: edition: must be 2027, not '2030'" in refusal(shared, "edition: 2030\n" + steps)
+    assert ":2: edition: must be 2027 or 2028, not '2030'" in refusal(shared, "edition: 2030\n" + steps)
     assert "strict: cannot be false" in refusal(shared, EDITION + "strict: false\n" + steps)
     inline = listed(a={"plan": {"strict": False, "steps": [{"name": "b"}]}})
     assert "steps[0].plan.strict: cannot be false" in refusal(shared, inline + EDITION)
@@ -175,6 +175,7 @@ def test_only_a_step_that_opens_cut_output_fails(shared):
     [
         (STRICT, "", "completed"),
         (EDITION, "", "failed"),
+        ("edition: 2028\n", "", "failed"),
         (EDITION, "fails_plan: false", "completed"),
         (EDITION, "allow_failure: true", "completed"),
     ],

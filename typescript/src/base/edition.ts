@@ -1,4 +1,4 @@
-// The options that edition 2027 chooses for a task. python/src/hive_orchestration/authoring/edition.py must agree.
+// The options that the editions choose for a task. python/src/hive_orchestration/authoring/edition.py must agree.
 import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import type * as Api from "../generated/api.js";

@@ -37,8 +37,10 @@ export interface TaskConfig<Input = unknown, Result = unknown, Parsed = Input, O
   retryIf?: (error: unknown) => boolean;
 }
 
-/** How an app reaches its nodes. `Client` belongs to a higher layer. */
+/** An app's edition, and how it reaches its nodes. `Client` belongs to a higher layer. */
 export interface AppSender<Client = unknown> {
+  /** Decides on the rules that came after edition 2027. It is optional, because release 1.3.0 lacks it. */
+  readonly edition?: number;
   client(): Client;
   /** How long a submit or a message may wait for a node right now. Undefined: as long as any call of the client. */
   submitTimeoutMs(): number | undefined;

@@ -28,7 +28,7 @@ import { ADD, CLIENT, Worker, WORKER_OPTIONS, type WorkerOptions } from "./worke
 /** The options of an app: its edition, and those of its worker and its client. */
 export interface HiveOptions extends WithUnits<Omit<WorkerOptions, "name" | "tasks">>, Omit<ClientOptions, "timeout"> {
   /** The set of defaults and checks that the app is written for. A released edition never changes. */
-  edition: 2027;
+  edition: 2027 | 2028;
   /** More functions to run. Those from `task()` and `workflow()` keep their types, keys and behavior. */
   tasks?: readonly TaskRef[];
   /** The worker's `name`, which is unique in the cluster. */
@@ -54,9 +54,9 @@ function checkIdentity(name: string, edition: unknown): void {
     const problem = `must be 1 to 64 letters, digits, "-" or "_", got ${inspect(name)}`;
     throw invalid("name", problem, 'write new Hive("shop", { edition: 2027 })');
   }
-  if (edition === 2027) return;
+  if (edition === 2027 || edition === 2028) return;
   const nextStep = `write new Hive("${name}", { edition: 2027 }); a later edition needs a newer package`;
-  throw invalid("edition", `must be 2027, got ${inspect(edition)}`, nextStep);
+  throw invalid("edition", `must be 2027 or 2028, got ${inspect(edition)}`, nextStep);
 }
 
 /**
@@ -86,7 +86,7 @@ export class Hive extends Worker {
   constructor(name: string, options: HiveOptions) {
     checkArguments("new Hive", arguments, { ...takes("name", HIVE_OPTIONS), hasEdition: true });
     checkIdentity(name, options?.edition);
-    const { edition: _, workerName, submitTimeout, client, url, token, tokenFile, tls, logger, ...others } = options;
+    const { edition, workerName, submitTimeout, client, url, token, tokenFile, tls, logger, ...others } = options;
     const clientOptions = { url, token, tokenFile, tls, logger };
     const [given] = Object.entries(clientOptions).find(([, value]) => value !== undefined) ?? [];
     if (given && client) throw invalid(given, "cannot be combined with client", "pass it to new Client()");
@@ -97,6 +97,7 @@ export class Hive extends Worker {
     const timeoutMs = milliseconds(submitTimeout, "submitTimeout");
     if (timeoutMs === undefined) followCallers();
     this.#sender = {
+      edition,
       client: () => this.client,
       submitTimeoutMs: () => timeoutMs ?? (isInsideTask() ? undefined : SUBMIT_TIMEOUT_MS),
     };

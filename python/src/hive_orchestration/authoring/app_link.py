@@ -17,14 +17,18 @@ from ..messages.specs import Spec
 from ..values.codec import Codec
 from ..values.losses import check_losses
 from ..values.references import FilesAt
+from .edition import FIRST_EDITION
 from .submission import SubmitHook
 
 
 class AppLink:
-    """An app's name, and the way to its nodes. It opens nothing until :meth:`client` is used."""
+    """An app's name and edition, and the way to its nodes. It opens nothing until :meth:`client` is used."""
 
-    def __init__(self, name: str, url: str | Sequence[str] | None = None, worker: object = None) -> None:
+    def __init__(
+        self, name: str, url: str | Sequence[str] | None = None, worker: object = None, edition: int = FIRST_EDITION
+    ) -> None:
         self.name = name
+        self.edition = edition
         self.worker = worker
         """The ``Hive``; None after unpickling."""
         self.submit_hooks: list[SubmitHook] = []
@@ -46,8 +50,9 @@ class AppLink:
         return own
 
     def __reduce__(self) -> tuple[Any, ...]:
-        """Tokens are never pickled."""
-        return AppLink, (self.name, self._url)
+        """Tokens are never pickled. Edition 2027 is left out, because its cache keys hash this form."""
+        later = () if self.edition == FIRST_EDITION else (None, self.edition)
+        return AppLink, (self.name, self._url, *later)
 
     def __deepcopy__(self, _memo: object) -> AppLink:
         return self

@@ -22,8 +22,8 @@ class DurableOptions:
     on_bug: str = "fail"
     structured: bool = False
     keep_limits: bool = False
-    has_edition: bool = False
-    """Whether the function belongs to an app. This is the flag behind all errors of the edition, and is no option."""
+    edition: int = 0
+    """The edition of the function's app or Django backend, or 0 without one. It is no option."""
 
     def __post_init__(self) -> None:
         if self.on_change not in ("warn", "fail", "strict"):
@@ -35,9 +35,14 @@ class DurableOptions:
                 raise InvalidArgumentError(f"must be True or False, got {getattr(self, name)!r}", field=name)
 
     @classmethod
-    def among(cls, options: Mapping[str, Any], *, has_edition: bool = False) -> DurableOptions:
+    def among(cls, options: Mapping[str, Any], *, edition: int = 0) -> DurableOptions:
         """Picks these options from all that a decorator got."""
-        return cls(**{name: options[name] for name in DURABLE_OPTIONS & options.keys()}, has_edition=has_edition)
+        return cls(**{name: options[name] for name in DURABLE_OPTIONS & options.keys()}, edition=edition)
+
+    @cached_property
+    def has_edition(self) -> bool:
+        """Whether the rules that all editions share apply. For a later rule, compare :attr:`edition`."""
+        return self.edition != 0
 
     @cached_property
     def is_workflow(self) -> bool:

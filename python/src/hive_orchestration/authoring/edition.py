@@ -1,4 +1,4 @@
-"""Edition 2027: the values that it chooses for options, and those that it refuses. A released edition is frozen."""
+"""The values that the editions choose for options, and those that they refuse. A released edition is frozen."""
 
 from __future__ import annotations
 
@@ -14,7 +14,9 @@ from ..messages.long_keys import short_key
 from ..messages.node_warnings import shows_advice, warn_once
 from ..messages.specs import Limits, limit_uses, retention_by_outcome
 
-EDITION = 2027
+FIRST_EDITION = 2027
+EDITIONS = (FIRST_EDITION, 2028)
+EDITION = 2027  # the one that messages recommend
 
 FUNCTION_DEFAULTS: Mapping[str, Any] = {"strict": True, "submit_timeout": OutsideTasks(5.0)}
 WORKER_DEFAULTS: Mapping[str, Any] = {"check_modules": True}
@@ -36,13 +38,14 @@ _WITH_NAMED_ENTRIES = frozenset(
 _TIME_WITH_ZONE = re.compile(r":[\d.]+ ?(Z|[+-][\d:]+)$", re.IGNORECASE)
 
 
-def check_edition(edition: object) -> None:
+def check_edition(edition: object, advice: str = f'write Hive("shop", edition={EDITION})') -> None:
     """Raises InvalidArgumentError for an edition that this package does not have."""
-    if edition != EDITION:
+    if edition not in EDITIONS:
+        names = [str(one) for one in EDITIONS]
         raise InvalidArgumentError(
-            f"must be {EDITION}, got {edition!r:.200}",
+            f"must be {edition if edition in names else ' or '.join(names)}, got {edition!r:.200}",
             field="edition",
-            next_step=f'write Hive("shop", edition={EDITION}); a later edition needs a newer package',
+            next_step=f"{advice}; a later edition needs a newer package",
         )
 
 

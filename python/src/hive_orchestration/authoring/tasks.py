@@ -129,7 +129,7 @@ class TaskFunction(Generic[P, Returned, Result]):
         self.submit_timeout = checked_timeout(options.pop("submit_timeout", None), "submit_timeout")
         """In seconds; None for the default."""
         self.options, self._own_options = split_options(options)
-        self.durable = DurableOptions.among(self._own_options, has_edition=has_edition)
+        self.durable = DurableOptions.among(self._own_options, edition=self._app.edition if self._app else 0)
         self._declared = Declared(self.options if has_edition else {})
         self.declared = self._declared  # never read here, because a program may have its own attribute of this name
         self.schedule = ScheduleOptions.among(self._own_options)

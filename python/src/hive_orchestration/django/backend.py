@@ -51,7 +51,7 @@ class HiveBackend(BaseTaskBackend):
 
     def __init__(self, alias: str, params: Mapping[str, Any]) -> None:
         super().__init__(alias, params)
-        self._has_edition = "edition" in self.options
+        self._edition: int = self.options.get("edition", 0)
         try:
             _check_options(self.options)
         except (InvalidArgumentError, TypeError) as failure:
@@ -75,7 +75,7 @@ class HiveBackend(BaseTaskBackend):
     async def aenqueue(self, task: Task, args: Sequence[Any], kwargs: Mapping[str, Any]) -> TaskResult:
         """Like :meth:`enqueue`. Concurrent calls are sent in batches."""
         spec = self.spec_of(task, args, kwargs)
-        if self._has_edition and (result := await sync_to_async(self._join_transaction)(task, spec)):
+        if self._edition and (result := await sync_to_async(self._join_transaction)(task, spec)):
             return result
         handle = await self._function_of(task).submit_spec_async(spec)
         return await sync_to_async(self._enqueued)(task, spec, handle)
@@ -117,7 +117,7 @@ class HiveBackend(BaseTaskBackend):
     def _join_transaction(self, task: Task, spec: Spec) -> TaskResult | None:
         """Returns None if the task is to be sent at once."""
         is_eager = tasks.submit_hook is not None
-        if not self._has_edition or is_eager or not (aliases := atomic_aliases()):
+        if not self._edition or is_eager or not (aliases := atomic_aliases()):
             return None
         return self._announce(task, spec, defer(spec, aliases, self._function_of(task).submit_spec))
 
@@ -170,12 +170,7 @@ def _check_options(options: Mapping[str, Any]) -> None:
             hint = f"set the environment variable HIVE_{name.upper()}"
         raise InvalidArgumentError("unknown option", field=name, next_step=hint)
     if "edition" in options:
-        if options["edition"] != edition.EDITION:
-            raise InvalidArgumentError(
-                f"must be {edition.EDITION}, got {options['edition']!r:.200}",
-                field="edition",
-                next_step="write it as a number; a later edition needs a newer package",
-            )
+        edition.check_edition(options["edition"], "write it as a number")
         edition.check_options(options)
     if task_options := _task_options(options):
         TaskFunction(lambda: None, idempotency_key="never sent", **task_options).spec_of((), {})

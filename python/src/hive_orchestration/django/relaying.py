@@ -27,9 +27,9 @@ def outbox_aliases() -> list[str]:
     ]
 
 
-def has_edition(backend: object) -> bool:
-    """Whether this is a HiveBackend with an edition in its ``OPTIONS``."""
-    return bool(getattr(backend, "_has_edition", False))
+def edition_of(backend: object) -> int:
+    """The edition in a HiveBackend's ``OPTIONS``; 0 without one, and for other backends."""
+    return getattr(backend, "_edition", 0)
 
 
 def required_aliases() -> list[str]:
@@ -38,7 +38,7 @@ def required_aliases() -> list[str]:
         from .tasks_api import task_backends
     except ImportError:  # Django's tasks API is not installed, and the system check says so
         return []
-    return outbox_aliases() if any(map(has_edition, task_backends.all())) else []
+    return outbox_aliases() if any(map(edition_of, task_backends.all())) else []
 
 
 def require_rights(relay: Relay) -> None:

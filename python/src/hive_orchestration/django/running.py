@@ -21,7 +21,7 @@ from ..worker.run import STOPS, TIMED_OUT, Run
 from .connections import inner_scope
 from .declared import tasks_to_run
 from .deferred import result_id_of
-from .relaying import has_edition
+from .relaying import edition_of
 from .results import error_of, ready_result, set_fields
 from .tasks_api import Task, TaskContext, TaskResultStatus, normalize_json, signals, task_backends
 from .transactions import open_transactions, raise_if_rolled_back, roll_back_since
@@ -39,8 +39,8 @@ class DjangoFunction(TaskFunction[Any, Any, Any]):
 
         super().__init__(run_async if iscoroutinefunction(task.func) else run, task.module_path)
         self.task = task
-        if task.backend in task_backends and has_edition(task.get_backend()):
-            self.durable = dataclasses.replace(self.durable, has_edition=True)
+        if task.backend in task_backends:
+            self.durable = dataclasses.replace(self.durable, edition=edition_of(task.get_backend()))
 
     def __reduce__(self) -> tuple[Any, ...]:
         """For the worker's spawned children."""

@@ -47,7 +47,7 @@ class Hive(Worker):
         self,
         name: str,
         *,
-        edition: Literal[2027],
+        edition: Literal[2027, 2028],
         url: str | Sequence[str] | None = None,
         token: str | None = None,
         slots: int = 1,
@@ -67,7 +67,7 @@ class Hive(Worker):
             raise InvalidArgumentError("must not be empty", field="name", next_step='name the app, as in "shop"')
         check_app(name, "name")
         of_subclass = set(vars(self))
-        self._link = AppLink(name, worker=self)
+        self._link = AppLink(name, worker=self, edition=edition)
         self._start_method = options.get("start_method", START_METHOD)
         options.update(url=url, token=token, slots=slots, processes=processes, queues=queues)
         super().__init__(worker_name, **self._completed({**WORKER_DEFAULTS, **options}))
