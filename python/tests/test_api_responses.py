@@ -85,7 +85,9 @@ def test_a_heartbeat_repeats_an_attempt_that_names_no_task(api):
     assert (attempt.get("task_id"), attempt["attempt"]) == (None, 1)
 
 
-@pytest.mark.parametrize("recording", ["1.0.0-level-5", "1.0.0-level-19", "1.1.0-level-20", "1.2.0-level-21"])
+@pytest.mark.parametrize(
+    "recording", ["1.0.0-level-5", "1.0.0-level-19", "1.1.0-level-20", "1.2.0-level-21", "1.3.0-level-22"]
+)
 @pytest.mark.long
 def test_the_data_of_a_release_is_shown_as_described(recording, tmp_path):
     """Rules level 5 is that of release 0.1.0. The recorded webhooks are paused, so the node posts nothing."""

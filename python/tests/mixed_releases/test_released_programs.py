@@ -102,3 +102,9 @@ def test_a_strict_task_takes_and_returns_values_that_stamp_themselves(run_progra
 def test_a_script_without_a_terminal_gets_no_advice(run_program, program):
     # Release 1.2.0 is silent only with its own node, because its packages print the advice of a newer one.
     assert run_program("today", program) == []
+
+
+def test_an_app_of_edition_2027_sends_the_same_plan_and_so_keeps_its_cache(run_program):
+    (document,) = run_program("1.3.0", "cached_app_plan.py")
+    assert "source_hash" in document
+    assert run_program("today", "cached_app_plan.py") == [document]

@@ -36,6 +36,18 @@ void require(bool holds, const std::string& what) {
   if (!holds) throw std::runtime_error{what};
 }
 
+/// Makes the retention by outcome of a task or queue last a week, so that a node that opens the data purges nothing.
+/// Releases before 1.3.0 lack the field.
+void lengthen_retention(auto& owner) {
+  if constexpr (requires { owner.has_retention(); }) {
+    if (!owner.has_retention()) return;
+    constexpr std::int64_t week_ms = 7LL * 86'400'000;
+    owner.mutable_retention()->set_completed_ms(week_ms);
+    owner.mutable_retention()->set_failed_ms(week_ms);
+    owner.mutable_retention()->set_canceled_ms(week_ms);
+  }
+}
+
 /// A history and the log entries that made it.
 struct recording {
   test::generated_history history;
@@ -49,6 +61,8 @@ struct recording {
   }
   void apply(v1::Command command) {
     if (command.time_unix_ms() == 0) command.set_time_unix_ms(history.now_unix_ms());
+    if (command.create_task().has_spec()) lengthen_retention(*command.mutable_create_task()->mutable_spec());
+    if (command.set_queue().has_queue()) lengthen_retention(*command.mutable_set_queue()->mutable_queue());
     add_entry(command);
     history.apply(command);
   }

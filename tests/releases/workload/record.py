@@ -71,8 +71,41 @@ def leave_workflows(scene: Scene, language: str) -> dict[str, Any]:
     }
 
 
+def leave_app_runs(scene: Scene, language: str) -> dict[str, Any]:
+    """Leaves orders in and after their undo blocks, two open asks, and an entity that was canceled with its state."""
+    client = scene.node.client
+    orders = {end: client.create_task(f"{language}.order") for end in ("completed", "failed", "canceled", "undoing")}
+    for task in orders.values():
+        wait_for_entry(scene, task, "go")
+    (scene.folder / "outage").touch()
+    client.signal_task(orders["undoing"], "go", "fail")
+    wait_for_entry(scene, orders["undoing"], "refund")
+
+    buyers = []
+    for count in (2, 4):  # the entity takes the first ask, and the second waits behind it
+        buyers.append(client.create_task(f"{language}.buyer", {"count": count}))
+        wait_until("the buyer waits", lambda: client.get_task(buyers[-1]).reason == "suspended")
+    asked = client.find_task(unique_key=f"asked:{language}").id
+    wait_for_entry(scene, asked, "confirm")
+
+    canceled = fill_stock(scene, language, "canceled")
+    client.cancel_task(canceled)
+    wait_until("the entity is canceled", lambda: client.get_task(canceled).state == "canceled")
+    charged = {task: client.get_published(task, "charged") for task in orders.values()}
+    return {"orders": orders, "charged": charged, "buyers": buyers, "asked": asked, "canceled": canceled}
+
+
+def fill_stock(scene: Scene, language: str, name: str) -> str:
+    """Starts an app's entity, which restarts once and then stays in its worker's memory. Returns its task."""
+    stock = scene.node.client.keyed(f"{name}:{language}", f"{language}.stock", {})
+    task = stock.signal("add", 1).task_id
+    for count in (2, 4):
+        stock.request("add", count)
+    return task
+
+
 def scatter_labels(data: Path) -> dict[str, list[str]]:
-    """Raises a new folder to storage format 3. Returns the tasks that have some of the labels.
+    """Gives a new folder a sorted run. Returns the tasks that have some of the labels.
 
     The first batch fills a page of the label index for each label. The second adds a row to each of those pages, so its
     checkpoint writes a sorted run."""
@@ -132,7 +165,7 @@ def stop_at_gate(scene: Scene) -> str:
 
 def record(folder: Path) -> None:
     labeled = scatter_labels(folder / "data")
-    with running_scene(folder) as scene:
+    with running_scene(folder, 2027) as scene:
         functions = suspend_orders(scene, "python") | suspend_orders(scene, "typescript") | suspend_cpp(scene)
         work = {
             "functions": functions,
@@ -142,13 +175,18 @@ def record(folder: Path) -> None:
             "gated": stop_at_gate(scene),
             "workflows": {language: leave_workflows(scene, language) for language in LANGUAGES},
             "labeled": labeled,
+            "merged": [scene.relay_row(key) for key in ("first", "second")],
+            "apps": {language: leave_app_runs(scene, language) for language in LANGUAGES},
+            "kept": {language: fill_stock(scene, language, "kept") for language in LANGUAGES},
         }
         scene.run("debug", "check")
     with Server(data_dir=folder / "data") as node:  # without workers, these messages stay pending
         for language in LANGUAGES:
             node.client.signal_task(None, "deposit", 8, unique_key=f"account:{language}")
-    if (found := storage_format(folder / "data")) != 3:
-        sys.exit(f"the folder has storage format {found}; scatter_labels() must write a sorted run")
+    if (found := storage_format(folder / "data")) != 4:
+        sys.exit(f"the folder has storage format {found}, which is not the newest")
+    if b"sorted_run" not in subprocess.check_output(["mdb_dump", "-l", folder / "data"]):
+        sys.exit("scatter_labels() must write a sorted run")
     (folder / "work.json").write_text(json.dumps(work, indent=1))
 
 

@@ -9,7 +9,7 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
-from hive_orchestration import EventBus, StreamView, TaskEvent
+from hive_orchestration import EventBus, FailedPreconditionError, StreamView, TaskEvent
 from hive_orchestration.testing import Server, find_program
 from scene import CHECKOUT, LANGUAGES, PATIENCE_S, STEP_RECORD, running_scene, wait_until
 
@@ -17,6 +17,8 @@ RELEASES = Path(__file__).parents[1]
 LISTED = [line.split() for line in (RELEASES / "releases.txt").read_text().splitlines() if not line.startswith("#")]
 WITH_JOURNALS = [version for version, *_, level in LISTED if int(level) >= 20]
 WITH_WORKFLOWS = [version for version, *_, level in LISTED if int(level) >= 21]
+WITH_APPS = [version for version, *_, level in LISTED if int(level) >= 22]
+EDITIONS = (2027, 2028)
 
 
 def unpack(archive, folder):
@@ -34,16 +36,22 @@ def release(request):
     return request.param
 
 
+@pytest.fixture
+def edition(release):
+    """The edition of the apps that continue the work. They began it with 2027."""
+    return 2027 if release in WITH_APPS else None
+
+
 @pytest.fixture(scope="module")
 def scene_of(tmp_path_factory):
-    """Starts one scene for each release, at its first use."""
+    """Starts one scene for each release and edition, at its first use."""
     with ExitStack() as stack:
 
         @functools.cache
-        def start(release):
+        def start(release, edition):
             folder = tmp_path_factory.mktemp("release")
             prepare_workload(release, folder)
-            running = stack.enter_context(running_scene(folder))
+            running = stack.enter_context(running_scene(folder, edition))
             stack.callback(running.run, "file", "check")
             stack.callback(running.run, "debug", "check")
             return running
@@ -52,8 +60,8 @@ def scene_of(tmp_path_factory):
 
 
 @pytest.fixture
-def scene(scene_of, release):
-    return scene_of(release)
+def scene(scene_of, release, edition):
+    return scene_of(release, edition)
 
 
 @pytest.fixture
@@ -147,6 +155,64 @@ def test_a_stream_continues_behind_its_recorded_items(scene, work, language):
         view.add(item)
     assert view.values == ["once", "more"]
     assert (client.get_task(left["story"]).state, scene.steps_run(left["story"])) == ("completed", ["more"])
+
+
+@pytest.mark.parametrize("release", WITH_APPS)
+@pytest.mark.parametrize("edition", EDITIONS)
+@pytest.mark.parametrize("language", LANGUAGES)
+def test_open_undo_blocks_are_undone_only_by_a_failure_or_a_cancel(scene, work, language):
+    left, client = work["apps"][language], scene.node.client
+    orders = left["orders"]
+    scene.run("task", "retry", "--parked", "--type", f"{language}.order")
+    client.signal_task(orders["completed"], "go", "ship")
+    client.signal_task(orders["failed"], "go", "fail")
+    client.cancel_task(orders["canceled"])
+
+    assert scene.result(orders["completed"]) == left["charged"][orders["completed"]]
+    assert scene.steps_run(orders["completed"]) == ["ship"]
+    for name, state, earlier in (
+        ("failed", "failed", ["release"]),
+        ("canceled", "canceled", ["release"]),
+        ("undoing", "failed", []),
+    ):
+        payment = left["charged"][orders[name]][0]
+        assert client.get_task(orders[name], wait=PATIENCE_S).state == state
+        assert scene.steps_run(orders[name]) == [*earlier, f"refund-{payment}"]
+
+
+@pytest.mark.parametrize("release", WITH_APPS)
+@pytest.mark.parametrize("edition", EDITIONS)
+@pytest.mark.parametrize("language", LANGUAGES)
+def test_open_asks_are_handled_once_and_get_their_replies(scene, work, language):
+    left = work["apps"][language]
+    for _ in left["buyers"]:
+        scene.node.client.signal_task(left["asked"], "confirm", "yes")
+    assert [scene.result(buyer) for buyer in left["buyers"]] == [2, 2 + 4]
+    stock = scene.node.client.keyed(f"asked:{language}", f"{language}.stock", {})
+    assert stock.request("add", 8, timeout=PATIENCE_S) == 2 + 4 + 8
+    assert scene.steps_run(left["asked"]) == ["add-4", "add-8"]
+
+
+@pytest.mark.parametrize("release", WITH_APPS)
+@pytest.mark.parametrize("edition", EDITIONS)
+@pytest.mark.parametrize("language", LANGUAGES)
+def test_an_entity_that_was_in_memory_or_canceled_has_kept_its_state(scene, work, language):
+    client = scene.node.client
+    tasks = {"kept": work["kept"][language], "canceled": work["apps"][language]["canceled"]}
+    stocks = {name: client.keyed(f"{name}:{language}", f"{language}.stock", {}) for name in tasks}
+    with pytest.raises(FailedPreconditionError):
+        stocks["canceled"].signal("add", 16)
+    client.retry_task(tasks["canceled"])
+    for name, stock in stocks.items():
+        assert stock.request("add", 8, timeout=PATIENCE_S) == 1 + 2 + 4 + 8
+        assert scene.steps_run(tasks[name]) == ["add-8"]
+
+
+@pytest.mark.parametrize("release", WITH_APPS)
+def test_a_merged_outbox_row_still_leads_to_its_task_after_that_has_ended(scene, work):
+    holder, merged = work["merged"]
+    scene.run("task", "cancel", holder)
+    assert scene.relay_row("second") == merged == holder
 
 
 @pytest.mark.parametrize("release", WITH_WORKFLOWS)

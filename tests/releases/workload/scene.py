@@ -6,6 +6,7 @@ import shutil
 import subprocess
 import sys
 import time
+import urllib.request
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
@@ -57,15 +58,28 @@ class Scene:
         self.run("task", "wait", task)
         return json.loads(self.run("task", "result", task))
 
+    def relay_row(self, key: str) -> str:
+        """Creates a task as an app's outbox does, always with the same unique key. Returns its id."""
+        spec = {"type": "merged", "idempotency_key": key, "unique": {"key": "merged"}, "keeps_merged_key": True}
+        body, headers = json.dumps(spec).encode(), {"Content-Type": "application/json"}
+        request = urllib.request.Request(f"{self.node.url}/api/v1/tasks", body, headers)
+        with urllib.request.urlopen(request, timeout=PATIENCE_S) as response:
+            return str(json.load(response)["task_id"])
+
     def steps_run(self, task: str) -> list[str]:
         """The steps of a function whose bodies have run in this scene."""
         lines = [line.split() for line in (self.folder / STEP_RECORD).read_text().splitlines()]
         return [words[3] for words in lines if words[:2] == ["ran", task]]
 
-    def worker_commands(self) -> list[list[str | Path]]:
+    def worker_commands(self, edition: int | None) -> list[list[str | Path]]:
         (self.folder / "node_modules").mkdir()
         (self.folder / "node_modules/hive-orchestration").symlink_to(CHECKOUT / "typescript")
+        apps: list[list[str | Path]] = [
+            [sys.executable, "-B", HERE / "app.py", "python-app", str(edition)],
+            ["node", shutil.copy(HERE / "app.mjs", self.folder), "typescript-app", str(edition)],
+        ]
         return [
+            *(apps if edition else []),
             [self.programs / "hive-worker", "--name", "processes", "--slots", "4"],
             [self.programs.parent / "tests/hive_test_worker", "cpp", "4"],
             [sys.executable, "-B", HERE / "functions.py", "python"],
@@ -76,11 +90,11 @@ class Scene:
 
 
 @contextmanager
-def running_scene(folder: Path) -> Iterator[Scene]:
-    """Runs a node on FOLDER/data, and its workers. Leaving the block kills them all."""
+def running_scene(folder: Path, edition: int | None = None) -> Iterator[Scene]:
+    """Runs a node on FOLDER/data, and its workers; with an edition, also the apps. Leaving the block kills them all."""
     with Server(environment=LONGEST_RETENTION, data_dir=folder / "data") as node, ExitStack() as workers:
         scene = Scene(node, folder)
-        for command in scene.worker_commands():
+        for command in scene.worker_commands(edition):
             worker = workers.enter_context(subprocess.Popen(command, env=scene.environment, cwd=folder))
             workers.callback(worker.kill)
         yield scene
