@@ -23,6 +23,10 @@ class Release:
     def has_workflows(self) -> bool:
         return self.rules_level >= 21
 
+    @property
+    def has_apps(self) -> bool:
+        return self.rules_level >= 22
+
 
 def read_releases() -> dict[str, Release]:
     lines = (ROOT / "tests/releases/releases.txt").read_text(encoding="utf-8").splitlines()

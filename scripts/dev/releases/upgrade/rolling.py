@@ -9,7 +9,7 @@ from .files import check_file_operations
 from .load import Load
 from .releases import ROOT, Release, export
 from .suspended import SuspendedWork, start_python_worker
-from .workflows import HeldWorkflows
+from .workflows import HeldApp, HeldWorkflows
 
 COMPARISON_INTERVAL = 256  # members compare their states after every so many log entries
 FINAL_STATES = {"completed", "failed", "canceled", "skipped"}
@@ -171,6 +171,7 @@ def upgrade_under_load(cluster: Cluster, release: Release) -> None:
     if release.has_journals_and_files:
         load.suspended = suspend_work(cluster, release)
     workflows = HeldWorkflows(cluster) if release.has_workflows else None
+    app = HeldApp(cluster) if release.has_apps else None
     load.start()
     try:
         run_load(cluster, load, "all nodes are old")
@@ -194,8 +195,9 @@ def upgrade_under_load(cluster: Cluster, release: Release) -> None:
         run_load(cluster, load, "all nodes are new")
         hand_over(cluster, status(cluster)["leader_id"] % len(NODES) + 1)
         run_load(cluster, load, "all nodes are new")
-        if workflows:
-            workflows.finish()
+        for held in (workflows, app):
+            if held:
+                held.finish()
         finish(cluster, load)
     finally:
         load.cancel()

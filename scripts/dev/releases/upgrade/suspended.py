@@ -31,11 +31,13 @@ class Plan:
     attachment: str  # the hash of the uploaded file, whose local copy is named like the key
 
 
-def start_python_worker(cluster: Cluster, name: str, checkout: pathlib.Path, program: str = "functions.py") -> None:
+def start_python_worker(
+    cluster: Cluster, name: str, checkout: pathlib.Path, program: str = "functions.py", *arguments: str
+) -> None:
     """The worker runs the Python package of that checkout."""
     python = subprocess.check_output([ROOT / "scripts/dev/suites/test-python", "--path"], text=True).strip()
     package = {"PYTHONPATH": str(checkout / "python/src")}
-    cluster.spawn(name, pathlib.Path(python), "-B", str(WORKLOAD / program), name, environment=package)
+    cluster.spawn(name, pathlib.Path(python), "-B", str(WORKLOAD / program), name, *arguments, environment=package)
 
 
 def steps_run(cluster: Cluster, task: str) -> list[str]:

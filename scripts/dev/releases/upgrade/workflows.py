@@ -1,4 +1,4 @@
-"""A suspended and a parked workflow, which the release's package begins and today's finishes after the upgrade."""
+"""Workflows that the release's package begins and today's finishes after the upgrade."""
 
 from .cluster import CheckError, Cluster, report
 from .releases import ROOT
@@ -45,3 +45,36 @@ class HeldWorkflows:
             if (result, steps) != ([flight, hotel, -flight, "go"], ["flight", "hotel", "taxi"]):
                 raise CheckError(f"{task} had booked {flight} and {hotel}, but has run {steps} and returned {result}")
         report("a suspended and a parked workflow from before the upgrade repeated no step")
+
+
+class HeldApp:
+    """An order that waits inside two undo blocks, and a buyer with an open ask."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        """The release's package must be in the cluster's folder."""
+        self._cluster = cluster
+        start_python_worker(cluster, "old-app", cluster.folder, "app.py", "2027")
+        self._order = self._suspend("order", "{}")
+        self._buyer = self._suspend("buyer", '{"count": 2}')
+
+    def _suspend(self, name: str, payload: str) -> str:
+        created = self._cluster.ask("task", "create", "--type", f"python.{name}", "--key", name, "--payload", payload)
+        _wait_for(self._cluster, created["task_id"], "reason", "suspended")
+        return str(created["task_id"])
+
+    def finish(self) -> None:
+        """Has today's package reply to the ask, and undo the order."""
+        cluster = self._cluster
+        cluster.stop("old-app")
+        start_python_worker(cluster, "new-app", ROOT, "app.py", "2027")
+        (stock,) = cluster.ask("task", "list", "--type", "python.stock")["tasks"]
+        cluster.ask("task", "signal", "--idempotency-key", "once", stock["id"], "confirm")
+        _wait_for(cluster, self._buyer, "state", "completed")
+        for task in (self._order, stock["id"]):
+            cluster.ask("task", "cancel", task)
+            _wait_for(cluster, task, "state", "canceled")
+        reply = cluster.ask("task", "result", self._buyer)
+        steps = [step.partition("-")[0] for step in steps_run(cluster, self._order)]
+        if (reply, steps) != (2, ["offer", "charge", "reserve", "release", "refund"]):
+            raise CheckError(f"the buyer has got {reply}, and the order has run {steps}")
+        report("an ask from before the upgrade got its reply, and open undo blocks were undone")
