@@ -46,8 +46,11 @@ TEST_CASE("random plans end as the documentation says, whatever happens to them"
 
 TEST_CASE("conditions, waits and arrays write at each level what they always did") {
   // If one differs: CONTRIBUTING.md, "Changing a rule".
-  const std::map<std::uint32_t, std::uint64_t> known{
-      {19, 0xb436f5ac73a37f21}, {20, 0x9868fd59b676c97b}, {21, 0xabc1f89600d942ee}, {22, 0x35f46d7f7aca953d}};
+  const std::map<std::uint32_t, std::uint64_t> known{{19, 0xb436f5ac73a37f21},
+                                                     {20, 0x9868fd59b676c97b},
+                                                     {21, 0xabc1f89600d942ee},
+                                                     {22, 0x35f46d7f7aca953d},
+                                                     {23, 0x35f46d7f7aca953d}};
   for (std::uint32_t level = core::level_19; level <= core::rules_level_max; ++level) {
     std::uint64_t sum = 0;
     for (std::uint64_t seed = 1; seed <= 300; ++seed) {
