@@ -30,7 +30,7 @@ def undoing(scene, wait, **options):
             raise
 
     scene.work(kill_grace=0)
-    return function.submit()
+    return function.with_options(client=scene.client).submit()
 
 
 def check_undone(scene, handle, state="canceled"):
@@ -143,7 +143,7 @@ def test_a_cancel_closes_all_that_the_function_asks_for_before_it_meets_the_canc
 def test_a_total_timeout_lets_the_function_undo_things(tmp_path):
     with Server(skip_time=True) as server, ExitStack() as stack:
         scene = Scene(server, "async", tmp_path, stack)
-        check_undone(scene, undoing(scene, WAITS["sleep"], total_timeout=HOUR / 2, client=server.client), "failed")
+        check_undone(scene, undoing(scene, WAITS["sleep"], total_timeout=HOUR / 2), "failed")
 
 
 @only_plain
