@@ -106,11 +106,11 @@ scenarios:
             - *pause
             - {cancel: branch}
             - await: branch
-            - note: continued
+            # In a step, because asyncio turns a suspension into the cancel that is due in the branch.
+            - step: {name: after, actions: [{note: continued}]}
       - expect: {reason: suspended, children: [blocked]}
       - *go
-      - expect: {children: [running], journal: [signal go completed]}
-      - allow_ms: 200
+      - expect: {reason: suspended, children: [running], journal: [signal go completed]}
       - check: {notes: []}
       - open: end
       - expect: {state: completed, notes: [continued]}
