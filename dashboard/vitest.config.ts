@@ -13,6 +13,7 @@ export default mergeConfig(page, {
     isolate: false, // a process for each file would load Playwright each time
     testTimeout: 120_000,
     hookTimeout: 120_000,
+    expect: { poll: { timeout: 60_000 } },
     minWorkers: 3, // without isolation, Vitest fails at its end if it is just closing an idle worker
     maxWorkers: 3,
   },

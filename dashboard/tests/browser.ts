@@ -25,6 +25,7 @@ async function serveBuild(page: Page, folder: string) {
 /** A page that remembers what went wrong in it: errors of scripts, and what its own policy forbade. */
 export async function open(browser: Browser, url: string, options: Parameters<Browser["newPage"]>[0] = {}): Promise<{ page: Page; faults: string[] }> {
   const page = await browser.newPage({ viewport: { width: 1280, height: 900 }, ...options });
+  page.setDefaultTimeout(60_000); // after a slow response, a view waits 20 times as long before it reads again
   const faults: string[] = [];
   page.on("pageerror", (fault) => faults.push(String(fault)));
   page.on("console", (line) => {

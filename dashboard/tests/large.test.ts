@@ -19,7 +19,7 @@ test("a plan of very many steps can be looked at while it runs", async () => {
   const steps = Array.from({ length: count }, (_, at) => ({ name: `part-${at}`, needs: at < 100 ? [] : [`part-${at - 100}`], ...(at % 100 === 99 ? { wait: { is_approval: true } } : {}) }));
   const { plan_id } = await system.node.api<{ plan_id: string }>("POST", "/plans", { document: { name: "large", steps } });
   const { page, faults } = await open(browser, `${system.node.http}/plans/${plan_id}`);
-  await page.getByText("Similar steps are grouped").waitFor({ timeout: 60_000 });
+  await page.getByText("Similar steps are grouped").waitFor();
   const boxes = await page.locator(".node").count();
   expect(boxes).toBeGreaterThan(0);
   expect(boxes).toBeLessThanOrEqual(500);
@@ -32,7 +32,7 @@ test("a plan of very many steps can be looked at while it runs", async () => {
   await page.getByRole("heading", { name: `part-${count - 1}` }).waitFor();
   // Only what is in view is in the document, however long the list is.
   await page.goto(`${system.node.http}/plans/${plan_id}?tab=steps`);
-  await page.getByRole("table").waitFor({ timeout: 60_000 });
+  await page.getByRole("table").waitFor();
   expect(await page.getByRole("table").getAttribute("aria-rowcount")).toBe(String(count + 1));
   expect(await page.getByRole("row").count()).toBeLessThan(100);
   expect(faults).toEqual([]);

@@ -24,7 +24,7 @@ afterAll(async () => {
 const run = async (script: string, max_attempts = 1) => (await system.node.api<{ task_id: string }>("POST", "/tasks", { type: "process", payload: { script }, retry: { max_attempts, backoff_initial_ms: 1 } })).task_id;
 const ended = (id: string) => system.node.api("GET", `/tasks/${id}?wait=100s`);
 const show = (id: string) => open(browser, `${system.node.http}/tasks/${id}`);
-const showsLines = (page: Page, lines: string[]) => expect.poll(async () => (await page.locator(".line").allTextContents()).map((one) => one.trimEnd()).sort(), { timeout: 30_000 }).toEqual(lines.toSorted());
+const showsLines = (page: Page, lines: string[]) => expect.poll(async () => (await page.locator(".line").allTextContents()).map((one) => one.trimEnd()).sort()).toEqual(lines.toSorted());
 
 /** Waits until the element is within the scrolled part of the log. */
 const inView = (page: Page, selector: string, text: string) =>
@@ -128,7 +128,7 @@ test("of a large log the end comes first, the rest on request, and only a window
       log.scrollTop += count * (log.querySelector(".line")?.getBoundingClientRect().height ?? 0);
       for (let frame = 0; frame < 2; ++frame) await new Promise(requestAnimationFrame);
     }, lines);
-    await until("the scrolled lines", async () => Math.abs((await topLine()) - before - lines) <= 1, 5_000);
+    await until("the scrolled lines", async () => Math.abs((await topLine()) - before - lines) <= 1);
   }
   expect(await page.locator(".line").count()).toBeLessThan(1_000);
   await page.getByRole("button", { name: "Top", exact: true }).click();

@@ -31,12 +31,12 @@ const key = (kind: string, name: string, count = 1) => ({ kind, name, count });
 const emit = (name: string, values: unknown[], first_index = 0, try_number = 1) => ({ emit: { step: key("step", name), values, first_index, try_number } });
 const publish = (published: Record<string, unknown>) => ({ record: {}, journal: { published: Object.entries(published).map(([name, value]) => ({ name, value })) } });
 const texts = () => page.locator(".stream pre").allTextContents();
-const shows = (...wanted: string[]) => expect.poll(texts, { timeout: 30_000 }).toEqual(wanted);
+const shows = (...wanted: string[]) => expect.poll(texts).toEqual(wanted);
 const picture = (name: string) => process.env.HIVE_SCREENSHOTS && checkLooks(page, name);
 
 /** Plays a worker that starts the next attempt of this type. Returns a function that sends its reports. */
 async function startAttempt(type: string) {
-  const { session_id } = await post<{ session_id: string }>("/sessions", { name: type, slots: 1, task_types: [type], journal_level: 21, grace_ms: 300_000 });
+  const { session_id } = await post<{ session_id: string }>("/sessions", { name: type, slots: 1, task_types: [type], journal_level: 21 });
   const [{ task_id, attempt }] = (await post<{ tasks: { task_id: string; attempt: number }[] }>(`/sessions/${session_id}/claim?wait=20s`, { running: [] })).tasks;
   const report = async (...reports: object[]) => {
     const body = JSON.stringify({ reports: reports.map((one) => ({ task_id, attempt, ...one })) }).replaceAll('"EXACT"', exact);
@@ -71,7 +71,7 @@ test("a stream and published state appear as text, grow, lose a retracted try, a
   const found = `${exact}\n{"found":2}\n`;
   await shows(found, "A wrong answer");
   const values = () => page.locator(".published pre").allTextContents();
-  await expect.poll(values, { timeout: 30_000 }).toEqual(["<b>thinking</b>", '{\n  "b": 1.50,\n  "1": 12345678901234567890\n}']);
+  await expect.poll(values).toEqual(["<b>thinking</b>", '{\n  "b": 1.50,\n  "1": 12345678901234567890\n}']);
 
   await report(emit("answer", ["Use <b>", "bold</b>"], 0, 2));
   await shows(found, "Use <b>bold</b>");
@@ -82,7 +82,7 @@ test("a stream and published state appear as text, grow, lose a retracted try, a
   await page.getByText("The node is not responding.").first().waitFor();
   await page.context().setOffline(false);
   await shows(found, "Use <b>bold</b> text");
-  await expect.poll(values, { timeout: 30_000 }).toEqual(["writing"]);
+  await expect.poll(values).toEqual(["writing"]);
   await checkLooks(page, "stream");
   await page.getByRole("button", { name: "Show 30,002 characters" }).click();
   await expect.poll(values).toEqual(["x".repeat(30_000), "writing"]);

@@ -9,7 +9,7 @@ import { reservePort } from "../../typescript/src/base/ports";
 const hived = resolve(process.env.HIVED ?? "../build/bin/hived");
 export const programs = dirname(hived);
 
-export async function until<T>(what: string, look: () => Promise<T | undefined | false | null> | T | undefined | false | null, ms = 30_000): Promise<T> {
+export async function until<T>(what: string, look: () => Promise<T | undefined | false | null> | T | undefined | false | null, ms = 60_000): Promise<T> {
   const end = Date.now() + ms;
   for (;;) {
     const found = await look();
@@ -20,6 +20,9 @@ export async function until<T>(what: string, look: () => Promise<T | undefined |
 }
 
 const freePort = async () => (await reservePort()).port;
+
+// The long timeouts keep a busy machine from losing a worker or changing the leader. Most workers that tests play send no heartbeats.
+const settings = ["webhooks.allow_private_addresses=true", "workers.grace_ms=600000", "cluster.election_ms=2000"];
 
 export class Node {
   process!: ChildProcess;
@@ -37,7 +40,7 @@ export class Node {
     if (!this.options.includes("--http-listen")) this.options.push("--http-listen", `127.0.0.1:${await freePort()}`);
     const ports = join(this.folder, "ports.json");
     rmSync(ports, { force: true });
-    this.process = spawn(hived, ["--data-dir", this.folder, "--metrics-listen", "127.0.0.1:0", "--set", "webhooks.allow_private_addresses=true", ...this.options], { stdio: ["ignore", "pipe", "pipe"] });
+    this.process = spawn(hived, ["--data-dir", this.folder, "--metrics-listen", "127.0.0.1:0", ...settings.flatMap((one) => ["--set", one]), ...this.options], { stdio: ["ignore", "pipe", "pipe"] });
     const keep = (piece: Buffer) => (this.log = (this.log + piece).slice(-5_000));
     this.process.stdout!.on("data", keep);
     this.process.stderr!.on("data", keep);

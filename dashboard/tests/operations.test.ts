@@ -158,13 +158,13 @@ test("a grid of many steps takes one request, draws only what is in view, and wo
   expect(await page.locator(".run-grid tbody tr").count()).toBeLessThan(40);
   for (let turn = 1; turn <= 10; ++turn) {
     await page.keyboard.press("PageDown");
-    await until(`step ${turn * 20}`, async () => (await page.locator(".run-grid tr:focus-within").getAttribute("data-row")) === String(turn * 20), 5_000);
+    await until(`step ${turn * 20}`, async () => (await page.locator(".run-grid tr:focus-within").getAttribute("data-row")) === String(turn * 20));
   }
   await page.keyboard.press("Home");
-  await until("the oldest run", async () => (await page.locator(".run-grid a:focus").getAttribute("data-column")) === "0", 5_000);
+  await until("the oldest run", async () => (await page.locator(".run-grid a:focus").getAttribute("data-column")) === "0");
   expect(await page.locator(".run-grid figcaption").textContent()).toBe(await focused());
   await page.getByLabel("Filter steps").fill("PART-177");
-  await until("one step", async () => (await page.locator(".run-grid tbody th").allTextContents()).join() === "part-177", 5_000);
+  await until("one step", async () => (await page.locator(".run-grid tbody th").allTextContents()).join() === "part-177");
   await page.getByLabel("Only steps with failures").check();
   await page.locator(".run-grid tbody tr").waitFor({ state: "detached" });
 });

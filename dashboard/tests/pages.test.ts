@@ -233,14 +233,12 @@ test("events come by themselves, pass the filter, and wait while the list is pau
   const { page } = await show("/events?name=task.created&task_type=ping");
   await page.getByText("No recent events match the filter").waitFor();
   const create = () => system.node.api("POST", "/tasks", { type: "ping" });
-  await until("the first event", async () => {
-    await create(); // the stream may not have begun yet
-    return page.getByRole("row").count().then((rows) => rows > 1);
-  });
+  await create();
+  await page.getByRole("row").nth(1).waitFor();
   await page.getByRole("button", { name: "Pause" }).click();
   const shown = await page.getByRole("table").getAttribute("aria-rowcount");
   await create();
-  await page.getByText(/[1-9] new event/).waitFor();
+  await page.getByText("1 new event").waitFor();
   expect(await page.getByRole("table").getAttribute("aria-rowcount")).toBe(shown);
   await page.getByRole("button", { name: "Resume" }).click();
   await until("the paused one", async () => (await page.getByRole("table").getAttribute("aria-rowcount")) !== shown);

@@ -85,7 +85,7 @@ afterAll(async () => {
 test("a step opens beside the graph with its log, result, files, attempts and resources", async () => {
   const { page, faults } = await show();
   const panel = panelOf(page);
-  await expect.poll(() => page.getByRole("region", { name: "Parameters" }).locator("code").allTextContents(), { timeout: 30_000 }).toEqual(['currency = "EURO"', "days = 7"]);
+  await expect.poll(() => page.getByRole("region", { name: "Parameters" }).locator("code").allTextContents()).toEqual(['currency = "EURO"', "days = 7"]);
   await boxOf(page, "fetch").click();
   await panel.locator(".line", { hasText: "fetched" }).waitFor();
   expect(new URL(page.url()).search).toBe("?step=fetch");
@@ -125,7 +125,7 @@ test("the panel works by keyboard, and leaves its step in view on a phone", asyn
   await page.getByRole("dialog").waitFor({ state: "hidden" });
   expect(page.url()).toContain("step=convert");
   await page.keyboard.press("Escape");
-  await expect.poll(focused, { timeout: 30_000 }).toMatch(/^convert: failed/);
+  await expect.poll(focused).toMatch(/^convert: failed/);
   expect(await panelOf(page).count()).toBe(0);
   await page.close();
 });

@@ -26,7 +26,7 @@ const create = async (spec: object) => (await api<{ task_id: string }>("POST", "
 
 /** Fails one attempt of each queued task of a type, with a backoff that outlasts the test. */
 async function failQueued(type: string): Promise<void> {
-  const { session_id } = await api<{ session_id: string }>("POST", "/sessions", { name: type, slots: 1, task_types: [type], grace_ms: 600_000 });
+  const { session_id } = await api<{ session_id: string }>("POST", "/sessions", { name: type, slots: 1, task_types: [type] });
   while ((await api<TaskList>("GET", `/tasks?type=${type}&state=queued,leased`)).tasks.length > 0) {
     const [{ task_id, attempt }] = (await api<{ tasks: { task_id: string; attempt: number }[] }>("POST", `/sessions/${session_id}/claim?wait=20s`, { running: [] })).tasks;
     const reports = [{ started: {} }, { failed: { message, is_retryable: true, retry_after_ms: hourMs } }];
@@ -87,7 +87,7 @@ test("tasks that wait for a retry need attention, and only they are run now", as
 
 test("a run in the backoff of a step is retrying, and can be run now", async () => {
   const task_id = await create({ type: "order" });
-  const { session_id } = await api<{ session_id: string }>("POST", "/sessions", { name: "order", slots: 1, task_types: ["order"], grace_ms: 600_000 });
+  const { session_id } = await api<{ session_id: string }>("POST", "/sessions", { name: "order", slots: 1, task_types: ["order"] });
   await api("POST", `/sessions/${session_id}/claim?wait=20s`, {});
   const key = { kind: "step", name: "charge", count: 1 };
   const reports = [{ record: { key, step: { outcome: "failed", message, is_retryable: true, retry_after_ms: hourMs } } }, { suspended: { awaited: [key] } }];

@@ -33,7 +33,7 @@ const park = { parked: { message: bug } };
 
 /** Registers a worker. The returned function plays one attempt of the next task of that type. */
 async function register(type: string, version?: string, spec: object = {}) {
-  const { session_id } = await api<{ session_id: string }>("POST", "/sessions", { name: `${type}-${version ?? "any"}`, slots: 1, task_types: [type], journal_level: 21, version, grace_ms: 600_000, ...spec });
+  const { session_id } = await api<{ session_id: string }>("POST", "/sessions", { name: `${type}-${version ?? "any"}`, slots: 1, task_types: [type], journal_level: 21, version, ...spec });
   return async (...reports: object[]) => {
     const [{ task_id, attempt }] = (await api<{ tasks: { task_id: string; attempt: number }[] }>("POST", `/sessions/${session_id}/claim?wait=20s`, { running: [] })).tasks;
     const { items } = await api<{ items: { status?: object }[] }>("POST", `/sessions/${session_id}/reports`, { reports: [{ started: {} }, ...reports].map((one) => ({ task_id, attempt, ...one })) });

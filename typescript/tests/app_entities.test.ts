@@ -326,7 +326,6 @@ describe("blocks around serve", () => {
     await run.signal("add");
     expect(await bugOf(run)).toContain("calls the step close at a restart");
     isFixed = true;
-    await run.retry();
     expect(await run.request("add")).toBe(2);
     await run.waitUntilAsked("add");
     expect(notes).toEqual([]);

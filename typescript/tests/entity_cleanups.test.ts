@@ -45,7 +45,6 @@ test("an entity that times out while parked cleans up after the fix", async () =
   await reaches(run, "parked");
   expect(cleanup.runs).toBe(0);
   cleanup.isFixed = true;
-  await run.retry();
   const { status } = await run.ended();
   expect([status.reason, cleanup.runs]).toEqual(["total_timeout", 1]);
 });
@@ -59,7 +58,6 @@ longTest("a failover neither runs the cleanup nor loses it", async () => {
   await run.signal("count");
   expect(await bugOf(run)).toContain("calls the step close at a restart");
   cleanup.isFixed = true;
-  await run.retry();
   expect([await run.request("count"), cleanup.runs]).toEqual([3, 0]);
   await run.cancel();
   await reaches(run, "canceled");

@@ -242,7 +242,7 @@ async function loseTask(at: "tasks" | "result") {
   const [attempts, warnings]: [number[], string[]] = [[], []];
   const noted = task("noted", (_, ctx) => void attempts.push(ctx.attempt));
   const client = new Client({ url: proxy.url, token: "", logger: { warn: (line) => warnings.push(line) } });
-  await work([noted], { client, grace: 300 });
+  await work([noted], { client, grace: "2s" });
   const handle = await node.client.submit(noted);
   const lost = await proxy.attempt;
   await reaches(handle, "queued");
@@ -269,8 +269,8 @@ test("a blocked event loop does not stop the heartbeat", async () => {
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
     return ctx.attempt;
   });
-  await work([block], { client, grace: "1s" });
-  expect(await (await client.submit(block, 2500)).result()).toBe(1);
+  await work([block], { client, grace: "2s" });
+  expect(await (await client.submit(block, 5000)).result()).toBe(1);
 });
 
 test("TLS works with a client certificate or a token, and an unknown CA fails at once", async () => {

@@ -76,12 +76,14 @@ test("a client and a worker go on with the renewed JWT of their file", async () 
   const [first, tokenFile] = [jwtFor(4), join(folder, "token")];
   writeFileSync(tokenFile, first);
   const client = new Client({ url, tokenFile });
-  await work([double], { client });
-  const waiting = (await client.submit(double, 1, { delay: "1h" })).result();
-  writeFileSync(tokenFile, jwtFor(600));
+  const submitted = work([double], { client }).then(() => client.submit(double, 1, { delay: "1h" }));
+  const waiting = submitted.then((handle) => handle.result());
   const expired = new Client({ url, token: first });
   const refusal = () => expired.request("GET", "/whoami").catch((error) => error.code);
-  await expect.poll(refusal, { timeout: 20_000 }).toBe("permission_denied");
+  const expiry = Promise.resolve(expect.poll(refusal).toBe("permission_denied"));
+  await Promise.race([submitted, expiry]); // on a slow machine, the first token expires before the worker has started
+  writeFileSync(tokenFile, jwtFor(600));
+  await Promise.all([submitted, expiry]);
   for await (const { id } of client.listTasks()) await client.handle(id).move({ delay: 0 });
   expect(await waiting).toBe(2);
 });
@@ -146,10 +148,16 @@ test.for([
 test("only a transfer waits for the token that replaces a revoked one", async () => {
   const body = { name: randomUUID(), role: "submitter" };
   const tokenFile = join(temporaryFolder(), "token");
-  writeFileSync(tokenFile, (await admin.request<Api.CreateTokenResponse>("POST", "/tokens", { body })).secret ?? "");
-  const client = new Client({ url: server.url, tokenFile, timeout: "300ms" });
+  const renew = async () =>
+    writeFileSync(tokenFile, (await admin.request<Api.CreateTokenResponse>("POST", "/tokens", { body })).secret ?? "");
+  await renew();
+  const warnings: string[] = [];
+  const client = new Client({ url: server.url, tokenFile, logger: { warn: (text) => warnings.push(text) } });
   await client.request("GET", "/whoami");
   await admin.request("DELETE", `/tokens/${body.name}`);
   await expect(client.request("POST", "/queues/files/pause")).rejects.toMatchObject({ code: "permission_denied" });
-  await expect(client.request("GET", "/tasks/1/inputs")).rejects.toThrow("renew the file");
+  const transfer = client.request("GET", "/tasks/task-0zzzzzzzzzzzz/inputs").catch((error) => error.code);
+  await expect.poll(() => warnings.join()).toContain("renew the file");
+  await renew();
+  expect(await transfer).toBe("not_found");
 });

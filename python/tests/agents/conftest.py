@@ -17,7 +17,8 @@ def anyio_backend():
 @pytest.fixture(scope="module")
 def node():
     """The default client and all workers of the file talk to this node."""
-    with Server() as server, pytest.MonkeyPatch.context() as patch:
+    patient = {"HIVE_WORKERS_GRACE_MS": "60000"}  # on a busy machine, a lost worker would repeat its steps
+    with Server(environment=patient) as server, pytest.MonkeyPatch.context() as patch:
         patch.setenv("HIVE_URL", server.url)
         patch.delenv("HIVE_TOKEN", raising=False)
         set_client(None)

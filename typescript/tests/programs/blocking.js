@@ -8,4 +8,4 @@ const block = task("block", ({ begun, released }, ctx) => {
   return ctx.attempt;
 });
 
-await new Worker({ tasks: [block] }).run();
+await new Worker({ tasks: [block], grace: "1m" }).run();
