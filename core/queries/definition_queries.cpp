@@ -70,7 +70,9 @@ class step_grid {
       if (!status) continue;
       (*run.mutable_step_states())[columns[i]] = static_cast<char>('0' + status->state());
       if (status->started_unix_ms() == 0 || !views::is_final_state(status->state())) continue;
-      const std::int64_t took_ms = std::max<std::int64_t>(0, status->finished_unix_ms() - status->started_unix_ms());
+      // The report of a start can arrive as late as that of the end, so the worker may have measured more.
+      const auto took_ms =
+          std::max<std::int64_t>({0, status->ran_ms(), status->finished_unix_ms() - status->started_unix_ms()});
       run.set_step_durations_ms(static_cast<int>(columns[i]), static_cast<std::uint64_t>(took_ms));
     }
     return true;

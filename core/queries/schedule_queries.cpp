@@ -33,7 +33,9 @@ void complete(const table_reader& tables, v1::Schedule& schedule) {
     firing.set_state(made->state());
     if (!is_final_state(made->state())) continue;
     const std::int64_t began = made->started_unix_ms() != 0 ? made->started_unix_ms() : made->created_unix_ms();
-    firing.set_duration_ms(static_cast<std::uint64_t>(std::max<std::int64_t>(0, made->finished_unix_ms() - began)));
+    // The report of a start can arrive as late as that of the end, so the worker may have measured more.
+    const auto took_ms = std::max<std::int64_t>({0, made->ran_ms(), made->finished_unix_ms() - began});
+    firing.set_duration_ms(static_cast<std::uint64_t>(took_ms));
     *schedule.mutable_status()->mutable_last_finished() = firing;
   }
 }

@@ -1,6 +1,6 @@
 import { once } from "node:events";
-import { Client, TaskError, TaskStoppedError, task, Worker } from "hive-orchestration";
-import { expect, test, vi } from "vitest";
+import { type Api, Client, TaskError, TaskStoppedError, task, Worker } from "hive-orchestration";
+import { expect, onTestFinished, test, vi } from "vitest";
 import type { Outbox, Report } from "../src/reports/outbox.js";
 import { Reporter } from "../src/reports/reporter.js";
 import { gate, ownNode, reaches, sharedNode, work } from "./scene.js";
@@ -51,6 +51,18 @@ test("a short attempt has the run time that its worker measured", async () => {
   await work([brief]);
   const { status } = await (await brief.submit()).ended();
   expect(status.ran_ms).toBeGreaterThanOrEqual(3);
+
+  await client.setSchedule("brief", { every: "365d" }, { task: brief });
+  await (await client.triggerSchedule("brief"))[0]?.ended();
+  const { schedule } = await client.getSchedule("brief");
+  expect(schedule?.status?.last_finished?.duration_ms).toBeGreaterThanOrEqual(3);
+
+  await client.definePlan({ file: { name: "brief.yaml", text: "{name: brief, steps: [{name: a, type: brief}]}" } });
+  await (await client.runDefinition("brief")).result();
+  const { runs } = await client.request<Api.ListDefinitionRunsResponse>("GET", "/definitions/brief/runs", {
+    query: { with_steps: true },
+  });
+  expect(runs[0]?.step_durations_ms?.[0]).toBeGreaterThanOrEqual(3);
 });
 
 test("progress and long logs arrive whole", async () => {
@@ -214,8 +226,11 @@ test("at the end of its lifetime a worker lets its task finish, without a drain 
   const { open, opened } = gate();
   const last = task("last", (_, ctx) => opened.then(() => ctx.abortSignal.aborted));
   const handle = await last.submit();
-  const worker = await work([last], { lifetime: "3s", idleExit: "1h", drainTimeout: 0 });
+  const worker = await work([last], { lifetime: "1m", idleExit: "1h", drainTimeout: 0 });
   await reaches(handle, "running");
+  const now = performance.now.bind(performance);
+  const clock = vi.spyOn(performance, "now").mockImplementation(() => now() + 60_000);
+  onTestFinished(() => clock.mockRestore());
   const state = () => client.request("GET", "/workers", { query: { name: worker.name } });
   await expect.poll(state).toMatchObject({ workers: [{ state: "draining", retires_at: expect.any(String) }] });
   open();
