@@ -22,9 +22,11 @@ async function serveBuild(page: Page, folder: string) {
   );
 }
 
+const desktop = { width: 1280, height: 900 };
+
 /** A page that remembers what went wrong in it: errors of scripts, and what its own policy forbade. */
 export async function open(browser: Browser, url: string, options: Parameters<Browser["newPage"]>[0] = {}): Promise<{ page: Page; faults: string[] }> {
-  const page = await browser.newPage({ viewport: { width: 1280, height: 900 }, ...options });
+  const page = await browser.newPage({ viewport: desktop, ...options });
   page.setDefaultTimeout(60_000); // after a slow response, a view waits 20 times as long before it reads again
   const faults: string[] = [];
   page.on("pageerror", (fault) => faults.push(String(fault)));
@@ -35,6 +37,18 @@ export async function open(browser: Browser, url: string, options: Parameters<Br
   if (process.env.HIVE_PAGE) await serveBuild(page, process.env.HIVE_PAGE);
   await page.goto(url);
   return { page, faults };
+}
+
+let shared: Awaited<ReturnType<typeof open>> | undefined;
+
+/** Like `open`, but reuses the page of the previous call, because each new page starts a process.
+ * A test that leaves a route, a listener or a token behind must close the page. */
+export async function visit(browser: Browser, url: string, { viewport = desktop, colorScheme = "light" }: { viewport?: typeof desktop; colorScheme?: "light" | "dark" } = {}) {
+  if (!shared || shared.page.isClosed()) shared = await open(browser, "about:blank");
+  await Promise.all([shared.page.setViewportSize(viewport), shared.page.emulateMedia({ colorScheme })]);
+  shared.faults.length = 0;
+  await shared.page.goto(url);
+  return shared;
 }
 
 const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");

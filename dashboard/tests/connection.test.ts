@@ -4,9 +4,10 @@ import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { launch, open } from "./browser";
 import { System, until } from "./node";
+import { isShort } from "./run_length";
 
 // HIVE_OUTAGE_SECONDS=60 for as long as the acceptance asks.
-const outage = Number(process.env.HIVE_OUTAGE_SECONDS ?? 6) * 1_000;
+const outage = Number(process.env.HIVE_OUTAGE_SECONDS ?? (isShort ? 1 : 6)) * 1_000;
 const pause = (ms: number) => new Promise((next) => setTimeout(next, ms));
 let browser: Browser;
 
@@ -94,7 +95,7 @@ test("after a loss, what could not be read is read, and a task's output goes on 
     await banner(task, "offline since");
     const before = (await lines()).length;
     await system.node.start();
-    await until("more lines", async () => (await lines()).length > before + 20);
+    await until("more lines", async () => (await lines()).length > before + (isShort ? 10 : 20));
     const shown = await lines();
     expect(shown).toEqual(shown.map((_, at) => at + 1));
     await task.close();
@@ -108,9 +109,9 @@ test("rows that have gone out of a view that stays open leave nothing behind", a
   try {
     const { page } = await open(browser, `${system.node.http}/events?name=task.created`);
     const rows = page.getByRole("table");
-    for (let round = 1; round <= 30; ++round) {
-      await Promise.all(Array.from({ length: 10 }, () => system.node.api("POST", "/tasks", { type: "passing" })));
-      await until("the new rows", async () => (await rows.getAttribute("aria-rowcount")) === String(round * 10 + 1));
+    for (let round = 1; round <= 15; ++round) {
+      await Promise.all(Array.from({ length: 20 }, () => system.node.api("POST", "/tasks", { type: "passing" })));
+      await until("the new rows", async () => (await rows.getAttribute("aria-rowcount")) === String(round * 20 + 1));
     }
     const session = await page.context().newCDPSession(page);
     await session.send("Performance.enable");

@@ -1,7 +1,7 @@
 // A scheduled run that fails inside a sub-plan, with long names and long, colored error messages.
 import type { Browser } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { launch, open } from "./browser";
+import { launch, visit } from "./browser";
 import { System, until } from "./node";
 
 const name = `import_${"customer_".repeat(5)}orders`;
@@ -22,7 +22,7 @@ let system: System;
 let browser: Browser;
 let plan: string;
 
-const show = (path: string, width = 1280) => open(browser, `${system.node.http}/${path}`, { viewport: { width, height: 600 } });
+const show = (path: string, width = 1280) => visit(browser, `${system.node.http}/${path}`, { viewport: { width, height: 600 } });
 
 /** Starts a plan, and returns its id when it has ended. */
 async function ended(path: string, body: object) {
@@ -53,7 +53,6 @@ test("errors are shown without color codes, and long names fit a phone", async (
     expect(await page.locator("main").textContent(), path).not.toContain("\x1b");
     expect(await page.evaluate(() => document.documentElement.scrollWidth), path).toBeLessThanOrEqual(390);
   }
-  await page.close();
 });
 
 test("a failed sub-plan stays in view, and leads to the log of the step that failed in it", async () => {
@@ -66,7 +65,6 @@ test("a failed sub-plan stays in view, and leads to the log of the step that fai
   await panel.locator(".line", { hasText: "ERROR out of memory" }).waitFor();
   await page.locator(".node.chosen", { hasText: /^load/ }).waitFor();
   expect(faults).toEqual([]);
-  await page.close();
 });
 
 test("a run leads to its schedule, which shows its parameters and time zone", async () => {
@@ -74,7 +72,6 @@ test("a run leads to its schedule, which shows its parameters and time zone", as
   await page.getByRole("link", { name: "schedule nightly" }).click();
   await page.getByText("0 2 1 1 * (UTC)").waitFor();
   expect(await page.getByRole("region", { name: "Parameters" }).locator("code").allTextContents()).toEqual(["batch = 9000"]);
-  await page.close();
 });
 
 test("the rerun form says that the definition has a newer version, and what a number field takes", async () => {
@@ -84,7 +81,6 @@ test("the rerun form says that the definition has a newer version, and what a nu
   expect(await page.getByRole("note").textContent()).toBe(`A rerun uses version 1, as this run did. To use version 2, start a run of ${name}.`);
   await page.getByLabel(/^batch/).fill("1,000");
   await page.getByText("batch: enter a whole number, such as 100.").waitFor();
-  await page.close();
 });
 
 test("the graph of a rerun marks the steps that it reused", async () => {
@@ -93,7 +89,6 @@ test("the graph of a rerun marks the steps that it reused", async () => {
   const { page } = await show(`plans/${await ended(`/plans/${first}/reruns`, { from_steps: ["b"] })}`);
   await page.locator(".node.completed", { hasText: "joined" }).waitFor();
   expect(await page.locator(".node.reused title").allTextContents()).toEqual(["a: reused, completed"]);
-  await page.close();
 });
 
 test("a successful rerun clears the run, its failed reruns and its error from the overview", async () => {
@@ -114,5 +109,4 @@ test("a successful rerun clears the run, its failed reruns and its error from th
   await rerun(first, 3);
   await page.reload();
   await item("billing failed.").waitFor();
-  await page.close();
 });

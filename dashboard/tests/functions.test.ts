@@ -6,6 +6,7 @@ import type { Task, TaskList } from "../src/api/types";
 import { launch, open } from "./browser";
 import { checkLooks } from "./looks";
 import { System, until } from "./node";
+import { isShort } from "./run_length";
 
 let system: System;
 let browser: Browser;
@@ -206,7 +207,7 @@ test.each([
   ["bytes", `"task":{"type":"a","content_type":"application/octet-stream","payload":{"base64":"/wA="}}`],
   ["plan", `"plan":{"name":"p","steps":[{"name":"a","task":{"type":"a","payload":${exact}}},{"name":"b","needs":["a"],"wait":{"is_approval":true}}]}`],
   ["definition", `"definition":{"name":"sync","version":1,"arguments":{"account":9007199254740993}}`],
-])("editing a schedule keeps its pause and all other fields: %s", async (name, work) => {
+].filter(([name]) => !isShort || name === "task" || name === "definition"))("editing a schedule keeps its pause and all other fields: %s", async (name, work) => {
   const hidden = '"offset_ms":5,"jitter_ms":7,"catch_up":"none","max_firings":9007199254740993,"end_at":"2099-01-01T00:00:00Z","apply_set":"shop"';
   await rawText("/schedules", `{"spec":{"name":"${name}","every_ms":86400000,${hidden},${work}}}`);
   await post(`/schedules/${name}/pause`, {});

@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { launch, open } from "./browser";
+import { launch, visit } from "./browser";
 import { checkLooks } from "./looks";
 import { Node, System, until } from "./node";
 
@@ -23,7 +23,7 @@ afterAll(async () => {
 
 const run = async (script: string, max_attempts = 1) => (await system.node.api<{ task_id: string }>("POST", "/tasks", { type: "process", payload: { script }, retry: { max_attempts, backoff_initial_ms: 1 } })).task_id;
 const ended = (id: string) => system.node.api("GET", `/tasks/${id}?wait=100s`);
-const show = (id: string) => open(browser, `${system.node.http}/tasks/${id}`);
+const show = (id: string) => visit(browser, `${system.node.http}/tasks/${id}`);
 const showsLines = (page: Page, lines: string[]) => expect.poll(async () => (await page.locator(".line").allTextContents()).map((one) => one.trimEnd()).sort()).toEqual(lines.toSorted());
 
 /** Waits until the element is within the scrolled part of the log. */
@@ -66,7 +66,6 @@ test("a log has colors, timestamps, a search, filters by attempt and stream, and
   expect(download.suggestedFilename()).toBe(`${id}.log`);
   expect(readFileSync(await download.path(), "utf8")).toContain("\x1b[32mok\x1b[0m \x1b[97;41m2\x1b[0m\n");
   expect(faults).toEqual([]);
-  await page.close();
 });
 
 test("a running task's log follows its end, unless the reader has scrolled up", async () => {
@@ -86,7 +85,6 @@ test("a running task's log follows its end, unless the reader has scrolled up", 
   await inView(page, ".line", "row 1000.");
   writeFileSync(join(system.folder, "never"), "");
   expect(faults).toEqual([]);
-  await page.close();
 });
 
 const row = (number: number) => `row ${String(number).padStart(9, "0")}`;
@@ -134,5 +132,4 @@ test("of a large log the end comes first, the rest on request, and only a window
   await page.getByRole("button", { name: "Top", exact: true }).click();
   await inView(page, ".line", row(1));
   expect(faults).toEqual([]);
-  await page.close();
 });

@@ -8,6 +8,7 @@ import { isShort } from "./run_length";
  * The short run looks for barriers only in the main views, in pages.test.ts. */
 export async function checkLooks(page: Page, name: string) {
   for (const [look, colorScheme, width] of [["dark", "dark", 1280], ["phone", "light", 390], ["light", "light", 1280]] as const) {
+    if (isShort && look === "dark" && !process.env.HIVE_SCREENSHOTS) continue; // only the search for barriers sees colors
     await page.emulateMedia({ colorScheme });
     await page.setViewportSize({ width, height: 900 });
     await until(`the tables of ${name} to fit, ${look}`, () => page.evaluate(() => [...document.querySelectorAll(".table")].every((one) => one.scrollWidth <= one.clientWidth)));

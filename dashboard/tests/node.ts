@@ -15,7 +15,7 @@ export async function until<T>(what: string, look: () => Promise<T | undefined |
     const found = await look();
     if (found) return found;
     if (Date.now() > end) throw new Error(`${what}: not within ${ms} ms`);
-    await new Promise((next) => setTimeout(next, 20));
+    await new Promise((next) => setTimeout(next, 50));
   }
 }
 

@@ -6,6 +6,7 @@ import { fillGrid } from "./large_example";
 import { checkLooks } from "./looks";
 import { System, until } from "./node";
 import { bigAccount, causeReservation, fillOperations, fillResources } from "./operations_example";
+import { isShort } from "./run_length";
 
 let system: System;
 let browser: Browser;
@@ -147,7 +148,7 @@ test("Run again fills the form with that run's arguments, digit for digit, and s
 
 test("a grid of many steps takes one request, draws only what is in view, and works by keyboard", async () => {
   await page.goto("about:blank"); // the previous test's page still sends requests
-  await fillGrid(system.node, "wide", 10, 200);
+  await fillGrid(system.node, "wide", isShort ? 3 : 10, 200);
   const requested = new Set<string>();
   // The list below the grid reads the parameters of the runs in view, without their steps.
   const isParameterRead = (url: string) => /\/plans\/task-\w+$/.test(url);
@@ -156,7 +157,7 @@ test("a grid of many steps takes one request, draws only what is in view, and wo
   await link(/^Whole run/).last().focus();
   expect([...requested].filter((path) => /\/(plans|tasks|runs)/.test(path))).toEqual(["/api/v1/definitions/wide/runs"]);
   expect(await page.locator(".run-grid tbody tr").count()).toBeLessThan(40);
-  for (let turn = 1; turn <= 10; ++turn) {
+  for (let turn = 1; turn <= (isShort ? 3 : 10); ++turn) {
     await page.keyboard.press("PageDown");
     await until(`step ${turn * 20}`, async () => (await page.locator(".run-grid tr:focus-within").getAttribute("data-row")) === String(turn * 20));
   }

@@ -1,6 +1,6 @@
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { findBarriers, launch, open } from "./browser";
+import { findBarriers, launch, visit } from "./browser";
 import { fill, type Example } from "./example";
 import { System, until } from "./node";
 import { isShort } from "./run_length";
@@ -18,7 +18,7 @@ afterAll(async () => {
   await system?.stop();
 });
 
-const show = (path: string, options = {}) => open(browser, system.node.http + path, options);
+const show = (path: string, options = {}) => visit(browser, system.node.http + path, options);
 const stateOf = async (id: string) => (await system.node.api<{ status: { state: string } }>("GET", `/tasks/${id}`)).status.state;
 
 /** Each view by its address, and a text that is there once it has its data. */
@@ -50,7 +50,9 @@ for (const [name, options] of [
   test(`every view has its data, no fault and no barrier ${name}`, async () => {
     const { page, faults } = await show("/", options);
     for (const [path, text] of views()) {
-      await page.goto(system.node.http + path);
+      // Without a reload, axe is compiled only once.
+      if (isShort) await page.evaluate((next) => history.pushState(null, "", next), path);
+      else await page.goto(system.node.http + path);
       if (text === "that failed with this") await page.getByRole("button", { name: "Retry all" }).first().waitFor();
       else await page.getByText(text).first().waitFor({ state: "attached" });
       expect(await findBarriers(page), path).toEqual([]);
@@ -58,7 +60,6 @@ for (const [name, options] of [
       expect(overflow, `${path} is wider than the window`).toBeLessThanOrEqual(0);
     }
     expect(faults).toEqual([]);
-    await page.close();
   });
 }
 
@@ -75,7 +76,6 @@ test("a task says why it waits, and can be canceled", async () => {
   await tell(page, "Cancellation requested");
   expect(await until("the end", async () => (await stateOf(example.waiting)) === "canceled")).toBe(true);
   await page.getByRole("button", { name: "Retry" }).waitFor();
-  await page.close();
 });
 
 test("a task that was tried twice shows both attempts, and its output harmless", async () => {
@@ -86,7 +86,6 @@ test("a task that was tried twice shows both attempts, and its output harmless",
   const log = await page.locator(".log").textContent();
   expect(log).toContain("connecting\n");
   expect(log).not.toContain("\x1b");
-  await page.close();
 });
 
 test("tasks that failed alike are one group, and retried together", async () => {
@@ -99,7 +98,6 @@ test("tasks that failed alike are one group, and retried together", async () => 
   await dialog.getByText("7 tasks").waitFor();
   await dialog.getByRole("button", { name: "Retry 7" }).click();
   await tell(page, "7 tasks requeued");
-  await page.close();
 });
 
 test("a change of many tasks that ends closes no other dialog", async () => {
@@ -137,7 +135,6 @@ test("a name with a % opens what it names, and a broken address says so", async 
   await page.getByText("This page cannot be shown").waitFor();
   await page.getByRole("link", { name: "Go to the overview" }).click();
   await page.getByText("Needs attention").waitFor();
-  await page.close();
 });
 
 test("a link opens a view in place, and what is no view as a page of its own", async () => {
@@ -151,7 +148,6 @@ test("a link opens a view in place, and what is no view as a page of its own", a
   await toApi.click();
   await page.waitForURL("**/api/v1/");
   expect(await isSame()).toBeUndefined();
-  await page.close();
 });
 
 test("an approval is answered, and the plan goes on", async () => {
@@ -161,7 +157,6 @@ test("an approval is answered, and the plan goes on", async () => {
   await tell(page, "Approved");
   await page.locator("h1 .completed").waitFor();
   expect(await stateOf(example.report)).toBe("completed");
-  await page.close();
 });
 
 test("items are approved each by itself", async () => {
@@ -174,7 +169,6 @@ test("items are approved each by itself", async () => {
   }
   await page.locator("h1 .completed").waitFor();
   expect(await stateOf(plan_id)).toBe("completed");
-  await page.close();
 });
 
 test("a failed plan says which step, and can be retried", async () => {
@@ -189,7 +183,6 @@ test("a failed plan says which step, and can be retried", async () => {
     const now = await system.node.api<{ status: { attempt: number; state: string } }>("GET", `/tasks/${example.broken}`);
     return now.status.attempt > before.status.attempt && now.status.state === "failed";
   });
-  await page.close();
 });
 
 test("the steps of a plan are boxes, bars and rows, each the way to its task", async () => {
@@ -203,7 +196,6 @@ test("the steps of a plan are boxes, bars and rows, each the way to its task", a
   await page.getByRole("tab", { name: "Steps" }).click();
   await page.getByRole("row", { name: /^sum up north/ }).getByRole("link").click();
   await page.getByRole("heading", { name: /sum up north/ }).waitFor();
-  await page.close();
 });
 
 test("a worker is drained, and gets work again", async () => {
@@ -213,7 +205,6 @@ test("a worker is drained, and gets work again", async () => {
   await tell(page, "bert is draining");
   await page.getByRole("button", { name: "Stop draining" }).click();
   await tell(page, "bert is accepting tasks again");
-  await page.close();
 });
 
 test("a queue goes on, and a schedule fires, when somebody says so", async () => {
@@ -226,7 +217,6 @@ test("a queue goes on, and a schedule fires, when somebody says so", async () =>
   await page.getByRole("button", { name: "Run now" }).click();
   await tell(page, "Run triggered");
   await page.locator("ol.feed a").first().waitFor();
-  await page.close();
 });
 
 test("events come by themselves, pass the filter, and wait while the list is paused", async () => {
@@ -242,7 +232,6 @@ test("events come by themselves, pass the filter, and wait while the list is pau
   expect(await page.getByRole("table").getAttribute("aria-rowcount")).toBe(shown);
   await page.getByRole("button", { name: "Resume" }).click();
   await until("the paused one", async () => (await page.getByRole("table").getAttribute("aria-rowcount")) !== shown);
-  await page.close();
 });
 
 test("the keyboard is enough", async () => {
@@ -255,7 +244,6 @@ test("the keyboard is enough", async () => {
   await page.keyboard.press("ArrowRight");
   expect(await page.evaluate(() => document.activeElement?.textContent)).toBe("Timeline");
   expect(page.url()).toContain("tab=timeline");
-  await page.close();
 });
 
 test("who may only read sees everything and no button that changes something", async () => {

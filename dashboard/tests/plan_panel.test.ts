@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { launch, open } from "./browser";
+import { launch, visit } from "./browser";
 import { checkLooks } from "./looks";
 import { programs, System, until } from "./node";
 
@@ -39,7 +39,7 @@ let plan: string;
 
 const api = <T>(method: string, path: string, body?: unknown) => system.node.api<T>(method, path, body);
 const ended = async (id: string) => (await api<{ plan: { status: { state: string }; spec: { arguments: object } } }>("GET", `/plans/${id}?wait=60s`)).plan;
-const show = (query = "", options = {}) => open(browser, `${system.node.http}/plans/${plan}${query}`, options);
+const show = (query = "", options = {}) => visit(browser, `${system.node.http}/plans/${plan}${query}`, options);
 const panelOf = (page: Page) => page.getByRole("complementary", { name: "Selected step" });
 const boxOf = (page: Page, name: string) => page.locator(".node", { hasText: new RegExp(`^${name}`) });
 const nextPlan = (page: Page) => until("another plan", () => [page.url().match(/plans\/(task-\w+)/)?.[1]].find((id) => id !== plan));
@@ -105,7 +105,6 @@ test("a step opens beside the graph with its log, result, files, attempts and re
   await page.goto(`${page.url()}?step=missing`);
   await panel.getByText('this plan has no step "missing"').waitFor();
   expect(faults).toEqual([]);
-  await page.close();
 });
 
 test("the panel works by keyboard, and leaves its step in view on a phone", async () => {
@@ -127,7 +126,6 @@ test("the panel works by keyboard, and leaves its step in view on a phone", asyn
   await page.keyboard.press("Escape");
   await expect.poll(focused).toMatch(/^convert: failed/);
   expect(await panelOf(page).count()).toBe(0);
-  await page.close();
 });
 
 test("an array shows its counts, and its items open from the panel and from By worker", async () => {
@@ -149,7 +147,6 @@ test("an array shows its counts, and its items open from the panel and from By w
   await page.mouse.click(item.x, item.y);
   await panelOf(page).getByRole("heading", { name: `${item.name} completed` }).waitFor();
   expect(faults).toEqual([]);
-  await page.close();
 });
 
 test("a sub-plan opens inside its step, and finally is drawn last", async () => {
@@ -170,7 +167,6 @@ test("a sub-plan opens inside its step, and finally is drawn last", async () => 
   await page.getByRole("button", { name: "Sub-plan of enrich" }).click();
   await boxOf(page, "score").waitFor({ state: "detached" });
   expect(faults).toEqual([]);
-  await page.close();
 });
 
 test("the offline report draws arrays, finally, items and colored logs", async () => {
@@ -192,7 +188,7 @@ test("the offline report draws arrays, finally, items and colored logs", async (
 });
 
 test("a new user finds why last night's run failed, searches its log, and reruns it from that step with a changed parameter", async () => {
-  const { page, faults } = await open(browser, system.node.http);
+  const { page, faults } = await visit(browser, system.node.http);
   await page.getByRole("region", { name: "Needs attention" }).getByRole("link", { name: "nightly-sales" }).first().click();
   await page.getByRole("heading", { name: "1 step failed" }).waitFor();
   await page.getByRole("link", { name: "convert", exact: true }).click();
@@ -209,7 +205,6 @@ test("a new user finds why last night's run failed, searches its log, and reruns
   await boxOf(page, "fetch").click();
   await panelOf(page).getByText("This step took its result from an earlier run").waitFor();
   expect(faults).toEqual([]);
-  await page.close();
 });
 
 test("Run again repeats every step with the same parameters", async () => {
@@ -218,5 +213,4 @@ test("Run again repeats every step with the same parameters", async () => {
   await page.getByText("A new plan runs 6 steps and reuses 0.").waitFor();
   await page.getByRole("button", { name: "Start the rerun" }).click();
   expect((await ended(await nextPlan(page))).spec.arguments).toEqual({ currency: "EURO", days: 7 });
-  await page.close();
 });

@@ -2,7 +2,7 @@
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { Task, TaskList } from "../src/api/types";
-import { launch, open } from "./browser";
+import { launch, visit } from "./browser";
 import { checkLooks } from "./looks";
 import { System } from "./node";
 
@@ -41,7 +41,7 @@ test("tasks that wait for a retry need attention, and only they are run now", as
   await api("POST", "/plans", { document: { steps: [{ name: "notify", task: { type: "push", retry: { max_attempts: 3 } } }] } });
   await Promise.all([failQueued("push"), failQueued("mail")]);
 
-  const { page, faults } = await open(browser, system.node.http);
+  const { page, faults } = await visit(browser, system.node.http);
   const item = page.getByLabel("Needs attention").locator("li", { hasText: "5 tasks are waiting for a retry." });
   expect(await item.locator("small > span").textContent()).toBe(message);
   await page.getByLabel("Needs attention").getByText("1 mail task is waiting for a retry.").waitFor();
@@ -94,7 +94,7 @@ test("a run in the backoff of a step is retrying, and can be run now", async () 
   await api("POST", `/sessions/${session_id}/reports`, { reports: reports.map((one) => ({ task_id, attempt: 1, ...one })) });
   await api("DELETE", `/sessions/${session_id}`);
 
-  const { page } = await open(browser, system.node.http);
+  const { page } = await visit(browser, system.node.http);
   await page.getByLabel("Needs attention").getByRole("link", { name: "1 order task" }).click();
   await page.getByRole("table").getByText(message).waitFor();
   await button(page, "Run retries now").click();
@@ -103,25 +103,22 @@ test("a run in the backoff of a step is retrying, and can be run now", async () 
   await page.getByRole("heading", { name: "retrying" }).waitFor();
   await button(page, "Run now").click();
   await page.getByRole("heading", { name: "queued" }).waitFor();
-  await page.close();
 });
 
 test("a bulk action says how many items its arrays have", async () => {
   await create({ type: "rows", fan_out: { items: [1, 2, 3] } });
-  const { page } = await open(browser, `${system.node.http}/tasks?type=rows`);
+  const { page } = await visit(browser, `${system.node.http}/tasks?type=rows`);
   await button(page, "Cancel all…").click();
   await page.getByText("This will cancel 1 task with 3 array items.").waitFor();
-  await page.close();
 });
 
 test("a bulk action shows beforehand which tasks it cannot change", async () => {
   await api("POST", "/plans", { document: { steps: [{ name: "load", task: { type: "import", retry: { max_attempts: 1 } } }] } });
   await failQueued("import");
-  const { page } = await open(browser, `${system.node.http}/tasks?type=import`);
+  const { page } = await visit(browser, `${system.node.http}/tasks?type=import`);
   await button(page, "Retry all…").click();
   await page.getByText("1 matching task cannot be requeued:").waitFor();
   expect(await page.getByRole("dialog").getByRole("listitem").textContent()).toBe("1 task: its plan is failed: retry the plan");
   expect(await button(page, "Retry 0").isDisabled()).toBe(true);
   await checkLooks(page, "retries-refused");
-  await page.close();
 });

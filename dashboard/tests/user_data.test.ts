@@ -2,7 +2,7 @@
 import type { Browser } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { indentJson, parseResponse } from "../src/api/json";
-import { findBarriers, launch, open } from "./browser";
+import { findBarriers, launch, visit } from "./browser";
 import { System, until } from "./node";
 
 let system: System;
@@ -17,7 +17,7 @@ afterAll(async () => {
   await system?.stop();
 });
 
-const show = (path: string) => open(browser, system.node.http + path);
+const show = (path: string) => visit(browser, system.node.http + path);
 const create = async (spec: unknown) => (await system.node.api<{ task_id: string }>("POST", "/tasks", spec)).task_id;
 const read = (id: string) => system.node.api<{ status: { state: string }; items?: { completed: number } }>("GET", `/tasks/${id}`);
 
@@ -41,7 +41,6 @@ test("the task page shows large and long numbers digit for digit", async () => {
   const { task_id } = await (await fetch(`${system.node.http}/api/v1/tasks`, { method: "POST", body })).json();
   const { page } = await show(`/tasks/${task_id}`);
   expect(await page.locator("pre").first().textContent()).toBe('{\n  "id": 18446744073709551617,\n  "price": 0.10000000000000000000001\n}');
-  await page.close();
 });
 
 test.each(["report \u202efdp.exe", "\u2069\u202ereport", "\u05d3\u05d5\u05d7 1"])("the title %j leaves the state badge in its place", async (title) => {
@@ -59,7 +58,6 @@ test.each(["report \u202efdp.exe", "\u2069\u202ereport", "\u05d3\u05d5\u05d7 1"]
   });
   expect(lefts).toEqual([...lefts].sort((left, right) => left - right));
   expect(await page.locator("h1").textContent()).not.toContain("\u202e");
-  await page.close();
 });
 
 test("an approval shows its question and parameters, and asks before it answers", async () => {
@@ -74,12 +72,11 @@ test("an approval shows its question and parameters, and asks before it answers"
   await dialog.getByRole("button", { name: "Approve" }).click();
   await page.locator("h1 .completed").waitFor();
   expect(faults).toEqual([]);
-  await page.close();
 });
 
 test("an approval offers no buttons to a caller who may not answer it", async () => {
   const { page } = await show(`/plans/${await submitApproval(["release"])}`);
-  for (const next of [() => page.getByRole("link", { name: "ask", exact: true }).first().click(), () => page.close()]) {
+  for (const next of [() => page.getByRole("link", { name: "ask", exact: true }).first().click(), () => {}]) {
     await page.getByText("You are not allowed to answer it.").waitFor();
     expect(await page.locator(".ask").textContent()).toContain("waiting for approval by release.Drop the table orders_old?");
     expect(await page.getByRole("button", { name: /Approve|Reject/ }).count()).toBe(0);
@@ -97,7 +94,6 @@ test("a completed array counts and links its failed items, and retries just thos
   await page.getByRole("button", { name: "Retry failed items" }).click();
   await until("the retried item", async () => (await read(id)).items?.completed === 3);
   expect(faults).toEqual([]);
-  await page.close();
 });
 
 test("a completed plan retries its failed items", async () => {
@@ -107,7 +103,6 @@ test("a completed plan retries its failed items", async () => {
   await page.getByRole("button", { name: "Retry failed items" }).click();
   await page.getByRole("dialog").getByRole("button", { name: "Retry failed items" }).click();
   await until("the retried item", async () => (await read(first_step_task_id)).items?.completed === 1);
-  await page.close();
 });
 
 test("the task page shows the description, stage and annotations, and the list filters by stage", async () => {
@@ -117,5 +112,4 @@ test("the task page shows the description, stage and annotations, and the list f
   await page.getByText("1 task loaded").waitFor();
   await page.getByRole("link", { name: "Review" }).click();
   for (const text of ["Read it <b>twice</b>.", "review_pending", "owner=qa"]) await page.getByText(text, { exact: true }).waitFor();
-  await page.close();
 });

@@ -2,7 +2,7 @@
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { Task } from "../src/api/types";
-import { launch, open } from "./browser";
+import { launch, open, visit } from "./browser";
 import { checkLooks } from "./looks";
 import { System, until } from "./node";
 
@@ -18,7 +18,7 @@ afterAll(async () => {
 });
 
 const api = <T>(method: string, path: string, body?: unknown) => system.node.api<T>(method, path, body);
-const show = (path: string) => open(browser, system.node.http + path);
+const show = (path: string) => visit(browser, system.node.http + path);
 const statusOf = async (id: string) => (await api<Task>("GET", `/tasks/${id}`)).status;
 const button = (page: Page, name: string) => page.getByRole("button", { name, exact: true });
 const confirm = (page: Page, name: string) => page.getByRole("dialog").getByRole("button", { name, exact: true }).click();
@@ -97,7 +97,6 @@ test("parked runs need attention, and are filtered and retried", async () => {
   await confirm(page, "Retry 2");
   expect([await attempt({ completed: {} }), await attempt({ completed: {} })]).toEqual(ids.slice(1));
   expect(faults).toEqual([]);
-  await page.close();
 });
 
 test("a dropped signal and a run without attempts need attention", async () => {
@@ -116,7 +115,6 @@ test("a dropped signal and a run without attempts need attention", async () => {
   await button(page, "Retry now").click();
   expect(await attempt({ completed: {} })).toBe(id);
   expect(faults).toEqual([]);
-  await page.close();
 });
 
 test("a parked run is moved to the version with the fix, but not by a reader", async () => {
@@ -130,7 +128,7 @@ test("a parked run is moved to the version with the fix, but not by a reader", a
   await checkLooks(page, "parked-task");
 
   const { secret } = await api<{ secret: string }>("POST", "/tokens", { name: "looker", role: "reader" });
-  const reader = (await show("/")).page;
+  const reader = (await open(browser, `${system.node.http}/icon.svg`)).page;
   await reader.evaluate((token) => sessionStorage.setItem("hive-token", token), secret);
   for (const [path, label] of [[`/tasks/${id}`, "Parking"], ["/workers", "Versions"]]) {
     await reader.goto(system.node.http + path);
@@ -194,7 +192,6 @@ test("a version is drained, and its runs are listed and moved", async () => {
   await row.getByRole("button", { name: "Undrain" }).click();
   await row.getByText("active").waitFor();
   expect(faults).toEqual([]);
-  await page.close();
 });
 
 test("the timeline shows markers, and withdrawn, shielded and rejected entries", async () => {
@@ -229,5 +226,4 @@ test("the timeline shows markers, and withdrawn, shielded and rejected entries",
   await page.getByLabel("Entry seats").getByText("This signal did not fit its schema").waitFor();
   await checkLooks(page, "workflow-entries");
   expect(faults).toEqual([]);
-  await page.close();
 });

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { launch, open } from "./browser";
+import { launch, visit } from "./browser";
 import { checkLooks } from "./looks";
 import { System, until } from "./node";
 
@@ -21,7 +21,7 @@ afterAll(async () => {
 const big = "12345678901234567890";
 const api = <T>(method: string, path: string, body?: unknown) => system.node.api<T>(method, path, body);
 const rawText = async (path: string) => (await fetch(`${system.node.http}/api/v1${path}`)).text();
-const show = (path: string) => open(browser, system.node.http + path);
+const show = (path: string) => visit(browser, system.node.http + path);
 const press = (page: Page, name: string) => page.getByRole("button", { name, exact: true }).first().click();
 const confirm = (page: Page, name: string) => page.getByRole("dialog").getByRole("button", { name, exact: true }).click();
 const reaches = (id: string, state: string) => until(`${id} to be ${state}`, async () => (await api<{ status: { state: string } }>("GET", `/tasks/${id}`)).status.state === state);
@@ -80,7 +80,6 @@ test("a function's journal is a timeline, and its buttons signal, approve and re
   expect(copy.journal.entries.map((one) => one.key)).toEqual([key("step", "plan")]);
   await page.getByRole("link", { name: "rerun of an earlier task" }).waitFor();
   expect(faults).toEqual([]);
-  await page.close();
 });
 
 const pipeline = `name: pipeline
@@ -124,7 +123,6 @@ test("a plan file is checked and submitted, its files are downloaded, and it is 
   expect([download.suggestedFilename(), readFileSync(await download.path(), "utf8")]).toEqual(["a b.txt", "made here"]);
   await checkLooks(page, "files");
   expect(faults).toEqual([]);
-  await page.close();
 });
 
 test("a definition is started from a form, and its step leads to its sub-plan and back", async () => {
@@ -157,7 +155,6 @@ steps:
   await page.getByRole("table", { name: "Runs" }).getByText("completed").waitFor();
   await checkLooks(page, "definition");
   expect(faults).toEqual([]);
-  await page.close();
 });
 
 const submit = async (text: string) => (await api<{ plan_id: string }>("POST", "/plan_files", { file: { name: "plan.yaml", text } })).plan_id;
@@ -181,7 +178,6 @@ test("items have their names, and a rerun says what comes from the cache", async
   await page.goto(`${system.node.http}/plans/${await nextId(page, id)}?step=align`);
   await page.getByText("2 items came from the cache").waitFor();
   expect(faults).toEqual([]);
-  await page.close();
 });
 
 test("a large parameter opens on a click, and another run keeps it", async () => {
@@ -197,7 +193,6 @@ test("a large parameter opens on a click, and another run keeps it", async () =>
   await confirm(page, "Start");
   expect(await rawText(`/plans/${await nextId(page, id)}?with_parameters=true`)).toContain(JSON.stringify(samples));
   expect(faults).toEqual([]);
-  await page.close();
 });
 
 test("a large folder is listed one part at a time", async () => {
@@ -209,5 +204,4 @@ test("a large folder is listed one part at a time", async () => {
   await page.getByLabel("Part of o").selectOption("1");
   await page.getByRole("link", { name: /^0001\// }).first().waitFor();
   expect(faults).toEqual([]);
-  await page.close();
 });

@@ -1,6 +1,7 @@
 import { type Context, StepFailed, TaskError, workflow } from "hive-orchestration";
-import { describe, expect, test } from "vitest";
+import { describe, expect } from "vitest";
 import { flows, hang } from "./flows.js";
+import { shortOnlyIf, test } from "./run_length.js";
 import { sharedNode } from "./scene.js";
 
 await sharedNode();
@@ -27,6 +28,7 @@ const fail = (ctx: Context, error: unknown, raises = [ModelError, TypeError]) =>
   ctx.step("ask", () => Promise.reject(error), { raises, maxAttempts: 2 });
 
 describe.each([false, true])("with replayAlways %s, a step with raises", (replayAlways) => {
+  const test = shortOnlyIf(replayAlways);
   const start = flows(replayAlways);
 
   test("throws the listed class with its JSON fields, without a constructor", async () => {

@@ -223,6 +223,7 @@ def test_a_large_turn_keeps_the_history_and_the_start_of_its_answer(monkeypatch,
 
 
 @pytest.mark.parametrize("failing", ["model", "tool"])
+@pytest.mark.sampled
 def test_the_model_remembers_each_message_of_a_failed_turn_once(monkeypatch, example, failing):
     async def write(text):
         if text == REFUNDED:

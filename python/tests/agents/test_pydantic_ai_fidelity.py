@@ -17,6 +17,7 @@ from pydantic_ai.models.fallback import FallbackModel
 from pydantic_ai.models.function import FunctionModel
 from pydantic_ai.models.test import TestModel
 from pydantic_ai.toolsets import DynamicToolset, FunctionToolset
+from run_length import long_case
 from scripted_agents import SECONDS, Script, agent_of, asking, result_of, running, stream_of, tool_results
 from waiting_for import eventually
 
@@ -63,7 +64,7 @@ def cancel_and_undo(agent, started, effects):
     return next(entry.outcome for entry in run.journal() if "call_tool" in entry.name)
 
 
-@pytest.mark.parametrize("is_dynamic", [False, True])
+@pytest.mark.parametrize("is_dynamic", [False, long_case(True)])
 @pytest.mark.parametrize(("result", "outcome"), [("booked", "completed"), (None, "canceled")])
 def test_a_cancel_waits_for_a_plain_tool(is_dynamic, result, outcome):
     started, effects = threading.Event(), []
@@ -79,7 +80,7 @@ def test_a_cancel_waits_for_a_plain_tool(is_dynamic, result, outcome):
     assert effects == ["returned", "undone"]
 
 
-@pytest.mark.parametrize("is_dynamic", [False, True])
+@pytest.mark.parametrize("is_dynamic", [long_case(False), True])
 def test_a_cancel_interrupts_an_async_tool_once(is_dynamic):
     started, effects = threading.Event(), []
 
@@ -95,7 +96,7 @@ def test_a_cancel_interrupts_an_async_tool_once(is_dynamic):
     assert effects == ["cleaned up", "undone"]
 
 
-@pytest.mark.parametrize("is_dynamic", [False, True])
+@pytest.mark.parametrize("is_dynamic", [long_case(False), True])
 @pytest.mark.parametrize("is_async", [False, True])
 def test_a_tool_can_emit(is_dynamic, is_async):
     def report():

@@ -52,6 +52,7 @@ def last_tool_step(run):
 @pytest.mark.parametrize(
     ("style", "keep_approvals"), [("declared", False), ("declared", True), ("raised", False), ("dynamic", False)]
 )
+@pytest.mark.sampled
 def test_a_rerun_keeps_the_answers_about_the_calls_that_it_keeps(style, keep_approvals):
     refunds = []
     with running(refunding(refunds, "a", "b", style=style)) as run:

@@ -166,6 +166,7 @@ def test_a_tool_can_ask_for_approval_by_raising():
 
 
 @pytest.mark.parametrize("was_streaming", [True, False])
+@pytest.mark.sampled
 def test_a_waiting_run_survives_a_deployment_with_other_instructions_tools_and_options(refund, refunds, was_streaming):
     def release(stream, *tools, **options):
         model, durability = TestModel(call_tools=["refund"]), HiveDurability(stream=stream)
