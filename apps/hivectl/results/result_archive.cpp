@@ -102,7 +102,8 @@ void result_archive::finish(bool has_edition) const {
     const auto place = move_out(path);
     const std::string text = as_utf8("moved " + what + " to " + (place ? place->string() : inside));
     if (place) {
-      advise("note: ", text, has_edition);
+      // An earlier update has told the user the old place of its archive, so that move is never silent.
+      advise("note: ", text, has_edition || path != path_);
     } else if (path == path_) {
       std::cerr << "warning: " << one_line(text)
                 << ", which is inside the output folder: " << one_line(place.failure().message) << "\n";

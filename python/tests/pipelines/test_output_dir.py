@@ -98,7 +98,7 @@ def test_removed_results_stay_inside_until_the_place_beside_can_be_written(rig):
     obstacle.unlink()
     rig.write("disk/.hive-earlier-results/1/out/withdrawn", "")
     moved = "moved disk/results/.hive-outputs/earlier/1 to disk/.hive-earlier-results/2"
-    assert rig.json(*write, after)["advice"] == [moved]
+    assert rig.try_ctl(*write, after).stderr == f"note: {moved}\n"
     assert withdrawn_samples(rig.folder / "disk") == [".hive-earlier-results/1", ".hive-earlier-results/2"]
 
 
