@@ -306,7 +306,6 @@ class plan_reader {
     plan_.warnings().push_back("step " + *lax_sub_plan_ +
                                ": sub-plans do not inherit 'strict', so shell code in this one goes on after a "
                                "failed command; set 'strict' in each sub-plan");
-    plan_.advice().push_back(plan_.warnings().back());
   }
 
   /// The document of a sub-plan, whose warnings become this plan's.

@@ -172,8 +172,15 @@ void print_times(const session& context, const google::protobuf::RepeatedPtrFiel
   for (const v1::ScheduleTime& time : times) context.out.print_line(time.local() + "  " + in_time(time.unix_ms()));
 }
 
+/// Whether the schedule starts a plan with an edition, be it its own or a stored definition.
+bool schedule_has_edition(client& connection, const v1::ScheduleSpec& spec) {
+  if (!spec.has_definition()) return spec.plan().has_guarded_steps();
+  const auto stored = connection.get_definition(spec.definition().name(), spec.definition().version());
+  return stored && stored->document().has_guarded_steps();
+}
+
 /// "next 2027-03-28T03:00:00+02:00  in 3h"; what will surprise goes to stderr.
-void print_set(const session& context, const v1::SetScheduleResponse& made, bool is_dry_run) {
+void print_set(const session& context, client& connection, const v1::SetScheduleResponse& made, bool is_dry_run) {
   const std::string next = made.next().empty()
                                ? describe_state(made.schedule().status())
                                : "next " + made.next(0).local() + "  " + in_time(made.next(0).unix_ms());
@@ -183,7 +190,11 @@ void print_set(const session& context, const v1::SetScheduleResponse& made, bool
   for (int i = 0; const std::string& note : made.notes()) {
     const auto kind = warning_code_of(made, i++, note).kind();
     if (kind == v1::WarningCode::KIND_DOCUMENT) continue;  // it was printed when the plan file was read
-    std::cerr << (kind == v1::WarningCode::KIND_RESOURCES ? "warning: " : "note: ") << one_line(note) << "\n";
+    if (kind == v1::WarningCode::KIND_DROPPED_SETTINGS) {
+      advise("note: ", note, schedule_has_edition(connection, made.schedule().spec()));
+    } else {
+      std::cerr << (kind == v1::WarningCode::KIND_RESOURCES ? "warning: " : "note: ") << one_line(note) << "\n";
+    }
   }
 }
 
@@ -261,7 +272,7 @@ void report_backfill(client& connection, const trigger_schedule_options& options
     if (!fired.task_ids().empty()) advise("warning: ", "cannot show the times of the runs: " + times.failure().message);
     return;
   }
-  const bool has_edition = found->schedule().spec().plan().has_guarded_steps();
+  const bool has_edition = schedule_has_edition(connection, found->schedule().spec());
   auto at = times->next(request.from_unix_ms() - 1);
   for (int i = 0; at && i < fired.task_ids_size(); ++i, at = times->next(*at))
     advise("", to_string(task_id{fired.task_ids(i)}) + " runs for " + times->zone().text_of(*at), has_edition);
@@ -302,7 +313,7 @@ int set_schedule(session& context, const set_schedule_options& options) {
     return fail(made.failure(), "use hivectl schedule update " + options.name + " to change it");
   if (!made) return fail(context, by_option(made.failure()));
   if (context.out.is_table()) {
-    print_set(context, *made, options.is_dry_run);
+    print_set(context, *connection, *made, options.is_dry_run);
   } else {
     show_defaults(*made->mutable_schedule());
     context.out.print(*made);

@@ -10,7 +10,6 @@
 #include <iostream>
 #include <string_view>
 
-#include "apps/hivectl/output/advice.hpp"
 #include "apps/hivectl/session.hpp"
 #include "apps/hivectl/views/report.hpp"
 #include "apps/hivectl/views/top_view.hpp"
@@ -148,7 +147,8 @@ int show_once(const session& context, client& connection, std::int64_t period_ms
   const auto facts = read_facts(connection, period_ms);
   if (!facts) return fail(context, facts.failure());
   if (!context.out.is_table()) {
-    if (!facts->type_stats_error.empty()) advise("warning: ", "type_stats is unavailable: " + facts->type_stats_error);
+    if (!facts->type_stats_error.empty())
+      std::cerr << "warning: type_stats is unavailable: " << facts->type_stats_error << "\n";
     return print_data(context, facts_json(*facts));
   }
   constexpr std::size_t lines_max = 1'000;

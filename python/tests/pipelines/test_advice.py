@@ -47,6 +47,19 @@ def test_a_plan_with_an_edition_gets_advice_without_a_terminal(bare_rig):
         assert (len(json.loads(ended.stdout)["advice"]), ended.stderr) == (1, "")
 
 
+def test_a_schedule_gets_advice_by_the_edition_of_its_definition(bare_rig):
+    for name, head, count in (("bare", "", 0), ("safe", "edition: 2027\n", 1)):
+        plan = f"name: {name}\n{head}" + "params: {n: 1}\nsteps: [{name: a, argv: [date]}]"
+        bare_rig.ctl("plan", "define", bare_rig.write(f"{name}.yaml", plan))
+        bare_rig.ctl("schedule", "create", name, "--cron", "@yearly", "--definition", name, "-p", "n=2")
+        for command, words in (
+            (("update", name, "--definition", name), " drops "),
+            (("backfill", name, "--from", "2024-01-01", "--to", "2024-01-02"), " runs for 2024-01-01"),
+        ):
+            ended = bare_rig.try_ctl("schedule", *command)
+            assert (ended.returncode, ended.stderr.count(words)) == (0, count), ended.stderr
+
+
 def test_a_warning_of_a_wrong_result_always_appears(bare_rig):
     plan = "steps: [{name: a, foreach: [1, 2], run: 'date | cat > shared'}]"
     for form in ("table", "json"):

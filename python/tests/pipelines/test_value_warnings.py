@@ -76,7 +76,7 @@ def test_a_sub_plan_that_does_not_inherit_strict(bare_rig: Rig) -> None:
         "no_shell": {"plan": {"steps": [{"name": "a", "argv": ["true"]}]}},
         "lax": {"plan": lax},
     }
-    assert warned_steps(bare_rig, STRICT, "do not inherit 'strict'", is_advice=True, **steps) == ["lax"]
+    assert warned_steps(bare_rig, STRICT, "do not inherit 'strict'", **steps) == ["lax"]
     assert warned_steps(bare_rig, "", "inherit", **steps) == []
 
 
