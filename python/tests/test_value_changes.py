@@ -20,7 +20,7 @@ from pydantic import BaseModel, Field, PrivateAttr
 from typing_extensions import TypedDict
 from waiting_for import SECONDS
 
-from hive_orchestration import HiveExecutor, InvalidArgumentError, PlanBuilder, TaskFailedError, Worker, task
+from hive_orchestration import Hive, HiveExecutor, InvalidArgumentError, PlanBuilder, TaskFailedError, Worker, task
 from hive_orchestration.testing import replay
 from hive_orchestration.values import change_warnings
 
@@ -417,6 +417,33 @@ def test_a_normalized_field_does_not_hide_another_change():
     with pytest.raises(InvalidArgumentError) as refused:
         sent(tuple[Article, Price], (changed(Article([]), tags=["b", "a"]), Price(1)), strict=True)
     assert refused.value.field == "payload.value[1].gross"
+
+
+@dataclass
+class Queued:
+    item: Optional[Price] = field(default=None, compare=False)
+    loads: int = field(default=0, compare=False)
+
+    def __post_init__(self):
+        self.loads += 1
+
+
+def test_a_field_that_is_not_compared_does_not_excuse_the_fields_inside_it():
+    with pytest.raises(InvalidArgumentError) as refused:
+        sent(Queued, Queued(Price(1)), strict=True)
+    assert refused.value.field == "payload.value.item.gross"
+
+
+def test_only_an_app_refuses_a_changed_field_that_is_not_compared(caplog):
+    sent(Queued, Queued(), strict=True)
+    assert warned(caplog) == ["payload.value.loads"]
+
+    @Hive("shop", edition=2027).task
+    def load(value: Queued) -> None: ...
+
+    with pytest.raises(InvalidArgumentError) as refused:
+        PlanBuilder("loads").call(load, Queued())
+    assert refused.value.field == "payload.value.loads"
 
 
 def test_a_field_that_was_never_set_may_get_its_default(caplog):

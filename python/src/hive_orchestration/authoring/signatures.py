@@ -228,7 +228,10 @@ class Signature:
             check_keys(value, field, self._name, is_error=self._has_edition, rebuild=codec.received if codec else None)
 
     def _codec_for(self, hint: Any, field: str) -> Optional[Codec]:
-        return Codec.of(hint, field, is_strict=self._is_strict, function=self._name)
+        codec = Codec.of(hint, field, is_strict=self._is_strict, function=self._name)
+        if codec is not None:
+            codec.allows_stamps = not self._has_edition
+        return codec
 
     def _codec_of(self, name: str) -> Optional[Codec]:
         return self._codecs.get(name if name in self._names else self._rest)

@@ -34,6 +34,8 @@ class Codec:
         self._is_strict = is_strict
         self._function = function
         self._restores_keys = not is_checked and has_scalar_keys(hint)
+        self.allows_stamps = False
+        """Whether even a strict codec only warns of a changed field that its class does not compare."""
         self.unchanged_types = scalar_types(hint)
         """A value of exactly such a type fits, and is its own JSON form."""
         self.is_binary = is_binary(hint)
@@ -55,7 +57,7 @@ class Codec:
     def encode(self, value: Any, *, may_have_steps: bool = False) -> Any:
         """The JSON form of an argument. Raises InvalidArgumentError if it does not fit, or would arrive as another
         type. A field that would arrive with another value logs a warning. A strict task raises instead, unless the
-        field's class only normalizes it, or does not compare it.
+        field's class only normalizes it, or :attr:`allows_stamps` applies.
 
         With ``may_have_steps``, a value that contains steps or templates is left for the worker to validate.
         """
@@ -159,8 +161,9 @@ class Codec:
 
     def _report(self, found: list[Difference], field: str, rejected: Optional[Severity]) -> None:
         """Raises for a difference that is at least as severe as ``rejected``, and otherwise warns."""
-        if found and rejected is not None and found[0].severity >= rejected:
-            raise error_of(found[0], field, self._unsupported)
+        worst = next((one for one in found if not (self.allows_stamps and one.is_stamp)), None)
+        if worst and rejected is not None and worst.severity >= rejected:
+            raise error_of(worst, field, self._unsupported)
         for difference in found:
             warn_once(difference, field, self._function)
 

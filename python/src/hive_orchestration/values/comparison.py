@@ -46,6 +46,11 @@ class Difference(NamedTuple):
         keeps_type = self.given is self.rebuilt or type(None) in (self.given, self.rebuilt)
         return keeps_type and self.severity is Severity.STRICT_TASK
 
+    @property
+    def is_stamp(self) -> bool:
+        """Whether the innermost field gets another value, such as a time, which its class leaves out of ``==``."""
+        return self.may_normalize and self.field is not None and not self.field.is_compared
+
     def path(self, *, with_keys: bool) -> str:
         """As in ``.items[0].price``. The keys of a dict are data, so they appear only on request."""
         return "".join(_text_of(step, with_keys) for step in self.steps)
@@ -238,10 +243,7 @@ class _Comparison:
                 break
         field = next((step for step in reversed(steps) if isinstance(step, ClassField)), None)
         difference = Difference(steps, field, severity, type(given), type(rebuilt))
-        if difference.may_normalize and any(isinstance(step, ClassField) and not step.is_compared for step in steps):
-            difference = difference._replace(severity=Severity.NOBODY)  # by its class, the value is still the same
-        key = (difference.severity, difference.may_normalize, *(field[:2] if field else ()))
-        self.found.setdefault(key, difference)
+        self.found.setdefault((severity, difference.may_normalize, *(field[:2] if field else ())), difference)
 
 
 def _rejects_other_types(kind: type) -> bool:
