@@ -113,7 +113,9 @@ OUTSIDE = {
 @pytest.mark.parametrize(("work", "on_change"), [*((work, "fail") for work in OUTSIDE), ("sleep", "warn")])
 @pytest.mark.sampled
 def test_a_suspension_and_a_replay_wait_for_outside_work(scene, monkeypatch, work, on_change):
-    may_be_unknown = work in ("unknown driver", "socket", "stream", "anyio socket")  # uvloop connects without frames
+    with contextlib.closing(asyncio.new_event_loop()) as loop:
+        hides_sockets = not isinstance(loop, asyncio.BaseEventLoop)  # uvloop connects without frames
+    may_be_unknown = work == "unknown driver" or (hides_sockets and work in ("socket", "stream", "anyio socket"))
     monkeypatch.setattr(outside, "UNKNOWN_WAIT_SECONDS", SECONDS if may_be_unknown else 0)
     declare = functools.partial(scene.workflow, edition=True) if may_be_unknown else scene.task
 
