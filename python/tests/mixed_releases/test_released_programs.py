@@ -99,9 +99,12 @@ def test_a_strict_task_takes_and_returns_values_that_stamp_themselves(run_progra
 
 
 @pytest.mark.parametrize("program", ["nightly_script.py", "nightly_script.mjs"])
-def test_a_script_without_a_terminal_gets_no_advice(run_program, program):
+@pytest.mark.parametrize(("kind", "count"), [("bare", 0), ("app", 4)])
+def test_a_script_without_a_terminal_gets_advice_only_with_an_app(run_program, program, kind, count):
     # Release 1.2.0 is silent only with its own node, because its packages print the advice of a newer one.
-    assert run_program("today", program) == []
+    *advice, warning = run_program("today", program, kind)
+    assert len(advice) == count
+    assert "pay#" in warning
 
 
 def test_an_app_of_edition_2027_sends_the_same_plan_and_so_keeps_its_cache(run_program):

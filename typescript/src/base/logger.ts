@@ -11,9 +11,16 @@ export const consoleLogger: Logger = {
   error: (message, error) => console.error("%s\n", `hive: ${message}`, error),
 };
 
+let hasApp = false;
+
+/** Turns advice on for a program that has an app. That covers all clients, since an app shares the default one. */
+export function alwaysShowAdvice(): void {
+  hasApp = true;
+}
+
 /** Whether to log remarks about calls that may well be correct. They would disturb a pipe, or make cron send mail. */
 export function showsAdvice(logger: Logger): boolean {
-  return logger !== consoleLogger || Boolean(process.stderr.isTTY);
+  return hasApp || logger !== consoleLogger || Boolean(process.stderr.isTTY);
 }
 
 const WARNINGS_MAX = 1000;

@@ -111,7 +111,7 @@ interface Warned {
 }
 
 /** The routes whose warnings are all mere advice. */
-const ADVISING_ROUTES = /^\/(limits|queues|tasks\/[^/]+\/approve)$/;
+const ADVISING_ROUTES = /^\/(limits|queues)$/;
 
 async function planFileOf(file: PlanFile): Promise<Api.PlanFile> {
   return typeof file === "string" ? { name: file, text: decodeText(await readFile(file)) } : file;

@@ -16,6 +16,7 @@ import {
 import { type DurationText, milliseconds, type WithUnits } from "../base/duration.js";
 import { stated } from "../base/edition.js";
 import { invalid } from "../base/errors.js";
+import { alwaysShowAdvice } from "../base/logger.js";
 import { TASK_OPTIONS } from "../base/options.js";
 import { checkSubmitHook, type Submission, type SubmitHook } from "../base/submit_hooks.js";
 import type { AppSender, TaskConfig, TaskRef } from "../base/target.js";
@@ -92,6 +93,7 @@ export class Hive extends Worker {
     if (given && client) throw invalid(given, "cannot be combined with client", "pass it to new Client()");
     super({ ...others, tasks: others.tasks ?? [], name: workerName });
     this.appName = name;
+    alwaysShowAdvice();
     this.#client = client;
     this.#clientOptions = given ? clientOptions : undefined;
     const timeoutMs = milliseconds(submitTimeout, "submitTimeout");

@@ -12,6 +12,7 @@ from ..client.handles import Handle
 from ..client.messaging import Messaging
 from ..client.sending import Message, send_signal
 from ..client.targets import Target, checked_key
+from ..messages.node_warnings import always_show_advice
 from ..messages.records import Record
 from ..messages.specs import Spec
 from ..values.codec import Codec
@@ -33,6 +34,7 @@ class AppLink:
         """The ``Hive``; None after unpickling."""
         self.submit_hooks: list[SubmitHook] = []
         self.point_to(url, None)
+        always_show_advice()
 
     def point_to(self, url: str | Sequence[str] | None, token: str | None) -> None:
         """Chooses the nodes and the token for later calls. None stands for the default."""

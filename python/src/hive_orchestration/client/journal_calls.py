@@ -117,7 +117,7 @@ class JournalCalls(Calls):
 
 
 def _answered(task_id: str, answer: Mapping[str, Any]) -> Record:
-    log_warnings(task_id, answer, is_advice=True)
+    log_warnings(task_id, answer)
     return Record(name=str(Key.of(answer["key"])), state=answer.get("state", ""))
 
 

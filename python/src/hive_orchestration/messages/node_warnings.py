@@ -12,11 +12,19 @@ _log = logging.getLogger("hive_orchestration")
 
 _DROPPED = "dropped_settings"
 
+_has_app = False
+
+
+def always_show_advice() -> None:
+    """Turns advice on for a program that has an app. That covers all clients, since an app shares the default one."""
+    global _has_app
+    _has_app = True
+
 
 def shows_advice() -> bool:
     """Whether to log remarks about calls that may well be correct. Without a handler they go to stderr, where they
     would disturb a pipe or make cron send mail."""
-    return _log.hasHandlers() or os.isatty(2)
+    return _has_app or _log.hasHandlers() or os.isatty(2)
 
 
 def log_warnings(subject: str, answer: Mapping[str, Any], *, is_advice: bool = False) -> None:

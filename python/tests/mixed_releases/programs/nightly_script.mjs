@@ -1,7 +1,7 @@
-// A script for cron, which mails any output, makes correct calls that hive has advice about.
+// A script for cron, which mails any output, makes calls that hive has advice about, and one that it warns of.
 const hive = await import(process.env.PACKAGE);
 
-const client = new hive.Client();
+const client = process.argv.includes("app") ? new hive.Hive("shop", { edition: 2027 }).client : new hive.Client();
 for (const replace of ["setLimit", "setQueue"]) {
   await client[replace]("api", { rate: { count: 1, per: "1s" } });
   await client[replace]("api", { maxRunning: 2 });

@@ -1,8 +1,10 @@
-"""A script for cron, which mails any output, makes correct calls that hive has advice about."""
+"""A script for cron, which mails any output, makes calls that hive has advice about, and one that it warns of."""
 
-from hive_orchestration import Context, Worker, get_client, task, workflow
+import sys
 
-client = get_client()
+from hive_orchestration import Context, Hive, Worker, get_client, task, workflow
+
+client = Hive("shop", edition=2027).client if "app" in sys.argv else get_client()
 for replace in (client.set_limit, client.set_queue):
     replace("api", rate=(1, 1))
     replace("api", max_running=2)
