@@ -74,6 +74,9 @@ test("every way to send a task applies the edition", async () => {
 
 test("without an edition, the limits of a call replace the declared ones with a warning", async () => {
   const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+  const { isTTY } = process.stderr;
+  process.stderr.isTTY = true;
+  onTestFinished(() => void Object.assign(process.stderr, { isTTY }));
   onTestFinished(() => warn.mockRestore());
   const bare = task<number>("bare-limits", { limits: ["db"] });
   for (const limits of [[], ["db=2"]]) await bare.submit(1, { limits });

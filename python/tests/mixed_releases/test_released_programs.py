@@ -99,7 +99,7 @@ def test_a_strict_task_takes_and_returns_values_that_stamp_themselves(run_progra
 
 
 @pytest.mark.parametrize("program", ["nightly_script.py", "nightly_script.mjs"])
-@pytest.mark.parametrize(("kind", "count"), [("bare", 0), ("app", 4)])
+@pytest.mark.parametrize(("kind", "count"), [("bare", 0), ("app", 3)])
 def test_a_script_without_a_terminal_gets_advice_only_with_an_app(run_program, program, kind, count):
     # Release 1.2.0 is silent only with its own node, because its packages print the advice of a newer one.
     *advice, warning = run_program("today", program, kind)

@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from "node:util";
 import type * as Api from "../generated/api.js";
 import { invalid } from "./errors.js";
 import { isRecord } from "./json.js";
-import { consoleLogger, showsAdvice, warnOnce } from "./logger.js";
+import { consoleLogger, warnOnce } from "./logger.js";
 import { checkOptionValues } from "./option_values.js";
 import { FALLBACK_ATTEMPTS, limitUse, type SentOptions, type TaskOptions } from "./options.js";
 import { isByOutcome } from "./retention.js";
@@ -116,7 +116,7 @@ export function optionsFor(task: TaskRef, given?: TaskOptions, isFromApp = false
   for (const name of hasEdition(task) ? WITH_NAMED_ENTRIES : (["retention"] as const)) {
     if (given && task.options[name]) Object.assign(options, { [name]: merged(name, task.options[name], given[name]) });
   }
-  if (!hasEdition(task) && given?.limits && showsAdvice(consoleLogger)) warnOfReplacedLimits(task, given.limits);
+  if (!hasEdition(task) && given?.limits && process.stderr.isTTY) warnOfReplacedLimits(task, given.limits);
   if (!isChecked) return options;
   if (given) checkOptionValues(given);
   if (hasEdition(task)) checkAttempts(task.options.maxAttempts, options.maxAttempts);

@@ -13,12 +13,12 @@ export const consoleLogger: Logger = {
 
 let hasApp = false;
 
-/** Turns advice on for a program that has an app. That covers all clients, since an app shares the default one. */
+/** Makes every client log the node's advice. An app calls this, because it may share any client. */
 export function alwaysShowAdvice(): void {
   hasApp = true;
 }
 
-/** Whether to log remarks about calls that may well be correct. They would disturb a pipe, or make cron send mail. */
+/** Whether to log the node's remarks about correct calls. They would disturb a pipe, or make cron send mail. */
 export function showsAdvice(logger: Logger): boolean {
   return hasApp || logger !== consoleLogger || Boolean(process.stderr.isTTY);
 }

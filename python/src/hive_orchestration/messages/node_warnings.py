@@ -16,7 +16,7 @@ _has_app = False
 
 
 def always_show_advice() -> None:
-    """Turns advice on for a program that has an app. That covers all clients, since an app shares the default one."""
+    """Makes every client log the node's advice. An app calls this, because it may share any client."""
     global _has_app
     _has_app = True
 
@@ -24,7 +24,7 @@ def always_show_advice() -> None:
 def shows_advice() -> bool:
     """Whether to log remarks about calls that may well be correct. Without a handler they go to stderr, where they
     would disturb a pipe or make cron send mail."""
-    return _has_app or _log.hasHandlers() or os.isatty(2)
+    return _log.hasHandlers() or os.isatty(2)
 
 
 def log_warnings(subject: str, answer: Mapping[str, Any], *, is_advice: bool = False) -> None:
@@ -32,7 +32,8 @@ def log_warnings(subject: str, answer: Mapping[str, Any], *, is_advice: bool = F
     lines = [answer["warning"]] if "warning" in answer else answer.get("warnings") or answer.get("notes") or ()
     kinds = {line: code.get("kind") for line, code in zip(lines, answer.get("warning_codes", ()))}
     for line in lines:
-        if shows_advice() or not (is_advice or line in answer.get("advice", ()) or kinds.get(line) == _DROPPED):
+        is_marked = line in answer.get("advice", ()) or kinds.get(line) == _DROPPED
+        if _has_app or shows_advice() or not (is_advice or is_marked):
             _log.warning("%s: %s", subject, line)
 
 
