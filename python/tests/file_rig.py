@@ -5,13 +5,17 @@ import os
 import subprocess
 import textwrap
 import urllib.request
+from contextlib import closing
 from pathlib import Path
 
 from waiting_for import eventually
 
+from hive_orchestration import Client
+from hive_orchestration.messages.exchange import get
 from hive_orchestration.testing import find_program
 
 MIB = 1 << 20
+ENDED = ("completed", "failed", "canceled")
 
 
 def program(name):
@@ -76,6 +80,11 @@ class Rig:
     def json(self, *arguments):
         return json.loads(self.ctl("-o", "json", *arguments))
 
+    def read(self, path, **query):
+        """Reads from the HTTP API. Starting hivectl would take many times the CPU time."""
+        with closing(Client([node.url for node in self.nodes], token="")) as client:
+            return client.ask(get(path, query), dict)
+
     def put(self, name, content):
         (self.folder / name).write_bytes(content)
         return self.ctl("file", "put", name).strip()
@@ -106,7 +115,11 @@ class Rig:
 
     def wait(self, plan, seconds=60):
         """The steps by name, once the plan has ended."""
-        self.try_ctl("plan", "status", "--watch", plan, seconds=seconds)
+
+        def has_ended():
+            return self.read(f"/plans/{plan}", wait="5s")["plan"]["status"]["state"] in ENDED
+
+        eventually(has_ended, f"{plan} has ended", seconds)
         return self.steps(plan)
 
     def run(self, text, *arguments):
@@ -114,7 +127,12 @@ class Rig:
         return plan, self.wait(plan)
 
     def steps(self, plan):
-        return {step["name"]: step for step in self.json("plan", "status", plan, "--steps")["steps"]}
+        steps, offset = {}, 0
+        while True:
+            page = self.read(f"/plans/{plan}", with_steps="true", steps_offset=offset)
+            steps.update((step["name"], step) for step in page["steps"])
+            if not (offset := page.get("next_steps_offset")):
+                return steps
 
     def explain(self, plan, step):
         return self.ctl("task", "explain", self.steps(plan)[step]["task_id"])
@@ -127,7 +145,7 @@ class Rig:
         return sorted(lines)
 
     def totals(self):
-        return self.json("status").get("files", {})
+        return self.read("/status").get("files", {})
 
     def wait_for_total(self, name, value):
         eventually(lambda: self.totals().get(name, 0) == value, f"files.{name} is {value}")

@@ -11,7 +11,7 @@ def bare_rig(tmp_path):
     """A node without workers. Its tables are checked after the test."""
     with Server() as node, Rig([node], tmp_path) as made:
         yield made
-        made.check_tables()
+        assert node.client.check()["violations"] == []
 
 
 @pytest.fixture
