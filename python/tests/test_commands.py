@@ -102,13 +102,14 @@ def test_a_wrong_command_line_is_explained(hive_server, tmp_path, arguments, mes
     assert "Traceback" not in output()
 
 
-def test_dev_serves_the_dashboard_and_reloads_the_worker(tmp_path):
+def test_dev_serves_the_dashboard_and_reloads_the_worker(tmp_path, request):
     source = tmp_path / "app.py"
     source.write_text(TASKS.format(version=1))
     flags = "--listen 127.0.0.1:0 --http-listen 127.0.0.1:0 --data-dir data"
     with command(tmp_path, "dev", "app", *flags.split()) as (process, output):
         url = eventually(lambda: re.search(r"http://[\d.:]+", output()), "the node is there")[0]
         client = Client(url, token="")
+        request.addfinalizer(client.close)  # after a failure, an open socket would fail a later test too
         with urllib.request.urlopen(url, timeout=SECONDS) as page:
             assert page.headers.get_content_type() == "text/html"
         first = client.create_task("version")
@@ -119,7 +120,6 @@ def test_dev_serves_the_dashboard_and_reloads_the_worker(tmp_path):
         assert "SyntaxError" in output()
         source.write_text(TASKS.format(version=2))
         assert client.get_task(client.create_task("version"), wait=SECONDS).result == 2
-        client.close()
         process.send_signal(signal.SIGINT)
         assert process.wait(SECONDS) == 0
     with Server(data_dir=tmp_path / "data") as server:  # the first node has let go of the directory
