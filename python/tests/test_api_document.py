@@ -242,7 +242,7 @@ def ask_many(api: Connection, requests: Generator, count: int) -> Counter[int]:
 def test_no_request_harms_a_node(hive_server: Server, receiver: Receiver) -> None:
     """HIVE_FUZZ_SEED asks for others, HIVE_FUZZ_REQUESTS for more."""
     seed = int(os.environ.get("HIVE_FUZZ_SEED", "1"))
-    count = int(os.environ.get("HIVE_FUZZ_REQUESTS", size(short="500", full="10000")))
+    count = int(os.environ.get("HIVE_FUZZ_REQUESTS", size(short="200", full="10000")))
     print(f"HIVE_FUZZ_SEED={seed}")
     with closing(Connection(hive_server.url)) as first:
         known = try_everything(first, hive_server.url, receiver)

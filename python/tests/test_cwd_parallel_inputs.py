@@ -122,6 +122,7 @@ def test_a_waiting_task_holds_no_path_and_can_be_stopped(rig):
 
 
 @pytest.mark.parametrize(("source", "file"), [("one", "in"), ("tree", "in/x")])
+@pytest.mark.sampled
 def test_tasks_share_the_same_content_until_the_last_has_ended(rig, source, file):
     plans = {name: start(rig, name, {"in": source}, f"cat {file}") for name in ("a", "b")}
     for name, plan in plans.items():

@@ -427,6 +427,7 @@ def test_a_full_journal_fails_the_function_at_once_and_names_restart(scene, monk
 @only_plain
 @pytest.mark.parametrize("decorator", ["task", "workflow"])
 @pytest.mark.parametrize("first_failure", ["before", "during"])
+@pytest.mark.sampled
 def test_a_started_step_is_retried_while_a_blocking_step_runs(scene, decorator, first_failure):
     def flaky():
         if first_failure == "during":

@@ -76,6 +76,7 @@ def test_an_app_refuses_another_task_with_the_same_idempotency_key(app, hive_eag
 
 
 @pytest.mark.parametrize("options", [{}, {"restart_every": 2}, {"idle": "1h"}])
+@pytest.mark.sampled
 def test_an_entity_keeps_its_state_until_the_block_ends(app, form, options):
     ada = account_of(app, form, **options).keyed("ada")
     for _ in range(2):

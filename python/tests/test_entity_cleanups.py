@@ -43,6 +43,7 @@ def counter(scene: Scene, *, is_fixed: bool, **options: Any) -> Any:
 
 
 @pytest.mark.parametrize(("is_fixed", "messages"), [(False, 1), (True, 3)])
+@pytest.mark.sampled
 def test_a_total_timeout_runs_the_cleanup_once(scene: Scene, is_fixed: bool, messages: int) -> None:
     handle = counter(scene, is_fixed=is_fixed, total_timeout=HOUR).submit({"count": 0})
     for _ in range(messages):

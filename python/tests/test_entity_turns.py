@@ -48,6 +48,7 @@ def serve_backlogs(scene, *, edition=True, slots=1, **options):
 
 @pytest.mark.parametrize("scene", ALL_MODES, indirect=True)
 @pytest.mark.parametrize("idle", [None, "1h"])
+@pytest.mark.sampled
 def test_entities_take_turns(scene, idle):
     assert serve_backlogs(scene, idle=idle) == "a1 b1 a2 b2 a3 b3"
     assert (scene.notes().count("start") == 2) == (scene.mode == "async")

@@ -99,6 +99,7 @@ def test_each_message_runs_one_handler_and_its_reply_goes_with_the_suspension(sc
 @only_async
 @pytest.mark.parametrize("idle", [None, pytest.param("1h", marks=pytest.mark.long)])
 @pytest.mark.parametrize("size", [0, 1, kept_entities.ENTITIES_MAX])
+@pytest.mark.sampled
 def test_every_cache_size_gives_the_results_of_a_model(scene, monkeypatch, size, idle):
     async def book(ctx, state, amount):
         if await ctx.changed("books"):

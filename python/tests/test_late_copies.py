@@ -7,6 +7,7 @@ from contextlib import closing
 import pytest
 from api_document import API, Connection
 from late_copy_scenarios import DOCUMENT, SCENARIOS, SCHEDULE, TASK, TOKEN, Scene
+from run_length import long_case
 from waiting_for import SECONDS, eventually
 from webhook_receiver import Receiver
 
@@ -83,7 +84,7 @@ def test_every_changing_operation_has_a_scenario_or_a_reason(description):
     assert {one.name for one in changes} - with_header == set(WITHOUT_CALL_ID)
 
 
-@pytest.mark.parametrize("operation", SCENARIOS)
+@pytest.mark.parametrize("operation", [long_case(name) if index % 4 else name for index, name in enumerate(SCENARIOS)])
 def test_a_late_copy_changes_nothing_and_gets_the_first_answer(scene, operation):
     steps = SCENARIOS[operation](scene)
     call, headers = next(steps), new_call()

@@ -376,6 +376,7 @@ loop.run_until_complete(ask())
 
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="there is no fork")
 @pytest.mark.parametrize("has_edition", [False, True])
+@pytest.mark.sampled
 def test_a_stopped_loop_can_be_woken_after_a_forked_process_has_dropped_it(has_edition):
     with FakeNode(lambda *_: (200, {})) as node:
         assert run_program(FORKS_WITH_A_STOPPED_LOOP.format(has_edition), node.url).split() == ["True"]

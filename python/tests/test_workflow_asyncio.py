@@ -52,6 +52,7 @@ async def until_noted(scene, text):
 
 @groups
 @replays
+@pytest.mark.sampled
 def test_a_failure_in_a_group_withdraws_the_other_calls_before_the_function_goes_on(scene, in_group, replay_always):
     async def fail():
         await until_noted(scene, "step")
@@ -77,6 +78,7 @@ def test_a_failure_in_a_group_withdraws_the_other_calls_before_the_function_goes
 
 @groups
 @replays
+@pytest.mark.sampled
 def test_a_group_cannot_cut_a_shield_short(scene, in_group, replay_always):
     @scene.workflow
     async def function(ctx):
@@ -120,6 +122,7 @@ def test_a_group_takes_back_the_cancel_of_a_body_that_was_shielded(scene):
 
 @pytest.mark.parametrize("structured", [False, True])
 @replays
+@pytest.mark.sampled
 def test_the_cancel_of_the_task_waits_for_a_branch_that_is_inside_a_shield(scene, structured, replay_always):
     @scene.workflow(structured=structured)
     async def function(ctx):
@@ -626,6 +629,7 @@ def test_a_suspension_is_never_a_value_and_branches_still_clean_up(scene, join, 
 
 @pytest.mark.parametrize("members", ["calls", "coroutines"])
 @pytest.mark.parametrize("in_branch", [False, True])
+@pytest.mark.sampled
 def test_a_caught_gather_drops_the_failure_that_its_other_group_still_holds(scene, members, in_branch):
     async def through(awaitable):
         return await awaitable
@@ -652,6 +656,7 @@ def test_a_caught_gather_drops_the_failure_that_its_other_group_still_holds(scen
 @groups
 @pytest.mark.parametrize("error", [KeyError, TaskError])
 @editions
+@pytest.mark.sampled
 def test_a_run_is_told_of_a_call_that_a_past_error_has_canceled(scene, in_group, error, edition):
     @scene.workflow(edition=edition, backoff=0.01)
     async def function(ctx):

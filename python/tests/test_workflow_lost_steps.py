@@ -38,6 +38,7 @@ def resume(scene, run):
 
 
 @pytest.mark.parametrize(("name", "problem"), [("pay", "other arguments"), ("tax", "has not asked for pay")])
+@pytest.mark.sampled
 def test_another_step_in_its_place_parks_the_run(scene, name, problem):
     def order(ctx):
         yield ctx.step("pay", paying(scene, ctx), "seller")

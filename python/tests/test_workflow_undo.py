@@ -166,6 +166,7 @@ def test_the_blocks_work_has_ended_before_the_undo_begins(scene):
 @only_async
 @pytest.mark.parametrize("has_outer", [False, True])
 @pytest.mark.parametrize("end", ["failed", "canceled"])
+@pytest.mark.sampled
 def test_concurrent_branches_undo_before_the_block_around_them(scene, end, has_outer):
     @scene.workflow(edition=True)
     async def trip(ctx):

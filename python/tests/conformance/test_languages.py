@@ -57,6 +57,7 @@ def test_durable_functions_call_the_other_language_before_and_after_the_leader_i
 
 
 @pytest.mark.parametrize("value", [VALUE, [1, "two"]], ids=["object", "list"])
+@pytest.mark.sampled
 def test_a_typescript_step_reads_the_references_of_a_python_plan(hive_server, value):
     @task("typescript_echo")
     def typescript_echo(payload): ...

@@ -289,6 +289,7 @@ def test_a_rerun_says_that_it_uses_the_earlier_sheet(rig):
 
 
 @pytest.mark.parametrize("other_type", ["string", "external"], ids=["first input", "second input"])
+@pytest.mark.sampled
 def test_a_rerun_that_declares_an_input_repeats_its_readers(rig: Rig, other_type: str) -> None:
     head = ONE.replace("params: {", f"params: {{other: {{type: {other_type}, default: {rig.write('other', '')}}}, ")
     steps = """

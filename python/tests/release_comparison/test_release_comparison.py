@@ -6,6 +6,7 @@ import subprocess
 import pytest
 from observations import have_same_outcome
 from release_packages import ROOT, released
+from run_length import size
 
 
 def compare(*arguments):
@@ -15,9 +16,10 @@ def compare(*arguments):
 
 
 @pytest.mark.sampled
+@pytest.mark.sized
 @pytest.mark.parametrize("language", ["plain", "async", "typescript"])
 def test_runs_that_move_between_the_releases_do_what_they_did_before(language):
-    ended = compare("--language", language, "--part", "moves", "--count", "8")
+    ended = compare("--language", language, "--part", "moves", "--count", size(short="2", full="8"))
     assert ended.returncode == 0, ended.stdout
 
 

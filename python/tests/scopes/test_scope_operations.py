@@ -57,6 +57,12 @@ OPEN_CASES = [
     if roles
     for case in CASES.get(name, [])
 ]
+# The short run tries each case with one kind of neighbor.
+OUTSIDE_CASES = [
+    pytest.param(kind, *case.values, id=f"{kind}-{case.id}", marks=pytest.mark.long if index % 2 else ())
+    for first, kind in enumerate(("type", "queue"))
+    for index, case in enumerate(OPEN_CASES, first)
+]
 
 
 def test_every_route_is_known_and_every_open_one_has_a_case(node: Node) -> None:
@@ -117,7 +123,7 @@ def snapshot(team: Team) -> List[Any]:
     ]
 
 
-@pytest.mark.parametrize(("operation", "case"), OPEN_CASES)
+@pytest.mark.parametrize(("outside", "operation", "case"), OUTSIDE_CASES, indirect=["outside"])
 def test_outside_the_scope_it_shows_and_changes_nothing(team: Team, outside: Team, operation: str, case: Case) -> None:
     prepared = case(outside)
     callers = [getattr(team, role) for role in sorted(OPEN_TO[operation])]
