@@ -9,7 +9,7 @@ import urllib.request
 from contextlib import contextmanager
 
 import pytest
-from waiting_for import SECONDS, eventually
+from waiting_for import SECONDS, START_SECONDS, eventually
 
 from hive_orchestration import Client, create_task, get_client, get_task
 from hive_orchestration.testing import Server
@@ -107,19 +107,19 @@ def test_dev_serves_the_dashboard_and_reloads_the_worker(tmp_path, request):
     source.write_text(TASKS.format(version=1))
     flags = "--listen 127.0.0.1:0 --http-listen 127.0.0.1:0 --data-dir data"
     with command(tmp_path, "dev", "app", *flags.split()) as (process, output):
-        url = eventually(lambda: re.search(r"http://[\d.:]+", output()), "the node is there")[0]
+        url = eventually(lambda: re.search(r"http://[\d.:]+", output()), "the node is there", START_SECONDS)[0]
         client = Client(url, token="")
         request.addfinalizer(client.close)  # after a failure, an open socket would fail a later test too
         with urllib.request.urlopen(url, timeout=SECONDS) as page:
             assert page.headers.get_content_type() == "text/html"
         first = client.create_task("version")
-        assert client.get_task(first, wait=SECONDS).result == 1
+        assert client.get_task(first, wait=START_SECONDS).result == 1
 
         source.write_text(TASKS.format(version="("))
-        eventually(lambda: "Waiting for a change" in output(), "the broken source is reported")
+        eventually(lambda: "Waiting for a change" in output(), "the broken source is reported", START_SECONDS)
         assert "SyntaxError" in output()
         source.write_text(TASKS.format(version=2))
-        assert client.get_task(client.create_task("version"), wait=SECONDS).result == 2
+        assert client.get_task(client.create_task("version"), wait=START_SECONDS).result == 2
         process.send_signal(signal.SIGINT)
         assert process.wait(SECONDS) == 0
     with Server(data_dir=tmp_path / "data") as server:  # the first node has let go of the directory

@@ -3,6 +3,7 @@
 import time
 
 SECONDS = 20.0
+START_SECONDS = 120.0  # for a wait that includes the start of an interpreter, which is slow on a loaded machine
 
 
 def eventually(condition, what, seconds=None):

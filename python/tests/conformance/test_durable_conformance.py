@@ -15,7 +15,7 @@ import pytest
 from cluster import Cluster
 from run_length import long_case
 from subjects import addresses_of, cpp_program, typescript_program
-from waiting_for import SECONDS, eventually
+from waiting_for import SECONDS, START_SECONDS, eventually
 
 from hive_orchestration import Client
 from hive_orchestration.base.ports import reserve_port
@@ -80,7 +80,7 @@ class Play:
         return self.client.get_task(self.task_id).is_final
 
     def check(self):
-        eventually(self.has_ended, f"{self.function} has ended")
+        eventually(self.has_ended, f"{self.function} has ended", START_SECONDS)
         task = self.client.get_task(self.task_id)
         assert (task.state, task.result) == {
             "journaled": ("completed", JOURNALED),
@@ -142,12 +142,12 @@ def test_another_language_continues_the_journal(first, second, tmp_path):
             return is_charged and node.client.get_task(task_id).reason == "suspended"
 
         with running(first, [node]) as worker:
-            eventually(waits_for_signal, "the function waits for its signal")
+            eventually(waits_for_signal, "the function waits for its signal", START_SECONDS)
             worker.terminate()
             worker.wait(SECONDS)
         node.client.signal_task(task_id, "go", "now")
         with running(second, [node]):
-            assert node.client.get_task(task_id, wait=SECONDS).result == JOURNALED
+            assert node.client.get_task(task_id, wait=START_SECONDS).result == JOURNALED
     ran = [line.split()[3] for line in (tmp_path / "record").read_text().splitlines() if line.startswith("ran")]
     assert ran == ["reserve", "charge", "ship"]
 
@@ -169,7 +169,7 @@ def crash_at(point, function, victim, kind, folder):
         stack.callback(client.close)
         play = Play(client, function, folder)
         worker = stack.enter_context(running(kind, nodes, CRASH_AT=str(point)))
-        eventually(lambda: is_stopped(worker) or play.has_ended(), "the worker has reached the point")
+        eventually(lambda: is_stopped(worker) or play.has_ended(), "the worker has reached the point", START_SECONDS)
         if not is_stopped(worker):
             return False
         if "leader" in victim:

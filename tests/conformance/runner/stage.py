@@ -26,6 +26,7 @@ from .subject import Subject
 from .waiting import pause
 
 PASSED, FAILED, NOT_SUPPORTED, NOT_RUN = "passed", "failed", "not supported", "not run"
+_START_SECONDS = 120  # for a worker to start and register
 # Starting a cluster fails with AssertionError.
 _STAGE_FAILURES = (StepError, HiveError, OSError, subprocess.CalledProcessError, AssertionError)
 
@@ -106,7 +107,7 @@ class Stage:
             subject.begin()
         playing = list(subjects)
         for number, (name, argument) in enumerate([("expect", {"workers": ["active"]}), *scenario.steps]):
-            deadline = time.monotonic() + scenario.timeout_s
+            deadline = time.monotonic() + (scenario.timeout_s if number else _START_SECONDS)
             if name in steps.FOR_ALL:
                 steps.FOR_ALL[name](self._nodes, argument, deadline)
                 continue
