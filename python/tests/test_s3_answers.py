@@ -116,6 +116,7 @@ def test_a_page_does_not_count_as_a_removal(bucket, settings, tmp_path):
         rig.put("file", b"content")
         eventually(lambda: "answered a DELETE" in trouble(rig), "the removal fails")
         bucket.interfere = lambda *_: None
+        rig.wait_for_total("pieces", 0)  # an upload that outlasts its hold stores the piece again
         rig.wait_for_total("pieces_to_remove", 0)
         assert bucket.pieces() == []
 

@@ -4,6 +4,7 @@ import itertools
 import os
 import re
 import sys
+import time
 
 import pytest
 from programs import ended_task, hivectl, program, running, shell
@@ -20,6 +21,11 @@ from hive_orchestration import task
 def process(argv):
     subprocess.run(argv, check=True)
 """
+
+
+def far_offset():
+    """An offset with which a ten-minute schedule has just been due. Otherwise it could fire during the test."""
+    return f"{int(time.time() - 1) % 600}s"
 
 
 @pytest.fixture
@@ -130,7 +136,9 @@ def test_demand_counts_delays_schedules_and_sleeping_functions_that_are_due_soon
         task = node.client.create_task("nap")
         eventually(lambda: node.client.get_task(task).state == "blocked", "the function sleeps")
     node.client.create_task("delayed", delay=600)
-    hivectl(node, "schedule", "create", "often", "--every", "10m", "--queue", "cron", "--", "true")
+    hivectl(
+        node, "schedule", "create", "often", "--every", "10m", "--offset", far_offset(), "--queue", "cron", "--", "true"
+    )
     for kind in ({"task_types": ["nap"]}, {"task_types": ["delayed"]}, {"queues": ["cron"]}):
         assert figures(node, "due_soon", "workers", **kind, due_within=700) == (1, 1)
     assert figures(node, "due_soon", task_types=["nap", "delayed"]) == (0,)
@@ -140,7 +148,7 @@ def test_demand_counts_the_items_and_first_steps_that_are_due_soon(node, tmp_pat
     client = node.client
     client.create_task("items", items=range(50), delay=600)
     client.create_task("bounded", items=["a", "b", "c"], max_parallel=2, delay=600)
-    client.set_schedule("array", "scheduled", every=600, items=range(7))
+    client.set_schedule("array", "scheduled", every=600, offset=far_offset(), items=range(7))
     for name, count in (("items", 50), ("bounded", 2), ("scheduled", 7)):
         assert figures(node, "due_soon", "workers", task_types=[name], slots=5, due_within=700) == (
             count,
@@ -159,7 +167,7 @@ finally:
 """)
     hivectl(node, "plan", "define", str(tmp_path / "plan.yaml"))
     for count, action in ((4, ("--plan", str(tmp_path / "plan.yaml"))), (8, ("--definition", "fan"))):
-        hivectl(node, "schedule", "create", action[0][2:], "--every", "10m", *action)
+        hivectl(node, "schedule", "create", action[0][2:], "--every", "10m", "--offset", far_offset(), *action)
         assert figures(node, "due_soon", task_types=["process"], due_within=700) == (count,)
     hivectl(node, "schedule", "trigger", "plan")  # its next run will be skipped
     assert figures(node, "due_soon", task_types=["process"], due_within=700) == (4,)

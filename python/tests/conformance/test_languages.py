@@ -7,7 +7,7 @@ from contextlib import ExitStack, contextmanager
 import pytest
 from cluster import Cluster
 from subjects import addresses_of, typescript_program
-from waiting_for import SECONDS, eventually
+from waiting_for import SECONDS, START_SECONDS, eventually
 
 from hive_orchestration import Client, Context, PlanBuilder, Worker, task
 
@@ -45,7 +45,11 @@ def test_durable_functions_call_the_other_language_before_and_after_the_leader_i
     with Cluster() as cluster, both_workers(cluster.nodes) as client:
         flows = [client.create_task(name, VALUE) for name in ("python_flow", "typescript_flow")]
         for flow in flows:
-            eventually(lambda flow=flow: any(one.outcome for one in client.get_journal(flow)), "the first call is over")
+            eventually(
+                lambda flow=flow: any(one.outcome for one in client.get_journal(flow)),
+                "the first call is over",
+                START_SECONDS,
+            )
         cluster.kill_leader()
         for flow in flows:
             client.signal_task(flow, "go")
