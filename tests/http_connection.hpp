@@ -24,6 +24,7 @@ struct http_answer {
 };
 
 /// A TCP connection to 127.0.0.1 that says what it is told, HTTP or not. Blocks for at most `patience_s`.
+/// Calls on a socket with a timeout fail with EINTR after the process was paused, so they are repeated.
 class http_connection {
  public:
   explicit http_connection(std::uint16_t port, int patience_s = 20)
@@ -35,7 +36,7 @@ class http_connection {
     const timeval patience{patience_s, 0};
     ::setsockopt(socket_, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
     ::setsockopt(socket_, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience);
-    is_open_ = ::connect(socket_, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0;
+    is_open_ = TEMP_FAILURE_RETRY(::connect(socket_, reinterpret_cast<const sockaddr*>(&address), sizeof address)) == 0;
   }
   ~http_connection() { ::close(socket_); }
   http_connection(const http_connection&) = delete;
@@ -46,7 +47,7 @@ class http_connection {
   /// False if the other side has ended the connection.
   bool send(const std::string& bytes) {
     for (std::size_t sent = 0; sent < bytes.size();) {
-      const auto count = ::send(socket_, bytes.data() + sent, bytes.size() - sent, MSG_NOSIGNAL);
+      const auto count = TEMP_FAILURE_RETRY(::send(socket_, bytes.data() + sent, bytes.size() - sent, MSG_NOSIGNAL));
       if (count <= 0) return false;
       sent += static_cast<std::size_t>(count);
     }
@@ -122,13 +123,13 @@ class http_connection {
   /// Waits until the other side ends the connection; false if it sends more, or keeps it.
   bool is_ended() {
     char byte = 0;
-    return received_.empty() && (::recv(socket_, &byte, 1, 0) == 0 || errno == ECONNRESET);
+    return received_.empty() && (TEMP_FAILURE_RETRY(::recv(socket_, &byte, 1, 0)) == 0 || errno == ECONNRESET);
   }
 
  private:
   bool read_more() {
     char part[4096];
-    const auto count = ::recv(socket_, part, sizeof part, 0);
+    const auto count = TEMP_FAILURE_RETRY(::recv(socket_, part, sizeof part, 0));
     if (count > 0) received_.append(part, static_cast<std::size_t>(count));
     return count > 0;
   }

@@ -28,8 +28,8 @@ void notify_service_manager(const std::string& state) {
   ::setsockopt(socket, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience);
   const auto size = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + length);
   // Nobody could do anything about a failure here: the service manager will notice by its own timeout.
-  static_cast<void>(
-      ::sendto(socket, state.data(), state.size(), MSG_NOSIGNAL, reinterpret_cast<const sockaddr*>(&address), size));
+  static_cast<void>(TEMP_FAILURE_RETRY(
+      ::sendto(socket, state.data(), state.size(), MSG_NOSIGNAL, reinterpret_cast<const sockaddr*>(&address), size)));
   ::close(socket);
 }
 

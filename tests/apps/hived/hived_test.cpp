@@ -178,11 +178,13 @@ TEST_CASE("hived tells the service manager, by path and by abstract name") {
     ::setsockopt(listener, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
     running_node node({"NOTIFY_SOCKET=" + (is_abstract ? "@" + name.substr(1) : name)});
     std::string text(64, '\0');
-    text.resize(static_cast<std::size_t>(std::max<ssize_t>(0, ::recv(listener, text.data(), text.size(), 0))));
+    text.resize(static_cast<std::size_t>(
+        std::max<ssize_t>(0, TEMP_FAILURE_RETRY(::recv(listener, text.data(), text.size(), 0)))));
     CHECK(text == "READY=1");
     node.program->signal(SIGTERM);
     text.assign(64, '\0');
-    text.resize(static_cast<std::size_t>(std::max<ssize_t>(0, ::recv(listener, text.data(), text.size(), 0))));
+    text.resize(static_cast<std::size_t>(
+        std::max<ssize_t>(0, TEMP_FAILURE_RETRY(::recv(listener, text.data(), text.size(), 0)))));
     CHECK(text == "STOPPING=1");
     ::close(listener);
   }

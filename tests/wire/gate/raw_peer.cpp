@@ -10,6 +10,19 @@
 #include <openssl/ssl.h>
 
 namespace hive::gate::test {
+namespace {
+
+/// Repeats an OpenSSL call that was interrupted. A pause of the process does that to a socket with a timeout.
+template <class Call>
+int uninterrupted(Call call) {
+  for (;;) {
+    errno = 0;
+    const int outcome = call();
+    if (outcome > 0 || errno != EINTR) return outcome;
+  }
+}
+
+}  // namespace
 
 struct raw_peer::tls {
   SSL_CTX* context = nullptr;
@@ -34,7 +47,7 @@ raw_peer::raw_peer(std::uint16_t port) : socket_(::socket(AF_INET, SOCK_STREAM |
   address.sin_family = AF_INET;
   address.sin_port = htons(port);
   address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  REQUIRE(::connect(socket_, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0);
+  REQUIRE(TEMP_FAILURE_RETRY(::connect(socket_, reinterpret_cast<const sockaddr*>(&address), sizeof address)) == 0);
 }
 
 raw_peer::~raw_peer() {
@@ -51,12 +64,13 @@ bool raw_peer::shake(const tls_files* files, int version_max) {
   }
   tls_->handle = SSL_new(tls_->context);
   SSL_set_fd(tls_->handle, socket_);
-  return SSL_connect(tls_->handle) == 1;
+  return uninterrupted([&] { return SSL_connect(tls_->handle); }) == 1;
 }
 
 bool raw_peer::send(const bytes& data) {
   if (!tls_) return write_plain(socket_, data);
-  return data.empty() || SSL_write(tls_->handle, data.data(), static_cast<int>(data.size())) > 0;
+  return data.empty() ||
+         uninterrupted([&] { return SSL_write(tls_->handle, data.data(), static_cast<int>(data.size())); }) > 0;
 }
 
 bytes raw_peer::receive(std::size_t count) {
@@ -64,7 +78,8 @@ bytes raw_peer::receive(std::size_t count) {
   bytes received(count);
   std::size_t at = 0;
   while (at < count) {
-    const int got = SSL_read(tls_->handle, received.data() + at, static_cast<int>(count - at));
+    const int got =
+        uninterrupted([&] { return SSL_read(tls_->handle, received.data() + at, static_cast<int>(count - at)); });
     if (got <= 0) break;
     at += static_cast<std::size_t>(got);
   }
@@ -81,7 +96,7 @@ bytes read_plain(int socket, std::size_t count) {
   bytes received(count);
   std::size_t at = 0;
   while (at < count) {
-    const ssize_t got = ::recv(socket, received.data() + at, count - at, 0);
+    const ssize_t got = TEMP_FAILURE_RETRY(::recv(socket, received.data() + at, count - at, 0));
     if (got <= 0) break;
     at += static_cast<std::size_t>(got);
   }
@@ -91,7 +106,7 @@ bytes read_plain(int socket, std::size_t count) {
 
 bool write_plain(int socket, const bytes& data) {
   for (std::size_t at = 0; at < data.size();) {
-    const ssize_t sent = ::send(socket, data.data() + at, data.size() - at, MSG_NOSIGNAL);
+    const ssize_t sent = TEMP_FAILURE_RETRY(::send(socket, data.data() + at, data.size() - at, MSG_NOSIGNAL));
     if (sent <= 0) return false;
     at += static_cast<std::size_t>(sent);
   }
