@@ -23,6 +23,10 @@ std::shared_ptr<client> connect_with(const config::client_config& settings) {
   return std::move(*connection);
 }
 
+bool is_stopped(const process& one) {
+  return read_text("/proc/" + std::to_string(one.pid()) + "/status").find("\nState:\tT") != std::string::npos;
+}
+
 }  // namespace
 
 cluster::cluster(std::size_t size, std::vector<std::string> settings, const preparation& prepare,
@@ -143,8 +147,8 @@ void cluster::wipe(std::size_t i) {
 
 std::optional<v1::ClusterStatusResponse> cluster::status(std::size_t i) {
   auto settings = settings_at(i);
-  settings.request_timeout_ms = 1'000;
-  settings.total_timeout_ms = 1'000;
+  const bool should_answer = hived(i).is_running() && !is_stopped(hived(i));
+  settings.request_timeout_ms = settings.total_timeout_ms = should_answer ? 3'000 : 100;
   auto told = connect_with(settings)->cluster_status();
   if (!told || told->node_id() != node_id(i)) return {};
   return std::move(*told);
@@ -174,8 +178,10 @@ std::size_t cluster::wait_leader(std::chrono::milliseconds patience) {
 }
 
 void cluster::wait_caught_up(const std::vector<std::size_t>& nodes, std::chrono::milliseconds patience) {
-  const auto led = status(wait_leader());
-  const std::uint64_t wanted = led ? led->commit_index() : 0;
+  std::optional<v1::ClusterStatusResponse> led;
+  if (!eventually([&] { return (led = status(wait_leader())).has_value(); }, patience))
+    throw std::runtime_error("the leader does not answer:\n" + logs());
+  const std::uint64_t wanted = led->commit_index();
   const bool is_done = eventually(
       [&] {
         return std::all_of(nodes.begin(), nodes.end(), [&](std::size_t i) {

@@ -71,7 +71,7 @@ class cluster {
   /// Removes all in its data folder; it must not run.
   void wipe(std::size_t i);
 
-  /// What node `i` says of the cluster; none if it does not answer within a second.
+  /// What node `i` says of the cluster; none if it does not answer in time.
   [[nodiscard]] std::optional<v1::ClusterStatusResponse> status(std::size_t i);
   /// The index of the node that leads, as it says itself and most members agree. Throws with all logs if there is none.
   std::size_t wait_leader(std::chrono::milliseconds patience = std::chrono::seconds{20});

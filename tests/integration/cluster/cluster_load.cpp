@@ -153,7 +153,11 @@ std::size_t cluster_load::acknowledged() {
 
 bool cluster_load::wait_for_more(std::size_t count, std::chrono::milliseconds limit) {
   const auto wanted = acknowledged() + count;
-  return eventually([&] { return acknowledged() >= wanted; }, limit);
+  // The limit is for each step of progress, because the rate depends on the machine.
+  for (auto seen = acknowledged(); seen < wanted; seen = acknowledged()) {
+    if (!eventually([&] { return acknowledged() > seen; }, limit)) return false;
+  }
+  return true;
 }
 
 bool cluster_load::read_states(const std::vector<task_id>& ids) {

@@ -17,9 +17,10 @@
 namespace hive::test {
 namespace {
 
-constexpr std::chrono::milliseconds poll_interval{5};
-
-void pause_once() { ::poll(nullptr, 0, static_cast<int>(poll_interval.count())); }
+/// Pauses longer after a costly check, such as a run of hivectl, so that polling does not starve what it waits for.
+void pause_after(std::chrono::nanoseconds check) {
+  ::poll(nullptr, 0, std::clamp(static_cast<int>(5 * check / std::chrono::milliseconds{1}), 5, 200));
+}
 
 std::vector<std::string> merged_environment(const std::vector<std::string>& additions) {
   std::vector<std::string> all;
@@ -156,11 +157,13 @@ finished run(std::vector<std::string> arguments, const std::vector<std::string>&
 
 bool eventually(const std::function<bool()>& is_done, std::chrono::milliseconds patience) {
   const auto deadline = std::chrono::steady_clock::now() + patience;
-  while (!is_done()) {
-    if (std::chrono::steady_clock::now() >= deadline) return false;
-    pause_once();
+  for (;;) {
+    // The last check begins after the deadline, so that a pause of this process cannot hide a timely event.
+    const auto begin = std::chrono::steady_clock::now();
+    if (is_done()) return true;
+    if (begin >= deadline) return false;
+    pause_after(std::chrono::steady_clock::now() - begin);
   }
-  return true;
 }
 
 }  // namespace hive::test
