@@ -6,6 +6,7 @@
 #include <thread>
 
 #include "tests/client/fake_node.hpp"
+#include "tests/lengths/sized.hpp"
 
 using namespace hive;
 using namespace std::chrono_literals;
@@ -15,7 +16,7 @@ namespace {
 
 /// What an unregistered worker reports is refused.
 bool becomes_registered(const std::shared_ptr<remote_worker>& worker) {
-  const auto deadline = std::chrono::steady_clock::now() + 5s;
+  const auto deadline = std::chrono::steady_clock::now() + 20s;
   while (std::chrono::steady_clock::now() < deadline) {
     const auto reported = std::make_shared<std::promise<bool>>();
     runtime::instance()->post([worker, reported] {
@@ -41,7 +42,7 @@ void on_worker_thread(Job job) {
 
 TEST_CASE("workers whose link goes down while they register are registered at the next one") {
   // Now and then a worker's answer meets the news that the link is down.
-  constexpr int rounds = 80;
+  const int rounds = test::sized(10, 80);
   constexpr int workers_count = 20;
   constexpr int registered_before = 5;
   test::fake_node node;

@@ -3,6 +3,7 @@
 #   long_only(PROGRAM PATTERN...)               the short run leaves these tests out
 #   long_in_ci(PROGRAM PATTERN...)              the same, but CI runs them
 #   shortened(PROGRAM NAME=VALUE PATTERN...)    the short run sets this variable, and the long run has the full size
+#   sized(PROGRAM PATTERN...)                   the same for tests that call sized() from sized.hpp
 #
 # PATTERN is a regular expression for the names of test cases. One that matches nothing is an error.
 
@@ -41,15 +42,27 @@ function(shortened program setting)
   set_matching(${program} "${ARGN}" LABELS shortened ${environment})
 endfunction()
 
+function(sized program)
+  shortened(${program} HIVE_SMALL_SIZES=1 ${ARGN})
+endfunction()
+
 # More seeds and rounds.
+sized(core_tests "a refused command and a replay leave" "a follower that restarts writes the same rows"
+      "the rules of each level do what")
+sized(persistence_tests "readers on other threads see whole" "the store behaves as ordered maps"
+      "a table with sorted runs behaves as")
+sized(gateway_tests "whose link goes down while they register")
+sized(plans_integration "a step gets the results of all items" "a long chain of steps")
+sized(cluster_integration "kill -9 of the leader under load")
+sized(work_integration "a run timeout ends after exactly")
 shortened(actors_tests HIVE_PROPERTY_SEQUENCES=1 "members agree, and ")
-shortened(core_tests HIVE_ARRAY_STORMS=4 "whatever is done to arrays")
-shortened(core_tests HIVE_PLAN_STORMS=20 "whatever is done to a plan")
+shortened(core_tests HIVE_ARRAY_STORMS=2 "whatever is done to arrays")
+shortened(core_tests HIVE_PLAN_STORMS=8 "whatever is done to a plan")
 shortened(core_tests HIVE_STARVATION_SEEDS=1 "whole-worker tasks start within" "reservations follow from the tables")
 shortened(core_tests HIVE_PROPERTY_SEQUENCES=20
           "random commands do what" "random plans end as" "random lives of schedules")
-shortened(core_tests HIVE_PROPERTY_SEQUENCES=6 "random commands about")
-shortened(core_tests HIVE_PROPERTY_SEQUENCES=3 "after a rule has thrown once" "ticks come to an end however")
+shortened(core_tests HIVE_PROPERTY_SEQUENCES=3 "random commands about" "an entity handles each message of a run")
+shortened(core_tests HIVE_PROPERTY_SEQUENCES=1 "after a rule has thrown once" "ticks come to an end however")
 shortened(core_tests HIVE_PROPERTY_SEQUENCES=1 "plans with equal steps and items" "random reports and commands")
 shortened(expr_tests HIVE_PROPERTY_SEQUENCES=500 "random expressions mean" "broken expressions and templates")
 shortened(shell_tests HIVE_PROPERTY_SEQUENCES=50 "no value runs a command" "bash gets every value literally")
@@ -66,10 +79,12 @@ shortened(work_integration HIVE_POWER_CUTS=3 "completed twice over power cuts")
 
 # Compatibility with earlier releases.
 long_in_ci(core_tests "every command and every expression error" "write at each level what they always did")
+set_matching(core_tests "the rules of each level do what" LABELS compatibility)
+long_in_ci(core_tests "level 20 leases the same tasks as rules")
 long_in_ci(sub_plan_tests "a tree that has grown at level 20")
 long_in_ci(replication_tests "converted members agree")
 long_in_ci(recorded_tests "at different points of the log")
-long_in_ci(cluster_integration "a node can go back until the rules are raised")
+long_in_ci(cluster_integration "a node can go back until the rules are raised" "word an error differently")
 
 # One scenario, repeated for every point of failure or seed.
 long_only(actors_tests "a member that ends at any write or sync" "a follower has the tables of its leader")
@@ -91,14 +106,16 @@ long_only(core_tests
           "costs the same at every" "no command walks a whole plan" "no more work at ten times"
           "every parent waits for its children" "would look at very many tasks" "ten thousand keys that were used once"
           "a reservation ends when its task stops waiting")
-long_only(sub_plan_tests "three nested arrays of a thousand")
+long_only(sub_plan_tests "three nested arrays of a thousand" "a tree of sub-plans that exceeds the bound")
 long_only(plans_integration
           "at most ten times the size of a plan's file" "less than 500 bytes for each small step"
           "what 20,000 steps left" "10,000 parallel steps" "more than 10,000 needs" "in the middle of an array")
 long_only(programs_integration "SIGTERM during a check and a large upload")
 long_only(work_integration "limited at one time, not in a lifetime")
 long_only(http_integration "5,000 stalled connections" "a request that takes long to read")
-long_only(cluster_integration "killed while they start items" "large payloads for a worker that does not read")
+long_only(cluster_integration "killed while they start items" "large payloads for a worker that does not read"
+          "reserves of full followers" "loses its leader in every try" "a leader that the others contradict"
+          "a cancel that outgrows the reserve")
 
 # Faults under sustained load, and waits for real timeouts.
 long_only(cluster_integration

@@ -14,6 +14,7 @@
 #include "core/tables/memory_tables.hpp"
 #include "persistence/recent/overlay.hpp"
 #include "persistence/store.hpp"
+#include "tests/lengths/sized.hpp"
 #include "tests/persistence/small_store.hpp"
 #include "tests/temporary_folder.hpp"
 
@@ -156,7 +157,7 @@ class scattered_store {
 }  // namespace
 
 TEST_CASE("a table with sorted runs behaves as an ordered map, over merges, snapshots, restarts and copies") {
-  scattered_store on{level_with_runs, GENERATE(1U, 2U)};
+  scattered_store on{level_with_runs, GENERATE(range(1U, hive::test::sized(2U, 3U)))};
   for (int round = 0; round < 70; ++round) {
     CAPTURE(round);
     auto snapshot = on.opened->read();

@@ -5,6 +5,7 @@
 #include "core/tables/memory_tables.hpp"
 #include "persistence/recent/overlay.hpp"
 #include "persistence/store.hpp"
+#include "tests/lengths/sized.hpp"
 #include "tests/persistence/small_store.hpp"
 #include "tests/temporary_folder.hpp"
 
@@ -99,7 +100,7 @@ class model_run {
 }  // namespace
 
 TEST_CASE("the store behaves as ordered maps do, over commits, aborts, snapshots and restarts") {
-  const auto seed = GENERATE(1U, 2U, 3U, 4U);
+  const auto seed = GENERATE(range(hive::test::sized(4U, 1U), 5U));
   const temporary_folder folder;
   model_run run{seed};
   core::memory_tables committed;

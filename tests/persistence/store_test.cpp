@@ -9,6 +9,7 @@
 
 #include "core/tables/keys.hpp"
 #include "persistence/recent/redo_log.hpp"
+#include "tests/lengths/sized.hpp"
 #include "tests/persistence/small_store.hpp"
 #include "tests/temporary_folder.hpp"
 
@@ -143,7 +144,7 @@ TEST_CASE("readers on other threads see whole commits only, while rows go to the
   std::vector<std::thread> readers;
   for (int i = 0; i < 3; ++i) readers.emplace_back(look);
   std::string before;
-  for (std::uint64_t i = 1; i <= 3000 || looks < 1000; ++i) {
+  for (std::uint64_t i = 1; i <= hive::test::sized(600U, 3000U) || looks < 1000; ++i) {
     const auto writer = opened->write();
     const std::string number{key{}.u64(i).view()};
     if (!before.empty()) REQUIRE(writer->erase(table::ready, before));

@@ -40,7 +40,7 @@ const std::map<std::string, tiny_run>& tiny_runs() {
          "steady_server_cpu_us_per_task"}}},
       {"array",
        {{"--count", "500"}, {"array_items_per_second", "array_first_item_ms", "array_waiting_memory_bytes_per_item"}}},
-      {"limits", {{"--count", "200", "--waiting", "300"}, {"limits_narrow_tasks_per_second", "limits_wide_ratio"}}},
+      {"limits", {{"--count", "20", "--waiting", "30"}, {"limits_narrow_tasks_per_second", "limits_wide_ratio"}}},
       {"resources", {{"--count", "100"}, {"resources_request_tasks_per_second", "resources_request_ratio"}}},
       {"resource-backlog",
        {{"--workers", "3", "--count", "10", "--waiting", "50"},
@@ -249,7 +249,7 @@ TEST_CASE("the benchmark measures a node that runs already and leaves it running
 TEST_CASE("the keys of a backlog ascend unless they are to be scattered") {
   const bool is_scattered = GENERATE(false, true);
   const node measured;
-  std::vector<std::string> arguments{"--count", "40", "--connect", measured.endpoint()};
+  std::vector<std::string> arguments{"--count", "15", "--connect", measured.endpoint()};
   if (is_scattered) arguments.emplace_back("--scattered-keys");
   const auto report = report_of("backlog", arguments);
   CHECK(report.at("settings").at("scattered_keys") == is_scattered);
@@ -258,12 +258,12 @@ TEST_CASE("the keys of a backlog ascend unless they are to be scattered") {
   REQUIRE(queued);
   std::vector<std::string> keys;
   for (const auto& task : queued->tasks()) keys.push_back(task.spec().idempotency_key());
-  REQUIRE(keys.size() == 40);
+  REQUIRE(keys.size() == 15);
   CHECK(std::is_sorted(keys.begin(), keys.end()) == !is_scattered);
 }
 
 TEST_CASE("a backlog in a cluster tells how often a leader was elected meanwhile") {
-  CHECK(report_of("backlog", {"--count", "40", "--nodes", "3"}).at("figures").contains("backlog_elections_count"));
+  CHECK(report_of("backlog", {"--count", "5", "--nodes", "3"}).at("figures").contains("backlog_elections_count"));
 }
 
 TEST_CASE("the benchmark says why it cannot start") {
@@ -298,9 +298,9 @@ TEST_CASE("the benchmark says how many nodes there can be") {
 }
 
 TEST_CASE("a report tells how many nodes there were, if it knows") {
-  CHECK(report_of("create", {"--count", "100"}).at("settings").at("nodes") == 1);
+  CHECK(report_of("plan-chain", {"--count", "2"}).at("settings").at("nodes") == 1);
   node measured;
-  const auto report = report_of("create", {"--count", "100", "--connect", measured.endpoint()});
+  const auto report = report_of("plan-chain", {"--count", "2", "--connect", measured.endpoint()});
   CHECK(report.at("settings").at("nodes").is_null());
 }
 

@@ -1,6 +1,7 @@
 #include <random>
 
 #include "tests/core/machine/machine_fixture.hpp"
+#include "tests/lengths/sized.hpp"
 
 using namespace hive;
 using namespace hive::core;
@@ -227,7 +228,7 @@ TEST_CASE("indexes and counters say what the statuses say, whatever happens") {
 
 TEST_CASE("a refused command and a replay leave no trace") {
   machine_fixture hive;
-  random_driver driver{GENERATE(range(30U, 36U))};
+  random_driver driver{GENERATE(range(30U, hive::test::sized(31U, 36U)))};
   int refused = 0;
   for (int i = 0; i < 600; ++i) {
     hive.rules.flush(hive.tables);

@@ -14,6 +14,7 @@
 #include "tests/core/model/generated_history.hpp"
 #include "tests/core/model/rules_digest.hpp"
 #include "tests/core/model/task_model.hpp"
+#include "tests/lengths/sized.hpp"
 
 using namespace hive;
 using namespace hive::core;
@@ -73,7 +74,7 @@ constexpr const char* changed_rules_advice =
 }  // namespace
 
 TEST_CASE("the rules of each level do what they always did") {
-  const std::uint32_t level = GENERATE(from_range(known_levels()));
+  const std::uint32_t level = GENERATE(from_range(hive::test::sized({rules_level_max}, known_levels())));
   fnv_digest sum;
   for (std::uint64_t seed = 1; seed <= 500; ++seed) add_life(seed, level, sum);
   sum.add(set_limits({}).SerializeAsString());

@@ -109,7 +109,7 @@ TEST_CASE("after a rule has thrown once, its task is ending and the tables are c
     const v1::CheckResponse found = check(branch.tables());
     for (const std::string& violation : found.violations()) FAIL_CHECK(violation);
   });
-  CHECK(blamed > 100);
+  CHECK(blamed > 20 * static_cast<int>(recovery_seeds()));
 }
 
 TEST_CASE("ticks come to an end however often their rules throw") {
@@ -119,7 +119,7 @@ TEST_CASE("ticks come to an end however often their rules throw") {
     const std::uint64_t writes_max = 1 + random.below(12);
     REQUIRE(branch.tick_all([&] { return 1 + random.below(writes_max); }));
   });
-  CHECK(failures > 100);
+  CHECK(failures > 20 * static_cast<int>(recovery_seeds()));
 }
 
 }  // namespace hive::core

@@ -7,6 +7,7 @@
 
 #include "tests/core/sharing/counted_usage.hpp"
 #include "tests/core/sharing/crowded_history.hpp"
+#include "tests/lengths/sized.hpp"
 
 using namespace hive;
 using namespace hive::core;
@@ -29,7 +30,7 @@ TEST_CASE("with many queues and types, level 20 leases the same tasks as rules t
 }
 
 TEST_CASE("with many queues and types, a follower that restarts writes the same rows, and the figures are right") {
-  for (std::uint64_t seed = 101; seed <= 109; ++seed) {
+  for (std::uint64_t seed = 101; seed <= hive::test::sized(102U, 109U); ++seed) {
     CAPTURE(seed);
     crowded_history history{seed, rules_level_max};
     busy_fixture& hive = history.hive;

@@ -4,6 +4,7 @@
 #include "tests/http_connection.hpp"
 #include "tests/integration/cluster/cluster_load.hpp"
 #include "tests/integration/support/small_disk.hpp"
+#include "tests/lengths/sized.hpp"
 #include "tests/skip.hpp"
 
 using namespace hive;
@@ -69,9 +70,9 @@ TEST_CASE("kill -9 of the leader under load loses nothing that was acknowledged 
   const auto first = members.start_worker("w1", 8);
   const auto second = members.start_worker("w2", 8);
   cluster_load load(members);
-  for (int round = 0; round < 2; ++round) {
+  for (int round = 0; round < sized(1, 2); ++round) {
     CAPTURE(round);
-    REQUIRE(load.wait_for_more(200));
+    REQUIRE(load.wait_for_more(sized(50U, 200U)));
     const std::size_t leader = members.wait_leader();
     members.kill(leader);
     const auto killed_at = clock_type::now();

@@ -12,6 +12,7 @@
 
 #include "tests/http_connection.hpp"
 #include "tests/integration/support/ask_hivectl.hpp"
+#include "tests/lengths/sized.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -317,17 +318,20 @@ TEST_CASE("items whose expressions have no value fail without a worker, and the 
 TEST_CASE("a step gets the results of all items, however many") {
   const node server;
   const auto worker = server.start_process_worker("runner", 8);
-  const std::string text(200, 'x');
+  const int items = sized(400, 4'000);
+  const std::string count = std::to_string(items);
+  const std::string text(static_cast<std::size_t>(800'000 / items), 'x');
   const std::string plan = submitted(
       server, file_with(server, "plan.yaml",
-                        "steps:\n- {name: many, array: 1-4000, run: 'echo $HIVE_ITEM " + text + "'}\n" +
+                        "steps:\n- {name: many, array: 1-" + count + ", run: 'echo $HIVE_ITEM " + text + "'}\n" +
                             "- {name: many.jsonl, run: echo other}\n- name: join\n  needs: [many, many.jsonl]\n"
                             "  run: |\n    wc -l < $HIVE_INPUTS_DIR/many.jsonl; tail -1 $HIVE_INPUTS_DIR/many.jsonl; "
                             "cat $HIVE_INPUTS_DIR/%input-1; cat $HIVE_INPUTS_INDEX\n"));
   CHECK(state_of(ended(server, plan)) == "completed");
   const std::string output =
       server.ctl({"task", "result", step_of(server, plan, "join").at("task_id"), "--stdout"}).output;
-  CHECK(output.starts_with("4000\n{\"attempt\":1,\"exit_code\":0,\"item\":4000,\"json\":null,\"output\":\"4000 x"));
+  CHECK(output.starts_with(count + "\n{\"attempt\":1,\"exit_code\":0,\"item\":" + count +
+                           ",\"json\":null,\"output\":\"" + count + " x"));
   CHECK(output.find("}\nother\n{") != std::string::npos);
 }
 

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "tests/integration/support/node_fixture.hpp"
+#include "tests/lengths/sized.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -126,12 +127,12 @@ TEST_CASE("10,000 parallel steps between a fork and a join complete") {
   run_plan(std::move(document), "fork, 10,000 steps, join");
 }
 
-TEST_CASE("a chain of 1,000 steps completes") {
+TEST_CASE("a long chain of steps completes") {
   v1::PlanDocument document;
-  for (int i = 0; i < 1'000; ++i) {
+  for (int i = 0; i < sized(100, 1'000); ++i) {
     std::vector<std::string> needs;
     if (i > 0) needs.push_back("step-" + std::to_string(i - 1));
     add_step(document, "step-" + std::to_string(i), needs, task_of("noop"));
   }
-  run_plan(std::move(document), "chain of 1,000");
+  run_plan(std::move(document), "chain");
 }
