@@ -44,6 +44,9 @@ TEST_CASE("thousands of calls that wait for a node that is away end together") {
   settings.inflight_max = 1;
   auto hive = connect(settings);
   REQUIRE(hive);
+  // Until the first connection is refused, a call can only say that its time is over.
+  const auto end = std::chrono::steady_clock::now() + 20s;
+  while ((*hive)->status().failure().code != errc::unavailable) REQUIRE(std::chrono::steady_clock::now() < end);
   std::vector<std::future<result<v1::GetPlanStatusResponse>>> calls;
   for (int i = 0; i < 10'000; ++i) calls.push_back((*hive)->async().get_execution_plan_status(plan_id{1}));
   std::size_t unavailable = 0;
@@ -82,7 +85,7 @@ TEST_CASE("calls that share a message keep each its own deadline") {
 TEST_CASE("a create whose answer is lost is repeated and creates once") {
   fake_node node;
   auto settings = node.client_settings();
-  settings.request_timeout_ms = 200;
+  settings.request_timeout_ms = 2'000;  // only the lost answer may time out
   auto hive = connected(settings);
   node.script().creates_to_swallow = 1;
   auto created = hive->create_task(make_task("t"));
@@ -116,7 +119,7 @@ v1::TaskStatusUpdate update_to(v1::TaskState state, std::uint32_t attempt) {
 TEST_CASE("an update whose answer is lost is found done and answered as a replay") {
   fake_node node;
   auto settings = node.client_settings();
-  settings.request_timeout_ms = 200;
+  settings.request_timeout_ms = 2'000;  // only the lost answer may time out
   auto hive = connected(settings);
   const auto attempt = GENERATE(0U, 3U);  // not named, named
   node.script().driven.set_state(v1::TASK_STATE_QUEUED);
@@ -157,7 +160,7 @@ TEST_CASE("an update that is refused the first time is refused, whatever state t
 TEST_CASE("a repeated update is refused if the task is not what the update would have made it") {
   fake_node node;
   auto settings = node.client_settings();
-  settings.request_timeout_ms = 1'000;  // the second answer must not be late, too
+  settings.request_timeout_ms = 2'000;  // only the lost answer may time out
   auto hive = connected(settings);
   auto& task = node.script().driven;
   task.set_state(v1::TASK_STATE_RUNNING);

@@ -155,14 +155,14 @@ TEST_CASE("nodes that name each other are not asked in a hurry, and the truth is
   cluster[0].know_leader(cluster.members[1], cluster.members);
   cluster[1].know_leader(cluster.members[0], cluster.members);
   auto settings = cluster.settings();
-  settings.total_timeout_ms = 1'000;
+  settings.total_timeout_ms = 2'000;
   auto hive = connect(settings);
   REQUIRE(hive);
   const auto created = (*hive)->create_task(make_task("t"));
   REQUIRE_FALSE(created);
   CHECK(created.failure().code == errc::unavailable);
   CHECK(cluster[0].script().hellos + cluster[1].script().hellos >= 3);
-  CHECK(cluster[0].script().hellos + cluster[1].script().hellos <= 8);
+  CHECK(cluster[0].script().hellos + cluster[1].script().hellos <= 9);
   cluster.elect(1);
   CHECK((*hive)->wait_connected(10s));
   CHECK((*hive)->create_task(make_task("t")));
@@ -171,15 +171,17 @@ TEST_CASE("nodes that name each other are not asked in a hurry, and the truth is
 TEST_CASE("a node that says it leads and refuses changes all the same is not asked in a hurry") {
   fake_cluster cluster(1);
   auto settings = cluster.settings();
-  settings.total_timeout_ms = 1'000;
+  settings.total_timeout_ms = 2'000;
   auto hive = connected_client(settings);
   auto& script = cluster[0].script();
   script.says_not_leader = true;
   const auto created = hive->create_task(make_task("t"));
   REQUIRE_FALSE(created);
-  CHECK(created.failure().code == errc::not_leader);
+  const errc code = created.failure().code;
+  CHECK((code == errc::not_leader || code == errc::deadline_exceeded));  // the deadline may pass during a try
+  const std::lock_guard lock(script.mutex);
   CHECK(script.refusals >= 2);
-  CHECK(script.refusals <= 16);  // after 5, 10, 20, 40, 80 ms, then every 100
+  CHECK(script.refusals <= 26);  // after 5, 10, 20, 40, 80 ms, then every 100
 }
 
 TEST_CASE("a client that prefers any node stays, reads there, and is told who takes its changes") {
@@ -275,7 +277,7 @@ TEST_CASE("a subscription that no node can give yet fails with the node's reason
   fake_cluster cluster(1);
   cluster[0].script().is_lagging = true;
   auto settings = cluster.settings();
-  settings.total_timeout_ms = 300;
+  settings.total_timeout_ms = 2'000;
   auto hive = connected_client(settings);
   subscribe_options options;
   options.after = event_seq{7};

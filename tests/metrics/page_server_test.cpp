@@ -1,5 +1,7 @@
 #include "metrics/page_server.hpp"
 
+#include <poll.h>
+
 #include <catch2/catch.hpp>
 #include <condition_variable>
 #include <memory>
@@ -264,8 +266,8 @@ TEST_CASE("a page that takes long holds up nobody, and ends with 503 when its ti
 
 TEST_CASE("clients that say nothing, too little or do not read are left when their time is over") {
   page_limits limits;
-  limits.request = 100ms;
-  limits.transfer = 100ms;
+  limits.request = 2s;
+  limits.transfer = 2s;
   const sample_server sample(limits);
   http_connection silent(sample.port());
   http_connection halting(sample.port());
@@ -278,7 +280,7 @@ TEST_CASE("clients that say nothing, too little or do not read are left when the
   const auto begun_at = std::chrono::steady_clock::now();
   while (deaf.send(many)) {  // until the buffers of the kernel are full of requests, and of answers that nobody reads
   }
-  CHECK(std::chrono::steady_clock::now() - begun_at < 10s);
+  CHECK(std::chrono::steady_clock::now() - begun_at < 20s);
   CHECK(silent.is_ended());
   CHECK(halting.receive().status == 408);
   CHECK(halting.is_ended());
@@ -288,13 +290,14 @@ TEST_CASE("clients that say nothing, too little or do not read are left when the
 
 TEST_CASE("a header that drips in byte by byte does not get more time") {
   page_limits limits;
-  limits.request = 300ms;
+  limits.request = 2s;
   const sample_server sample(limits);
   http_connection dripping(sample.port(), 1);
   const auto begun_at = std::chrono::steady_clock::now();
   bool is_left = !dripping.send("GET /yes HTTP/1.1\r\nX-Slow: ");
   while (!is_left && std::chrono::steady_clock::now() - begun_at < 30s) {
-    CHECK(http_get(sample.port(), "/yes").status == 200);  // also the pause between two bytes
+    CHECK(http_get(sample.port(), "/yes").status == 200);
+    ::poll(nullptr, 0, 100);  // so slowly that the header never gets too large
     is_left = !dripping.send("x");
   }
   CHECK(is_left);

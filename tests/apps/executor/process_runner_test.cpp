@@ -285,7 +285,7 @@ TEST_CASE("what a process leaves in the background ends with it, and does not ho
 }
 
 TEST_CASE("processes that left the group are found and ended") {
-  const auto outcome = run(shell("setsid sh -c 'echo $$; setsid sleep 300 & sleep 300' & sleep 0.3; exit 0"));
+  const auto outcome = run(shell("{ setsid sh -c 'setsid sleep 300 & echo $$; sleep 300' & } | head -n 1"));
   CHECK(is_success(outcome));
   const auto pids = printed_pids(outcome.stdout_text);
   REQUIRE(pids.size() == 1);

@@ -349,7 +349,7 @@ TEST_CASE("a cluster without a leader is waited for within the timeout, and the 
   join(node, 2, "");
   node.script().status.set_role("candidate");
   node.script().status.set_leader_id(0);
-  const auto refused = run_cluster(node.endpoint(), {"--timeout", "1s", "remove", "3"});
+  const auto refused = run_cluster(node.endpoint(), {"--timeout", "3s", "remove", "3"});
   CHECK(refused.exit_code == 16);
   CHECK(refused.stderr_text.find("node 2 knows no leader") != std::string::npos);
   CHECK(refused.stderr_text.find("hivectl cluster recover --help") != std::string::npos);

@@ -96,6 +96,17 @@ struct small_cluster {
     REQUIRE(members.ctl({"task", "cancel", "--type", "filler"}).status == 0);
     REQUIRE(members.ctl({"task", "purge", "--type", "filler"}).status == 0);
   }
+  /// Waits for as long as tasks keep completing, because their rate depends on the machine.
+  [[nodiscard]] bool works_until(const std::function<bool()>& is_done) const {
+    const auto completed = [connection = members.connect()] {
+      return connection->status().value().tasks(0).by_state(v1::TASK_STATE_COMPLETED);
+    };
+    for (;;) {
+      const auto before = completed();
+      if (eventually(is_done, member_patience)) return true;
+      if (completed() == before) return false;
+    }
+  }
   /// Purges each task once it has completed. Refused reports are sent again in any order.
   void purge_as_completed(std::vector<task_id> ids) {
     const auto connection = members.connect();
@@ -269,12 +280,10 @@ TEST_CASE_METHOD(small_cluster,
   std::vector<task_id> ids;
   while (ids.size() < 330) ids.push_back(connection->create_task(task_of_size("noop", 100'000)).value().id);
   const auto worker = members.start_worker("w1", 2);  // each result is as large as its payload
-  REQUIRE(eventually(
-      [&] {
-        const auto status = connection->status();
-        return status && status->storage_used_bytes() > status->storage_limit_bytes();
-      },
-      member_patience));
+  REQUIRE(works_until([&] {
+    const auto status = connection->status();
+    return status && status->storage_used_bytes() > status->storage_limit_bytes();
+  }));
   REQUIRE(eventually(
       [&] { return members.hived(members.wait_leader()).output().find("reports are waiting") != std::string::npos; },
       member_patience));
@@ -297,8 +306,7 @@ TEST_CASE_METHOD(small_cluster, "results do not use up the reserves of full foll
   const std::size_t roomy = members.wait_leader();
   disks.at(roomy).resize("200m");
   const auto worker = members.start_worker("w1", 2);
-  REQUIRE(
-      eventually([&] { return member_seen_by(members, roomy, (roomy + 1) % 3).is_storage_full(); }, member_patience));
+  REQUIRE(works_until([&] { return member_seen_by(members, roomy, (roomy + 1) % 3).is_storage_full(); }));
   REQUIRE(eventually([&] { return members.hived(roomy).output().find("reports are waiting") != std::string::npos; },
                      member_patience));
   purge_as_completed({ids.begin(), ids.begin() + 2});

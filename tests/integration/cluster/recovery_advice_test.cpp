@@ -88,7 +88,7 @@ TEST_CASE("emptied founders that have met a log found nothing, though all of the
     CHECK_THAT(told->waits_for(), Contains("node 4 belongs to a cluster"));
   }
   await_readiness(members, stand_by, "no leader is known");
-  CHECK_THAT(members.ctl_at(stand_by, {"--timeout", "1s", "task", "list"}).output, Contains("HIVE_CLIENT_PREFER=any"));
+  CHECK_THAT(members.ctl_at(stand_by, {"--timeout", "3s", "task", "list"}).output, Contains("HIVE_CLIENT_PREFER=any"));
   require_done(members,
                run({program("hivectl"), "--endpoint", members.endpoint(stand_by), "task", "get", to_string(task)},
                    {"HIVE_CLIENT_PREFER=any"}));

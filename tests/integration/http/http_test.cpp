@@ -281,7 +281,7 @@ TEST_CASE("of two sessions of one worker the newer one stays, and works") {
 }
 
 TEST_CASE("a worker that falls silent loses its tasks to another one") {
-  const node server({"--set", "workers.grace_ms=600", "--set", "workers.heartbeat_interval_ms=100"});
+  const node server({"--set", "workers.grace_ms=2000", "--set", "workers.heartbeat_interval_ms=100"});
   const plain_worker silent(server, "http-1");
   const auto id = create(server, "t");
   REQUIRE(silent.claim(json::array()).at("tasks").size() == 1);

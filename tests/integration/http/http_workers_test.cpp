@@ -83,8 +83,8 @@ TEST_CASE("a worker whose claim breaks has the whole grace to come back") {
   REQUIRE(claim->send(post(session + "/claim")));
   open_session(server, "silent");
   REQUIRE(wait_given_up(server, "silent"));  // the claim has waited for longer than the grace
-  claim.reset();
   const auto since = steady_clock::now();
+  claim.reset();
   REQUIRE(wait_given_up(server, "claiming"));
   CHECK(steady_clock::now() - since > 1'400ms);
 }

@@ -106,11 +106,11 @@ TEST_CASE("the HTTP API uses a renewed certificate") {
 }
 
 TEST_CASE("who does not finish the TLS handshake is closed after node.handshake_ms") {
-  secure_node node({"--set", "node.handshake_ms=300"});
+  secure_node node({"--set", "node.handshake_ms=2000"});
   http_connection silent(node.server.http_port());
-  CHECK(silent.is_ended());
   http_connection stuck(node.server.http_port());
   REQUIRE(stuck.send(std::string("\x16\x03\x01\x02\x00\x01", 6)));
+  CHECK(silent.is_ended());
   CHECK(stuck.is_ended());
   CHECK(node.wait_logged("refused http", "reason=handshake_timeout"));
   CHECK(has(ask(node, "admin"), " 200"));

@@ -194,7 +194,10 @@ TEST_CASE("a real Prometheus evaluates all rules, answers every panel with data,
     INFO(name << " " << rule.dump());
     CHECK(rule.at("health") == "ok");
   }
-  CHECK(rules.at("HiveNodeDown").at("state") == "inactive");
+  CHECK(eventually([&] {  // a single scrape may time out
+    read_rules();
+    return rules.at("HiveNodeDown").at("state") == "inactive";
+  }));
   nodes.kill((leader + 1) % 3);
   CHECK(eventually([&] {
     read_rules();

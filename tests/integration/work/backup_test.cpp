@@ -192,7 +192,7 @@ TEST_CASE("a backup gives up after the client's timeout if its node does not com
   node server;
   config::client_config settings;
   settings.endpoint = server.endpoint();
-  settings.total_timeout_ms = settings.request_timeout_ms = 500;
+  settings.total_timeout_ms = settings.request_timeout_ms = 2'000;
   const auto connection = hive::connect(settings).value();
   REQUIRE(connection->wait_connected(30s));
   server.kill();

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "tests/integration/support/ask_hivectl.hpp"
+#include "tests/integration/support/slot_shares.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -74,22 +75,10 @@ TEST_CASE("of several holds the one counts that ends last, and a failed task fre
 }
 
 TEST_CASE("a key of fairness with three times the weight gets three times as much") {
-  node server;
-  const auto file = server.folder() / "order";
-  for (const std::string key : {"one", "three=3"}) {
-    for (int i = 0; i < 24; ++i)
-      created(server, {"--fair-key", key}, "sleep 0.05; echo " + key.substr(0, 3) + " >> " + file.string());
-  }
-  const auto worker = server.start_process_worker("w", 1);
-  REQUIRE(eventually([&] {
-    return ask(server, {"task", "list", "--count", "--state", "completed"}).at("total") >= 24;
-  }));
-  std::ifstream in(file);
-  int three = 0;
-  std::string line;
-  for (int i = 0; i < 24 && std::getline(in, line); ++i) three += line == "thr" ? 1 : 0;
-  CHECK(three >= 14);  // 18, but how long a process takes varies
-  CHECK(three <= 22);
+  const node server;
+  for (int i = 0; i < 8; ++i) created(server, {"--fair-key", "one"}, "sleep 0.05");
+  for (int i = 0; i < 24; ++i) created(server, {"--fair-key", "three=3"}, "sleep 0.05");
+  check_slot_shares(server, 8, 3);
 }
 
 TEST_CASE("a unique key is free when its --unique-while or --unique-for says") {

@@ -11,6 +11,7 @@
 #include <nlohmann/json.hpp>
 
 #include "tests/integration/support/ask_hivectl.hpp"
+#include "tests/integration/support/slot_shares.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -74,14 +75,15 @@ TEST_CASE("processes start as evenly as a rate says") {
   REQUIRE(server.ctl({"limit", "set", "api", "--rate", "20/1s"}).status == 0);
   const auto file = server.folder() / "starts";
   std::vector<std::string> tasks;
+  const auto begun_ms = std::chrono::system_clock::now().time_since_epoch() / 1ms;
   for (int i = 0; i < 30; ++i) tasks.push_back(created(server, {"--limit", "api"}, "date +%s%N >> " + file.string()));
   await_all(server, tasks);
   std::vector<std::int64_t> starts;
   for (const auto& line : lines_of(file)) starts.push_back(std::stoll(line) / 1'000'000);
   std::sort(starts.begin(), starts.end());
   REQUIRE(starts.size() == 30);
-  // 30 of 50 ms each; how long a process takes to begin varies.
-  CHECK(starts.back() - starts.front() > 1'200);
+  // 30 of 50 ms each. The first process may start late, so the time counts from before it.
+  CHECK(starts.back() - begun_ms > 1'400);
 }
 
 TEST_CASE("short tasks follow each other at a limit without a pause") {
@@ -155,21 +157,10 @@ TEST_CASE("queues are served by the workers that name them, pause, and go on") {
 }
 
 TEST_CASE("a customer with many tasks does not keep one with few waiting") {
-  node server;
-  const auto file = server.folder() / "order";
-  std::vector<std::string> tasks;
-  const auto add = [&](const std::string& key, int count) {
-    for (int i = 0; i < count; ++i)
-      tasks.push_back(
-          created(server, {"--fair-key", key}, "echo " + key.substr(0, 5) + " >> " + file.string() + "; sleep 0.02"));
-  };
-  add("large=1", 20);
-  add("small", 4);
-  const auto worker = server.start_process_worker("w", 1);
-  await_all(server, tasks);
-  const auto order = lines_of(file);
-  REQUIRE(order.size() == 24);
-  CHECK(std::count(order.begin(), order.begin() + 12, "small") == 4);
+  const node server;
+  for (int i = 0; i < 20; ++i) created(server, {"--fair-key", "large=1"}, "sleep 0.05");
+  for (int i = 0; i < 4; ++i) created(server, {"--fair-key", "small"}, "sleep 0.05");
+  check_slot_shares(server, 20, 1);
 }
 
 TEST_CASE("there is one task of a unique key at a time") {

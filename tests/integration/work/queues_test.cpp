@@ -10,6 +10,7 @@
 
 #include "tests/http_connection.hpp"
 #include "tests/integration/support/ask_hivectl.hpp"
+#include "tests/integration/support/slot_shares.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -171,21 +172,11 @@ TEST_CASE("the metrics tell of queues, limits and schedules") {
 }
 
 TEST_CASE("a queue with three times the weight gets three times as much") {
-  node server;
-  const auto file = server.folder() / "order";
-  for (const std::string queue : {"one", "three"}) {
-    for (int i = 0; i < 24; ++i)
-      created(server, {"--queue", queue}, "sleep 0.05; echo " + queue + " >> " + file.string());
-  }
+  const node server;
+  for (int i = 0; i < 8; ++i) created(server, {"--queue", "one"}, "sleep 0.05");
+  for (int i = 0; i < 24; ++i) created(server, {"--queue", "three"}, "sleep 0.05");
   REQUIRE(server.ctl({"queue", "update", "three", "--weight", "3"}).status == 0);
-  const auto worker = server.start_process_worker("w", 1);
-  REQUIRE(eventually([&] { return count_of(server, {"--state", "completed"}) >= 24; }));
-  std::ifstream in(file);
-  int three = 0;
-  std::string line;
-  for (int i = 0; i < 24 && std::getline(in, line); ++i) three += line == "three" ? 1 : 0;
-  CHECK(three >= 14);  // 18, but how long a process takes varies
-  CHECK(three <= 22);
+  check_slot_shares(server, 8, 3);
 }
 
 TEST_CASE("an array has a unique key from its start to its end") {
@@ -272,14 +263,14 @@ TEST_CASE("a queue says what its tasks do not say, and what has waited long goes
   node server;
   REQUIRE(server
               .ctl({"queue", "create", "night", "--aging", "1s", "--max-attempts", "1", "--backoff", "5s",
-                    "--run-timeout", "300ms", "--queue-timeout", "1h", "--total-timeout", "2h"})
+                    "--run-timeout", "3s", "--queue-timeout", "1h", "--total-timeout", "2h"})
               .status == 0);
   const auto again = server.ctl({"queue", "create", "night"});
   CHECK(again.status == 13);
   CHECK_THAT(again.output, Catch::Contains("hivectl queue update night"));
   const auto shown = server.ctl({"queue", "show", "night"}).output;
   for (const char* const part : {"aging          1s", "max attempts   1", "backoff        5s", "queue timeout  1h",
-                                 "run timeout    300ms", "total timeout  2h"}) {
+                                 "run timeout    3s", "total timeout  2h"}) {
     CHECK_THAT(shown, Catch::Contains(part));
   }
   REQUIRE(server.ctl({"queue", "pause", "night"}).status == 0);

@@ -39,7 +39,7 @@ TEST_CASE("a process that is slow to stop after its timeout does not overlap the
   ask(server, {"limit", "set", "db", "--max-running", "1"});
   const std::string trace = (server.folder() / "trace").string();
   REQUIRE(becomes(server, created(server, {}, "true"), "completed"));
-  const auto slow = created(server, {shared, "db", "--total-timeout", "1s"},
+  const auto slow = created(server, {shared, "db", "--total-timeout", "3s"},
                             "trap 'echo asked >> " + trace + "; sleep 1; echo stopped >> " + trace +
                                 "; echo bye; exit 0' TERM; sleep 1000 & wait");
   REQUIRE(eventually([&] { return !file_content(trace).empty(); }));
@@ -145,7 +145,7 @@ TEST_CASE("a handler that does not stop is shown as hung") {
     options.insert(options.begin(), {"task", "create", "--type", "stubborn", "--payload", "1000000"});
     return ask(server, options)["task_id"].get<std::string>();
   };
-  const auto hung = create({"--run-timeout", "500ms", "--max-attempts", "1"});
+  const auto hung = create({"--run-timeout", "2s", "--max-attempts", "1"});
   REQUIRE(becomes(server, hung, "failed"));
   CHECK(explained(server, hung).find("the handler may be hung") != std::string::npos);
   CHECK(explained(server, create({})).find("hung handlers in 1 of its 1 slots") != std::string::npos);

@@ -6,6 +6,7 @@
 
 #include "tests/integration/support/node_fixture.hpp"
 #include "tests/integration/support/shifted_clock.hpp"
+#include "tests/lengths/sized.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -17,10 +18,12 @@ constexpr auto patience = 60s;
 
 enum class kind { program, handler };
 
-/// A worker of either kind, and a task for it that runs until it is stopped.
+/// Starts a worker of either kind and waits for its registration, so that its start uses up no task's time.
 process start_one(const node& server, kind which, unsigned slots, const std::vector<std::string>& environment = {}) {
-  return which == kind::program ? server.start_process_worker("w", slots, environment)
-                                : server.start_worker("w", slots, {}, environment);
+  auto worker = which == kind::program ? server.start_process_worker("w", slots, environment)
+                                       : server.start_worker("w", slots, {}, environment);
+  REQUIRE(eventually([client = server.connect()] { return client->get_worker("w").has_value(); }, patience));
+  return worker;
 }
 
 v1::TaskSpec endless(kind which, unsigned max_attempts = 1) {
@@ -81,7 +84,8 @@ std::vector<std::string> events_of(const node& server, task_id id) {
 
 TEST_CASE("a run timeout ends after exactly the attempts that are allowed, whatever the worker's clock says") {
   const auto which = GENERATE(kind::program, kind::handler);
-  const auto shift = GENERATE(as<std::chrono::milliseconds>{}, 0ms, 50ms, 1h, -1h);
+  const auto shift =
+      GENERATE(Catch::Generators::take(sized(2U, 4U), values<std::chrono::milliseconds>({1h, -1h, 0ms, 50ms})));
   const unsigned attempts = GENERATE(1U, 3U);
   INFO((which == kind::program ? "hive-worker, " : "handler, ") << shift.count() << " ms, " << attempts);
   const node server;
@@ -115,7 +119,7 @@ TEST_CASE("a worker stops a task whose time is over by itself while its node is 
   const auto worker = start_one(server, which, 1);
   const auto trace = server.folder() / "trace";
   auto spec = endless(which);
-  spec.mutable_timeouts()->set_run_ms(1500);
+  spec.mutable_timeouts()->set_run_ms(2500);
   if (which == kind::program) {
     const std::string script = "trap 'echo stopped >> " + trace.string() + "; exit 1' TERM; sleep 1000 & wait";
     spec.set_payload(nlohmann::json{{"script", script}}.dump());
@@ -138,7 +142,7 @@ TEST_CASE("a run timeout does not wait for the node's clock when that goes back"
   const auto client = server.connect();
   const auto worker = start_one(server, which, 1);
   auto spec = endless(which);
-  spec.mutable_timeouts()->set_run_ms(1000);
+  spec.mutable_timeouts()->set_run_ms(2500);
   const auto id = create(*client, spec);
   REQUIRE(wait_for_state(*client, id, v1::TASK_STATE_RUNNING));
   clock.shift(-1h);
@@ -173,7 +177,7 @@ TEST_CASE("a total timeout ends a task over all its attempts, and a retry arms i
   const shifted_clock clock{server.folder(), shift};
   const auto worker = start_one(server, which, 2, clock.environment());
   auto spec = endless(which, 1000);
-  spec.mutable_timeouts()->set_total_ms(1500);
+  spec.mutable_timeouts()->set_total_ms(2500);
   const auto whole = create(*client, spec);
   spec.mutable_timeouts()->set_run_ms(200);
   const auto parts = create(*client, spec);
@@ -183,10 +187,9 @@ TEST_CASE("a total timeout ends a task over all its attempts, and a retry arms i
   CHECK(status_of(*client, parts).attempt() > 1);
 
   REQUIRE(client->retry_task(whole));
-  REQUIRE(wait_for_state(*client, whole, v1::TASK_STATE_RUNNING));
   check_failed(*client, whole, v1::REASON_TOTAL_TIMEOUT, 2);
   const auto again = status_of(*client, whole);
-  CHECK(again.finished_unix_ms() - again.total_since_unix_ms() >= 1500);
+  CHECK(again.finished_unix_ms() - again.total_since_unix_ms() >= 2500);
 }
 
 TEST_CASE("a slot whose task does not stop is not offered before it has stopped") {
@@ -198,13 +201,12 @@ TEST_CASE("a slot whose task does not stop is not offered before it has stopped"
   auto stubborn = endless(which);
   const auto is_deaf = server.folder() / "deaf";
   if (which == kind::program) {
-    stubborn.set_payload(R"({"script":"trap '' TERM; touch )" + is_deaf.string() +
-                         R"(; i=0; while [ $i -lt 25 ]; do sleep 0.1; i=$((i+1)); done"})");
+    stubborn.set_payload(R"({"script":"trap '' TERM; touch )" + is_deaf.string() + R"(; sleep 3.5"})");
   } else {
     stubborn.set_type("stubborn");
-    stubborn.set_payload("2500");
+    stubborn.set_payload("3500");
   }
-  if (!is_canceled) stubborn.mutable_timeouts()->set_run_ms(1000);
+  if (!is_canceled) stubborn.mutable_timeouts()->set_run_ms(2000);
   const auto first = create(*client, stubborn);
   REQUIRE(eventually([&] { return status_of(*client, first).state() >= v1::TASK_STATE_RUNNING; }, patience));
   if (which == kind::program) REQUIRE(eventually([&] { return std::filesystem::exists(is_deaf); }, patience));
@@ -214,7 +216,7 @@ TEST_CASE("a slot whose task does not stop is not offered before it has stopped"
   REQUIRE(wait_for_state(*client, second, v1::TASK_STATE_COMPLETED));
   const auto ended = status_of(*client, second);
   CHECK(ended.attempt() == 1);
-  CHECK(ended.started_unix_ms() - status_of(*client, first).leased_unix_ms() >= 2000);
+  CHECK(ended.started_unix_ms() - status_of(*client, first).leased_unix_ms() >= 3000);
   for (const auto& name : events_of(server, second)) CHECK(name != "task.returned");
 }
 

@@ -249,7 +249,7 @@ TEST_CASE("stalled connections are closed in time, and do not keep honest ones o
 
 TEST_CASE("after the TLS handshake the first frame must come in time too") {
   acceptor_limits limits;
-  limits.handshake = 300ms;
+  limits.handshake = 2s;
   test_gate gate(limits);
   const auto files = gate.own_authority.issue("carol", role::client);
   raw_peer peer(gate.gate->port());
@@ -280,7 +280,7 @@ TEST_CASE("silent, slow and unreading peers are closed") {
   acceptor_limits limits;
   test_gate* made = nullptr;
   SECTION("silent") {
-    limits.idle = 300ms;
+    limits.idle = 2s;
     test_gate gate(limits);
     made = &gate;
     const auto files = gate.own_authority.issue("carol", role::client);

@@ -257,12 +257,12 @@ TEST_CASE("the frame check stands before plain connections too") {
 
 TEST_CASE("a plain connection has deadlines as one with TLS") {
   acceptor_limits limits;
-  limits.handshake = 1s;
+  limits.handshake = 2s;
   test_gate gate(serving(::geteuid()), limits);
   raw_peer silent(gate.gate->port());
-  CHECK(silent.is_ended());
   raw_peer slow(gate.gate->port());
   REQUIRE(slow.send(to_bytes("hive")));
+  CHECK(silent.is_ended());
   CHECK(slow.is_ended());
   raw_peer greeted_only(gate.gate->port());
   REQUIRE(greeted_only.send(to_bytes(write_greeting({}))));

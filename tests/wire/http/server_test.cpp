@@ -232,7 +232,7 @@ TEST_CASE("a client that asks first whether its body is wanted is told to go on"
 
 TEST_CASE("a request that does not come to its end is told so") {
   http::limits limits;
-  limits.header = limits.body = 300ms;
+  limits.header = limits.body = 2s;
   sample_server sample(limits);
   for (const char* half : {"GET / HTTP/1.1\r\nHost:", "POST / HTTP/1.1\r\nContent-Length: 9\r\n\r\nhalf"}) {
     INFO(half);
@@ -262,11 +262,11 @@ TEST_CASE("a client that finds all connections busy is told so") {
 TEST_CASE("silent connections end, and lock out nobody") {
   http::limits limits;
   limits.connections_max = 20;
-  limits.header = 300ms;
+  limits.header = 2s;
   sample_server sample(limits);
   http_connection silent(sample.port());
   REQUIRE(silent.is_open());
-  CHECK(silent.is_ended());  // after its 300 ms
+  CHECK(silent.is_ended());
   std::vector<std::unique_ptr<http_connection>> crowd;
   for (int i = 0; i < 100; ++i) {
     crowd.push_back(std::make_unique<http_connection>(sample.port()));

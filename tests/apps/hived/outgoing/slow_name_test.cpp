@@ -53,7 +53,7 @@ TEST_CASE("a slow name lookup delays neither other posts nor the poster's end") 
     std::promise<http_answer> timed_out;
     std::promise<http_answer> delivered;
     hive::outgoing::http_poster poster{true};
-    poster.post({"http://slow.invalid/", {}, "", std::chrono::milliseconds{300}},
+    poster.post({"http://slow.invalid/", {}, "", std::chrono::seconds{2}},
                 [&](const http_answer& answer) { timed_out.set_value(answer); });
     CHECK(timed_out.get_future().get().status == 0);
     poster.post({good.url(), {}, ""}, [&](const http_answer& answer) { delivered.set_value(answer); });
