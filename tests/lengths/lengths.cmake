@@ -120,9 +120,11 @@ long_only(cluster_integration "killed while they start items" "large payloads fo
 # Faults under sustained load, and waits for real timeouts.
 long_only(cluster_integration
           "chaos: " "a follower with a slow link" "two members whose states differ"
-          "a node whose disk is full does not stop" "are all killed at once")
+          "a node whose disk is full does not stop" "are all killed at once" "replaced before anybody could tell")
 long_only(faults_integration "a leader whose data file takes nothing")
 long_only(http_integration "each part of a request to the HTTP API has its time")
 
 # Its leader must keep its term with only one healthy follower, which the load of other tests can stall for too long.
 set_matching(cluster_integration "a follower with a slow link" RUN_SERIAL TRUE)
+# The early election is tried once, and needs followers that answer within 30 ms.
+set_matching(cluster_integration "replaced before anybody could tell" RUN_SERIAL TRUE)

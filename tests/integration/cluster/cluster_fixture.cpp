@@ -182,15 +182,21 @@ void cluster::wait_caught_up(const std::vector<std::size_t>& nodes, std::chrono:
   if (!eventually([&] { return (led = status(wait_leader())).has_value(); }, patience))
     throw std::runtime_error("the leader does not answer:\n" + logs());
   const std::uint64_t wanted = led->commit_index();
-  const bool is_done = eventually(
-      [&] {
-        return std::all_of(nodes.begin(), nodes.end(), [&](std::size_t i) {
-          const auto told = status(i);
-          return told && told->applied_index() >= wanted;
-        });
-      },
-      patience);
-  if (!is_done) throw std::runtime_error("a node does not catch up:\n" + logs());
+  for (const std::size_t i : nodes) {
+    std::optional<std::uint64_t> applied;
+    const auto has_advanced = [&] {
+      const auto told = status(i);
+      if (!told || told->applied_index() <= applied) return false;
+      applied = told->applied_index();
+      return true;
+    };
+    // The patience is for each step of progress, because the rate depends on the machine.
+    while (applied < wanted) {
+      if (eventually(has_advanced, patience)) continue;
+      throw std::runtime_error("node " + std::to_string(node_id(i)) + " stays at entry " +
+                               std::to_string(applied.value_or(0)) + " of " + std::to_string(wanted) + ":\n" + logs());
+    }
+  }
 }
 
 std::vector<std::size_t> cluster::running() {
