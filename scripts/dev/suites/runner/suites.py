@@ -99,7 +99,7 @@ SHORT_SUITES: list[Suite] = [
     Pytest("python", "test-python", "python", f"-n {PARALLEL_TESTS} --dist loadfile --no-loadscope-reorder"),
     Vitest("dashboard", has_independent_tests=False),
     Vitest("typescript", has_independent_tests=True),
-    Pytest("agents", "test-agents", "python", "-n 2 --dist loadscope"),
+    Pytest("agents", "test-agents", "python"),
     Pytest("docs", "test-docs", "."),
 ]
 LONG_SUITES: list[Suite] = [
