@@ -274,3 +274,56 @@ def test_a_retry_repeats_the_fallback_that_failed(scene, wrapped):
     assert scene.ended(run).state == "failed"
     scene.client.retry_task(run.task_id)
     assert (scene.ended(run).state, scene.notes()) == ("completed", ["first", "release", "second", "second"])
+
+
+async def in_coroutine(call):
+    return await call
+
+
+AWAITS = {
+    "call": lambda _, call: call,
+    "task": lambda _, call: asyncio.create_task(call),
+    "all": lambda ctx, call: ctx.all([call]),
+    "all of branches": lambda ctx, call: ctx.all([in_coroutine(call)]),
+    "first of branches": lambda ctx, call: ctx.first([in_coroutine(call)]),
+    "gather of branches": lambda _, call: asyncio.gather(in_coroutine(call)),
+}
+
+
+@only_async
+@pytest.mark.parametrize("way", AWAITS)
+def test_a_suspension_does_not_reach_a_canceled_branch_as_its_cancel(scene, way):
+    child_ids = []
+
+    @scene.workflow
+    async def child(ctx):
+        child_ids.append(ctx.task_id)
+        with ctx.shield():
+            await ctx.step("begin", scene.note, "began")
+            await ctx.signal("end")
+
+    @scene.workflow
+    async def function(ctx):
+        async def call_child():
+            try:
+                await AWAITS[way](ctx, ctx.call(child))
+            except asyncio.CancelledError:
+                scene.note("canceled")
+
+        branch = asyncio.create_task(call_child())
+        await ctx.signal("go")
+        branch.cancel()
+        scene.note("canceling")
+        await branch
+
+    scene.work()
+    handle = function.submit()
+    scene.wait_note("began")
+    handle.signal("go")
+    scene.wait_note("canceling")
+    scene.wait_suspended(handle)
+    start = scene.notes().index("canceling")
+    assert "canceled" not in scene.notes()[start:]
+    scene.client.signal_task(child_ids[0], "end")
+    handle.result(SECONDS)
+    assert scene.notes()[start:].count("canceled") == 1

@@ -106,7 +106,7 @@ scenarios:
             - *pause
             - {cancel: branch}
             - await: branch
-            # In a step, because asyncio turns a suspension into the cancel that is due in the branch.
+            # In a step, because the Python package of 1.2.0 delivers a suspension as the cancel that is due.
             - step: {name: after, actions: [{note: continued}]}
       - expect: {reason: suspended, children: [blocked]}
       - *go

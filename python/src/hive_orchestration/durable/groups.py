@@ -4,17 +4,12 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ..base.awaiters import Join
 from ..base.interpreter import allow_dropping
 from .outcomes import Suspended
-from .pending import Pending
-
-if TYPE_CHECKING:
-    _Future = asyncio.Future[Any]
-else:
-    _Future = asyncio.Future
+from .pending import Pending, SlowToCancel
 
 
 def future_of(member: Any) -> asyncio.Future[Any]:
@@ -41,7 +36,7 @@ def gathered(futures: Sequence[asyncio.Future[Any]], return_exceptions: bool) ->
     return future_of(gather())
 
 
-class Race(Join, _Future):
+class Race(Join, SlowToCancel):
     """``ctx.first`` over coroutines of the function's own. Results come one at a time, so a replay has the same
     winner."""
 

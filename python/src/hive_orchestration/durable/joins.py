@@ -19,9 +19,9 @@ from collections.abc import Generator, Iterable, Iterator
 from typing import Any, Callable
 
 from ..base.awaiters import awaiters_of, children_of, woken_by
-from ..base.interpreter import override, unhandled_error_of, waiter_of
+from ..base.interpreter import override, waiter_of
 from .outcomes import Suspended
-from .pending import Pending
+from .pending import Pending, has_ended, prefer_suspension, suspension_of
 from .places import branch_here
 
 
@@ -102,19 +102,13 @@ class Joins:
 
     def _is_unwound(self, task: object) -> bool:
         waiter = self._first_waiters.get(task)
-        return task in self._unwound or (waiter is not None and self._suspension_of([waiter]) is not None)
+        return task in self._unwound or (waiter is not None and suspension_of([waiter]) is not None)
 
     def _is_caller_exempt(self) -> bool:
         """A task group passes a suspension on as a cancel, or in a group. A callback has nothing to unwind."""
         task, handled = branch_here(), sys.exc_info()[1]
         is_cleanup = handled is not None and not isinstance(handled, Exception)
         return is_cleanup or not isinstance(task, asyncio.Task) or self._is_unwound(task)
-
-    def _suspension_of(self, futures: Iterable[asyncio.Future[Any]]) -> BaseException | None:
-        """Leaves other errors unretrieved."""
-        ended = (one for one in futures if _is_done(one) and not one.cancelled())
-        errors = (unhandled_error_of(one) or type(one).exception(one) for one in ended)
-        return next((error for error in errors if isinstance(error, Suspended)), None)
 
     def _checked(self, value: Any) -> Any:
         if isinstance(value, Suspended) and not self._is_caller_exempt():
@@ -132,6 +126,7 @@ class Joins:
                     self._check_when_awaited(join)
                 else:
                     override(join, set_result=functools.partial(self._set_result, join))
+                    override(join, set_exception=functools.partial(_set_exception, join))
                     self.follow(join)
             self._members[join].append(member)
 
@@ -141,7 +136,7 @@ class Joins:
         def wait(_: object) -> Generator[Any, None, Any]:
             results = yield from asyncio.Future.__await__(join)
             if self._raises:
-                self._checked(self._suspension_of(self._members[join]))
+                self._checked(suspension_of(self._members[join]))
             return self._guarded(results)
 
         join.__class__ = type(type(join).__name__, (type(join),), {"__await__": wait})
@@ -163,9 +158,9 @@ class Joins:
             if future in children_of(join := waiter_of(task)):
                 self._cover([join], future)
 
-        if self._suspension_of([future]) is not None and not self._is_caller_exempt():
+        if suspension_of([future]) is not None and not self._is_caller_exempt():
             future.get_loop().call_soon(cover, branch_here())
-        return _is_done(future)
+        return has_ended(future)
 
     def _exception(self, future: asyncio.Future[Any]) -> BaseException | None:
         """A done callback must run to its end, because it may release a lock or pass the suspension on."""
@@ -174,15 +169,15 @@ class Joins:
         return error
 
     def _set_result(self, join: asyncio.Future[Any], result: Any) -> None:
-        if self._raises and (suspension := self._suspension_of(children_of(join) or self._members[join])):
+        if self._raises and (suspension := suspension_of(children_of(join) or self._members[join])):
             join.set_exception(suspension)
         else:
             type(join).set_result(join, self._guarded(result))
 
 
-def _is_done(future: asyncio.Future[Any]) -> bool:
-    """Without the look at the journal that a call's own ``done()`` takes."""
-    return asyncio.Future.done(future) if isinstance(future, Pending) else type(future).done(future)
+def _set_exception(join: asyncio.Future[Any], failure: BaseException) -> None:
+    """A canceled ``gather`` with ``return_exceptions`` raises the cancel, however its members have ended."""
+    type(join).set_exception(join, prefer_suspension(failure, children_of(join)))
 
 
 def _has_awaiter(join: asyncio.Future[Any]) -> bool:

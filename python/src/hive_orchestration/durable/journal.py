@@ -154,7 +154,11 @@ class Journal:
             return Restarted(self.restart.payload)
         if ending.is_bug and self.policy.is_local:
             return TaskError(ending.body["message"], is_retryable=False)
-        return KeyboardInterrupt() if isinstance(self.failure, KeyboardInterrupt) else Suspended()
+        if isinstance(self.failure, KeyboardInterrupt):
+            return KeyboardInterrupt()
+        suspension = Suspended()
+        suspension._outranks_cancel = ending.kind == "suspended"
+        return suspension
 
     # ---- the objects behind the machine's values; all but add_step and add_child need the lock
 

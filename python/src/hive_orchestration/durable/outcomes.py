@@ -12,6 +12,8 @@ from ..errors import HiveError, RemoteError
 class Suspended(BaseException):
     """Unwinds a workflow that cannot go on in this attempt. Let it pass: catching it changes nothing."""
 
+    _outranks_cancel = False  # a function that is stopped or restarted still gets a cancel that is due
+
 
 class Restarted(Suspended):
     """Unwinds a function that has called ``ctx.restart``. Only a direct call lets it reach the caller."""

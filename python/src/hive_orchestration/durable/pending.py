@@ -7,11 +7,11 @@ import contextvars
 import functools
 import itertools
 import sys
-from collections.abc import Iterable
+from collections.abc import Generator, Iterable
 from typing import TYPE_CHECKING, Any, Callable
 
 from ..base.awaiters import is_awaited
-from ..base.interpreter import callbacks_of, calling_module, on_ensure_future, override, waiter_of
+from ..base.interpreter import callbacks_of, calling_module, on_ensure_future, override, unhandled_error_of, waiter_of
 from ..messages.entries import SIGNAL
 from .branches import Branches
 from .handles import Handle, Member, Read
@@ -150,7 +150,40 @@ class Listeners:
         self.is_spreading_cancel = False
 
 
-class Pending(Handle, _Future):
+def prefer_suspension(failure: BaseException, futures: Iterable[asyncio.Future[Any]]) -> BaseException:
+    """Returns ``failure``, unless it is a cancel that hides the suspension of one of the futures.
+
+    asyncio replaces any outcome with a cancel that is due. But the canceled work has not ended yet, so the code that
+    handles the cancel must run only in a later attempt."""
+    suspension = suspension_of(futures) if isinstance(failure, asyncio.CancelledError) else None
+    return suspension if suspension is not None and suspension._outranks_cancel else failure
+
+
+def suspension_of(futures: Iterable[asyncio.Future[Any]]) -> Suspended | None:
+    """The first suspension with which one of the futures has ended. Leaves other errors unretrieved."""
+    ended = (one for one in futures if has_ended(one) and not one.cancelled())
+    errors = (unhandled_error_of(one) or type(one).exception(one) for one in ended)
+    return next((error for error in errors if isinstance(error, Suspended)), None)
+
+
+def has_ended(future: asyncio.Future[Any]) -> bool:
+    """Whether it is done, without the look at the journal that a call's own ``done()`` takes."""
+    return asyncio.Future.done(future) if isinstance(future, Pending) else type(future).done(future)
+
+
+class SlowToCancel(_Future):
+    """A future that stays open after ``cancel()`` until its work has ended, so it can still get a suspension."""
+
+    def __await__(self) -> Generator[Any, None, Any]:
+        try:
+            return (yield from super().__await__())
+        except asyncio.CancelledError as cancel:
+            if (failure := prefer_suspension(cancel, [self])) is cancel:
+                raise
+        raise failure
+
+
+class Pending(Handle, SlowToCancel):
     """The result of a journal call in an async function."""
 
     listener: asyncio.Task[Any] | None = None
@@ -324,12 +357,12 @@ class PendingCall(Pending):
             task = self._listeners.branches.note_caller()
             self.is_background = not is_awaited(task)
             self.is_observed = self.is_background and bool(callbacks_of(task))
-        return next(self.__await__())
+        return next(_Future.__await__(self))
 
     def throw(self, failure: Any, *_: Any) -> Any:
         if not self._has_task and self.journal.policy.owns_work:  # its task was canceled before it began
             self.cancel()
-        raise failure
+        raise prefer_suspension(failure, [self])
 
     def close(self) -> None:
         """Part of the coroutine protocol."""
