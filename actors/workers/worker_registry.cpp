@@ -43,6 +43,14 @@ std::set<lease> leases_of(const core::table_reader& tables, worker_id worker) {
   return leases;
 }
 
+/// The session that a command has just changed, or null if that is over. The writer answers the registrations of an
+/// entry first, so the worker may already have its next session.
+live_worker* changed_session(worker_registry_state& state, const v1::Outcome& outcome) {
+  const auto found = state.workers.find({outcome.worker().id()});
+  if (outcome.is_remembered() || found == state.workers.end()) return nullptr;
+  return found->second.session.value <= outcome.worker().session() ? &found->second : nullptr;
+}
+
 /// Sends one command that ends work. If it succeeds, `respond` makes the response of its outcome, in this actor.
 template <class Response, class Respond>
 caf::result<Response> change_workers(worker_registry_state& state, ledger_request_ptr work, std::uint64_t bytes,
@@ -264,18 +272,14 @@ caf::result<v1::DrainWorkerResponse> worker_registry_state::serve(v1::DrainWorke
   auto& command = *work->commands.front().mutable_drain_worker();
   command.set_worker_id(request.worker_id());
   command.set_undrain(request.undrain());
-  const auto respond = [this, worker = worker_id{request.worker_id()},
-                        undrain = request.undrain()](const v1::Outcome& outcome) {
+  const auto respond = [this, undrain = request.undrain()](const v1::Outcome& outcome) {
     v1::DrainWorkerResponse response;
     response.set_state(undrain ? v1::WORKER_STATE_ACTIVE : v1::WORKER_STATE_DRAINING);
-    const auto found = workers.find(worker);
-    if (found != workers.end() && !outcome.is_remembered()) {
-      found->second.state = response.state();
+    if (live_worker* const live = changed_session(*this, outcome)) {
+      live->state = response.state();
       v1::DrainNotice notice;
       notice.set_undrain(undrain);
-      if (found->second.actor) {
-        self->send(caf::actor_cast<worker_session_actor>(found->second.actor), std::move(notice));
-      }
+      if (live->actor) self->send(caf::actor_cast<worker_session_actor>(live->actor), std::move(notice));
     }
     return response;
   };
@@ -289,7 +293,7 @@ caf::result<v1::DeregisterWorkerResponse> worker_registry_state::serve(v1::Dereg
   command.set_worker_id(request.worker_id());
   command.set_session(request.session());
   const auto respond = [this, worker = worker_id{request.worker_id()}](const v1::Outcome& outcome) {
-    if (!outcome.is_remembered()) forget(worker, {});
+    if (changed_session(*this, outcome) != nullptr) forget(worker, {});
     v1::DeregisterWorkerResponse response;
     response.set_tasks_requeued(outcome.count());
     return response;

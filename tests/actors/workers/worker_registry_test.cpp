@@ -283,6 +283,23 @@ TEST_CASE_METHOD(node_fixture, "deregistering queues again what the worker held"
   check_tables();
 }
 
+TEST_CASE_METHOD(node_fixture, "the end or drain of a session spares its successor in the same commit") {
+  start();
+  const auto first = connect_worker("w", 1);
+  const auto send = [&](auto request) {
+    request.set_worker_id(first.id());
+    // Through an actor, like the registration, so that both reach the writer before its next cycle.
+    caf::anon_send(first.actor, test::actor_task([to = registry(), request](auto*) { caf::anon_send(to, request); }));
+  };
+  SECTION("end") { send(v1::DeregisterWorkerRequest{}); }
+  SECTION("drain") { send(v1::DrainWorkerRequest{}); }
+  const auto second = connect_worker("w", 1, 2);
+  const auto answer = heartbeat(second);
+  REQUIRE(answer);
+  CHECK(answer->state() == v1::WORKER_STATE_ACTIVE);
+  CHECK(second.inbox->drain_notices == 0);
+}
+
 TEST_CASE_METHOD(node_fixture, "after a restart of the node a worker has one grace period to come back") {
   start();
   const auto worker = connect_worker("w", 1, 5);
