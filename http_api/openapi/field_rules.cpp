@@ -87,7 +87,6 @@ json never_empty_in_responses(const std::string& name) {
       {"TaskAssignment", {"task_id", "spec"}},
       {"ParentLink", {"task_id"}},
       {"FileRef", {"tree"}},
-      {"FileInput", {"path"}},
       {"ResourceShare", {"name", "amount"}},
       {"ResourceLoad", {"name", "total", "used"}},
       {"ErrorGroup", {"id", "type", "reason", "task_id", "first_at", "last_at"}},

@@ -598,7 +598,7 @@ export interface components {
         /** @description A file or folder that the worker puts in place before it runs the task. */
         FileInput: {
             /** @description Where to put it, relative to the task's folder. */
-            path: string;
+            path?: string;
             /** @description The content. If it is not set, nothing is put there. */
             file?: components["schemas"]["FileRef"];
             /** @description For a step: a template that gives the file when the step becomes ready. */
