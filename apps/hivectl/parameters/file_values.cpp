@@ -7,7 +7,6 @@
 #include <utility>
 #include <vector>
 
-#include "apps/hivectl/output/advice.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
 #include "apps/hivectl/output/transfer_line.hpp"
 #include "apps/hivectl/parameters/column_names.hpp"
@@ -143,18 +142,18 @@ void escape_cell_templates(plan_files::json& record) {
 }
 
 result<void> resolve_sheet(const v1::PlanParameter& parameter, const std::filesystem::path& path, bool is_for_schedule,
-                           bool has_edition, local_files& files, plan_files::json& value) {
+                           bool with_names, local_files& files, plan_files::json& value) {
   auto sheet = read_sample_sheet(path.string(), parameter);
   const std::string place = path.string() + ": ";
   if (!sheet) return error{sheet.failure().code, place + sheet.failure().message, {}};
   for (const std::string& line : sheet->warnings) std::cerr << "warning: " << one_line(place + line) << "\n";
-  if (!sheet->note.empty()) advise("note: ", place + sheet->note, has_edition);
+  if (!sheet->note.empty()) std::cerr << "note: " << one_line(place + sheet->note) << "\n";
   value = std::move(sheet->records);
   const auto line_of = [&](std::size_t i) { return place + "line " + std::to_string(sheet->lines[i]); };
   std::error_code unknown;  // a pipe has no folder
   const bool has_folder = is_regular_file(path, unknown) && path != "/dev/stdin";
   auto resolved =
-      resolve_file_columns(parameter, has_folder ? path.parent_path() : "", line_of, has_edition, files, value);
+      resolve_file_columns(parameter, has_folder ? path.parent_path() : "", line_of, with_names, files, value);
   if (is_for_schedule) std::for_each(value.begin(), value.end(), escape_cell_templates);
   return resolved;
 }
@@ -185,7 +184,7 @@ result<void> check_not_a_bare_path(const v1::PlanParameter& parameter, const std
 
 result<void> resolve_file_values(const packed_plan& plan, v1::PlanParameter& parameter, const value_origin& origin,
                                  local_files& files, plan_files::json& value) {
-  const bool has_edition = plan.head().has_guarded_steps();
+  const bool with_names = plan.head().has_guarded_steps();
   if (parameter.external() != v1::FINGERPRINT_UNSPECIFIED)
     return resolve_external_values(parameter, origin.folder, value);
   if (value.is_array()) {
@@ -193,7 +192,7 @@ result<void> resolve_file_values(const packed_plan& plan, v1::PlanParameter& par
     if (!warnings) return warnings.failure();
     for (const std::string& line : *warnings) std::cerr << "warning: " << one_line(line) << "\n";
     const auto index_of = [&](std::size_t i) { return parameter.name() + "[" + std::to_string(i) + "]"; };
-    return resolve_file_columns(parameter, origin.folder, index_of, has_edition, files, value);
+    return resolve_file_columns(parameter, origin.folder, index_of, with_names, files, value);
   }
   const std::string text = value.is_string() ? value.get<std::string>() : std::string{};
   if (parameter.is_secret()) return {};
@@ -204,7 +203,7 @@ result<void> resolve_file_values(const packed_plan& plan, v1::PlanParameter& par
     parameter.set_type(v1::PlanParameter::TYPE_OBJECT);
   const auto type = core::type_of(parameter);
   if (type == v1::PlanParameter::TYPE_LIST)
-    return resolve_sheet(parameter, path, origin.is_for_schedule, has_edition, files, value);
+    return resolve_sheet(parameter, path, origin.is_for_schedule, with_names, files, value);
   if (type != v1::PlanParameter::TYPE_OBJECT) {
     std::error_code unknown;
     return exists(path, unknown) ? warn_of_path_as_text(parameter, text, plan.head().is_strict()) : result<void>{};
@@ -212,7 +211,7 @@ result<void> resolve_file_values(const packed_plan& plan, v1::PlanParameter& par
   const auto file = files.add(path);
   if (!file) return file.failure();
   value = reference_json(file->tree(), file->bytes());
-  if (has_edition) add_file_name(path, value);
+  if (with_names) add_file_name(path, value);
   return {};
 }
 

@@ -199,9 +199,8 @@ def test_a_header_that_no_declared_column_confirms_is_named(shared):
         ("# new, all\nid,x\n", "warning", {"# new": "id", "all": "x"}),
         ("A,1\nB,2\n", "note", {"A": "B", "1": "2"}),
     ):
-        found, notices = records_and_notices(shared, sheet, UNDECLARED + "\nedition: 2027")
+        found, notices = records_and_notices(shared, sheet, UNDECLARED)
         assert found == [expected]
-        assert ("as the header" in records_and_notices(shared, sheet, UNDECLARED)[1]) == (kind == "warning")
         assert f'{kind}: {shared.folder}/in/sheet.csv: line 1: took "{", ".join(expected)}" as the header' in notices
     assert 'line 1: skipped the comment "#7, a"' in records_and_notices(shared, "#7,a\nid,x\n8,b\n", IDS)[1]
 
