@@ -217,6 +217,26 @@ test("a wait that nothing shows gives one warning if calls follow it after the s
   expect(own).toEqual([expect.stringContaining("the signal one is put off")]);
 });
 
+test("a call that follows an open resource after the suspension gets its own warning", async () => {
+  const channels: MessageChannel[] = [];
+  const answered = gate();
+  const run = await startAlone("late", (ctx) => {
+    const channel = new MessageChannel();
+    channels.push(channel);
+    const ask = once(channel.port1, "message").then(() => {
+      channel.port1.close();
+      answered.open();
+      return ctx.signal("asked");
+    });
+    return Promise.race([ask, ctx.signal("never")]);
+  });
+  await reaches(run, "suspended");
+  channels[0]?.port2.postMessage("done");
+  await answered.opened;
+  expect(await run.logs()).toContain("MESSAGEPORT outside steps is still open");
+  expect(warnings.filter((text) => text.includes(run.id)).join()).toContain("the signal asked is put off");
+});
+
 test.each([
   ["pay", 1],
   ["mail", 0],

@@ -15,7 +15,7 @@ const PAUSE_MS_MAX = 500; // a later timer of a plain task may be a deadline
 const DELAYING: readonly Decision[] = ["guard", "match", "judge"];
 
 /** An attempt gets one warning about each. */
-type Subject = "known" | "unknown";
+type Subject = "known" | "unknown" | "late";
 
 function endsBefore(job: Job, time: number): boolean {
   return (job.dueAt?.() ?? 0) < time;
@@ -118,7 +118,7 @@ export class OutsideWork {
   /** The function runs on after its suspension, so it was waiting for something that nothing has shown. */
   noteLateCall(title: string): void {
     const problem = `${title} is put off until the run wakes, because a wait outside steps has outlasted the attempt`;
-    if (this.#isFirst("unknown")) this.link.warnLate(`${problem}; move that wait into a step`);
+    if (this.#isFirst("late")) this.link.warnLate(`${problem}; move that wait into a step`);
   }
 
   /** A replay gets results at once, so a timer would lose other races. */
