@@ -193,7 +193,7 @@ def worker_command(request, tmp_path):
     return (sys.executable, "-m", "hive_orchestration", "worker", tmp_path / "functions.py", "--drain-timeout", "0.01")
 
 
-@pytest.mark.long
+@pytest.mark.sampled
 def test_a_worker_is_not_idle_while_it_runs_a_task(node, worker_command):
     tasks = [node.client.create_task("process", shell(script)) for script in ("sleep 3", "true")]
     with running(node, *worker_command, "--slots", "1", "--idle-exit", "2s", HIVE_WORKER_NAME="given") as worker:

@@ -153,9 +153,11 @@ test("only a transfer waits for the token that replaces a revoked one", async ()
   await renew();
   const warnings: string[] = [];
   const client = new Client({ url: server.url, tokenFile, logger: { warn: (text) => warnings.push(text) } });
-  await client.request("GET", "/whoami");
+  const impatient = new Client({ url: server.url, tokenFile, timeout: "2s" });
+  for (const one of [client, impatient]) await one.request("GET", "/whoami");
   await admin.request("DELETE", `/tokens/${body.name}`);
   await expect(client.request("POST", "/queues/files/pause")).rejects.toMatchObject({ code: "permission_denied" });
+  await expect(impatient.request("GET", "/tasks/1/inputs")).rejects.toThrow("renew the file");
   const transfer = client.request("GET", "/tasks/task-0zzzzzzzzzzzz/inputs").catch((error) => error.code);
   await expect.poll(() => warnings.join()).toContain("renew the file");
   await renew();
