@@ -41,7 +41,7 @@ _TIME_WITH_ZONE = re.compile(r":[\d.]+ ?(Z|[+-][\d:]+)$", re.IGNORECASE)
 def check_edition(edition: object, advice: str = f'write Hive("shop", edition={EDITION})') -> None:
     """Raises InvalidArgumentError for an edition that this package does not have."""
     if edition not in EDITIONS:
-        names = [str(one) for one in EDITIONS]
+        names = [str(one) for one in EDITIONS]  # for the text "2027", the message names only that number
         raise InvalidArgumentError(
             f"must be {edition if edition in names else ' or '.join(names)}, got {edition!r:.200}",
             field="edition",
