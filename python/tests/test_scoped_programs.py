@@ -86,6 +86,17 @@ def test_a_workflow_passes_files_to_its_child_and_back(client: Client, token_of:
         client.create_task("mail.send")
 
 
+def test_a_worker_passes_on_an_input_whose_source_its_process_has_lost(
+    client: Client, token_of: TokenOf, tmp_path: Path
+) -> None:
+    (tmp_path / "text").write_text("hello")
+    source = File(tmp_path / "text", client=client)
+    run = order.submit(source)
+    (tmp_path / "text").unlink()
+    with Worker(tasks=[order, shout], token=token_of("worker")):
+        assert run.result(SECONDS).path().read_text() == "HELLO"
+
+
 @pytest.mark.usefixtures("client")
 def test_a_step_gets_empty_bytes(token_of: TokenOf) -> None:
     plan = PlanBuilder("empty")

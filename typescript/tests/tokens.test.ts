@@ -1,6 +1,6 @@
 // Clients and workers with scoped tokens, task tokens, and JWTs that are renewed.
 import { generateKeyPairSync, randomUUID, sign } from "node:crypto";
-import { writeFileSync } from "node:fs";
+import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Api, Client, type FileRef, task, Worker, workflow } from "hive-orchestration";
 import { expect, onTestFinished, test } from "vitest";
@@ -24,9 +24,23 @@ const order = workflow("shop.order", (source: FileRef, ctx) => ctx.call(shout, s
 test("a workflow passes files to its child and back, also one that another token has uploaded", async () => {
   const client = await scoped("submitter");
   await work([order, shout], { client: await scoped("worker") });
-  const run = await client.submit(order, await admin.files.put(Buffer.from("hello")));
+  const path = join(temporaryFolder(), "text"); // bytes could be collected before the submitter uploads them again
+  writeFileSync(path, "hello");
+  const run = await client.submit(order, await admin.files.put(path));
   expect((await client.files.read(await run.result())).toString()).toBe("HELLO");
   await expect(client.submit("mail.send", null)).rejects.toMatchObject({ code: "permission_denied" });
+});
+
+test("a worker passes on an input whose source its process has lost", async () => {
+  const client = await scoped("submitter");
+  const path = join(temporaryFolder(), "text");
+  writeFileSync(path, "lost");
+  const source = await client.files.put(path);
+  const run = await client.submit(order, source);
+  rmSync(path);
+  await work([order, shout], { client: await scoped("worker") });
+  expect((await client.files.read(await run.result())).toString()).toBe("LOST");
+  expect((await client.files.read(source)).toString()).toBe("lost"); // the process knows the upload until here
 });
 
 test("a worker waits for a name that another token holds", async () => {

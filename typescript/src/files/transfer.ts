@@ -170,15 +170,20 @@ export class Files {
   }
 
   async #putAgain({ tree, entries, source }: Upload): Promise<void> {
-    const gone = (cause?: unknown) =>
-      new HiveError("invalid_argument", `file ${tree} is no longer stored, and its source is gone or has changed`, {
-        nextStep: "upload it again with files.put",
-        cause,
-      });
     const content = typeof source === "string" ? source : source.deref();
-    if (!content) throw gone();
+    if (!content) return this.#checkReadable(tree);
     await this.#sendTree(content, entries).catch((error) => {
-      throw hasCode(error, "invalid_argument") || (error as NodeJS.ErrnoException).syscall ? gone(error) : error;
+      if (!hasCode(error, "invalid_argument") && !(error as NodeJS.ErrnoException).syscall) throw error;
+      return this.#checkReadable(tree, error);
+    });
+  }
+
+  /** A lost source does no harm if the caller can read the tree, as a scoped worker can read its task's input. */
+  async #checkReadable(tree: string, cause?: unknown): Promise<void> {
+    await Files.lookUp(this, { $file: tree, bytes: 0 }).catch((error) => {
+      if (!hasCode(error, "not_found") && !hasCode(error, "permission_denied")) throw error;
+      const problem = `file ${tree} is no longer stored, and its source is gone or has changed`;
+      throw new HiveError("invalid_argument", problem, { nextStep: "upload it again with files.put", cause });
     });
   }
 

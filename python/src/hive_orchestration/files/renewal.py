@@ -109,7 +109,7 @@ def _renew_one(transfer: Transfer, tree: str) -> bool:
     check, upload = _Check(time.monotonic(), transfer.token), _uploads.get(tree)
     try:
         if upload is not None and set(upload.urls) & set(transfer.urls):
-            has_uploaded = transfer.put_again(upload.root, upload.entries)
+            has_uploaded = _put_again(transfer, tree, upload)
         else:
             transfer.look_up(tree)
     except PermissionDeniedError:
@@ -123,6 +123,19 @@ def _renew_one(transfer: Transfer, tree: str) -> bool:
         ) from failure
     watch(tree, None, check)
     return has_uploaded
+
+
+def _put_again(transfer: Transfer, tree: str, upload: Upload) -> bool:
+    """A lost source does no harm if the caller can read the tree, as a scoped worker can read its task's input."""
+    try:
+        return transfer.put_again(upload.root, upload.entries)
+    except PASSING_ERRORS:
+        raise
+    except (InvalidArgumentError, OSError):
+        with contextlib.suppress(NotFoundError, PermissionDeniedError):
+            transfer.look_up(tree)
+            return False
+        raise
 
 
 def renewal_for(settings: Settings, request: Request) -> Callable[[], None] | None:
