@@ -315,9 +315,9 @@ def test_the_error_for_a_web_page_names_its_url(has_edition):
 
 def test_a_last_try_that_runs_out_of_time_does_not_hide_the_cause():
     tries = Tries(Nodes(["a"]), Request("GET", "/", is_repeatable=True), SECONDS)
-    tries.pause_after(UnavailableError("not HTTP"))
+    tries.pause_after(UnavailableError("not HTTP", next_step="check the port"))
     tries._ends_at = 0
-    with pytest.raises(UnavailableError, match=r"no answer \(the try before: not HTTP\)"):
+    with pytest.raises(UnavailableError, match=r"no answer \(the try before: not HTTP\); check the port"):
         tries.pause_after(UnavailableError("no answer"))
 
 

@@ -235,6 +235,15 @@ async function freezingProxy(node: Server, at: "tasks" | "result") {
   return { url, attempt, thaw: thawed.open };
 }
 
+test("a last try that runs out of time does not hide the cause", async () => {
+  const proxy = createServer().once("request", (_, response) => response.writeHead(503).end());
+  await new Promise<void>((resolve) => proxy.listen(0, "127.0.0.1", resolve));
+  onTestFinished(() => void proxy.close().closeAllConnections());
+  const url = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+  const client = new Client({ url, token: "", timeout: "3s", logger });
+  await expect(client.request("GET", "/whoami")).rejects.toThrow(/did not answer .*\(the try before: .*503/);
+});
+
 /** Freezes a worker with one task until the node has queued that task again. */
 async function loseTask(at: "tasks" | "result") {
   const node = await ownNode();

@@ -277,6 +277,7 @@ export class Connection {
     // A silent node must leave time to ask another.
     const firstTryMs = submitTimeoutMs && this.settings.urls.length > 1 ? Math.min(limitMs / 2, TRY_MS) : TRY_MS;
     let warnsAt = performance.now() + WARN_AFTER_MS + waitMs;
+    let lastMessage = "";
     for (let failures = 1, tryMs = firstTryMs; ; failures++) {
       // A request on a closed connection looks like one whose response was lost, and this one cannot be sent again.
       if (!isRepeatable) await noticeClosedConnections();
@@ -292,7 +293,10 @@ export class Connection {
         if (!mayRepeat(request, error)) throw error;
         const pauseMs = Math.max(backoffMs(failures / this.settings.urls.length), error.retryAfter);
         const now = performance.now();
+        // The last try may have had too little time to show the cause.
+        if (now >= endsAt && !error.message.includes(lastMessage)) error.message += ` (the try before: ${lastMessage})`;
         if (now + pauseMs >= endsAt) throw submitTimeoutMs ? new SubmitTimeoutError(submitTimeoutMs, error) : error;
+        lastMessage = error.message;
         // The request or its response may be large for a slow link.
         if (now - sentAt >= tryMs + waitMs) tryMs = Math.min(2 * tryMs, TRY_MS_MAX);
         // A proxy may end every long poll. A quick answer tells that from an outage.

@@ -102,7 +102,7 @@ class Tries:
             self._pause_max = min(_PAUSE_MAX, max(self._timeout / 10, _PAUSE_FIRST))  # or it would give up early
         self._ends_at = min(time.monotonic() + self._timeout, request.ends_at + _LATE_SECONDS)
         self._failures = 0
-        self._last_message = ""
+        self._last_message = self._last_next_step = ""
         self._warns_at = time.monotonic() + request.wait + _WARN_AFTER
         self._has_lost_answer = False
         self.url = nodes.current
@@ -139,13 +139,14 @@ class Tries:
         pause = max(pause, failure.retry_after)
         if time.monotonic() + pause >= self._ends_at:
             if self._last_message not in failure.message:  # the last try may have had too little time to show the cause
-                failure._reword(message=f"{failure.message} (the try before: {self._last_message})")
+                message = f"{failure.message} (the try before: {self._last_message})"
+                failure._reword(message=message, next_step=failure.next_step or self._last_next_step)
             if self._ends_at > self.request.ends_at:
                 raise DeadlineExceededError(f"not finished within the timeout: {failure}") from failure
             if not failure.next_step:
                 failure._reword(next_step=f"tried for {self._timeout:g} s; is a node running at HIVE_URL?")
             raise failure
-        self._last_message = failure.message
+        self._last_message, self._last_next_step = failure.message, failure.next_step
         if time.monotonic() >= self._warns_at:
             self._warns_at = self._ends_at
             _log.warning("%s; retrying for up to %.0f s", failure, self._ends_at - time.monotonic())
