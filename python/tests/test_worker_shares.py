@@ -281,7 +281,9 @@ def test_a_python_task_waits_for_the_share_of_a_function_that_ignores_its_timeou
             assert client.get_task(stuck, wait=SECONDS).state == "failed"
             assert client.get_task(start("beside", gpus=0.4, memory="0.5GiB"), wait=SECONDS).state == "completed"
             # A namesake makes the node forget the function, so that only the worker can protect its share.
-            assert ask(node, "POST", "/sessions", {"name": "w"}).json()["session_id"]
+            # The worker may register again before the namesake has its answer.
+            answer = ask(node, "POST", "/sessions", {"name": "w"}).json()
+            assert "session_id" in answer or answer["detail"] == "a newer session of this worker replaced this one"
             waiting = [start("gpu", gpus=0.5), start("memory", memory="513MiB")]
             eventually(lambda: all(client.get_task(one).state == "running" for one in waiting), "both have arrived")
             monkeypatch.setattr("hive_orchestration.worker.slots.PATIENCE_SECONDS", 0)
