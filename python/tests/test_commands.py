@@ -62,7 +62,7 @@ def test_worker_runs_the_task_functions_of_a_module(hive_server, tmp_path):
     flags = "--processes 2 --queue night --name w --label zone=eu --process-memory-max 1G --capture-output"
     with command(tmp_path, "worker", "shop.jobs", *flags.split()) as (process, output):
         task_id = create_task("version", queue="night", worker_selector={"zone": "eu"})
-        assert get_task(task_id, wait=SECONDS).result == 1
+        assert get_task(task_id, wait=START_SECONDS).result == 1
         assert get_client().get_task_logs(task_id) == "asked\n"
         assert get_client().get_worker("w").slots == 2
         assert get_task(create_task("version"), wait=0.2).state == "queued"
@@ -97,7 +97,7 @@ def test_flags_override_the_options_of_the_modules_worker(hive_server, tmp_path)
 def test_a_wrong_command_line_is_explained(hive_server, tmp_path, arguments, message):
     (tmp_path / "app.py").write_text(WORKERS)
     with command(tmp_path, *arguments.split()) as (process, output):
-        assert process.wait(SECONDS) == 2
+        assert process.wait(START_SECONDS) == 2
     assert message in output()
     assert "Traceback" not in output()
 
