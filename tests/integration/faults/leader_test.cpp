@@ -19,18 +19,23 @@ TEST_CASE("nobody sees what a leader has executed without a majority, and its su
   const std::vector<std::size_t> others{(first + 1) % 3, (first + 2) % 3};
   members.wait_caught_up({0, 1, 2});
   const std::uint64_t last = members.status(first).value().log_last();
+  const auto mark = members.folder() / "started";
+  auto hang = task_of("hang");
+  hang.set_content_type("text/plain");
+  hang.set_payload(mark.string());
+  // Connect first, because the leader steps down soon after it has lost its majority.
+  config::client_config settings;
+  settings.endpoint = members.endpoint(first);
+  settings.request_timeout_ms = settings.total_timeout_ms = 2'000;
+  const auto impatient = hive::connect(settings).value();
+  REQUIRE(eventually([&] { return bool{impatient->get_task(kept->id)}; }));
   for (const std::size_t one : others) members.kill(one);
 
-  const auto mark = members.folder() / "started";
-  auto answer = std::async(std::launch::async, [&] {
-    return members.ctl_at(first, {"--timeout", "2s", "task", "create", "--type", "hang", "--content-type", "text/plain",
-                                  "--payload", mark.string()});
-  });
-  if (!eventually([&] { return members.status(first).value().log_last() > last; }))
-    FAIL(answer.get().output << members.logs());
+  auto answer = std::async(std::launch::async, [&] { return impatient->create_task(hang); });
+  if (!eventually([&] { return members.status(first).value().log_last() > last; })) FAIL(members.logs());
   const task_id next{kept->id.value + 1};
   CHECK(members.connect_to(first)->get_task(next).failure().code == errc::not_found);
-  CHECK(answer.get().status != 0);
+  CHECK_FALSE(answer.get());
 
   worker.kill();
   members.pause(first);
