@@ -12,7 +12,7 @@ import pytest
 from cluster import Cluster, free_ports
 from playwright.sync_api import expect, sync_playwright
 from pydantic_ai.exceptions import ModelAuthenticationError, ModelHTTPError
-from waiting_for import eventually
+from waiting_for import START_SECONDS, eventually
 
 from hive_orchestration import Client, TaskError, Worker, get_client
 
@@ -46,10 +46,19 @@ class Chat:
         self.allow_words(ALL_WORDS)
         self._start(EXAMPLE / "server.py", "--port", port)
         self.worker = self.start_worker()
-        eventually(lambda: _is_listening(port), "the server listens", SECONDS)
+        eventually(lambda: _is_listening(port), "the server listens", START_SECONDS)
 
     def start_worker(self):
-        return self._start("-m", "hive_orchestration", "worker", "gated_chat")
+        """Returns once the worker has registered, so that later waits do not include its start."""
+        with contextlib.closing(Client(self.cluster.url)) as client:
+
+            def workers():
+                return {worker.id for worker in client.get_active_workers()}
+
+            before = workers()
+            process = self._start("-m", "hive_orchestration", "worker", "gated_chat")
+            eventually(lambda: workers() - before, "the worker has registered", START_SECONDS)
+        return process
 
     def allow_words(self, count):
         (self.folder / "words.new").write_text(str(count))
