@@ -113,7 +113,7 @@ TEST_CASE("who does not finish the TLS handshake is closed after node.handshake_
   CHECK(silent.is_ended());
   CHECK(stuck.is_ended());
   CHECK(node.wait_logged("refused http", "reason=handshake_timeout"));
-  CHECK(has(ask(node, "admin"), " 200"));
+  CHECK(eventually([&] { return has(ask(node, "admin"), " 200"); }));  // the limit also closes a client that is slow
 }
 
 TEST_CASE("what comes in many pieces over TLS, and leaves in many, is whole") {
