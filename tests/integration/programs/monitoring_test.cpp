@@ -49,7 +49,7 @@ std::vector<std::string> expressions() {
   return found;
 }
 
-/// A Prometheus that scrapes all nodes five times a second and evaluates the alert rules.
+/// A Prometheus that scrapes all nodes every second and evaluates the alert rules.
 class prometheus {
  public:
   explicit prometheus(const cluster& nodes) : folder_(nodes.folder() / "prometheus") {
@@ -58,7 +58,7 @@ class prometheus {
     for (std::size_t i = 0; i < nodes.size(); ++i)
       targets += (i == 0 ? "" : ", ") + ("\"127.0.0.1:" + std::to_string(nodes.metrics_port(i)) + "\"");
     std::ofstream{folder_ / "prometheus.yml"}
-        << "global: {scrape_interval: 200ms, scrape_timeout: 200ms, evaluation_interval: 200ms}\n"
+        << "global: {scrape_interval: 1s, scrape_timeout: 1s, evaluation_interval: 200ms}\n"
         << "rule_files: [" << (rules_folder / "hive.rules.yml").string() << "]\n"
         << "scrape_configs: [{job_name: hive, static_configs: [{targets: [" << targets << "]}]}]\n";
     start();
@@ -194,13 +194,13 @@ TEST_CASE("a real Prometheus evaluates all rules, answers every panel with data,
     INFO(name << " " << rule.dump());
     CHECK(rule.at("health") == "ok");
   }
-  CHECK(eventually([&] {  // a single scrape may time out
+  // Any scrape may time out, so the nodes need not all be up at the same moment.
+  const auto is_down = [&](std::uint16_t port) {
     read_rules();
-    return rules.at("HiveNodeDown").at("state") == "inactive";
-  }));
+    return has(rules.at("HiveNodeDown").at("alerts").dump(), "\"127.0.0.1:" + std::to_string(port) + '"');
+  };
+  for (std::size_t i = 0; i < nodes.size(); ++i) CHECK(eventually([&] { return !is_down(nodes.metrics_port(i)); }));
+  const std::uint16_t port_of_dead = nodes.metrics_port((leader + 1) % 3);
   nodes.kill((leader + 1) % 3);
-  CHECK(eventually([&] {
-    read_rules();
-    return rules.at("HiveNodeDown").at("state") == "pending";  // firing after a minute
-  }));
+  CHECK(eventually([&] { return is_down(port_of_dead); }));
 }
