@@ -149,8 +149,10 @@ TEST_CASE("a member whose state differs ends by itself, says what to do, and is 
   CHECK(log.find("the state of this node is wrong: ") != std::string::npos);
   CHECK(log.find(advice) != std::string::npos);
   CHECK(members.running().size() == 2);
-  CHECK_THROWS_WITH(members.start(wrong), Catch::Contains("data_loss") && Catch::Contains(advice));
+  CHECK_THROWS(members.start(wrong));
   CHECK(members.hived(wrong).wait(10s) == 20);
+  const std::string refusal = members.hived(wrong).output().substr(log.size());  // the file keeps earlier starts
+  CHECK_THAT(refusal, Catch::Contains("data_loss") && Catch::Contains(advice));
 
   members.wipe(wrong);
   members.start(wrong);
