@@ -344,13 +344,18 @@ void channel::on_failure(const call_ptr& one, std::uint64_t generation, const er
   }
   if (!is_refused) one->has_unanswered_try = true;
   if (!is_refused && one->was_answer_lost) *one->was_answer_lost = true;
-  one->last = failure;
+  const error before = std::exchange(one->last, failure);
   const auto now = steady_clock::now();
   // The link sees to it that a follower is not asked again in a hurry.
   const bool is_at_once = failure.code == errc::deadline_exceeded || failure.code == errc::not_leader;
   const auto pause = is_at_once ? milliseconds{0} : retry_pause(one->tries);
-  if (now + pause >= (is_refused ? std::min(one->deadline, one->refused_until) : one->deadline))
-    return finish(one, expired(*one));
+  if (now + pause >= (is_refused ? std::min(one->deadline, one->refused_until) : one->deadline)) {
+    error ending = expired(*one);
+    // The last try may have had too little time to show the cause.
+    if (ending.code == errc::deadline_exceeded && before.code != errc::none && before.code != ending.code)
+      ending.message += " (the try before: " + before.message + ")";
+    return finish(one, ending);
+  }
   if (!link_->current()) return park(one);
   timers().at(now + pause, later(one, &channel::attempt));
 }

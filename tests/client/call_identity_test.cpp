@@ -60,5 +60,14 @@ TEST_CASE_METHOD(pause_fixture, "a try that arrived too late is sent again with 
   CHECK(script.pause_tries.at(1).sent_unix_ms() > script.pause_tries.front().sent_unix_ms());
 }
 
+TEST_CASE_METHOD(pause_fixture, "a last try that runs out of time does not hide the cause") {
+  script.pause_answers = {{errc::unavailable, "repair the storage", {}}, lost};
+  auto settings = node.client_settings();
+  settings.request_timeout_ms = settings.total_timeout_ms = 3'000;
+  const error failure = (*connect(settings))->pause_queue("payments").failure();
+  CHECK(failure.code == errc::deadline_exceeded);  // that try may have taken effect
+  CHECK_THAT(failure.message, Catch::EndsWith("in time (the try before: repair the storage)"));
+}
+
 }  // namespace
 }  // namespace hive

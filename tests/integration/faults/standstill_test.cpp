@@ -464,7 +464,7 @@ TEST_CASE("a damaged node answers every write, and names the repair") {
   REQUIRE(flip_bit_at(server.data_folder() / "data.mdb", spec.payload(), 0) > 0);
   server.start();
   REQUIRE(eventually([&] { return http_get(server.metrics_port(), "/ready").status == 503; }));
-  const auto connection = server.connect();
+  const auto connection = connect_impatiently(server);
   CHECK(connection->create_task(spec).failure().code == errc::data_loss);
   CHECK_THAT(connection->cancel_task(id).failure().message, Catch::Contains("hivectl storage repair"));
 }
