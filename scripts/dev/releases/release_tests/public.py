@@ -7,6 +7,7 @@ numbers.
 import ast
 import dataclasses
 import re
+from collections import Counter
 from collections.abc import Iterator
 
 PACKAGE = "hive_orchestration"
@@ -25,13 +26,16 @@ class PythonSurface:
     names: frozenset[str]  # dotted names below the package, with their modules
     internal_members: frozenset[str]  # the names with a leading underscore in the package's source
     removed: frozenset[str] = frozenset()  # MODULE.NAME of what other test files have lost
+    namesakes: frozenset[str] = frozenset()  # names that several classes of the package have
 
     @classmethod
     def read(cls, surface: str, source: str) -> "PythonSurface":
         """From the text of a surface.txt, and the text of the release's package."""
         names = {*re.findall(r"^python ([\w.]+)", surface, re.MULTILINE), "__version__", "__all__"}
         owners = {name.rpartition(".")[0] for name in names}
-        return cls(frozenset(names | owners), frozenset(re.findall(r"\b_[A-Za-z]\w*", source)))
+        classes = Counter(re.findall(r"^class (\w+)", source, re.MULTILINE))
+        namesakes = frozenset(name for name, count in classes.items() if count > 1)
+        return cls(frozenset(names | owners), frozenset(re.findall(r"\b_[A-Za-z]\w*", source)), namesakes=namesakes)
 
     def is_internal(self, dotted: str) -> bool:
         package, _, below = dotted.partition(".")
@@ -90,7 +94,7 @@ def _public_import(statement: ast.ImportFrom, surface: PythonSurface, internal: 
         dotted = f"{statement.module}.{alias.name}"
         if not surface.is_internal(dotted):
             kept.append(f"from {statement.module} import {ast.unparse(alias)}")
-        elif dotted.startswith(PACKAGE) and alias.name in surface.names:
+        elif dotted.startswith(PACKAGE) and alias.name in surface.names and alias.name not in surface.namesakes:
             kept.append(f"from {PACKAGE} import {ast.unparse(alias)}")
         else:
             internal[alias.asname or alias.name] = dotted

@@ -83,7 +83,7 @@ def _git(*arguments: str) -> str:
 def read_surface(release: Release) -> PythonSurface:
     """Later snapshots count too, because those before 1.2.0 lack most of the public modules."""
     recorded = "".join(file.read_text(encoding="utf-8") for file in ROOT.glob("tests/releases/*/surface.txt"))
-    return PythonSurface.read(recorded, _git("grep", "-hoE", r"\b_[A-Za-z]\w*", release.commit, "--", "python/src"))
+    return PythonSurface.read(recorded, _git("grep", "-hI", "", release.commit, "--", "python/src"))
 
 
 def remove_internal_tests(surface: PythonSurface, tree: Path) -> dict[str, str]:
