@@ -209,6 +209,8 @@ class SetupTest(unittest.TestCase):
             "manual": ["docs/use/a.md"],
         }
         assert len(select_files(self.tree, [])["manual"]) == 3
+        (self.tree / "docs/moved.toml").write_text('"use/a.md" = "start/b.md"')
+        assert select_files(self.tree, ["docs"]) == {"manual": ["docs/start/b.md"]}
         with self.assertRaisesRegex(SetupError, "'docs/us' selects nothing"):  # noqa: PT027
             select_files(self.tree, ["docs/us"])
 

@@ -3,6 +3,7 @@
 import dataclasses
 import os
 import subprocess
+import tomllib
 import xml.etree.ElementTree as ET
 from collections.abc import Callable
 from pathlib import Path
@@ -27,6 +28,9 @@ def select_files(tree: Path, selection: list[str]) -> dict[str, list[str]]:
         for suite, patterns in FILES.items()
     }
     files["python"] = [file for file in files["python"] if file not in files["agents"]]
+    if (moved := tree / "docs/moved.toml").exists():  # a page that only points to its new address has no test
+        old = tomllib.loads(moved.read_text(encoding="utf-8"))
+        files["manual"] = [file for file in files["manual"] if file.removeprefix("docs/") not in old]
 
     def selects(word: str, suite: str, file: str) -> bool:
         return word == suite if word in FILES else Path(file).is_relative_to(word)
