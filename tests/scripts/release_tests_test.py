@@ -214,6 +214,11 @@ class SetupTest(unittest.TestCase):
         with self.assertRaisesRegex(SetupError, "'docs/us' selects nothing"):  # noqa: PT027
             select_files(self.tree, ["docs/us"])
 
+    def test_a_failure_that_depends_on_timing_may_pass(self):
+        listed = read_exceptions(EXCEPTIONS.replace('"2 != 1"', '"2 != 1"\nmay_pass = true'))
+        verdict = judge([Outcome("a.py::test_wrong", "passed")], listed, [])
+        assert (verdict.passed, verdict.errors) == (1, [])
+
     def test_an_error_in_a_fixture_counts_as_a_failure(self):
         cases = '<testcase name="a"/><testcase name="b"><error message="m">t</error></testcase>'
         (self.tree / "report.xml").write_text(f'<suite>{cases}<testcase name="c"><skipped/></testcase></suite>')

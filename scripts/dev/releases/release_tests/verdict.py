@@ -18,6 +18,7 @@ class Listed:
     test: str  # a test, or all cases of a test with parameters, or all tests of a file
     reason: str
     failure: str = ""  # text in the message of an expected failure
+    may_pass: bool = False  # whether the test meets the change depends on timing
 
     def covers(self, test: str) -> bool:
         return test == self.test or test.startswith((f"{self.test}[", f"{self.test}::"))
@@ -42,9 +43,10 @@ def read_exceptions(text: str) -> Exceptions:
         if kind not in keys:
             raise ValueError(f"unknown table '{kind}'; use one of {', '.join(keys)}")
         for entry in entries:
+            may_pass = entry.pop("may_pass", False) is True
             if set(entry) != set(keys[kind]) or not all(isinstance(one, str) and one for one in entry.values()):
                 raise ValueError(f"each [[{kind}]] needs text for exactly {', '.join(keys[kind])}: {entry}")
-            listed[kind].append(Listed(*(entry[key] for key in keys[kind])))
+            listed[kind].append(dataclasses.replace(Listed(*(entry[key] for key in keys[kind])), may_pass=may_pass))
     return Exceptions(**listed)
 
 
@@ -72,7 +74,7 @@ def judge(outcomes: list[Outcome], exceptions: Exceptions, whole_paths: Iterable
             verdict.not_public.append(f"{outcome.test}: {internal.reason}")
         elif outcome.state == "skipped":
             verdict.skipped.append(f"{outcome.test}: {_first_line(outcome.message)}")
-        elif outcome.state == "passed" and expected:
+        elif outcome.state == "passed" and expected and not expected.may_pass:
             verdict.errors.append(f"{outcome.test}: passed, but is listed as an expected failure")
         elif outcome.state == "passed":
             verdict.passed += 1
