@@ -73,9 +73,11 @@ reason = "It reads the source."
 
 class PruningTest(unittest.TestCase):
     def test_an_internal_class_is_not_taken_for_its_public_namesake(self):
-        surface = PythonSurface.read("python Request\n", "class Request:\n    pass\nclass Request(Base):\n")
+        source = "class Request:\n    pass\nclass Request(Base):\n"
+        surface = PythonSurface.read("python Request\n", source, "from .requests import Request")
         text = "from hive_orchestration.exchange import Request\ndef test_a(): Request()\n"
         assert prune_python(text, surface).left_out == {"test_a": "hive_orchestration.exchange.Request"}
+        assert not prune_python(text.replace("exchange", "requests"), surface).left_out
 
     def test_python_tests_of_internals_are_removed_and_the_rest_keeps_its_lines(self):
         pruned = prune_python(PYTHON, SURFACE)

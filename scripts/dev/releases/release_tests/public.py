@@ -27,15 +27,24 @@ class PythonSurface:
     internal_members: frozenset[str]  # the names with a leading underscore in the package's source
     removed: frozenset[str] = frozenset()  # MODULE.NAME of what other test files have lost
     namesakes: frozenset[str] = frozenset()  # names that several classes of the package have
+    exported: frozenset[str] = frozenset()  # the full names of what the package imports from its modules
 
     @classmethod
-    def read(cls, surface: str, source: str) -> "PythonSurface":
-        """From the text of a surface.txt, and the text of the release's package."""
+    def read(cls, surface: str, source: str, init: str = "") -> "PythonSurface":
+        """From the texts of a surface.txt, of the release's package, and of that package's __init__.py."""
         names = {*re.findall(r"^python ([\w.]+)", surface, re.MULTILINE), "__version__", "__all__"}
         owners = {name.rpartition(".")[0] for name in names}
         classes = Counter(re.findall(r"^class (\w+)", source, re.MULTILINE))
         namesakes = frozenset(name for name, count in classes.items() if count > 1)
-        return cls(frozenset(names | owners), frozenset(re.findall(r"\b_[A-Za-z]\w*", source)), namesakes=namesakes)
+        imports = (node for node in ast.walk(ast.parse(init)) if isinstance(node, ast.ImportFrom))
+        exported = frozenset(f"{PACKAGE}.{node.module}.{alias.name}" for node in imports for alias in node.names)
+        members = frozenset(re.findall(r"\b_[A-Za-z]\w*", source))
+        return cls(frozenset(names | owners), members, namesakes=namesakes, exported=exported)
+
+    def is_exported(self, dotted: str) -> bool:
+        """Whether the package itself offers this name of an internal module."""
+        name = dotted.rpartition(".")[2]
+        return name in self.names and (name not in self.namesakes or dotted in self.exported)
 
     def is_internal(self, dotted: str) -> bool:
         package, _, below = dotted.partition(".")
@@ -94,7 +103,7 @@ def _public_import(statement: ast.ImportFrom, surface: PythonSurface, internal: 
         dotted = f"{statement.module}.{alias.name}"
         if not surface.is_internal(dotted):
             kept.append(f"from {statement.module} import {ast.unparse(alias)}")
-        elif dotted.startswith(PACKAGE) and alias.name in surface.names and alias.name not in surface.namesakes:
+        elif dotted.startswith(PACKAGE) and surface.is_exported(dotted):
             kept.append(f"from {PACKAGE} import {ast.unparse(alias)}")
         else:
             internal[alias.asname or alias.name] = dotted

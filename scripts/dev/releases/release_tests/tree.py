@@ -83,7 +83,8 @@ def _git(*arguments: str) -> str:
 def read_surface(release: Release) -> PythonSurface:
     """Later snapshots count too, because those before 1.2.0 lack most of the public modules."""
     recorded = "".join(file.read_text(encoding="utf-8") for file in ROOT.glob("tests/releases/*/surface.txt"))
-    return PythonSurface.read(recorded, _git("grep", "-hI", "", release.commit, "--", "python/src"))
+    init = _git("show", f"{release.commit}:python/src/hive_orchestration/__init__.py")
+    return PythonSurface.read(recorded, _git("grep", "-hI", "", release.commit, "--", "python/src"), init)
 
 
 def remove_internal_tests(surface: PythonSurface, tree: Path) -> dict[str, str]:
