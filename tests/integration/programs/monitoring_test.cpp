@@ -195,12 +195,15 @@ TEST_CASE("a real Prometheus evaluates all rules, answers every panel with data,
     CHECK(rule.at("health") == "ok");
   }
   // Any scrape may time out, so the nodes need not all be up at the same moment.
-  const auto is_down = [&](std::uint16_t port) {
+  const auto alert_of = [&](std::uint16_t port) -> std::string {
     read_rules();
-    return has(rules.at("HiveNodeDown").at("alerts").dump(), "\"127.0.0.1:" + std::to_string(port) + '"');
+    for (const json& alert : rules.at("HiveNodeDown").at("alerts"))
+      if (alert.at("labels").at("instance") == "127.0.0.1:" + std::to_string(port)) return alert.at("state");
+    return "inactive";
   };
-  for (std::size_t i = 0; i < nodes.size(); ++i) CHECK(eventually([&] { return !is_down(nodes.metrics_port(i)); }));
+  for (std::size_t i = 0; i < nodes.size(); ++i)
+    CHECK(eventually([&] { return alert_of(nodes.metrics_port(i)) == "inactive"; }));
   const std::uint16_t port_of_dead = nodes.metrics_port((leader + 1) % 3);
   nodes.kill((leader + 1) % 3);
-  CHECK(eventually([&] { return is_down(port_of_dead); }));
+  CHECK(eventually([&] { return alert_of(port_of_dead) == "pending"; }));  // it fires after a minute
 }
