@@ -24,10 +24,7 @@ TEST_CASE("nobody sees what a leader has executed without a majority, and its su
   hang.set_content_type("text/plain");
   hang.set_payload(mark.string());
   // Connect first, because the leader steps down soon after it has lost its majority.
-  config::client_config settings;
-  settings.endpoint = members.endpoint(first);
-  settings.request_timeout_ms = settings.total_timeout_ms = 2'000;
-  const auto impatient = hive::connect(settings).value();
+  const auto impatient = connect_impatiently(members.endpoint(first), 2s);
   REQUIRE(eventually([&] { return bool{impatient->get_task(kept->id)}; }));
   for (const std::size_t one : others) members.kill(one);
 

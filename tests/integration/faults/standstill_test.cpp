@@ -57,16 +57,6 @@ v1::TaskSpec large_task() {
   return spec;
 }
 
-/// What is refused for want of room is tried again until the total timeout.
-std::shared_ptr<client> connect_impatiently(const node& server) {
-  config::client_config settings;
-  settings.endpoint = server.endpoint();
-  settings.total_timeout_ms = 3'000;
-  auto connection = hive::connect(settings);
-  if (!connection) throw std::runtime_error(to_string(connection.failure()));
-  return std::move(*connection);
-}
-
 struct filling {
   std::vector<task_id> ids;
   error refusal{errc::none, "nothing was refused", {}};
@@ -402,7 +392,7 @@ TEST_CASE("a full disk is told by the pages, once by the log, and by metrics, an
   small_disk disk;
   node server;
   if (!restart_on(disk, server, will)) return;
-  const auto connection = connect_impatiently(server);
+  const auto connection = connect_impatiently(server.endpoint());
   REQUIRE(connection->create_task(large_task()));
   disk.fill(3 << 20);
   const auto [ids, refused] = fill(*connection);
@@ -426,7 +416,7 @@ TEST_CASE("a purge ends a full disk, although the data file does not shrink") {
   small_disk disk;
   node server;
   if (!restart_on(disk, server, will)) return;
-  const auto connection = connect_impatiently(server);
+  const auto connection = connect_impatiently(server.endpoint());
   disk.fill(24 << 20);
   const auto [ids, refused] = fill(*connection);
   check_full(server, "the disk of the data folder is full");
@@ -464,7 +454,7 @@ TEST_CASE("a damaged node answers every write, and names the repair") {
   REQUIRE(flip_bit_at(server.data_folder() / "data.mdb", spec.payload(), 0) > 0);
   server.start();
   REQUIRE(eventually([&] { return http_get(server.metrics_port(), "/ready").status == 503; }));
-  const auto connection = connect_impatiently(server);
+  const auto connection = connect_impatiently(server.endpoint());
   CHECK(connection->create_task(spec).failure().code == errc::data_loss);
   CHECK_THAT(connection->cancel_task(id).failure().message, Catch::Contains("hivectl storage repair"));
 }
@@ -514,7 +504,7 @@ TEST_CASE("a node that cannot write its last checkpoint says so, does not exit w
 
 TEST_CASE("a node whose files may not grow refuses new work as on a full disk, and goes on once they may") {
   node server;
-  const auto connection = connect_impatiently(server);
+  const auto connection = connect_impatiently(server.endpoint());
   REQUIRE(connection->create_task(task_of("noop")));
   const auto limit_files = [&](rlim_t bytes) {
     const rlimit limit{bytes, RLIM_INFINITY};
@@ -528,7 +518,7 @@ TEST_CASE("a node whose files may not grow refuses new work as on a full disk, a
 
 TEST_CASE("a full storage is told by the pages, once by the log, and by metrics, with the remedy") {
   const node server({"--set", "storage.map_bytes_max=67108864"});
-  const auto connection = connect_impatiently(server);
+  const auto connection = connect_impatiently(server.endpoint());
   const auto [ids, refused] = fill(*connection);
   CHECK(refused.code == errc::resource_exhausted);
   INFO(refused.message);

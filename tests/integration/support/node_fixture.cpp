@@ -54,6 +54,13 @@ int node::stop(std::chrono::milliseconds patience) {
   return status;
 }
 
+std::shared_ptr<client> connect_impatiently(const std::string& endpoint, std::chrono::milliseconds timeout) {
+  config::client_config settings;
+  settings.endpoint = endpoint;
+  settings.request_timeout_ms = settings.total_timeout_ms = timeout.count();
+  return hive::connect(settings).value();
+}
+
 std::shared_ptr<client> node::connect() const {
   config::client_config settings;
   settings.endpoint = endpoint();

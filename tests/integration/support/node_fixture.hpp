@@ -10,6 +10,10 @@
 
 namespace hive::test {
 
+/// A client whose calls give up after `timeout`, for tests of failures that a client retries.
+[[nodiscard]] std::shared_ptr<client> connect_impatiently(const std::string& endpoint,
+                                                          std::chrono::milliseconds timeout = std::chrono::seconds{3});
+
 /// A hived process on free ports and a folder of its own; it can be killed and started again on the same data.
 class node {
  public:

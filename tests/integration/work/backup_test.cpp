@@ -190,10 +190,7 @@ TEST_CASE("a backup whose node dies begins anew, and leaves no other file") {
 
 TEST_CASE("a backup gives up after the client's timeout if its node does not come back") {
   node server;
-  config::client_config settings;
-  settings.endpoint = server.endpoint();
-  settings.total_timeout_ms = settings.request_timeout_ms = 2'000;
-  const auto connection = hive::connect(settings).value();
+  const auto connection = connect_impatiently(server.endpoint(), 2s);
   REQUIRE(connection->wait_connected(30s));
   server.kill();
   const auto made = connection->backup(server.folder() / "hive.backup");

@@ -305,10 +305,7 @@ TEST_CASE("tasks: combinations of type, capabilities and selector are limited at
   const auto made = create(0, signatures_max);
   for (const auto& item : made) REQUIRE(item);
   // A client repeats it until its time is over.
-  config::client_config settings;
-  settings.endpoint = server.endpoint();
-  settings.request_timeout_ms = settings.total_timeout_ms = 2'000;
-  const auto refused = take(connect(settings))->create_task(task_of("one-more"));
+  const auto refused = connect_impatiently(server.endpoint(), 2s)->create_task(task_of("one-more"));
   REQUIRE_FALSE(refused);
   CHECK(refused.failure().code == errc::resource_exhausted);
   std::vector<std::future<result<task_change>>> calls;
