@@ -161,7 +161,8 @@ class VerdictTest(unittest.TestCase):
         assert self.judge(whole_paths=["a.py"]).errors == ["a.py::test_wrong: is listed, but there is no such test"]
 
     def test_an_entry_needs_its_reason(self):
-        for text in (EXCEPTIONS.replace("It gave 1.", ""), EXCEPTIONS.replace("reason", "why"), "[[flaky]]"):
+        unclear = EXCEPTIONS + 'may_pass = "no"'
+        for text in (EXCEPTIONS.replace("It gave 1.", ""), EXCEPTIONS.replace("reason", "why"), "[[flaky]]", unclear):
             with self.assertRaises(ValueError):  # noqa: PT027 - these tests do not need pytest
                 read_exceptions(text)
 

@@ -18,7 +18,7 @@ class Listed:
     test: str  # a test, or all cases of a test with parameters, or all tests of a file
     reason: str
     failure: str = ""  # text in the message of an expected failure
-    may_pass: bool = False  # whether the test meets the change depends on timing
+    may_pass: bool = False  # the old test has a race, and fails only sometimes
 
     def covers(self, test: str) -> bool:
         return test == self.test or test.startswith((f"{self.test}[", f"{self.test}::"))
@@ -43,10 +43,13 @@ def read_exceptions(text: str) -> Exceptions:
         if kind not in keys:
             raise ValueError(f"unknown table '{kind}'; use one of {', '.join(keys)}")
         for entry in entries:
-            may_pass = entry.pop("may_pass", False) is True
+            may_pass = entry.pop("may_pass", False)
+            if not isinstance(may_pass, bool):
+                raise ValueError(f"may_pass must be true or false: {entry}")  # noqa: TRY004 - a fault in the file
             if set(entry) != set(keys[kind]) or not all(isinstance(one, str) and one for one in entry.values()):
                 raise ValueError(f"each [[{kind}]] needs text for exactly {', '.join(keys[kind])}: {entry}")
-            listed[kind].append(dataclasses.replace(Listed(*(entry[key] for key in keys[kind])), may_pass=may_pass))
+            test, reason, *failure = (entry[key] for key in keys[kind])
+            listed[kind].append(Listed(test, reason, "".join(failure), may_pass))
     return Exceptions(**listed)
 
 
