@@ -22,12 +22,16 @@ let system: System;
 let browser: Browser;
 let plan: string;
 
-const show = (path: string, width = 1280) => visit(browser, `${system.node.http}/${path}`, { viewport: { width, height: 600 } });
+const show = (path: string, width = 1280) =>
+  visit(browser, `${system.node.http}/${path}`, { viewport: { width, height: 600 } });
 
 /** Starts a plan, and returns its id when it has ended. */
 async function ended(path: string, body: object) {
   const { plan_id: id } = await system.node.api<{ plan_id: string }>("POST", path, body);
-  await until(id, async () => (await system.node.api<{ status: { finished_at?: string } }>("GET", `/tasks/${id}`)).status.finished_at);
+  await until(
+    id,
+    async () => (await system.node.api<{ status: { finished_at?: string } }>("GET", `/tasks/${id}`)).status.finished_at,
+  );
   return id;
 }
 
@@ -36,9 +40,16 @@ beforeAll(async () => {
   const { node } = system;
   system.startWorker("anna", 1);
   await node.api("POST", "/definitions", { file: { name: "import.yaml", text } });
-  await node.api("POST", "/schedules", { spec: { name: "nightly", cron: ["0 2 1 1 *"], definition: { name, arguments: { batch: 9000 } } } });
+  await node.api("POST", "/schedules", {
+    spec: { name: "nightly", cron: ["0 2 1 1 *"], definition: { name, arguments: { batch: 9000 } } },
+  });
   await node.api("POST", "/schedules/nightly/trigger", {});
-  plan = await until("the failed run", async () => (await node.api<{ plans: { id: string }[] }>("GET", `/plans?state=failed&name_contains=${name}`)).plans.at(-1)?.id);
+  plan = await until(
+    "the failed run",
+    async () =>
+      (await node.api<{ plans: { id: string }[] }>("GET", `/plans?state=failed&name_contains=${name}`)).plans.at(-1)
+        ?.id,
+  );
 });
 afterAll(async () => {
   await browser?.close();
@@ -59,7 +70,9 @@ test("a failed sub-plan stays in view, and leads to the log of the step that fai
   const { page, faults } = await show(`plans/${plan}?step=region`);
   const panel = page.getByRole("complementary", { name: "Selected step" });
   await page.getByRole("heading", { name: "2 steps failed" }).waitFor();
-  expect(await page.locator(".node.chosen").evaluate((node) => node.getBoundingClientRect().bottom)).toBeLessThanOrEqual(600);
+  expect(
+    await page.locator(".node.chosen").evaluate((node) => node.getBoundingClientRect().bottom),
+  ).toBeLessThanOrEqual(600);
   expect(await page.getByRole("img", { name: /^Steps: / }).isVisible()).toBe(true);
   await panel.getByRole("link", { name: "load", exact: true }).click();
   await panel.locator(".line", { hasText: "ERROR out of memory" }).waitFor();
@@ -71,14 +84,18 @@ test("a run leads to its schedule, which shows its parameters and time zone", as
   const { page } = await show(`plans/${plan}`);
   await page.getByRole("link", { name: "schedule nightly" }).click();
   await page.getByText("0 2 1 1 * (UTC)").waitFor();
-  expect(await page.getByRole("region", { name: "Parameters" }).locator("code").allTextContents()).toEqual(["batch = 9000"]);
+  expect(await page.getByRole("region", { name: "Parameters" }).locator("code").allTextContents()).toEqual([
+    "batch = 9000",
+  ]);
 });
 
 test("the rerun form says that the definition has a newer version, and what a number field takes", async () => {
   await system.node.api("POST", "/definitions", { file: { name: "import.yaml", text: text.replace("5000", "500") } });
   const { page } = await show(`plans/${plan}?step=region`);
   await page.getByRole("button", { name: "Rerun from here" }).click();
-  expect(await page.getByRole("note").textContent()).toBe(`A rerun uses version 1, as this run did. To use version 2, start a run of ${name}.`);
+  expect(await page.getByRole("note").textContent()).toBe(
+    `A rerun uses version 1, as this run did. To use version 2, start a run of ${name}.`,
+  );
   await page.getByLabel(/^batch/).fill("1,000");
   await page.getByText("batch: enter a whole number, such as 100.").waitFor();
 });
@@ -93,7 +110,8 @@ test("the graph of a rerun marks the steps that it reused", async () => {
 
 test("a successful rerun clears the run, its failed reruns and its error from the overview", async () => {
   const steps = `params: {code: 3}\nsteps: [{name: a, retry: {max_attempts: 1}, run: "exit \${{ params.code }}"}]`;
-  const run = (code: number) => ended("/plan_files", { file: { name: "billing.yaml", text: `name: billing\n${steps}` }, arguments: { code } });
+  const run = (code: number) =>
+    ended("/plan_files", { file: { name: "billing.yaml", text: `name: billing\n${steps}` }, arguments: { code } });
   const rerun = (id: string, code: number) => ended(`/plans/${id}/reruns`, { all: true, arguments: { code } });
   const first = await run(3);
   await rerun(first, 3);

@@ -28,7 +28,8 @@ const exact = '{"b":1.50,"1":12345678901234567890,"note":"<b>é</b>"}';
 const post = <T>(path: string, body: unknown) => system.node.api<T>("POST", path, body);
 const create = async (spec: object) => (await post<{ task_id: string }>("/tasks", spec)).task_id;
 const tasksOf = async (type: string) => (await system.node.api<TaskList>("GET", `/tasks?type=${type}`)).tasks;
-const ends = (id: string) => until(`${id} to end`, async () => (await system.node.api<Task>("GET", `/tasks/${id}`)).status.finished_at);
+const ends = (id: string) =>
+  until(`${id} to end`, async () => (await system.node.api<Task>("GET", `/tasks/${id}`)).status.finished_at);
 const show = (path: string) => page.goto(system.node.http + path);
 const link = (name: string) => page.getByRole("link", { name, exact: true });
 const press = (name: string) => page.getByRole("button", { name, exact: true }).first().click();
@@ -68,9 +69,19 @@ async function submitRepeatedly() {
 
 /** Plays the worker of one attempt. */
 async function runAttempt(type: string, reports: object[]) {
-  const { session_id } = await post<{ session_id: string }>("/sessions", { name: "functions", slots: 1, task_types: [type] });
-  const [{ task_id, attempt }] = (await post<{ tasks: { task_id: string; attempt: number }[] }>(`/sessions/${session_id}/claim?wait=20s`, { running: [] })).tasks;
-  const { items } = await post<{ items: { status?: object }[] }>(`/sessions/${session_id}/reports`, { reports: [{ started: {} }, ...reports].map((one) => ({ task_id, attempt, ...one })) });
+  const { session_id } = await post<{ session_id: string }>("/sessions", {
+    name: "functions",
+    slots: 1,
+    task_types: [type],
+  });
+  const [{ task_id, attempt }] = (
+    await post<{ tasks: { task_id: string; attempt: number }[] }>(`/sessions/${session_id}/claim?wait=20s`, {
+      running: [],
+    })
+  ).tasks;
+  const { items } = await post<{ items: { status?: object }[] }>(`/sessions/${session_id}/reports`, {
+    reports: [{ started: {} }, ...reports].map((one) => ({ task_id, attempt, ...one })),
+  });
   expect(items.filter((one) => one.status)).toEqual([]);
   await system.node.api("DELETE", `/sessions/${session_id}`);
 }
@@ -104,10 +115,15 @@ test("a failed item is named, and the overview lists each failure once", async (
   await runAttempt("shrink", [{ failed: { message: "corrupt" } }]);
   await create({ ...once, type: "checkout" });
   const key = { kind: "call", name: "charge", count: 1 };
-  await runAttempt("checkout", [{ record: { key, call: { task: { ...once, type: "charge" } } } }, { suspended: { awaited: [key] } }]);
+  await runAttempt("checkout", [
+    { record: { key, call: { task: { ...once, type: "charge" } } } },
+    { suspended: { awaited: [key] } },
+  ]);
   await runAttempt("charge", [{ failed: { message: "declined" } }]);
   await runAttempt("checkout", [{ failed: { message: "charge failed: declined" } }]);
-  const { plan_id } = await post<{ plan_id: string }>("/plans", { document: { name: "digest", steps: [{ name: "send", task: { ...once, type: "mail" } }] } });
+  const { plan_id } = await post<{ plan_id: string }>("/plans", {
+    document: { name: "digest", steps: [{ name: "send", task: { ...once, type: "mail" } }] },
+  });
   await runAttempt("mail", [{ failed: { message: "bounced" } }]);
   await Promise.all([array, plan_id].map(ends));
   await show(`/tasks/${array}`);
@@ -116,7 +132,11 @@ test("a failed item is named, and the overview lists each failure once", async (
   await show("/");
   const failures = page.locator('[aria-label="Needs attention"][aria-busy="false"] li', { hasText: "failed" });
   await failures.first().waitFor();
-  expect((await failures.getByRole("link").allTextContents()).sort()).toEqual(["1 checkout task failed", "1 shrink task failed", "digest"]);
+  expect((await failures.getByRole("link").allTextContents()).sort()).toEqual([
+    "1 checkout task failed",
+    "1 shrink task failed",
+    "digest",
+  ]);
   await picture("failures");
   // The same error outside the plan must not be hidden with the plan's step.
   await create({ ...once, type: "mail" });
@@ -165,7 +185,10 @@ test("a schedule is created and backfilled once, and its times follow the switch
   await field("Until (not included)").fill("2024-02-29 11:00");
   await picture("backfill");
   await submitRepeatedly();
-  expect((await tasksOf("report")).map((one) => one.spec.made_for?.fire_time)).toEqual(["2016-02-29T03:00:00+01:00", "2020-02-29T03:00:00+01:00"]);
+  expect((await tasksOf("report")).map((one) => one.spec.made_for?.fire_time)).toEqual([
+    "2016-02-29T03:00:00+01:00",
+    "2020-02-29T03:00:00+01:00",
+  ]);
   await link("2016-02-29 11:00:00 +09:00").waitFor();
   await picture("schedule");
   await page.getByLabel("Show times in").selectOption("UTC");
@@ -176,12 +199,16 @@ test("a schedule is created and backfilled once, and its times follow the switch
 
 test("a definition's runs show their id and parameters, and a skipped step is grey", async () => {
   const steps = `[{name: download-all-the-orders-1, run: "true"}, {name: load, needs: download-all-the-orders-1, run: "true"}, {name: notify, if: "false", run: "true"}]`;
-  await post("/definitions", { file: { name: "sync.yaml", text: `name: sync\nparams: {account: 1}\nsteps: ${steps}` } });
+  await post("/definitions", {
+    file: { name: "sync.yaml", text: `name: sync\nparams: {account: 1}\nsteps: ${steps}` },
+  });
   const { plan_id } = JSON.parse(await rawText("/definitions/sync/runs", '{"arguments":{"account":9007199254740993}}'));
   await ends(plan_id);
   await show("/definitions/sync");
   await page.getByRole("cell", { name: `${plan_id} account=9007199254740993` }).waitFor();
-  expect(await page.locator(".state.skipped").evaluate((one) => getComputedStyle(one).color)).toMatch(/^rgb\((\d+), \1, \1\)$/);
+  expect(await page.locator(".state.skipped").evaluate((one) => getComputedStyle(one).color)).toMatch(
+    /^rgb\((\d+), \1, \1\)$/,
+  );
   await picture("runs");
   await link(plan_id).click();
   await page.setViewportSize({ width: 390, height: 900 });
@@ -194,7 +221,10 @@ test("a definition's runs show their id and parameters, and a skipped step is gr
     };
     return texts;
   });
-  for (const [tab, name] of [["By worker", "runner"], ["Timeline", "load"]]) {
+  for (const [tab, name] of [
+    ["By worker", "runner"],
+    ["Timeline", "load"],
+  ]) {
     await page.getByRole("tab", { name: tab }).click();
     await until(`${name} to be drawn on a phone`, async () => (await drawn.jsonValue()).includes(name));
   }
@@ -202,13 +232,22 @@ test("a definition's runs show their id and parameters, and a skipped step is gr
   await picture("timeline");
 });
 
-test.each([
-  ["task", `"task":{"type":"a","type_module":"shop","payload":${exact},"labels":{"k":"v"},"retry":{"max_attempts":7},"fan_out":{"items":[1.0,${exact}]}}`],
-  ["bytes", `"task":{"type":"a","content_type":"application/octet-stream","payload":{"base64":"/wA="}}`],
-  ["plan", `"plan":{"name":"p","steps":[{"name":"a","task":{"type":"a","payload":${exact}}},{"name":"b","needs":["a"],"wait":{"is_approval":true}}]}`],
-  ["definition", `"definition":{"name":"sync","version":1,"arguments":{"account":9007199254740993}}`],
-].filter(([name]) => !isShort || name === "task" || name === "definition"))("editing a schedule keeps its pause and all other fields: %s", async (name, work) => {
-  const hidden = '"offset_ms":5,"jitter_ms":7,"catch_up":"none","max_firings":9007199254740993,"end_at":"2099-01-01T00:00:00Z","apply_set":"shop"';
+test.each(
+  [
+    [
+      "task",
+      `"task":{"type":"a","type_module":"shop","payload":${exact},"labels":{"k":"v"},"retry":{"max_attempts":7},"fan_out":{"items":[1.0,${exact}]}}`,
+    ],
+    ["bytes", `"task":{"type":"a","content_type":"application/octet-stream","payload":{"base64":"/wA="}}`],
+    [
+      "plan",
+      `"plan":{"name":"p","steps":[{"name":"a","task":{"type":"a","payload":${exact}}},{"name":"b","needs":["a"],"wait":{"is_approval":true}}]}`,
+    ],
+    ["definition", `"definition":{"name":"sync","version":1,"arguments":{"account":9007199254740993}}`],
+  ].filter(([name]) => !isShort || name === "task" || name === "definition"),
+)("editing a schedule keeps its pause and all other fields: %s", async (name, work) => {
+  const hidden =
+    '"offset_ms":5,"jitter_ms":7,"catch_up":"none","max_firings":9007199254740993,"end_at":"2099-01-01T00:00:00Z","apply_set":"shop"';
   await rawText("/schedules", `{"spec":{"name":"${name}","every_ms":86400000,${hidden},${work}}}`);
   await post(`/schedules/${name}/pause`, {});
   const before = await storedSpec(name);
@@ -259,7 +298,10 @@ test("a refusal that arrives after its form was closed is reported", async () =>
   await press("Start a task");
   await field("Function or task type").fill("x".repeat(1_000));
   await submitSlowly("/tasks", () => press("Back").then(closed));
-  await page.getByRole("status").getByText(/^Start: /).waitFor();
+  await page
+    .getByRole("status")
+    .getByText(/^Start: /)
+    .waitFor();
 });
 
 test("a search finds an argument with a backslash", async () => {

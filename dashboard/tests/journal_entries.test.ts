@@ -2,7 +2,8 @@ import { expect, test } from "vitest";
 import type { JournalEntry } from "../src/api/workflow_types";
 import { remarksOn } from "../src/journal/entries";
 
-const remarks = (name: string, count: number, fields: Partial<JournalEntry>): string[] => remarksOn({ key: { kind: "step", name, count }, ...fields } as JournalEntry).map((one) => one.short);
+const remarks = (name: string, count: number, fields: Partial<JournalEntry>): string[] =>
+  remarksOn({ key: { kind: "step", name, count }, ...fields } as JournalEntry).map((one) => one.short);
 
 test("a guard's first marker shows which branch the run took", () => {
   expect(remarks("tax", 1, { is_marker: true })).toEqual(["took the new branch"]);
@@ -14,7 +15,10 @@ test.each([false, true])("a repeated guard names no branch (inserted: %s)", (is_
 });
 
 test.each([false, true])("a marker of recorded values is not shown as a guard (inserted: %s)", (is_inserted) => {
-  for (const count of [1, 2]) expect(remarks("ctx.seen:defaults", count, { is_marker: true, is_memo: true, is_inserted })).toEqual(["kept for replays"]);
+  for (const count of [1, 2])
+    expect(remarks("ctx.seen:defaults", count, { is_marker: true, is_memo: true, is_inserted })).toEqual([
+      "kept for replays",
+    ]);
 });
 
 test("a step is not taken for a marker because of its name", () => {

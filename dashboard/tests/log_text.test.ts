@@ -14,13 +14,25 @@ function logOf(...chunks: (string | Buffer)[]) {
   return log;
 }
 
-const textOf = (log: LogText) => log.blocks().map((one) => one.text).join("");
-const coloredOf = (log: LogText) => log.blocks().flatMap(({ text, runs }) => runs.map((run, at) => (run.color ? text.slice(run.at, runs[at + 1]?.at) : ""))).join("");
+const textOf = (log: LogText) =>
+  log
+    .blocks()
+    .map((one) => one.text)
+    .join("");
+const coloredOf = (log: LogText) =>
+  log
+    .blocks()
+    .flatMap(({ text, runs }) => runs.map((run, at) => (run.color ? text.slice(run.at, runs[at + 1]?.at) : "")))
+    .join("");
 
 test("text and colors are the same wherever the chunks end", () => {
-  const bytes = Buffer.from("größe 😀\r\n\x1b[1;31mred\nstill\x1b[0m <b>&amp;\n\x1b]0;title\x07\x1b[2K10%\r\x1b[38;5;40m100%\x1b[m\r\x1b[0m\n\x1b[38:5:1modd\nend");
+  const bytes = Buffer.from(
+    "größe 😀\r\n\x1b[1;31mred\nstill\x1b[0m <b>&amp;\n\x1b]0;title\x07\x1b[2K10%\r\x1b[38;5;40m100%\x1b[m\r\x1b[0m\n\x1b[38:5:1modd\nend",
+  );
   for (const size of [1, 2, 3, 5, 7, bytes.length]) {
-    const log = logOf(...Array.from({ length: Math.ceil(bytes.length / size) }, (_, at) => bytes.subarray(at * size, (at + 1) * size)));
+    const log = logOf(
+      ...Array.from({ length: Math.ceil(bytes.length / size) }, (_, at) => bytes.subarray(at * size, (at + 1) * size)),
+    );
     expect(textOf(log), `chunks of ${size}`).toBe("größe 😀\nred\nstill <b>&amp;\n100%\nodd\nend");
     expect(coloredOf(log), `chunks of ${size}`).toBe("red\nstill100%");
   }
@@ -32,8 +44,19 @@ test("bytes that are not UTF-8 become replacement characters", () => {
 
 test("streams and attempts never share a line or a color", () => {
   const log = new LogText();
-  for (const [attempt, stream, data] of [[1, "stdout", "\x1b[32mload"], [1, "stderr", "warning\n"], [1, "stdout", "ing\nhalf"], [2, "stdout", "again\n"]] as const) log.add({ attempt, stream, data });
-  expect(log.blocks().map((one) => [one.line, one.attempt, one.stream, one.text])).toEqual([[1, 1, "stderr", "warning\n"], [2, 1, "stdout", "loading\n"], [3, 1, "stdout", "half"], [4, 2, "stdout", "again\n"]]);
+  for (const [attempt, stream, data] of [
+    [1, "stdout", "\x1b[32mload"],
+    [1, "stderr", "warning\n"],
+    [1, "stdout", "ing\nhalf"],
+    [2, "stdout", "again\n"],
+  ] as const)
+    log.add({ attempt, stream, data });
+  expect(log.blocks().map((one) => [one.line, one.attempt, one.stream, one.text])).toEqual([
+    [1, 1, "stderr", "warning\n"],
+    [2, 1, "stdout", "loading\n"],
+    [3, 1, "stdout", "half"],
+    [4, 2, "stdout", "again\n"],
+  ]);
   expect(coloredOf(log)).toBe("loading\nhalf");
 });
 

@@ -12,7 +12,9 @@ const system = new System();
 let browser: Browser;
 
 beforeAll(async () => {
-  system.nodes.push(new Node(join(system.folder, "node"), ["--listen", "127.0.0.1:0", "--set", `tasks.log_bytes_max=${logBytesMax}`]));
+  system.nodes.push(
+    new Node(join(system.folder, "node"), ["--listen", "127.0.0.1:0", "--set", `tasks.log_bytes_max=${logBytesMax}`]),
+  );
   [browser] = await Promise.all([launch(), system.node.start()]);
   system.startWorker("writer", 2);
 });
@@ -21,29 +23,49 @@ afterAll(async () => {
   await system.stop();
 });
 
-const run = async (script: string, max_attempts = 1) => (await system.node.api<{ task_id: string }>("POST", "/tasks", { type: "process", payload: { script }, retry: { max_attempts, backoff_initial_ms: 1 } })).task_id;
+const run = async (script: string, max_attempts = 1) =>
+  (
+    await system.node.api<{ task_id: string }>("POST", "/tasks", {
+      type: "process",
+      payload: { script },
+      retry: { max_attempts, backoff_initial_ms: 1 },
+    })
+  ).task_id;
 const ended = (id: string) => system.node.api("GET", `/tasks/${id}?wait=100s`);
 const show = (id: string) => visit(browser, `${system.node.http}/tasks/${id}`);
-const showsLines = (page: Page, lines: string[]) => expect.poll(async () => (await page.locator(".line").allTextContents()).map((one) => one.trimEnd()).sort()).toEqual(lines.toSorted());
+const showsLines = (page: Page, lines: string[]) =>
+  expect
+    .poll(async () => (await page.locator(".line").allTextContents()).map((one) => one.trimEnd()).sort())
+    .toEqual(lines.toSorted());
 
 /** Waits until the element is within the scrolled part of the log. */
 const inView = (page: Page, selector: string, text: string) =>
   page.waitForFunction(
     ([name, wanted]) => {
       const log = document.querySelector(".log")?.getBoundingClientRect();
-      const box = [...document.querySelectorAll(name)].find((one) => one.textContent?.includes(wanted))?.getBoundingClientRect();
+      const box = [...document.querySelectorAll(name)]
+        .find((one) => one.textContent?.includes(wanted))
+        ?.getBoundingClientRect();
       return log && box && box.top >= log.top && box.bottom <= log.bottom;
     },
     [selector, text],
   );
 
 test("a log has colors, timestamps, a search, filters by attempt and stream, and a download", async () => {
-  const id = await run(`printf '\\033[32mok\\033[0m \\033[97;41m%s\\033[0m\\n' "$HIVE_ATTEMPT"; echo "<i>Refused</i> $HIVE_ATTEMPT" >&2; exit 75`, 2);
+  const id = await run(
+    `printf '\\033[32mok\\033[0m \\033[97;41m%s\\033[0m\\n' "$HIVE_ATTEMPT"; echo "<i>Refused</i> $HIVE_ATTEMPT" >&2; exit 75`,
+    2,
+  );
   await ended(id);
   const { page, faults } = await show(id);
   await showsLines(page, ["ok 1", "<i>Refused</i> 1", "ok 2", "<i>Refused</i> 2"]);
   expect(await page.locator(".log .heading").allTextContents()).toEqual(["Attempt 1", "Attempt 2"]);
-  const [, , hue] = (await page.locator(".ansi-color", { hasText: "ok" }).first().evaluate((one) => getComputedStyle(one).color)).split(" ");
+  const [, , hue] = (
+    await page
+      .locator(".ansi-color", { hasText: "ok" })
+      .first()
+      .evaluate((one) => getComputedStyle(one).color)
+  ).split(" ");
   expect(Number.parseFloat(hue), "the hue of green").toBeCloseTo(142.5, 0);
 
   await page.getByLabel("Search the log").fill("refused");
@@ -62,7 +84,10 @@ test("a log has colors, timestamps, a search, filters by attempt and stream, and
   await showsLines(page, ["ok 1"]);
   await page.getByText("No matches").waitFor();
 
-  const [download] = await Promise.all([page.waitForEvent("download"), page.getByRole("link", { name: "Download" }).click()]);
+  const [download] = await Promise.all([
+    page.waitForEvent("download"),
+    page.getByRole("link", { name: "Download" }).click(),
+  ]);
   expect(download.suggestedFilename()).toBe(`${id}.log`);
   expect(readFileSync(await download.path(), "utf8")).toContain("\x1b[32mok\x1b[0m \x1b[97;41m2\x1b[0m\n");
   expect(faults).toEqual([]);
@@ -70,7 +95,9 @@ test("a log has colors, timestamps, a search, filters by attempt and stream, and
 
 test("a running task's log follows its end, unless the reader has scrolled up", async () => {
   const gate = (name: string) => `until [ -e ${system.folder}/${name} ]; do sleep 0.05; done`;
-  const id = await run(`seq -f 'row %g.' 100; ${gate("second")}; seq -f 'row %g.' 101 200; ${gate("third")}; seq -f 'row %g.' 201 1000; ${gate("never")}`);
+  const id = await run(
+    `seq -f 'row %g.' 100; ${gate("second")}; seq -f 'row %g.' 101 200; ${gate("third")}; seq -f 'row %g.' 201 1000; ${gate("never")}`,
+  );
   const { page, faults } = await show(id);
   await inView(page, ".line", "row 100.");
   writeFileSync(join(system.folder, "second"), "");
@@ -93,12 +120,22 @@ const row = (number: number) => `row ${String(number).padStart(9, "0")}`;
 async function writeRows(count: number): Promise<string> {
   const post = <T>(path: string, body: object) => system.node.api<T>("POST", path, body);
   const { task_id } = await post<{ task_id: string }>("/tasks", { type: "verbose" });
-  const { session_id } = await post<{ session_id: string }>("/sessions", { name: "verbose", slots: 1, task_types: ["verbose"] });
+  const { session_id } = await post<{ session_id: string }>("/sessions", {
+    name: "verbose",
+    slots: 1,
+    task_types: ["verbose"],
+  });
   await post(`/sessions/${session_id}/claim?wait=20s`, { running: [] });
-  const report = (one: object) => post(`/sessions/${session_id}/reports`, { reports: [{ task_id, attempt: 1, ...one }] });
+  const report = (one: object) =>
+    post(`/sessions/${session_id}/reports`, { reports: [{ task_id, attempt: 1, ...one }] });
   await report({ started: {} });
   for (let first = 1; first <= count; first += 1_024) {
-    await report({ log: { stream: "stdout", data: Array.from({ length: 1_024 }, (_, at) => `${row(first + at).padEnd(63, " x")}\n`).join("") } });
+    await report({
+      log: {
+        stream: "stdout",
+        data: Array.from({ length: 1_024 }, (_, at) => `${row(first + at).padEnd(63, " x")}\n`).join(""),
+      },
+    });
     if (first % 65_536 === 1) await post(`/sessions/${session_id}/heartbeat`, { running: [{ task_id, attempt: 1 }] });
   }
   await report({ completed: {} });
@@ -119,7 +156,14 @@ test("of a large log the end comes first, the rest on request, and only a window
   expect(await page.locator(".line", { hasText: row(5_000) }).getAttribute("data-number")).toBe("5000");
 
   // Scrolling by 100 lines at a time moves the window along without a jump.
-  const topLine = () => page.locator(".log").evaluate((log) => Number([...log.querySelectorAll<HTMLElement>(".line")].find((one) => one.offsetTop >= log.scrollTop)?.dataset.number));
+  const topLine = () =>
+    page
+      .locator(".log")
+      .evaluate((log) =>
+        Number(
+          [...log.querySelectorAll<HTMLElement>(".line")].find((one) => one.offsetTop >= log.scrollTop)?.dataset.number,
+        ),
+      );
   for (const lines of [100, 100, 100, 100, 100, -100, -100, -100, -100, -100]) {
     const before = await topLine();
     await page.locator(".log").evaluate(async (log, count) => {

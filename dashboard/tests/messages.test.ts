@@ -28,20 +28,42 @@ const exact = '{"b":1.50,"1":12345678901234567890}';
 const post = <T>(path: string, body: unknown) => system.node.api<T>("POST", path, body);
 const show = (id: string) => page.goto(`${system.node.http}/tasks/${id}`);
 const key = (kind: string, name: string, count = 1) => ({ kind, name, count });
-const emit = (name: string, values: unknown[], first_index = 0, try_number = 1) => ({ emit: { step: key("step", name), values, first_index, try_number } });
-const publish = (published: Record<string, unknown>) => ({ record: {}, journal: { published: Object.entries(published).map(([name, value]) => ({ name, value })) } });
+const emit = (name: string, values: unknown[], first_index = 0, try_number = 1) => ({
+  emit: { step: key("step", name), values, first_index, try_number },
+});
+const publish = (published: Record<string, unknown>) => ({
+  record: {},
+  journal: { published: Object.entries(published).map(([name, value]) => ({ name, value })) },
+});
 const texts = () => page.locator(".stream pre").allTextContents();
 const shows = (...wanted: string[]) => expect.poll(texts).toEqual(wanted);
 const picture = (name: string) => process.env.HIVE_SCREENSHOTS && checkLooks(page, name);
 
 /** Plays a worker that starts the next attempt of this type. Returns a function that sends its reports. */
 async function startAttempt(type: string) {
-  const { session_id } = await post<{ session_id: string }>("/sessions", { name: type, slots: 1, task_types: [type], journal_level: 21 });
-  const [{ task_id, attempt }] = (await post<{ tasks: { task_id: string; attempt: number }[] }>(`/sessions/${session_id}/claim?wait=20s`, { running: [] })).tasks;
+  const { session_id } = await post<{ session_id: string }>("/sessions", {
+    name: type,
+    slots: 1,
+    task_types: [type],
+    journal_level: 21,
+  });
+  const [{ task_id, attempt }] = (
+    await post<{ tasks: { task_id: string; attempt: number }[] }>(`/sessions/${session_id}/claim?wait=20s`, {
+      running: [],
+    })
+  ).tasks;
   const report = async (...reports: object[]) => {
-    const body = JSON.stringify({ reports: reports.map((one) => ({ task_id, attempt, ...one })) }).replaceAll('"EXACT"', exact);
-    const answer = await (await fetch(`${system.node.http}/api/v1/sessions/${session_id}/reports`, { method: "POST", body })).json();
-    expect(answer.items?.filter((one: { status?: object }) => one.status), JSON.stringify(answer)).toEqual([]);
+    const body = JSON.stringify({ reports: reports.map((one) => ({ task_id, attempt, ...one })) }).replaceAll(
+      '"EXACT"',
+      exact,
+    );
+    const answer = await (
+      await fetch(`${system.node.http}/api/v1/sessions/${session_id}/reports`, { method: "POST", body })
+    ).json();
+    expect(
+      answer.items?.filter((one: { status?: object }) => one.status),
+      JSON.stringify(answer),
+    ).toEqual([]);
   };
   await report({ started: {} });
   return Object.assign(report, { leave: () => system.node.api("DELETE", `/sessions/${session_id}`) });
@@ -56,7 +78,8 @@ async function startTask(type: string) {
 function watchReads() {
   const reads: { url: string; authorization?: string }[] = [];
   page.on("request", (request) => {
-    if (/\/(stream|published)\b|with_payload=false/.test(request.url())) reads.push({ url: request.url(), authorization: request.headers().authorization });
+    if (/\/(stream|published)\b|with_payload=false/.test(request.url()))
+      reads.push({ url: request.url(), authorization: request.headers().authorization });
   });
   return reads;
 }
@@ -67,7 +90,11 @@ test("a stream and published state appear as text, grow, lose a retracted try, a
   const reads = watchReads();
   await show(id);
   await page.getByRole("table", { name: "Journal" }).waitFor();
-  await report(emit("search", ["EXACT", { found: 2 }]), emit("answer", ["A wrong ", "answer"]), publish({ status: "<b>thinking</b>", usage: "EXACT" }));
+  await report(
+    emit("search", ["EXACT", { found: 2 }]),
+    emit("answer", ["A wrong ", "answer"]),
+    publish({ status: "<b>thinking</b>", usage: "EXACT" }),
+  );
   const found = `${exact}\n{"found":2}\n`;
   await shows(found, "A wrong answer");
   const values = () => page.locator(".published pre").allTextContents();
@@ -78,7 +105,10 @@ test("a stream and published state appear as text, grow, lose a retracted try, a
   await page.getByText("The output of 1 try was retracted.").waitFor();
 
   await page.context().setOffline(true);
-  await report(emit("answer", [" text"], 2, 2), publish({ status: "writing", usage: null, history: "x".repeat(30_000) }));
+  await report(
+    emit("answer", [" text"], 2, 2),
+    publish({ status: "writing", usage: null, history: "x".repeat(30_000) }),
+  );
   await page.getByText("The node is not responding.").first().waitFor();
   await page.context().setOffline(false);
   await shows(found, "Use <b>bold</b> text");
@@ -87,7 +117,10 @@ test("a stream and published state appear as text, grow, lose a retracted try, a
   await page.getByRole("button", { name: "Show 30,002 characters" }).click();
   await expect.poll(values).toEqual(["x".repeat(30_000), "writing"]);
 
-  await report({ record: { key: key("step", "answer"), step: { outcome: "completed", value: 1, try_number: 2 } } }, { completed: {} });
+  await report(
+    { record: { key: key("step", "answer"), step: { outcome: "completed", value: 1, try_number: 2 } } },
+    { completed: {} },
+  );
   await shows("Use <b>bold</b> text");
   expect(reads.filter((one) => !one.authorization || one.url.includes("wait="))).toEqual([]);
 });
@@ -99,8 +132,16 @@ test("a reader whose place is no longer kept starts again at the oldest item", a
   await shows("one");
   await page.route("**/stream?*", (route) => route.abort());
   let report = first;
-  for (const [word, index] of [[" more", 1], ["two", 0], ["three", 0]] as const) {
-    await report(emit("say", [word], index), { record: { key: key("step", "say"), step: { outcome: "completed", value: 1 } } }, { restarted: {} });
+  for (const [word, index] of [
+    [" more", 1],
+    ["two", 0],
+    ["three", 0],
+  ] as const) {
+    await report(
+      emit("say", [word], index),
+      { record: { key: key("step", "say"), step: { outcome: "completed", value: 1 } } },
+      { restarted: {} },
+    );
     await report.leave();
     if (word !== "three") report = await startAttempt("entity");
   }
@@ -112,7 +153,12 @@ test("a reader whose place is no longer kept starts again at the oldest item", a
 test("a long stream shows its beginning, and on request its end", async () => {
   const { id, report } = await startTask("long");
   const line = (at: number) => `line ${at} ${"word ".repeat(200)}\n`;
-  await report(emit("write", Array.from({ length: 700 }, (_, at) => line(at))));
+  await report(
+    emit(
+      "write",
+      Array.from({ length: 700 }, (_, at) => line(at)),
+    ),
+  );
   await show(id);
   const skip = page.getByRole("button", { name: "Skip to the end" });
   await skip.waitFor();
@@ -122,7 +168,9 @@ test("a long stream shows its beginning, and on request its end", async () => {
   await report(emit("write", ["!"], 700));
   await until("the end", async () => (await texts())[0].endsWith(`${line(698)}${line(699)}!`));
   expect((await texts())[0].length).toBeLessThanOrEqual(costMax);
-  await until("the view to follow", () => page.locator(".stream").evaluate((box) => box.scrollHeight - box.scrollTop - box.clientHeight < 4));
+  await until("the view to follow", () =>
+    page.locator(".stream").evaluate((box) => box.scrollHeight - box.scrollTop - box.clientHeight < 4),
+  );
   expect(await page.getByLabel("Explanation").textContent()).not.toContain("hivectl");
   await picture("long-stream");
 });

@@ -30,22 +30,37 @@ test("ticks are round, and fewer on a narrow axis", () => {
 
 test("a typed time may have an offset, and must exist", () => {
   chooseUtc(true);
-  for (const text of ["2027-03-28", "2027-03-28 02:00 +02:00", "2027-03-28 00:00:00 UTC"]) expect(parseDateTime("From", text)).toBe("2027-03-28T00:00:00.000Z");
-  for (const text of ["", "2027-02-30", "3/4/2027", "2027-03-28 25:00"]) expect(() => parseDateTime("From", text)).toThrow("From: enter a date");
+  for (const text of ["2027-03-28", "2027-03-28 02:00 +02:00", "2027-03-28 00:00:00 UTC"])
+    expect(parseDateTime("From", text)).toBe("2027-03-28T00:00:00.000Z");
+  for (const text of ["", "2027-02-30", "3/4/2027", "2027-03-28 25:00"])
+    expect(() => parseDateTime("From", text)).toThrow("From: enter a date");
 });
 
 test("an explanation loses the node's command, but not the user's text", () => {
   const wait = "It waits for approval 'a': Did you run hivectl backup; is it done";
   expect(withoutCommands(`${wait}; answer it with hivectl task approve task-0008000000001 a.`)).toBe(`${wait}.`);
-  expect(withoutCommands("Approve it with hivectl plan approve task-0008000000001 task-0008000000002, or add --reject to reject it.")).toBe("");
+  expect(
+    withoutCommands(
+      "Approve it with hivectl plan approve task-0008000000001 task-0008000000002, or add --reject to reject it.",
+    ),
+  ).toBe("");
 });
 
 test("an edit drops only the hidden fields that belong to a replaced value", () => {
-  const edited = (spec: object, change: object) => JSON.parse(scheduleSpecOf({ ...scheduleDraftOf(JSON.stringify(spec)), ...change }, JSON.stringify(spec)));
+  const edited = (spec: object, change: object) =>
+    JSON.parse(scheduleSpecOf({ ...scheduleDraftOf(JSON.stringify(spec)), ...change }, JSON.stringify(spec)));
   const definition = { name: "d", version: 2, arguments: { a: 7, b: 8 }, number_spellings: { a: "007", b: "008" } };
-  expect(edited({ definition }, { parameters: '{"a": 7, "b": 9}' }).definition).toEqual({ ...definition, arguments: { a: 7, b: 9 }, number_spellings: { a: "007" } });
+  expect(edited({ definition }, { parameters: '{"a": 7, "b": 9}' }).definition).toEqual({
+    ...definition,
+    arguments: { a: 7, b: 9 },
+    number_spellings: { a: "007" },
+  });
   expect(edited({ definition }, { definition: "e" }).definition).not.toHaveProperty("version");
-  expect(edited({ task: { type: "a", type_module: "m", newer: 1 } }, { type: "b" }).task).toEqual({ type: "b", priority: 0, newer: 1 });
+  expect(edited({ task: { type: "a", type_module: "m", newer: 1 } }, { type: "b" }).task).toEqual({
+    type: "b",
+    priority: 0,
+    newer: 1,
+  });
 });
 
 test("an interval that is too short for the hidden offset is refused with that offset", () => {

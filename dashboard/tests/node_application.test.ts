@@ -37,7 +37,11 @@ test("the Node application imports an upload, shows its progress, and deletes it
   await succeeds(spawn(join(PACKAGE, "node_modules/.bin/tsc"), { cwd, stdio: "inherit" }));
   const start = (file: string) => {
     const env = { PATH: process.env.PATH, DATABASE_URL: url, HIVE_URL: node.url, PORT: "0" };
-    const child = spawn(process.execPath, ["--import", "tsx", file], { cwd, env, stdio: ["ignore", "pipe", "inherit"] });
+    const child = spawn(process.execPath, ["--import", "tsx", file], {
+      cwd,
+      env,
+      stdio: ["ignore", "pipe", "inherit"],
+    });
     onTestFinished(() => void child.kill("SIGKILL"));
     return child;
   };

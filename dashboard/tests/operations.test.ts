@@ -42,20 +42,29 @@ test("the overview names approvals, failed plans, failing webhooks and tasks tha
   expect(await item("fits no worker").textContent()).toContain("gpus");
   expect(await target("Webhook pager is failing")).toBe("events?view=webhooks");
   // The age has its own column, apart from the message.
-  const [message, age] = await Promise.all(["small", "time"].map((part) => item("nightly failed.").locator(part).boundingBox()));
+  const [message, age] = await Promise.all(
+    ["small", "time"].map((part) => item("nightly failed.").locator(part).boundingBox()),
+  );
   expect(age?.x).toBeGreaterThan((message?.x ?? 0) + (message?.width ?? 0) + 8);
   await checkLooks(page, "overview");
 });
 
 test("the charts of an hour and of a day have the node's history as soon as the page opens", async () => {
-  for (const [range, name] of [["1h", "1 hour"], ["24h", "24 hours"]]) {
+  for (const [range, name] of [
+    ["1h", "1 hour"],
+    ["24h", "24 hours"],
+  ]) {
     await show(`/?range=${range}`);
-    await page.getByRole("img", { name: new RegExp(`^Throughput in the last ${name}: [1-9]\\d+ completed, 2 failed`) }).waitFor();
+    await page
+      .getByRole("img", { name: new RegExp(`^Throughput in the last ${name}: [1-9]\\d+ completed, 2 failed`) })
+      .waitFor();
   }
   await page.getByText("The history goes back").waitFor();
   await press("15 minutes");
   await page.getByRole("img", { name: "Throughput in the last 15 minutes" }).waitFor();
-  await expect(system.node.api("GET", "/status?activity_periods=1&activity_period_ms=7")).rejects.toThrow(/400.*activity_period_ms/s);
+  await expect(system.node.api("GET", "/status?activity_periods=1&activity_period_ms=7")).rejects.toThrow(
+    /400.*activity_period_ms/s,
+  );
 });
 
 test("one box finds ids, names and labels", async () => {
@@ -72,7 +81,12 @@ test("one box finds ids, names and labels", async () => {
   await page.waitForURL("**/search?q=NIGHT");
   await page.reload();
   await page.locator('.results[aria-busy="false"]').waitFor();
-  expect([await found("Definitions").allTextContents(), await found("Schedules").allTextContents(), await found("Plans").count(), await found("Tasks").count()]).toEqual([["nightly"], ["nightly-us"], 7, 0]);
+  expect([
+    await found("Definitions").allTextContents(),
+    await found("Schedules").allTextContents(),
+    await found("Plans").count(),
+    await found("Tasks").count(),
+  ]).toEqual([["nightly"], ["nightly-us"], 7, 0]);
   await checkLooks(page, "search");
   await search("ranker");
   expect(await found("Tasks").getAttribute("href")).toBe(`tasks/${example.unmatched}`);
@@ -106,8 +120,14 @@ test("a definition's grid shows states, durations and trends, and a cell leads t
   await row("transform").waitFor();
   expect(await row("transform").textContent()).toContain("slower");
   expect(await row("load").locator(".figure").last().textContent()).toBe("1");
-  expect(await row("transform").getByRole("link").nth(5).getAttribute("aria-label")).toMatch(/^transform, .*: completed in \d+(\.\d)? s$/);
-  const colors = await page.evaluate(() => ["--skipped", "--blocked", "--canceled"].map((name) => getComputedStyle(document.documentElement).getPropertyValue(name)));
+  expect(await row("transform").getByRole("link").nth(5).getAttribute("aria-label")).toMatch(
+    /^transform, .*: completed in \d+(\.\d)? s$/,
+  );
+  const colors = await page.evaluate(() =>
+    ["--skipped", "--blocked", "--canceled"].map((name) =>
+      getComputedStyle(document.documentElement).getPropertyValue(name),
+    ),
+  );
   expect(new Set(colors).size).toBe(3);
   await checkLooks(page, "grid");
   await link(/^load, .*: failed/).click();
@@ -117,8 +137,14 @@ test("a definition's grid shows states, durations and trends, and a cell leads t
 test("schedules show whether their last run failed, and each has a grid of its own runs", async () => {
   await show("/schedules");
   const result = (name: string) => page.getByRole("row", { name }).getByRole("link").nth(1);
-  expect([await result("nightly-us").textContent(), await result("nightly-us").getAttribute("href")]).toEqual(["failed", `plans/${example.runs[6]}`]);
-  expect([await result("cleanup").textContent(), await result("cleanup").getAttribute("href")]).toEqual(["completed", `tasks/${example.scheduled[2]}`]);
+  expect([await result("nightly-us").textContent(), await result("nightly-us").getAttribute("href")]).toEqual([
+    "failed",
+    `plans/${example.runs[6]}`,
+  ]);
+  expect([await result("cleanup").textContent(), await result("cleanup").getAttribute("href")]).toEqual([
+    "completed",
+    `tasks/${example.scheduled[2]}`,
+  ]);
   await checkLooks(page, "schedules");
   await link("nightly-us").click();
   expect(await link(/^load, /).getAttribute("href")).toBe(`plans/${example.runs[6]}?step=load`);
@@ -154,18 +180,29 @@ test("a grid of many steps takes one request, draws only what is in view, and wo
   const isParameterRead = (url: string) => /\/plans\/task-\w+$/.test(url);
   page.on("request", (one) => isParameterRead(one.url()) || requested.add(new URL(one.url()).pathname));
   await show("/definitions/wide");
-  await link(/^Whole run/).last().focus();
+  await link(/^Whole run/)
+    .last()
+    .focus();
   expect([...requested].filter((path) => /\/(plans|tasks|runs)/.test(path))).toEqual(["/api/v1/definitions/wide/runs"]);
   expect(await page.locator(".run-grid tbody tr").count()).toBeLessThan(40);
   for (let turn = 1; turn <= (isShort ? 3 : 10); ++turn) {
     await page.keyboard.press("PageDown");
-    await until(`step ${turn * 20}`, async () => (await page.locator(".run-grid tr:focus-within").getAttribute("data-row")) === String(turn * 20));
+    await until(
+      `step ${turn * 20}`,
+      async () => (await page.locator(".run-grid tr:focus-within").getAttribute("data-row")) === String(turn * 20),
+    );
   }
   await page.keyboard.press("Home");
-  await until("the oldest run", async () => (await page.locator(".run-grid a:focus").getAttribute("data-column")) === "0");
+  await until(
+    "the oldest run",
+    async () => (await page.locator(".run-grid a:focus").getAttribute("data-column")) === "0",
+  );
   expect(await page.locator(".run-grid figcaption").textContent()).toBe(await focused());
   await page.getByLabel("Filter steps").fill("PART-177");
-  await until("one step", async () => (await page.locator(".run-grid tbody th").allTextContents()).join() === "part-177");
+  await until(
+    "one step",
+    async () => (await page.locator(".run-grid tbody th").allTextContents()).join() === "part-177",
+  );
   await page.getByLabel("Only steps with failures").check();
   await page.locator(".run-grid tbody tr").waitFor({ state: "detached" });
 });
@@ -184,8 +221,11 @@ test("workers show a bar for each resource, and the task for which one is reserv
   await causeReservation(system);
   await show("/workers");
   const row = page.getByRole("row", { name: "gpu-box" });
-  for (const name of ["cpus: 2 of 4", "gpus: 0.5 of 2", "memory: 2 of 8 GiB"]) await row.getByRole("img", { name }).waitFor();
-  expect(await page.locator("li", { hasText: "gpu-box keeps resources free" }).getByRole("link").getAttribute("href")).toBe(`tasks/${large}`);
+  for (const name of ["cpus: 2 of 4", "gpus: 0.5 of 2", "memory: 2 of 8 GiB"])
+    await row.getByRole("img", { name }).waitFor();
+  expect(
+    await page.locator("li", { hasText: "gpu-box keeps resources free" }).getByRole("link").getAttribute("href"),
+  ).toBe(`tasks/${large}`);
   await press("gpu-box");
   await link("render").waitFor();
   await checkLooks(page, "workers");

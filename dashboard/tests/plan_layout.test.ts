@@ -17,7 +17,13 @@ function randomOf(seed: number) {
 }
 
 function graphWith(names: string[], needs: number[][], finallySteps: number): Graph {
-  const columns = { names, types: names.map(() => 0), type_names: ["process"], need_counts: needs.map((one) => one.length), needs: needs.flat() };
+  const columns = {
+    names,
+    types: names.map(() => 0),
+    type_names: ["process"],
+    need_counts: needs.map((one) => one.length),
+    needs: needs.flat(),
+  };
   return graphOf(joinShape([columns as never]), finallySteps);
 }
 
@@ -28,7 +34,11 @@ function randomGraph(random: (bound: number) => number, count: number): Graph {
     const first = at < count - finallySteps ? 0 : count - finallySteps;
     return at === first ? [] : [...new Set(Array.from({ length: random(4) }, () => first + random(at - first)))];
   });
-  return graphWith(needs.map((_, at) => `step-${at}`), needs, finallySteps);
+  return graphWith(
+    needs.map((_, at) => `step-${at}`),
+    needs,
+    finallySteps,
+  );
 }
 
 /** Points along an SVG path, at most about 2 px apart. */
@@ -46,21 +56,25 @@ function pointsOf(path: string): [number, number][] {
     const count = Math.ceil(Math.hypot(x3 - x, y3 - y)) + 1;
     for (let at = 1; at <= count; ++at) {
       const [t, u] = [at / count, 1 - at / count];
-      const cubic = (a: number, b: number, c: number, d: number) => u * u * u * a + 3 * u * u * t * b + 3 * u * t * t * c + t * t * t * d;
+      const cubic = (a: number, b: number, c: number, d: number) =>
+        u * u * u * a + 3 * u * u * t * b + 3 * u * t * t * c + t * t * t * d;
       points.push([cubic(x, x1, x2, x3), cubic(y, y1, y2, y3)]);
     }
   }
   return points;
 }
 
-const contains = (box: Box, [x, y]: [number, number], slack: number) => x > box.x - slack && x < box.x + box.width + slack && y > box.y - slack && y < box.y + box.height + slack;
-const overlaps = (a: Box, b: Box) => a.x < b.x + b.width && b.x < a.x + a.width && a.y < b.y + b.height && b.y < a.y + a.height;
+const contains = (box: Box, [x, y]: [number, number], slack: number) =>
+  x > box.x - slack && x < box.x + box.width + slack && y > box.y - slack && y < box.y + box.height + slack;
+const overlaps = (a: Box, b: Box) =>
+  a.x < b.x + b.width && b.x < a.x + a.width && a.y < b.y + b.height && b.y < a.y + a.height;
 
 function faultsOf(graph: Graph, layout: Layout): string[] {
   const faults: string[] = [];
   const boxes = [...layout.boxes];
   const whole = { x: 0, y: 0, width: layout.width, height: layout.height };
-  if (boxes.length !== graph.nodes.length || layout.lines.length !== graph.edges.length) faults.push("a box or an edge is missing");
+  if (boxes.length !== graph.nodes.length || layout.lines.length !== graph.edges.length)
+    faults.push("a box or an edge is missing");
   for (const { from, to, path } of layout.lines) {
     const points = pointsOf(path);
     const ends = [points[0], points[points.length - 1]];
@@ -75,11 +89,17 @@ function faultsOf(graph: Graph, layout: Layout): string[] {
   }
   const frame = layout.finallyFrame;
   for (const [id, box] of boxes) {
-    if (boxes.some(([other, second]) => other !== id && overlaps(box, second))) faults.push(`${id} overlaps another box`);
-    const corners: [number, number][] = [[box.x, box.y], [box.x + box.width, box.y + box.height]];
+    if (boxes.some(([other, second]) => other !== id && overlaps(box, second)))
+      faults.push(`${id} overlaps another box`);
+    const corners: [number, number][] = [
+      [box.x, box.y],
+      [box.x + box.width, box.y + box.height],
+    ];
     const isFinally = graph.nodes[Number(id)].isFinally;
-    if (!corners.every((point) => contains(isFinally && frame ? frame : whole, point, 0))) faults.push(`${id} is outside its frame`);
-    if (isFinally ? !frame : frame && box.x + box.width >= frame.x) faults.push(`${id} is on the wrong side of finally`);
+    if (!corners.every((point) => contains(isFinally && frame ? frame : whole, point, 0)))
+      faults.push(`${id} is outside its frame`);
+    if (isFinally ? !frame : frame && box.x + box.width >= frame.x)
+      faults.push(`${id} is on the wrong side of finally`);
   }
   return faults;
 }
@@ -89,13 +109,21 @@ test.each(seeds)("no edge passes behind a box, and finally comes last, with seed
   const graph = randomGraph(random, 6 + random(30));
   expect(faultsOf(graph, layOut(graph))).toEqual([]);
   // Expanded sub-plans are large boxes.
-  const sizes = new Map<string, Size>(graph.nodes.filter(() => random(6) === 0).map(({ id }) => [id, { width: 180 + random(600), height: 100 + random(400) }]));
+  const sizes = new Map<string, Size>(
+    graph.nodes
+      .filter(() => random(6) === 0)
+      .map(({ id }) => [id, { width: 180 + random(600), height: 100 + random(400) }]),
+  );
   expect(faultsOf(graph, layOut(graph, sizes))).toEqual([]);
 });
 
 test("groups that need each other are routed too, and finally steps have a group of their own", () => {
   const names = Array.from({ length: 603 }, (_, at) => `${"abcde"[at % 5]}-${at}`);
-  const graph = graphWith(names, names.map((_, at) => (at === 0 || at >= 600 ? [] : [at - 1])), 3);
+  const graph = graphWith(
+    names,
+    names.map((_, at) => (at === 0 || at >= 600 ? [] : [at - 1])),
+    3,
+  );
   expect(graph.edges).toContainEqual(["4", "0"]);
   expect(graph.nodes.filter((one) => one.isFinally).flatMap((one) => one.steps)).toEqual([600, 601, 602]);
   expect(faultsOf(graph, layOut(graph))).toEqual([]);
@@ -104,6 +132,10 @@ test("groups that need each other are routed too, and finally steps have a group
 test("a plan of few steps but very many edges is grouped", () => {
   const names = Array.from({ length: 400 }, (_, at) => `${at < 200 ? "map" : "reduce"}-${at}`);
   const maps = Array.from({ length: 200 }, (_, at) => at);
-  const graph = graphWith(names, names.map((_, at) => (at < 200 ? [] : maps)), 0);
+  const graph = graphWith(
+    names,
+    names.map((_, at) => (at < 200 ? [] : maps)),
+    0,
+  );
   expect(graph.nodes.map((one) => one.name)).toEqual(["map-0–199", "reduce-200–399"]);
 });

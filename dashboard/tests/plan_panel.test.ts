@@ -38,11 +38,14 @@ let browser: Browser;
 let plan: string;
 
 const api = <T>(method: string, path: string, body?: unknown) => system.node.api<T>(method, path, body);
-const ended = async (id: string) => (await api<{ plan: { status: { state: string }; spec: { arguments: object } } }>("GET", `/plans/${id}?wait=60s`)).plan;
+const ended = async (id: string) =>
+  (await api<{ plan: { status: { state: string }; spec: { arguments: object } } }>("GET", `/plans/${id}?wait=60s`))
+    .plan;
 const show = (query = "", options = {}) => visit(browser, `${system.node.http}/plans/${plan}${query}`, options);
 const panelOf = (page: Page) => page.getByRole("complementary", { name: "Selected step" });
 const boxOf = (page: Page, name: string) => page.locator(".node", { hasText: new RegExp(`^${name}`) });
-const nextPlan = (page: Page) => until("another plan", () => [page.url().match(/plans\/(task-\w+)/)?.[1]].find((id) => id !== plan));
+const nextPlan = (page: Page) =>
+  until("another plan", () => [page.url().match(/plans\/(task-\w+)/)?.[1]].find((id) => id !== plan));
 
 /** Whether the middle of the selected box can be seen: on the screen, and not under the panel. */
 const isSelectionVisible = (page: Page) =>
@@ -72,9 +75,14 @@ beforeAll(async () => {
   [system, browser] = await Promise.all([System.start(), launch()]);
   system.startWorker("anna", 3);
   await api("POST", "/definitions", { file: { name: "nightly.yaml", text: nightly } });
-  await api("POST", "/schedules", { spec: { name: "every-night", cron: ["0 2 1 1 *"], definition: { name: "nightly-sales" } } });
+  await api("POST", "/schedules", {
+    spec: { name: "every-night", cron: ["0 2 1 1 *"], definition: { name: "nightly-sales" } },
+  });
   await api("POST", "/schedules/every-night/trigger", {});
-  plan = await until("the scheduled run", async () => (await api<{ plans: { id: string }[] }>("GET", "/plans?name_contains=nightly")).plans.at(-1)?.id);
+  plan = await until(
+    "the scheduled run",
+    async () => (await api<{ plans: { id: string }[] }>("GET", "/plans?name_contains=nightly")).plans.at(-1)?.id,
+  );
   expect((await ended(plan)).status.state).toBe("failed");
 });
 afterAll(async () => {
@@ -85,7 +93,9 @@ afterAll(async () => {
 test("a step opens beside the graph with its log, result, files, attempts and resources", async () => {
   const { page, faults } = await show();
   const panel = panelOf(page);
-  await expect.poll(() => page.getByRole("region", { name: "Parameters" }).locator("code").allTextContents()).toEqual(['currency = "EURO"', "days = 7"]);
+  await expect
+    .poll(() => page.getByRole("region", { name: "Parameters" }).locator("code").allTextContents())
+    .toEqual(['currency = "EURO"', "days = 7"]);
   await boxOf(page, "fetch").click();
   await panel.locator(".line", { hasText: "fetched" }).waitFor();
   expect(new URL(page.url()).search).toBe("?step=fetch");
@@ -97,8 +107,13 @@ test("a step opens beside the graph with its log, result, files, attempts and re
   await panel.getByRole("tab", { name: "Attempts" }).click();
   await page.reload();
   await panel.locator(".attempts li").waitFor();
-  expect(await panel.locator("dd").allTextContents()).toEqual(["cpus=0.5, memory=64MiB", expect.stringMatching(/^cpus=0\.5( \[\d+\])?, memory=64 MiB$/)]);
-  expect(await panel.locator(".attempts li").textContent()).toMatch(/on anna.*Peak memory [\d.]+ [KM]iB \(requested 64MiB\) · CPU time \d+ ms.*\(requested 0\.5\)/);
+  expect(await panel.locator("dd").allTextContents()).toEqual([
+    "cpus=0.5, memory=64MiB",
+    expect.stringMatching(/^cpus=0\.5( \[\d+\])?, memory=64 MiB$/),
+  ]);
+  expect(await panel.locator(".attempts li").textContent()).toMatch(
+    /on anna.*Peak memory [\d.]+ [KM]iB \(requested 64MiB\) · CPU time \d+ ms.*\(requested 0\.5\)/,
+  );
   await checkLooks(page, "panel-attempts");
   await page.goBack();
   await panel.waitFor({ state: "detached" });
@@ -117,7 +132,8 @@ test("the panel works by keyboard, and leaves its step in view on a phone", asyn
   await panelOf(page).locator(".line").first().waitFor();
   expect(await focused()).toBe("Selected step");
   expect(await isSelectionVisible(page)).toBe(true);
-  if (process.env.HIVE_SCREENSHOTS) await page.screenshot({ path: `${process.env.HIVE_SCREENSHOTS}/panel-opened-phone.png` });
+  if (process.env.HIVE_SCREENSHOTS)
+    await page.screenshot({ path: `${process.env.HIVE_SCREENSHOTS}/panel-opened-phone.png` });
   await panelOf(page).getByRole("button", { name: "Rerun from here" }).click();
   await page.getByRole("dialog").waitFor();
   await page.keyboard.press("Escape");
@@ -137,7 +153,10 @@ test("an array shows its counts, and its items open from the panel and from By w
   await panelOf(page).locator(".line", { hasText: "cleaned south" }).waitFor();
   expect(await page.locator(".node.chosen").textContent()).toMatch(/^clean/);
   await panelOf(page).getByRole("button", { name: "Rerun from here" }).click();
-  await page.getByRole("dialog").getByRole("row", { name: /^clean run/ }).waitFor();
+  await page
+    .getByRole("dialog")
+    .getByRole("row", { name: /^clean run/ })
+    .waitFor();
   await page.getByRole("button", { name: "Back" }).click();
   await page.getByRole("button", { name: "Close the panel" }).click();
 
@@ -145,7 +164,9 @@ test("an array shows its counts, and its items open from the panel and from By w
   await page.getByText(/^3 steps and 3 items in/).waitFor();
   const item = await until("a bar of an item", () => findItemBar(page));
   await page.mouse.click(item.x, item.y);
-  await panelOf(page).getByRole("heading", { name: `${item.name} completed` }).waitFor();
+  await panelOf(page)
+    .getByRole("heading", { name: `${item.name} completed` })
+    .waitFor();
   expect(faults).toEqual([]);
 });
 
@@ -158,11 +179,18 @@ test("a sub-plan opens inside its step, and finally is drawn last", async () => 
   await panelOf(page).getByRole("link", { name: "enrich" }).waitFor();
   await boxOf(page, "score").waitFor();
   expect(new URL(page.url()).pathname).toBe(`/plans/${plan}`);
-  const lefts = await Promise.all(["fetch", "geocode", "score", "convert", "publish", "tidy"].map(async (name) => (await boxOf(page, name).boundingBox())?.x ?? Number.NaN));
+  const lefts = await Promise.all(
+    ["fetch", "geocode", "score", "convert", "publish", "tidy"].map(
+      async (name) => (await boxOf(page, name).boundingBox())?.x ?? Number.NaN,
+    ),
+  );
   expect(lefts.every((left, at) => at === 0 || left > lefts[at - 1])).toBe(true);
   await checkLooks(page, "panel-sub-plan");
   await panelOf(page).getByRole("button", { name: "Rerun from here" }).click();
-  await page.getByRole("dialog").getByRole("row", { name: /^enrich run/ }).waitFor();
+  await page
+    .getByRole("dialog")
+    .getByRole("row", { name: /^enrich run/ })
+    .waitFor();
   await page.getByRole("button", { name: "Back" }).click();
   await page.getByRole("button", { name: "Sub-plan of enrich" }).click();
   await boxOf(page, "score").waitFor({ state: "detached" });
@@ -171,7 +199,9 @@ test("a sub-plan opens inside its step, and finally is drawn last", async () => 
 
 test("the offline report draws arrays, finally, items and colored logs", async () => {
   const file = join(system.folder, "report.html");
-  execFileSync(join(programs, "hivectl"), ["report", plan, "-o", file], { env: { ...process.env, HIVE_ENDPOINT: system.node.endpoint } });
+  execFileSync(join(programs, "hivectl"), ["report", plan, "-o", file], {
+    env: { ...process.env, HIVE_ENDPOINT: system.node.endpoint },
+  });
   const page = await browser.newPage();
   const faults: string[] = [];
   page.on("pageerror", (fault) => faults.push(String(fault)));
@@ -189,11 +219,17 @@ test("the offline report draws arrays, finally, items and colored logs", async (
 
 test("a new user finds why last night's run failed, searches its log, and reruns it from that step with a changed parameter", async () => {
   const { page, faults } = await visit(browser, system.node.http);
-  await page.getByRole("region", { name: "Needs attention" }).getByRole("link", { name: "nightly-sales" }).first().click();
+  await page
+    .getByRole("region", { name: "Needs attention" })
+    .getByRole("link", { name: "nightly-sales" })
+    .first()
+    .click();
   await page.getByRole("heading", { name: "1 step failed" }).waitFor();
   await page.getByRole("link", { name: "convert", exact: true }).click();
   await page.getByLabel("Search the log").fill("error");
-  expect(await page.locator(".line:has(mark.current)").textContent()).toBe("ERROR unknown currency EURO, expected EUR\n");
+  expect(await page.locator(".line:has(mark.current)").textContent()).toBe(
+    "ERROR unknown currency EURO, expected EUR\n",
+  );
   await checkLooks(page, "panel-log");
   await page.getByRole("button", { name: "Rerun from here" }).click();
   await page.getByLabel(/^currency.*The currency of the report/).fill("EUR");

@@ -21,24 +21,39 @@ const hourMs = 3_600_000;
 const message = "PermissionError: <b>401</b>";
 const api = <T>(method: string, path: string, body?: unknown) => system.node.api<T>(method, path, body);
 const button = (page: Page, name: string) => page.getByRole("button", { name, exact: true });
-const statesOf = (ids: string[]) => Promise.all(ids.map(async (id) => (await api<Task>("GET", `/tasks/${id}`)).status.state));
+const statesOf = (ids: string[]) =>
+  Promise.all(ids.map(async (id) => (await api<Task>("GET", `/tasks/${id}`)).status.state));
 const create = async (spec: object) => (await api<{ task_id: string }>("POST", "/tasks", spec)).task_id;
 
 /** Fails one attempt of each queued task of a type, with a backoff that outlasts the test. */
 async function failQueued(type: string): Promise<void> {
-  const { session_id } = await api<{ session_id: string }>("POST", "/sessions", { name: type, slots: 1, task_types: [type] });
+  const { session_id } = await api<{ session_id: string }>("POST", "/sessions", {
+    name: type,
+    slots: 1,
+    task_types: [type],
+  });
   while ((await api<TaskList>("GET", `/tasks?type=${type}&state=queued,leased`)).tasks.length > 0) {
-    const [{ task_id, attempt }] = (await api<{ tasks: { task_id: string; attempt: number }[] }>("POST", `/sessions/${session_id}/claim?wait=20s`, { running: [] })).tasks;
+    const [{ task_id, attempt }] = (
+      await api<{ tasks: { task_id: string; attempt: number }[] }>("POST", `/sessions/${session_id}/claim?wait=20s`, {
+        running: [],
+      })
+    ).tasks;
     const reports = [{ started: {} }, { failed: { message, is_retryable: true, retry_after_ms: hourMs } }];
-    await api("POST", `/sessions/${session_id}/reports`, { reports: reports.map((one) => ({ task_id, attempt, ...one })) });
+    await api("POST", `/sessions/${session_id}/reports`, {
+      reports: reports.map((one) => ({ task_id, attempt, ...one })),
+    });
   }
   await api("DELETE", `/sessions/${session_id}`);
 }
 
 test("tasks that wait for a retry need attention, and only they are run now", async () => {
-  const [single, first, second, canceled, other] = await Promise.all(["push", "push", "push", "push", "mail"].map((type) => create({ type })));
+  const [single, first, second, canceled, other] = await Promise.all(
+    ["push", "push", "push", "push", "mail"].map((type) => create({ type })),
+  );
   const later = await create({ type: "push", title: "Reminder", delay_ms: hourMs });
-  await api("POST", "/plans", { document: { steps: [{ name: "notify", task: { type: "push", retry: { max_attempts: 3 } } }] } });
+  await api("POST", "/plans", {
+    document: { steps: [{ name: "notify", task: { type: "push", retry: { max_attempts: 3 } } }] },
+  });
   await Promise.all([failQueued("push"), failQueued("mail")]);
 
   const { page, faults } = await visit(browser, system.node.http);
@@ -87,11 +102,20 @@ test("tasks that wait for a retry need attention, and only they are run now", as
 
 test("a run in the backoff of a step is retrying, and can be run now", async () => {
   const task_id = await create({ type: "order" });
-  const { session_id } = await api<{ session_id: string }>("POST", "/sessions", { name: "order", slots: 1, task_types: ["order"] });
+  const { session_id } = await api<{ session_id: string }>("POST", "/sessions", {
+    name: "order",
+    slots: 1,
+    task_types: ["order"],
+  });
   await api("POST", `/sessions/${session_id}/claim?wait=20s`, {});
   const key = { kind: "step", name: "charge", count: 1 };
-  const reports = [{ record: { key, step: { outcome: "failed", message, is_retryable: true, retry_after_ms: hourMs } } }, { suspended: { awaited: [key] } }];
-  await api("POST", `/sessions/${session_id}/reports`, { reports: reports.map((one) => ({ task_id, attempt: 1, ...one })) });
+  const reports = [
+    { record: { key, step: { outcome: "failed", message, is_retryable: true, retry_after_ms: hourMs } } },
+    { suspended: { awaited: [key] } },
+  ];
+  await api("POST", `/sessions/${session_id}/reports`, {
+    reports: reports.map((one) => ({ task_id, attempt: 1, ...one })),
+  });
   await api("DELETE", `/sessions/${session_id}`);
 
   const { page } = await visit(browser, system.node.http);
@@ -113,12 +137,16 @@ test("a bulk action says how many items its arrays have", async () => {
 });
 
 test("a bulk action shows beforehand which tasks it cannot change", async () => {
-  await api("POST", "/plans", { document: { steps: [{ name: "load", task: { type: "import", retry: { max_attempts: 1 } } }] } });
+  await api("POST", "/plans", {
+    document: { steps: [{ name: "load", task: { type: "import", retry: { max_attempts: 1 } } }] },
+  });
   await failQueued("import");
   const { page } = await visit(browser, `${system.node.http}/tasks?type=import`);
   await button(page, "Retry all…").click();
   await page.getByText("1 matching task cannot be requeued:").waitFor();
-  expect(await page.getByRole("dialog").getByRole("listitem").textContent()).toBe("1 task: its plan is failed: retry the plan");
+  expect(await page.getByRole("dialog").getByRole("listitem").textContent()).toBe(
+    "1 task: its plan is failed: retry the plan",
+  );
   expect(await button(page, "Retry 0").isDisabled()).toBe(true);
   await checkLooks(page, "retries-refused");
 });

@@ -6,10 +6,15 @@ test("a caller with a scope sees its own work, live, and nothing that it may not
   const [browser, system] = await Promise.all([launch(), System.start()]);
   onTestFinished(async () => void (await Promise.all([browser.close(), system.stop()])));
   const { node } = system;
-  const tokenOf = async (role: string) => (await node.api<{ secret: string }>("POST", "/tokens", { name: role, role, task_types: ["shop.*"] })).secret;
+  const tokenOf = async (role: string) =>
+    (await node.api<{ secret: string }>("POST", "/tokens", { name: role, role, task_types: ["shop.*"] })).secret;
   const [submitter, worker] = [await tokenOf("submitter"), await tokenOf("worker")];
   const post = async (path: string, body: object, token = submitter) => {
-    const response = await fetch(`${node.http}/api/v1${path}`, { method: "POST", headers: { Authorization: `Bearer ${token}` }, body: JSON.stringify(body) });
+    const response = await fetch(`${node.http}/api/v1${path}`, {
+      method: "POST",
+      headers: { Authorization: `Bearer ${token}` },
+      body: JSON.stringify(body),
+    });
     expect(response.ok, await response.clone().text()).toBe(true);
     return response.json();
   };
@@ -28,7 +33,12 @@ test("a caller with a scope sees its own work, live, and nothing that it may not
   await page.goto(node.http);
   await page.getByText("You see only your scope: type shop.* in any queue.").waitFor();
   await page.getByRole("heading", { name: "Tasks" }).waitFor();
-  expect(await page.getByRole("navigation").getByRole("link").allTextContents()).toEqual(["Tasks", "Plans", "Schedules", "Events"]);
+  expect(await page.getByRole("navigation").getByRole("link").allTextContents()).toEqual([
+    "Tasks",
+    "Plans",
+    "Schedules",
+    "Events",
+  ]);
   await post("/tasks", { type: "shop.total", title: "Later" });
   await page.getByRole("link", { name: "Later" }).waitFor();
   expect(await page.getByText("Secret").count()).toBe(0);

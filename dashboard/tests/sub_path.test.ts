@@ -6,13 +6,22 @@ import { launch, open } from "./browser";
 import { Node } from "./node";
 
 test("under the path of a public URL, every link and request keeps that path", async () => {
-  const node = new Node(mkdtempSync(join(tmpdir(), "hive-dashboard-")), ["--listen", "127.0.0.1:0", "--set", "http.public_url=http://127.0.0.1/ops/hive"]);
+  const node = new Node(mkdtempSync(join(tmpdir(), "hive-dashboard-")), [
+    "--listen",
+    "127.0.0.1:0",
+    "--set",
+    "http.public_url=http://127.0.0.1/ops/hive",
+  ]);
   const [browser] = await Promise.all([launch(), node.start()]);
   onTestFinished(async () => {
     await Promise.all([browser.close(), node.stop("SIGKILL")]);
     rmSync(node.folder, { recursive: true });
   });
-  const { task_id } = await node.api<{ task_id: string }>("POST", "/tasks", { type: "nobody", title: "Nested", limits: [{ name: "a b" }] });
+  const { task_id } = await node.api<{ task_id: string }>("POST", "/tasks", {
+    type: "nobody",
+    title: "Nested",
+    limits: [{ name: "a b" }],
+  });
   const { page, faults } = await open(browser, `${node.http}/tasks`);
   await page.getByRole("link", { name: "Nested" }).waitFor();
   const requested: string[] = [];

@@ -30,9 +30,17 @@ const eventually = <T>(read: () => Promise<T>) => expect.poll(read, { timeout: 3
 const link = (name: string, within: Page | Locator = page) => within.getByRole("link", { name, exact: true });
 const press = (name: string) => page.getByRole("button", { name, exact: true }).click();
 const attention = () => page.getByLabel("Needs attention");
-const finding = (type: string) => attention().getByRole("listitem").filter({ has: link(type) });
+const finding = (type: string) =>
+  attention()
+    .getByRole("listitem")
+    .filter({ has: link(type) });
 const table = () => page.getByRole("table", { name: "Task types" });
-const cellsOf = (type: string) => table().getByRole("row").filter({ has: link(type) }).getByRole("cell").allTextContents();
+const cellsOf = (type: string) =>
+  table()
+    .getByRole("row")
+    .filter({ has: link(type) })
+    .getByRole("cell")
+    .allTextContents();
 const listedTypes = () => table().locator(".stacked > a").allTextContents();
 const loaded = (tasks: number) => page.getByText(`${tasks} tasks loaded`, { exact: true }).waitFor();
 
@@ -55,16 +63,25 @@ async function override(path: string, fields: object): Promise<void> {
 }
 
 test("all four regressions are on the first screen, and no healthy type needs attention", async () => {
-  await finding(broken.failing).getByText(/failed 100% of its attempts in the last .+ \(on v1: 0%\). 6 tasks failed for good/).waitFor();
-  await finding(broken.flaky).getByText(/failed 67% of its attempts in the last .+ \(on v1: 0%\)/).waitFor();
-  await finding(broken.slower).getByText(/took [\d.]+ m?s in the last .+ \(on v1: [\d.]+ m?s\)/).waitFor();
+  await finding(broken.failing)
+    .getByText(/failed 100% of its attempts in the last .+ \(on v1: 0%\). 6 tasks failed for good/)
+    .waitFor();
+  await finding(broken.flaky)
+    .getByText(/failed 67% of its attempts in the last .+ \(on v1: 0%\)/)
+    .waitFor();
+  await finding(broken.slower)
+    .getByText(/took [\d.]+ m?s in the last .+ \(on v1: [\d.]+ m?s\)/)
+    .waitFor();
   await finding(broken.retrying).getByText("6 tasks are waiting for a retry.").waitFor();
   for (const [type, error] of Object.entries(errors)) await finding(type).getByText(error).waitFor();
   await finding(broken.flaky).getByText("Last failed").waitFor();
   expect(await attention().textContent()).not.toMatch(new RegExp(healthy.join("|")));
   expect(await attention().getByRole("listitem").filter({ hasText: broken.failing }).count()).toBe(1);
 
-  for (const screen of [{ width: 390, height: 844 }, { width: 1280, height: 720 }]) {
+  for (const screen of [
+    { width: 390, height: 844 },
+    { width: 1280, height: 720 },
+  ]) {
     await page.setViewportSize(screen);
     for (const type of Object.values(broken)) {
       const bottom = await finding(type).evaluate((item) => item.getBoundingClientRect().bottom + scrollY);
@@ -101,11 +118,18 @@ test("the table compares the versions, lists regressions first, and sorts by a c
   await press("Run p95");
   await page.reload();
   // Two types have no run time, as all their attempts failed.
-  await eventually(async () => (await listedTypes()).slice(-3)).toEqual([broken.slower, broken.failing, broken.retrying]);
+  await eventually(async () => (await listedTypes()).slice(-3)).toEqual([
+    broken.slower,
+    broken.failing,
+    broken.retrying,
+  ]);
   expect(await table().locator('[aria-sort="ascending"]').textContent()).toBe("Run p95");
 
   await page.getByLabel("Period", { exact: true }).selectOption("12h");
-  await Promise.all([page.waitForRequest(`**/type-stats?type=${broken.slower}&period_ms=43200000`), link(broken.slower, table()).click()]);
+  await Promise.all([
+    page.waitForRequest(`**/type-stats?type=${broken.slower}&period_ms=43200000`),
+    link(broken.slower, table()).click(),
+  ]);
   await link("Show more").click();
   await page.getByText(`${2 * tasksPerType} slowest tasks loaded`).waitFor();
 });
@@ -154,8 +178,22 @@ test("the page says what the node's figures leave out", async () => {
 
 test("the page of a type without versions names the slower percentile and both periods, and lists tasks of the extended one", async () => {
   const [stats] = (await system.node.api<GetTypeStatsResponse>("GET", `/type-stats?type=${broken.slower}`)).types;
-  const current = { ...stats.current, begin_at: "2027-01-01T17:00:00Z", covered_ms: 3.5 * 3_600_000, run_p50_ms: stats.previous.run_p50_ms };
-  await override("/type-stats", { types: [{ ...stats, current, previous: { ...stats.previous, begin_at: "2027-01-01T00:00:00Z" }, since_version: undefined }] });
+  const current = {
+    ...stats.current,
+    begin_at: "2027-01-01T17:00:00Z",
+    covered_ms: 3.5 * 3_600_000,
+    run_p50_ms: stats.previous.run_p50_ms,
+  };
+  await override("/type-stats", {
+    types: [
+      {
+        ...stats,
+        current,
+        previous: { ...stats.previous, begin_at: "2027-01-01T00:00:00Z" },
+        since_version: undefined,
+      },
+    ],
+  });
   await show(`/types/${broken.slower}`);
   await page.getByText(/had a p95 of .+ in the last 3 h \(20 h ago: /).waitFor();
   expect(await link("Show more").getAttribute("href")).toContain("finished_after=4h");
@@ -165,8 +203,14 @@ test("after a rollback, the baseline is named by its own version", async () => {
   const [stats] = (await system.node.api<GetTypeStatsResponse>("GET", `/type-stats?type=${broken.slower}`)).types;
   const at = (hour: number) => `2020-01-01T0${hour}:00:00Z`;
   const versions = ["v1", "v2", "v3", "v2"].map((version, index) => ({ version, first_seen_at: at(index + 1) }));
-  for (const [hour, name] of [[0, "before v2"], [1, "on v1"], [3, "on v3"]] as const) {
-    await override("/type-stats", { types: [{ ...stats, versions, previous: { ...stats.previous, begin_at: at(hour) } }] });
+  for (const [hour, name] of [
+    [0, "before v2"],
+    [1, "on v1"],
+    [3, "on v3"],
+  ] as const) {
+    await override("/type-stats", {
+      types: [{ ...stats, versions, previous: { ...stats.previous, begin_at: at(hour) } }],
+    });
     await show(`/types/${broken.slower}`);
     await page.getByText(`“Was” is the figure ${name}.`).waitFor();
   }
@@ -177,14 +221,18 @@ test("a type that hangs comes first, and leads to its running tasks", async () =
   const hang = { hanging: 4, hanging_ms: 120_000, longest_run_ms: 11 };
   await override("/type-stats", { types: types.map((one) => (one.type === healthy[0] ? { ...one, ...hang } : one)) });
   await show("/");
-  await finding(healthy[0]).getByText(/4 attempts running for up to 2 m.*longest earlier run: 11 ms/).waitFor();
+  await finding(healthy[0])
+    .getByText(/4 attempts running for up to 2 m.*longest earlier run: 11 ms/)
+    .waitFor();
   expect((await listedTypes())[0]).toBe(healthy[0]);
   expect(await link("4 attempts").getAttribute("href")).toContain("state=running");
 });
 
 test("a type that failed as often before ranks below the regressions", async () => {
   const { types } = await system.node.api<GetTypeStatsResponse>("GET", "/type-stats");
-  await override("/type-stats", { types: types.map((one) => (one.type === broken.flaky ? { ...one, previous: one.current } : one)) });
+  await override("/type-stats", {
+    types: types.map((one) => (one.type === broken.flaky ? { ...one, previous: one.current } : one)),
+  });
   await show("/");
   await eventually(listedTypes).toEqual([broken.failing, broken.slower, broken.retrying, broken.flaky, ...healthy]);
 });
@@ -192,7 +240,9 @@ test("a type that failed as often before ranks below the regressions", async () 
 test("many failing types do not hide a slower one", async () => {
   const { types } = await system.node.api<GetTypeStatsResponse>("GET", "/type-stats");
   const flaky = types.find((one) => one.type === broken.flaky);
-  await override("/type-stats", { types: [...types, ...["a", "b", "c", "d", "e"].map((type) => ({ ...flaky, type }))] });
+  await override("/type-stats", {
+    types: [...types, ...["a", "b", "c", "d", "e"].map((type) => ({ ...flaky, type }))],
+  });
   await show("/");
   await link("All 9 affected types").waitFor();
   await finding(broken.slower).waitFor();
@@ -201,7 +251,10 @@ test("many failing types do not hide a slower one", async () => {
 test("a total that spans a restart is marked as partial", async () => {
   const { activity, now_at } = await system.node.api<Status>("GET", "/status?activity_periods=1");
   const begin_at = new Date(Date.parse(now_at) - 3_000_000).toISOString();
-  for (const [uptime_ms, isPartial] of [[60_000, true], [7_200_000, false]] as const) {
+  for (const [uptime_ms, isPartial] of [
+    [60_000, true],
+    [7_200_000, false],
+  ] as const) {
     await override("/status", { uptime_ms, activity: [{ ...activity[0], begin_at }] });
     await show("/?range=1h");
     const heading = await page.getByRole("heading", { name: "Throughput" }).textContent();
@@ -226,8 +279,17 @@ test("the retries of one error are run from the type's page", async () => {
 });
 
 test("a type that has never run is listed, and its task and queue show their retention", async () => {
-  await system.node.api("POST", "/queues", { name: "brief", retention_ms: 86_400_000, retention: { completed_ms: 3_600_000 } });
-  await system.node.api("POST", "/tasks", { type: "aged", title: "Kept", queue: "brief", retention: { failed_ms: 30 * 86_400_000 } });
+  await system.node.api("POST", "/queues", {
+    name: "brief",
+    retention_ms: 86_400_000,
+    retention: { completed_ms: 3_600_000 },
+  });
+  await system.node.api("POST", "/tasks", {
+    type: "aged",
+    title: "Kept",
+    queue: "brief",
+    retention: { failed_ms: 30 * 86_400_000 },
+  });
   await show("/");
   await eventually(async () => (await cellsOf("aged")).at(-1)).toBe("1");
   await link("aged", table()).click();

@@ -21,9 +21,12 @@ const api = <T>(method: string, path: string, body?: unknown) => system.node.api
 const show = (path: string) => visit(browser, system.node.http + path);
 const statusOf = async (id: string) => (await api<Task>("GET", `/tasks/${id}`)).status;
 const button = (page: Page, name: string) => page.getByRole("button", { name, exact: true });
-const confirm = (page: Page, name: string) => page.getByRole("dialog").getByRole("button", { name, exact: true }).click();
-const rowOf = (page: Page, table: string, text: string) => page.getByRole("table", { name: table, exact: true }).getByRole("row").filter({ hasText: text });
-const create = async (type: string, title: string) => (await api<{ task_id: string }>("POST", "/tasks", { type, title })).task_id;
+const confirm = (page: Page, name: string) =>
+  page.getByRole("dialog").getByRole("button", { name, exact: true }).click();
+const rowOf = (page: Page, table: string, text: string) =>
+  page.getByRole("table", { name: table, exact: true }).getByRole("row").filter({ hasText: text });
+const create = async (type: string, title: string) =>
+  (await api<{ task_id: string }>("POST", "/tasks", { type, title })).task_id;
 const key = (kind: string, name: string) => ({ kind, name, count: 1 });
 
 const charge = { record: { key: key("step", "charge"), step: { outcome: "completed" } } };
@@ -33,10 +36,23 @@ const park = { parked: { message: bug } };
 
 /** Registers a worker. The returned function plays one attempt of the next task of that type. */
 async function register(type: string, version?: string, spec: object = {}) {
-  const { session_id } = await api<{ session_id: string }>("POST", "/sessions", { name: `${type}-${version ?? "any"}`, slots: 1, task_types: [type], journal_level: 21, version, ...spec });
+  const { session_id } = await api<{ session_id: string }>("POST", "/sessions", {
+    name: `${type}-${version ?? "any"}`,
+    slots: 1,
+    task_types: [type],
+    journal_level: 21,
+    version,
+    ...spec,
+  });
   return async (...reports: object[]) => {
-    const [{ task_id, attempt }] = (await api<{ tasks: { task_id: string; attempt: number }[] }>("POST", `/sessions/${session_id}/claim?wait=20s`, { running: [] })).tasks;
-    const { items } = await api<{ items: { status?: object }[] }>("POST", `/sessions/${session_id}/reports`, { reports: [{ started: {} }, ...reports].map((one) => ({ task_id, attempt, ...one })) });
+    const [{ task_id, attempt }] = (
+      await api<{ tasks: { task_id: string; attempt: number }[] }>("POST", `/sessions/${session_id}/claim?wait=20s`, {
+        running: [],
+      })
+    ).tasks;
+    const { items } = await api<{ items: { status?: object }[] }>("POST", `/sessions/${session_id}/reports`, {
+      reports: [{ started: {} }, ...reports].map((one) => ({ task_id, attempt, ...one })),
+    });
     expect(items.filter((one) => one.status)).toEqual([]);
     return task_id;
   };
@@ -57,7 +73,8 @@ async function parkForLong(attempt: Attempt) {
 test("parked runs need attention, and are filtered and retried", async () => {
   const attempt = await register("order");
   const ids = [];
-  for (const title of ["order 1", "order 2", "order 3"]) ids.push(await create("order", title).then(() => parkForLong(attempt)));
+  for (const title of ["order 1", "order 2", "order 3"])
+    ids.push(await create("order", title).then(() => parkForLong(attempt)));
   await create("order", "healthy");
   await attempt(awaitGo);
 
@@ -68,7 +85,10 @@ test("parked runs need attention, and are filtered and retried", async () => {
   expect(await page.getByLabel("Needs attention").locator("li", { hasText: "of its attempts" }).count()).toBe(1);
   await checkLooks(page, "parked-overview");
 
-  await Promise.all([page.waitForResponse(/error_group=.*reason=retry_backoff/), item.getByRole("link", { name: "order", exact: true }).click()]);
+  await Promise.all([
+    page.waitForResponse(/error_group=.*reason=retry_backoff/),
+    item.getByRole("link", { name: "order", exact: true }).click(),
+  ]);
   await page.getByText("3 being retried").waitFor();
   await page.getByText("There is no baseline yet").waitFor();
   expect(await button(page, "Run retries now").count()).toBe(0);
@@ -100,10 +120,16 @@ test("parked runs need attention, and are filtered and retried", async () => {
 });
 
 test("a dropped signal and a run without attempts need attention", async () => {
-  const attempt = await register("account", undefined, { journal_level: 22, workflows: [{ type: "account", is_structured: true, is_guarded: true }] });
+  const attempt = await register("account", undefined, {
+    journal_level: 22,
+    workflows: [{ type: "account", is_structured: true, is_guarded: true }],
+  });
   const id = await create("account", "account 7");
   const dropped = "signal deposit: no funds";
-  await attempt({ record: { key: key("step", "deposit"), step: { outcome: "completed", dropped_message: dropped } } }, { failed: { message: "the process was killed" } });
+  await attempt(
+    { record: { key: key("step", "deposit"), step: { outcome: "completed", dropped_message: dropped } } },
+    { failed: { message: "the process was killed" } },
+  );
 
   const { page, faults } = await show("/");
   const attention = page.getByLabel("Needs attention");
@@ -130,7 +156,10 @@ test("a parked run is moved to the version with the fix, but not by a reader", a
   const { secret } = await api<{ secret: string }>("POST", "/tokens", { name: "looker", role: "reader" });
   const reader = (await open(browser, `${system.node.http}/icon.svg`)).page;
   await reader.evaluate((token) => sessionStorage.setItem("hive-token", token), secret);
-  for (const [path, label] of [[`/tasks/${id}`, "Parking"], ["/workers", "Versions"]]) {
+  for (const [path, label] of [
+    [`/tasks/${id}`, "Parking"],
+    ["/workers", "Versions"],
+  ]) {
     await reader.goto(system.node.http + path);
     await reader.getByText("token looker").waitFor();
     await reader.getByLabel(label, { exact: true }).waitFor();
@@ -152,7 +181,9 @@ test("a parked run is moved to the version with the fix, but not by a reader", a
 
   await button(page, "Move to another version").click();
   await page.getByLabel("New version").selectOption("r1");
-  await page.route("**/api/v1/tasks/*/move", (route) => route.continue({ postData: JSON.stringify({ to_version: ".." }) }));
+  await page.route("**/api/v1/tasks/*/move", (route) =>
+    route.continue({ postData: JSON.stringify({ to_version: ".." }) }),
+  );
   await confirm(page, "Move");
   expect(await page.getByRole("dialog").getByRole("alert").textContent()).toContain("because it is used in URLs");
   expect(faults).toEqual([]);
@@ -188,7 +219,11 @@ test("a version is drained, and its runs are listed and moved", async () => {
   expect((await statusOf(ids[0])).run?.version).toBe(old);
   await confirm(page, "Move 2");
   await row.getByText("drained").waitFor();
-  expect(await Promise.all([...ids, failed].map(async (id) => (await statusOf(id)).run?.version))).toEqual(["v2", "v2", old]);
+  expect(await Promise.all([...ids, failed].map(async (id) => (await statusOf(id)).run?.version))).toEqual([
+    "v2",
+    "v2",
+    old,
+  ]);
   await row.getByRole("button", { name: "Undrain" }).click();
   await row.getByText("active").waitFor();
   expect(faults).toEqual([]);
@@ -197,7 +232,9 @@ test("a version is drained, and its runs are listed and moved", async () => {
 test("the timeline shows markers, and withdrawn, shielded and rejected entries", async () => {
   const attempt = await register("trip");
   const id = await create("trip", "trip");
-  const marker = (name: string, value: boolean) => ({ record: { key: key("step", name), step: { outcome: "completed", value }, is_marker: true, is_inserted: !value } });
+  const marker = (name: string, value: boolean) => ({
+    record: { key: key("step", name), step: { outcome: "completed", value }, is_marker: true, is_inserted: !value },
+  });
   await attempt(
     marker("old-guard", false),
     marker("new-guard", true),
@@ -215,7 +252,8 @@ test("the timeline shows markers, and withdrawn, shielded and rejected entries",
   await attempt({ parked: { message: "not a number" }, journal: { rejected_signal: key("signal", "seats") } });
   await rowNamed("seats").getByText("rejected").waitFor();
 
-  const shown = async (name: string) => (await rowNamed(name).getByRole("cell").allTextContents()).filter((_, at) => [1, 2, 5].includes(at));
+  const shown = async (name: string) =>
+    (await rowNamed(name).getByRole("cell").allTextContents()).filter((_, at) => [1, 2, 5].includes(at));
   expect(await shown("old-guard")).toEqual(["marker", "completed", "kept the old branch"]);
   expect(await shown("new-guard")).toEqual(["marker", "completed", "took the new branch"]);
   expect(await shown("limit")).toEqual(["sleep", "withdrawn", "canceled by the function"]);

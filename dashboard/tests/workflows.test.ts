@@ -23,17 +23,35 @@ const api = <T>(method: string, path: string, body?: unknown) => system.node.api
 const rawText = async (path: string) => (await fetch(`${system.node.http}/api/v1${path}`)).text();
 const show = (path: string) => visit(browser, system.node.http + path);
 const press = (page: Page, name: string) => page.getByRole("button", { name, exact: true }).first().click();
-const confirm = (page: Page, name: string) => page.getByRole("dialog").getByRole("button", { name, exact: true }).click();
-const reaches = (id: string, state: string) => until(`${id} to be ${state}`, async () => (await api<{ status: { state: string } }>("GET", `/tasks/${id}`)).status.state === state);
+const confirm = (page: Page, name: string) =>
+  page.getByRole("dialog").getByRole("button", { name, exact: true }).click();
+const reaches = (id: string, state: string) =>
+  until(
+    `${id} to be ${state}`,
+    async () => (await api<{ status: { state: string } }>("GET", `/tasks/${id}`)).status.state === state,
+  );
 
 /** Waits until the page shows a task or plan other than `old`, and returns its id. */
-const nextId = (page: Page, old = "") => until("a new page", () => [...new URL(page.url()).pathname.matchAll(/task-\w+$/g)].map(String).find((id) => id !== old));
+const nextId = (page: Page, old = "") =>
+  until("a new page", () =>
+    [...new URL(page.url()).pathname.matchAll(/task-\w+$/g)].map(String).find((id) => id !== old),
+  );
 
 /** Plays the worker of one attempt of a function of the type "ship". */
 async function runAttempt(reports: object[]) {
-  const { session_id } = await api<{ session_id: string }>("POST", "/sessions", { name: "shipper", slots: 1, task_types: ["ship"] });
-  const [{ task_id, attempt }] = (await api<{ tasks: { task_id: string; attempt: number }[] }>("POST", `/sessions/${session_id}/claim?wait=20s`, { running: [] })).tasks;
-  const { items } = await api<{ items: { status?: object }[] }>("POST", `/sessions/${session_id}/reports`, { reports: [{ started: {} }, ...reports].map((one) => ({ task_id, attempt, ...one })) });
+  const { session_id } = await api<{ session_id: string }>("POST", "/sessions", {
+    name: "shipper",
+    slots: 1,
+    task_types: ["ship"],
+  });
+  const [{ task_id, attempt }] = (
+    await api<{ tasks: { task_id: string; attempt: number }[] }>("POST", `/sessions/${session_id}/claim?wait=20s`, {
+      running: [],
+    })
+  ).tasks;
+  const { items } = await api<{ items: { status?: object }[] }>("POST", `/sessions/${session_id}/reports`, {
+    reports: [{ started: {} }, ...reports].map((one) => ({ task_id, attempt, ...one })),
+  });
   expect(items.filter((one) => one.status)).toEqual([]);
   await api("DELETE", `/sessions/${session_id}`);
 }
@@ -44,7 +62,12 @@ test("a function's journal is a timeline, and its buttons signal, approve and re
   await runAttempt([
     { record: { key: key("step", "plan"), step: { outcome: "completed", value: { files: 3 } } } },
     { record: { key: key("step", "plan", 2), step: { outcome: "completed", value: "<b>second</b>" } } },
-    { record: { key: key("call", "process"), call: { task: { type: "process", payload: { script: "echo reviewed" } } } } },
+    {
+      record: {
+        key: key("call", "process"),
+        call: { task: { type: "process", payload: { script: "echo reviewed" } } },
+      },
+    },
     { record: { key: key("approval", "release"), wait: { prompt: "Release version 2?" } } },
     { suspended: { awaited: [key("approval", "release"), key("call", "process")], needs_all: true } },
   ]);
@@ -76,7 +99,10 @@ test("a function's journal is a timeline, and its buttons signal, approve and re
   await page.getByText("It keeps 1 entry: plan.").waitFor();
   await page.getByText("does not get these signals and requests: signal steer (never taken)").waitFor();
   await confirm(page, "Start the rerun");
-  const copy = await api<{ journal: { entries: { key: object }[] } }>("GET", `/tasks/${await nextId(page, id)}/journal`);
+  const copy = await api<{ journal: { entries: { key: object }[] } }>(
+    "GET",
+    `/tasks/${await nextId(page, id)}/journal`,
+  );
   expect(copy.journal.entries.map((one) => one.key)).toEqual([key("step", "plan")]);
   await page.getByRole("link", { name: "rerun of an earlier task" }).waitFor();
   expect(faults).toEqual([]);
@@ -96,7 +122,11 @@ test("a plan file is checked and submitted, its files are downloaded, and it is 
   await page.getByLabel("Content").fill(pipeline.replace("needs: make", "needs: bake"));
   await press(page, "Check");
   expect(await page.getByRole("alert").textContent()).toMatch(/plan\.yaml:6.*bake/);
-  await page.getByLabel("Plan file").setInputFiles({ name: "saved.yaml", mimeType: "text/yaml", buffer: Buffer.from(`\ufeff${pipeline.replaceAll("\n", "\r\n")}`, "utf16le") });
+  await page.getByLabel("Plan file").setInputFiles({
+    name: "saved.yaml",
+    mimeType: "text/yaml",
+    buffer: Buffer.from(`\ufeff${pipeline.replaceAll("\n", "\r\n")}`, "utf16le"),
+  });
   await until("the file to be read", async () => (await page.getByLabel("Content").inputValue()) === pipeline);
   await press(page, "Check");
   await page.getByText("The plan is valid, and has 2 steps.").waitFor();
@@ -119,7 +149,10 @@ test("a plan file is checked and submitted, its files are downloaded, and it is 
   await page.getByRole("link", { name: "make" }).click();
   await page.getByRole("link", { name: "reused from an earlier run" }).waitFor();
   await page.getByRole("tab", { name: "Files" }).click();
-  const [download] = await Promise.all([page.waitForEvent("download"), page.getByRole("link", { name: "a b.txt" }).click()]);
+  const [download] = await Promise.all([
+    page.waitForEvent("download"),
+    page.getByRole("link", { name: "a b.txt" }).click(),
+  ]);
   expect([download.suggestedFilename(), readFileSync(await download.path(), "utf8")]).toEqual(["a b.txt", "made here"]);
   await checkLooks(page, "files");
   expect(faults).toEqual([]);
@@ -157,10 +190,12 @@ steps:
   expect(faults).toEqual([]);
 });
 
-const submit = async (text: string) => (await api<{ plan_id: string }>("POST", "/plan_files", { file: { name: "plan.yaml", text } })).plan_id;
+const submit = async (text: string) =>
+  (await api<{ plan_id: string }>("POST", "/plan_files", { file: { name: "plan.yaml", text } })).plan_id;
 
 test("items have their names, and a rerun says what comes from the cache", async () => {
-  const plan = (genome: string) => `{params: {genome: {default: ${genome}}}, steps: [{name: align, foreach: [{id: "S[1]"}, {id: S2}], name_by: id, run: "echo \${{ params.genome }}", cache: true}]}`;
+  const plan = (genome: string) =>
+    `{params: {genome: {default: ${genome}}}, steps: [{name: align, foreach: [{id: "S[1]"}, {id: S2}], name_by: id, run: "echo \${{ params.genome }}", cache: true}]}`;
   const [earlier, id] = [await submit(plan("old")), await submit(plan("new"))];
   for (const one of [earlier, id]) await reaches(one, "completed");
   const { page, faults } = await show(`/plans/${id}?step=align`);
@@ -173,7 +208,10 @@ test("items have their names, and a rerun says what comes from the cache", async
   await page.getByText("runs 0 steps and reuses 0; it takes 1 from the cache").waitFor();
   await page.getByRole("dialog").getByText("cached", { exact: true }).waitFor();
   await page.getByLabel("Keep approvals").check();
-  const [sent] = await Promise.all([page.waitForRequest((one) => one.postData()?.includes("idempotency_key") ?? false), confirm(page, "Start the rerun")]);
+  const [sent] = await Promise.all([
+    page.waitForRequest((one) => one.postData()?.includes("idempotency_key") ?? false),
+    confirm(page, "Start the rerun"),
+  ]);
   expect(sent.postDataJSON()).toMatchObject({ keep_approvals: true });
   await page.goto(`${system.node.http}/plans/${await nextId(page, id)}?step=align`);
   await page.getByText("2 items came from the cache").waitFor();
@@ -181,7 +219,12 @@ test("items have their names, and a rerun says what comes from the cache", async
 });
 
 test("a large parameter opens on a click, and another run keeps it", async () => {
-  await api("POST", "/definitions", { file: { name: "sheet.yaml", text: `{name: sheet, params: {samples: {type: list, default: []}}, steps: [{name: a, run: "true"}]}` } });
+  await api("POST", "/definitions", {
+    file: {
+      name: "sheet.yaml",
+      text: `{name: sheet, params: {samples: {type: list, default: []}}, steps: [{name: a, run: "true"}]}`,
+    },
+  });
   const samples = Array.from({ length: 100 }, (_, at) => `sample-${at}-`.padEnd(700, "x"));
   const { plan_id: id } = await api<{ plan_id: string }>("POST", "/definitions/sheet/runs", { arguments: { samples } });
   await reaches(id, "completed");
@@ -196,12 +239,20 @@ test("a large parameter opens on a click, and another run keeps it", async () =>
 });
 
 test("a large folder is listed one part at a time", async () => {
-  const id = await submit(`steps: [{name: make, foreach: [a, b], run: "mkdir o; cd o; seq 5001 | xargs touch", outputs: {o: o}}]`);
+  const id = await submit(
+    `steps: [{name: make, foreach: [a, b], run: "mkdir o; cd o; seq 5001 | xargs touch", outputs: {o: o}}]`,
+  );
   await reaches(id, "completed");
   const { page, faults } = await show(`/plans/${id}?step=make`);
   await page.getByRole("tab", { name: "Files" }).click();
-  await page.getByRole("link", { name: /^0000\// }).first().waitFor();
+  await page
+    .getByRole("link", { name: /^0000\// })
+    .first()
+    .waitFor();
   await page.getByLabel("Part of o").selectOption("1");
-  await page.getByRole("link", { name: /^0001\// }).first().waitFor();
+  await page
+    .getByRole("link", { name: /^0001\// })
+    .first()
+    .waitFor();
   expect(faults).toEqual([]);
 });

@@ -23,7 +23,8 @@ const textOf = (node: Node, text: string): JsonText => text.slice(node.offset, n
 
 function keepText(record: Record<string, unknown>, tree: Node, text: string, [name, ...rest]: string[]) {
   if (name === "*") {
-    for (const [at, item] of (tree.type === "array" && tree.children?.entries()) || []) keepText(record[at] as Record<string, unknown>, item, text, rest);
+    for (const [at, item] of (tree.type === "array" && tree.children?.entries()) || [])
+      keepText(record[at] as Record<string, unknown>, item, text, rest);
     return;
   }
   const node = findNodeAtLocation(tree, [name]);
@@ -40,19 +41,27 @@ export function parseResponse(text: string): unknown {
 }
 
 /** The items of a JSON list. */
-export const itemsOf = (list: JsonText): JsonText[] => (parseTree(list)?.children ?? []).map((item) => textOf(item, list));
+export const itemsOf = (list: JsonText): JsonText[] =>
+  (parseTree(list)?.children ?? []).map((item) => textOf(item, list));
 
 /** The members of a JSON object. */
-export const membersOf = (object: JsonText): [string, JsonText][] => (parseTree(object)?.children ?? []).map(({ children = [] }) => [children[0].value, textOf(children[1], object)]);
+export const membersOf = (object: JsonText): [string, JsonText][] =>
+  (parseTree(object)?.children ?? []).map(({ children = [] }) => [children[0].value, textOf(children[1], object)]);
 
 /** `object` with some members replaced, or removed if they are undefined. All others keep their text. */
 export function withMembers(object: JsonText, changes: Record<string, JsonText | undefined>): JsonText {
-  const members = [...new Map([...membersOf(object), ...Object.entries(changes)])].filter(([, value]) => value !== undefined);
+  const members = [...new Map([...membersOf(object), ...Object.entries(changes)])].filter(
+    ([, value]) => value !== undefined,
+  );
   return `{${members.map(([name, value]) => `${JSON.stringify(name)}:${value}`).join(",")}}`;
 }
 
 /** Returns `text` if it is one JSON value, and throws an error that names `field` if not. */
-export function checkJson(field: string, text: string, hint = "this is not valid JSON. Put text in double quotes."): JsonText {
+export function checkJson(
+  field: string,
+  text: string,
+  hint = "this is not valid JSON. Put text in double quotes.",
+): JsonText {
   try {
     JSON.parse(text);
   } catch {
@@ -68,7 +77,10 @@ export class JsonBody {
 
 /** A request body with `fields`, and with users' JSON exactly as it was typed. */
 export function withJson(fields: object, values: Record<string, JsonText>): JsonBody {
-  const members = [JSON.stringify(fields).slice(1, -1), ...Object.entries(values).map(([name, text]) => `"${name}":${checkJson(name, text)}`)];
+  const members = [
+    JSON.stringify(fields).slice(1, -1),
+    ...Object.entries(values).map(([name, text]) => `"${name}":${checkJson(name, text)}`),
+  ];
   return new JsonBody(`{${members.filter(Boolean).join(",")}}`);
 }
 

@@ -28,7 +28,12 @@ export const planPages =
   };
 
 /** Reads pages until it has `wanted` items or there are no more. `onPage` gets all that were found so far. */
-export async function scan<Item>(read: ReadPage<Item>, wanted: number, signal: AbortSignal, onPage?: (found: Found<Item>) => void): Promise<Found<Item>> {
+export async function scan<Item>(
+  read: ReadPage<Item>,
+  wanted: number,
+  signal: AbortSignal,
+  onPage?: (found: Found<Item>) => void,
+): Promise<Found<Item>> {
   let found: Found<Item> = { items: [] };
   do {
     const page = await read(found.next, signal);
@@ -50,7 +55,12 @@ export function useScan<Item>(read: ReadPage<Item>, wanted: number): Scan<Item> 
     const abort = new AbortController();
     scan(read, wanted, abort.signal, (found) => setState({ ...found, isDone: false })).then(
       (found) => setState({ ...found, isDone: true }),
-      (failure) => setState((known) => ({ ...known, isDone: true, problem: failure instanceof Problem ? failure : new Problem(0, "internal", String(failure)) })),
+      (failure) =>
+        setState((known) => ({
+          ...known,
+          isDone: true,
+          problem: failure instanceof Problem ? failure : new Problem(0, "internal", String(failure)),
+        })),
     );
     return () => abort.abort();
   }, []);

@@ -26,7 +26,11 @@ async function readWaiting(): Promise<void> {
 }
 
 /** The summary of the response to `path`, once it has been read. A new `version` reads it again. */
-export function useSummary<Response>(path: string | null, summarize: (response: Response) => string, version = 0): string | undefined {
+export function useSummary<Response>(
+  path: string | null,
+  summarize: (response: Response) => string,
+  version = 0,
+): string | undefined {
   const key = `${path} ${version}`;
   const [, setReadKey] = useState("");
   const summary = summaries.get(key);

@@ -16,16 +16,37 @@ import { fullNameOf, nameOf } from "./entries";
 export function JournalApproval({ id, entry, onDone }: { id: string; entry: JournalEntry; onDone: () => void }) {
   const name = nameOf(entry.key);
   // With its id, a late click cannot answer the next round.
-  const answer = { operation: "ApproveTask", path: `/tasks/${id}/approve`, body: { name: entry.id ?? `${entry.key.name}#${entry.key.count}` } };
-  const effects = { approve: "The function will continue, and this cannot be undone.", reject: "The function will be told, and this cannot be undone." };
-  return <Question name={name} subject={<b>{name}</b>} approvers={entry.approvers ?? []} question={entry.prompt && <p class="question">{entry.prompt}</p>} answer={answer} effects={effects} onDone={onDone} />;
+  const answer = {
+    operation: "ApproveTask",
+    path: `/tasks/${id}/approve`,
+    body: { name: entry.id ?? `${entry.key.name}#${entry.key.count}` },
+  };
+  const effects = {
+    approve: "The function will continue, and this cannot be undone.",
+    reject: "The function will be told, and this cannot be undone.",
+  };
+  return (
+    <Question
+      name={name}
+      subject={<b>{name}</b>}
+      approvers={entry.approvers ?? []}
+      question={entry.prompt && <p class="question">{entry.prompt}</p>}
+      answer={answer}
+      effects={effects}
+      onDone={onDone}
+    />
+  );
 }
 
 function SignalForm({ id, onDone, close }: { id: string; onDone: () => void; close: () => void }) {
   const [name, setName] = useState("");
   const [value, setValue] = useState("");
   const submit = async (key: string) => {
-    await request("POST", `/tasks/${id}/signals/${encodeURIComponent(name)}`, withJson({ idempotency_key: key }, { value: value.trim() || "null" }));
+    await request(
+      "POST",
+      `/tasks/${id}/signals/${encodeURIComponent(name)}`,
+      withJson({ idempotency_key: key }, { value: value.trim() || "null" }),
+    );
     tell("Signal sent");
     close();
     onDone();
@@ -38,7 +59,12 @@ function SignalForm({ id, onDone, close }: { id: string; onDone: () => void; clo
       </label>
       <label>
         Value, as JSON
-        <textarea rows={3} placeholder='"text", 42 or {"key": "value"}' value={value} onInput={(event) => setValue(event.currentTarget.value)} />
+        <textarea
+          rows={3}
+          placeholder='"text", 42 or {"key": "value"}'
+          value={value}
+          onInput={(event) => setValue(event.currentTarget.value)}
+        />
       </label>
     </Form>
   );
@@ -57,7 +83,11 @@ function RerunForm({ id, from, close }: { id: string; from?: JournalKey; close: 
   const [, go] = useLocation();
   const [keepsApprovals, setKeepsApprovals] = useState(false);
   const asked = { from: from && fullNameOf(from), keep_approvals: keepsApprovals };
-  const preview = useRead(JSON.stringify(asked), (signal) => request<RerunTaskResponse>("POST", `/tasks/${id}/rerun`, { ...asked, dry_run: true }, signal), false);
+  const preview = useRead(
+    JSON.stringify(asked),
+    (signal) => request<RerunTaskResponse>("POST", `/tasks/${id}/rerun`, { ...asked, dry_run: true }, signal),
+    false,
+  );
   const submit = async (key: string) => {
     const started = await request<RerunTaskResponse>("POST", `/tasks/${id}/rerun`, { ...asked, idempotency_key: key });
     go(`/tasks/${started.task_id}`);
@@ -78,7 +108,12 @@ function RerunForm({ id, from, close }: { id: string; from?: JournalKey; close: 
       {preview.data?.warning && <p class="why">Warning: {preview.data.warning}.</p>}
       {from && (
         <label class="check">
-          <input type="checkbox" checked={keepsApprovals} onChange={(event) => setKeepsApprovals(event.currentTarget.checked)} /> Keep approvals that were given
+          <input
+            type="checkbox"
+            checked={keepsApprovals}
+            onChange={(event) => setKeepsApprovals(event.currentTarget.checked)}
+          />{" "}
+          Keep approvals that were given
         </label>
       )}
     </Form>

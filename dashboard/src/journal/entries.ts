@@ -9,7 +9,10 @@ export const nameOf = (key: JournalKey) => (key.count > 1 ? `${key.name}#${key.c
 export const fullNameOf = (key: JournalKey) => `${key.kind}:${key.name}#${key.count}`;
 
 /** The word that an entry's state is shown with. */
-export function stateOf({ outcome, key, is_rejected, is_withdrawing, due_at }: JournalEntry, isTaskRunning: boolean): string {
+export function stateOf(
+  { outcome, key, is_rejected, is_withdrawing, due_at }: JournalEntry,
+  isTaskRunning: boolean,
+): string {
   if (is_rejected) return "rejected";
   if (outcome) return outcome;
   if (is_withdrawing) return "withdrawing";
@@ -31,7 +34,10 @@ export function kindOf({ key, is_marker, is_request }: JournalEntry): string {
 export function isReplyTo(step: JournalEntry, request: JournalEntry): boolean {
   const parts = request.is_request && step.key.kind === "step" && replyName.exec(step.key.name);
   if (!parts || Number(parts[2]) !== request.key.count) return false;
-  return request.key.name === parts[1] || (request.key.name.startsWith(parts[1]) && new TextEncoder().encode(step.key.name).length > uncutBytesMax);
+  return (
+    request.key.name === parts[1] ||
+    (request.key.name.startsWith(parts[1]) && new TextEncoder().encode(step.key.name).length > uncutBytesMax)
+  );
 }
 
 /** What is special about an entry: a few words for the timeline, and a sentence for its details. */
@@ -41,23 +47,47 @@ export function remarksOn(entry: JournalEntry): { short: string; long: string }[
   // The first marker of a name is inserted exactly if its answer is false. A later one may repeat an earlier answer.
   const isFirstMarker = is_marker && !is_memo && entry.key.count === 1;
   const remarks: [unknown, string, string][] = [
-    [is_memo, "kept for replays", "The worker has recorded values such as defaults, so that every replay gets the same."],
-    [isFirstMarker && !is_inserted, "took the new branch", "The run came to this guard after the code had changed, and took the new branch."],
-    [isFirstMarker && is_inserted, "kept the old branch", "The run had passed this point before the guard was added, and keeps the old branch."],
+    [
+      is_memo,
+      "kept for replays",
+      "The worker has recorded values such as defaults, so that every replay gets the same.",
+    ],
+    [
+      isFirstMarker && !is_inserted,
+      "took the new branch",
+      "The run came to this guard after the code had changed, and took the new branch.",
+    ],
+    [
+      isFirstMarker && is_inserted,
+      "kept the old branch",
+      "The run had passed this point before the guard was added, and keeps the old branch.",
+    ],
     [!is_marker && is_inserted, "inserted", "Changed code added this entry behind the point that the run had reached."],
     [entry.undo, "undo", "This entry undoes earlier work, which a retry or rerun therefore cannot reuse."],
     [entry.is_shielded, "shielded", "This entry is shielded: the task's cancel and total timeout do not reach it."],
     [entry.outcome === "withdrawn", "canceled by the function", "The function canceled this entry."],
-    [!entry.outcome && entry.is_withdrawing, "canceled by the function", "The function canceled this child, which has not ended yet."],
+    [
+      !entry.outcome && entry.is_withdrawing,
+      "canceled by the function",
+      "The function canceled this child, which has not ended yet.",
+    ],
     [entry.is_rejected, "did not fit its schema", "This signal did not fit its schema, so the function skips it."],
     [entry.is_request, "asks for a reply", "This signal is a request: its sender asks for a reply."],
-    [kindOf(entry) === "reply", "answers a request", "This step replies to a request, or rejects it. Only the sender gets the answer."],
+    [
+      kindOf(entry) === "reply",
+      "answers a request",
+      "This step replies to a request, or rejects it. Only the sender gets the answer.",
+    ],
     [child, `for ${child}`, `This step signals the child ${child}, or reads its id.`],
   ];
   return remarks.flatMap(([applies, short, long]) => (applies ? { short, long } : []));
 }
 
-export const readPage = async (id: string, fields: Record<string, string | number | boolean | undefined>, signal: AbortSignal) => (await get<GetJournalResponse>(`/tasks/${id}/journal${queryOf(fields)}`, signal)).journal;
+export const readPage = async (
+  id: string,
+  fields: Record<string, string | number | boolean | undefined>,
+  signal: AbortSignal,
+) => (await get<GetJournalResponse>(`/tasks/${id}/journal${queryOf(fields)}`, signal)).journal;
 
 /** All entries without their values. Only those after the closed entries in `known` are read. */
 export async function readEntries(id: string, known: JournalEntry[], signal: AbortSignal): Promise<JournalEntry[]> {

@@ -17,7 +17,12 @@ import { fullNameOf, isReplyTo, kindOf, nameOf, readEntries, readPage, remarksOn
 
 const approvalsMax = 10;
 
-const Child = ({ entry }: { entry: JournalEntry }) => (entry.is_plan ? <a href={`plans/${entry.child_task_id}`}>child plan</a> : <a href={`tasks/${entry.child_task_id}`}>child task</a>);
+const Child = ({ entry }: { entry: JournalEntry }) =>
+  entry.is_plan ? (
+    <a href={`plans/${entry.child_task_id}`}>child plan</a>
+  ) : (
+    <a href={`tasks/${entry.child_task_id}`}>child task</a>
+  );
 
 function noteOf(entry: JournalEntry) {
   if (entry.child_task_id) return <Child entry={entry} />;
@@ -43,12 +48,23 @@ function Note({ entry }: { entry: JournalEntry }) {
   );
 }
 
-function Details({ task, entry, entries, choice }: { task: Task; entry: JournalEntry; entries: JournalEntry[]; choice: (entry: JournalEntry) => ComponentChildren }) {
+function Details({
+  task,
+  entry,
+  entries,
+  choice,
+}: {
+  task: Task;
+  entry: JournalEntry;
+  entries: JournalEntry[];
+  choice: (entry: JournalEntry) => ComponentChildren;
+}) {
   const { id } = task;
   const isReply = kindOf(entry) === "reply";
   const request = useMemo(() => isReply && entries.find((one) => isReplyTo(entry, one)), [entry, entries]);
   const reply = useMemo(() => entry.is_request && entries.find((one) => isReplyTo(one, entry)), [entry, entries]);
-  const read = async (signal: AbortSignal) => (await readPage(id, { after: entry.number - 1, only_closed: true }, signal)).entries[0];
+  const read = async (signal: AbortSignal) =>
+    (await readPage(id, { after: entry.number - 1, only_closed: true }, signal)).entries[0];
   const value = useRead(entry.outcome && !request ? `${id} ${entry.number}` : null, read, false).data?.value;
   return (
     <section class="details" aria-label={`Entry ${nameOf(entry.key)}`}>
@@ -71,7 +87,9 @@ function Details({ task, entry, entries, choice }: { task: Task; entry: JournalE
           ["Child", entry.child_task_id && <Child entry={entry} />],
         ]}
       />
-      {entry.message && entry.outcome !== "completed" && <p class="problem">{[entry.error?.type, entry.message].filter(Boolean).join(": ")}</p>}
+      {entry.message && entry.outcome !== "completed" && (
+        <p class="problem">{[entry.error?.type, entry.message].filter(Boolean).join(": ")}</p>
+      )}
       {entry.error?.traceback && entry.outcome !== "completed" && <Code text={withoutEscapes(entry.error.traceback)} />}
       {value !== undefined && <Json text={value} />}
     </section>
@@ -88,11 +106,24 @@ function Timeline({ task, entries }: { task: Task; entries: JournalEntry[] }) {
   // An entry that was copied from an earlier task has no place on this task's time axis.
   const track = (one: JournalEntry) => (
     <div class="track" aria-hidden="true">
-      {!one.is_copied && <i class={stateOf(one, task.status.state === "running")} style={{ left: `min(${share(endOf(one) - lengthOf(one) - first)}%, 100% - 3px)`, width: `max(3px, ${share(lengthOf(one))}%)` }} />}
+      {!one.is_copied && (
+        <i
+          class={stateOf(one, task.status.state === "running")}
+          style={{
+            left: `min(${share(endOf(one) - lengthOf(one) - first)}%, 100% - 3px)`,
+            width: `max(3px, ${share(lengthOf(one))}%)`,
+          }}
+        />
+      )}
     </div>
   );
   const choice = (one: JournalEntry) => (
-    <button type="button" class="link-like" aria-pressed={chosen === fullNameOf(one.key)} onClick={() => setChosen(fullNameOf(one.key))}>
+    <button
+      type="button"
+      class="link-like"
+      aria-pressed={chosen === fullNameOf(one.key)}
+      onClick={() => setChosen(fullNameOf(one.key))}
+    >
       {nameOf(one.key)}
     </button>
   );
@@ -100,14 +131,35 @@ function Timeline({ task, entries }: { task: Task; entries: JournalEntry[] }) {
     { name: "Entry", width: "minmax(5rem, 1.5fr)", cell: choice },
     { name: "Kind", width: "5rem", cell: kindOf, isExtra: true },
     { name: "State", width: "6.5rem", cell: (one) => <State state={stateOf(one, task.status.state === "running")} /> },
-    { name: "Timeline", heading: <JournalAxis endMs={Math.max(1, last - first)} />, width: "minmax(8rem, 3fr)", cell: track },
-    { name: "Duration", width: "6rem", cell: (one) => (one.key.kind === "signal" || one.is_marker ? "" : duration(lengthOf(one))), isNumber: true, isExtra: true },
+    {
+      name: "Timeline",
+      heading: <JournalAxis endMs={Math.max(1, last - first)} />,
+      width: "minmax(8rem, 3fr)",
+      cell: track,
+    },
+    {
+      name: "Duration",
+      width: "6rem",
+      cell: (one) => (one.key.kind === "signal" || one.is_marker ? "" : duration(lengthOf(one))),
+      isNumber: true,
+      isExtra: true,
+    },
     { name: "Note", width: "minmax(6rem, 2fr)", cell: (one) => <Note entry={one} />, isExtra: true },
   ];
-  const entry = useMemo(() => (chosen ? entries.find((one) => fullNameOf(one.key) === chosen) : undefined), [chosen, entries]);
+  const entry = useMemo(
+    () => (chosen ? entries.find((one) => fullNameOf(one.key) === chosen) : undefined),
+    [chosen, entries],
+  );
   return (
     <>
-      <Table label="Journal" columns={columns} rows={entries} keyOf={(one) => fullNameOf(one.key)} height="28rem" empty="No entries yet." />
+      <Table
+        label="Journal"
+        columns={columns}
+        rows={entries}
+        keyOf={(one) => fullNameOf(one.key)}
+        height="28rem"
+        empty="No entries yet."
+      />
       {entry && <Details task={task} entry={entry} entries={entries} choice={choice} />}
     </>
   );
@@ -125,13 +177,17 @@ export function Journal({ task, onChange }: { task: Task; onChange: () => void }
   });
   // The end of an attempt can reject a signal. No other closed entry ever changes.
   useEffect(() => {
-    const first = known.current.entries.findIndex((one) => one.key.kind === "signal" && one.outcome && !one.is_rejected);
+    const first = known.current.entries.findIndex(
+      (one) => one.key.kind === "signal" && one.outcome && !one.is_rejected,
+    );
     if (first < 0) return;
     known.current = { ...known.current, entries: known.current.entries.slice(0, first) };
     query.reload();
   }, [status.attempt, status.state]);
   const entries = query.data;
-  const approvals = isFinal(status.state) ? [] : (entries ?? []).filter((one) => one.key.kind === "approval" && !one.outcome);
+  const approvals = isFinal(status.state)
+    ? []
+    : (entries ?? []).filter((one) => one.key.kind === "approval" && !one.outcome);
   const reload = () => {
     query.reload();
     onChange();

@@ -8,9 +8,14 @@ import "./logs.css";
 
 function styled(text: string, { color, background, decorations }: StyleRun): ComponentChild {
   if (!color && !background && decorations.length === 0) return text;
-  const classes = [color && "color", background && "background", ...decorations].filter(Boolean).map((one) => `ansi-${one}`);
+  const classes = [color && "color", background && "background", ...decorations]
+    .filter(Boolean)
+    .map((one) => `ansi-${one}`);
   return (
-    <span class={classes.join(" ")} style={{ "--color": color && `rgb(${color})`, "--background": background && `rgb(${background})` }}>
+    <span
+      class={classes.join(" ")}
+      style={{ "--color": color && `rgb(${color})`, "--background": background && `rgb(${background})` }}
+    >
       {text}
     </span>
   );
@@ -31,7 +36,9 @@ function linesOf(block: Block, matches: number[], matchLength: number, current?:
       const isMatch = matchStart <= at;
       const end = Math.min(lineEnd, runs[run + 1]?.at ?? lineEnd, isMatch ? matchStart + matchLength : matchStart);
       const part = text.slice(at, end);
-      line.push(isMatch ? <mark class={matchStart === current ? "current" : undefined}>{part}</mark> : styled(part, runs[run]));
+      line.push(
+        isMatch ? <mark class={matchStart === current ? "current" : undefined}>{part}</mark> : styled(part, runs[run]),
+      );
       at = end;
     }
     lines.push(line);
@@ -40,7 +47,19 @@ function linesOf(block: Block, matches: number[], matchLength: number, current?:
 }
 
 /** `current`: the position of the selected match, if it is in this block. `heading` stands above the lines. */
-export function BlockLines({ block, search, current, withTime, heading }: { block: Block; search?: Search; current?: number; withTime?: boolean; heading?: string }) {
+export function BlockLines({
+  block,
+  search,
+  current,
+  withTime,
+  heading,
+}: {
+  block: Block;
+  search?: Search;
+  current?: number;
+  withTime?: boolean;
+  heading?: string;
+}) {
   return useMemo(() => {
     const time = withTime ? block.time : undefined;
     const [short, long] = [time && clockTime(time, "milliseconds"), time && dateTime(time)];

@@ -38,7 +38,9 @@ const blockCharactersMax = 16_000;
 
 const escapeCharacter = "\\x1b";
 const styleOrReturn = new RegExp(`${escapeCharacter}\\[([\\d;]*m)|\\r`);
-const unfinishedEscape = new RegExp(`${escapeCharacter}(?:\\[[0-?]{0,64}[ -/]?|\\][^\\x07\\n${escapeCharacter}]{0,2048}${escapeCharacter}?)?$`);
+const unfinishedEscape = new RegExp(
+  `${escapeCharacter}(?:\\[[0-?]{0,64}[ -/]?|\\][^\\x07\\n${escapeCharacter}]{0,2048}${escapeCharacter}?)?$`,
+);
 
 /** The text of one stream of one attempt that is not in a block yet. */
 class StreamText {
@@ -55,7 +57,13 @@ class StreamText {
 
   add(data: TaskLogChunk["data"] = "") {
     // The node sends base64 for bytes that are not UTF-8 by themselves, such as half a character.
-    const decoded = typeof data === "string" ? this.decoder.decode() + data : this.decoder.decode(Uint8Array.from(atob(data.base64), (one) => one.charCodeAt(0)), { stream: true });
+    const decoded =
+      typeof data === "string"
+        ? this.decoder.decode() + data
+        : this.decoder.decode(
+            Uint8Array.from(atob(data.base64), (one) => one.charCodeAt(0)),
+            { stream: true },
+          );
     const whole = this.heldBack + decoded;
     this.heldBack = unfinishedEscape.exec(whole)?.[0] ?? "";
     const parts: (string | undefined)[] = whole.slice(0, whole.length - this.heldBack.length).split(styleOrReturn);
@@ -133,20 +141,35 @@ export class LogText {
       this.attempt = chunk.attempt;
     }
     this.attempts.add(chunk.attempt);
-    const origin: Origin = { attempt: chunk.attempt, stream: chunk.stream === "stderr" ? "stderr" : "stdout", time: chunk.time_at };
+    const origin: Origin = {
+      attempt: chunk.attempt,
+      stream: chunk.stream === "stderr" ? "stderr" : "stdout",
+      time: chunk.time_at,
+    };
     const stream = this.streams.get(origin.stream) ?? new StreamText(origin);
     // The map keeps the streams in the order of their last output.
     this.streams.delete(origin.stream);
     this.streams.set(origin.stream, stream);
     stream.origin = origin;
     stream.add(chunk.data);
-    for (let next = measureBlock(stream.text); next.length > 0; next = measureBlock(stream.text)) this.finish(stream, next.length, next.lineCount);
+    for (let next = measureBlock(stream.text); next.length > 0; next = measureBlock(stream.text))
+      this.finish(stream, next.length, next.lineCount);
   }
 
   /** All blocks, followed by the unfinished line of each stream. */
   blocks(): Block[] {
     const unfinished = [...this.streams.values()].filter((one) => one.text);
-    return this.finished.concat(unfinished.map((one, at) => ({ ...one.origin, id: this.finished.length + at, text: one.text, runs: [...one.runs], line: this.nextLine + at, lineCount: 1, isContinued: one.isContinued })));
+    return this.finished.concat(
+      unfinished.map((one, at) => ({
+        ...one.origin,
+        id: this.finished.length + at,
+        text: one.text,
+        runs: [...one.runs],
+        line: this.nextLine + at,
+        lineCount: 1,
+        isContinued: one.isContinued,
+      })),
+    );
   }
 
   private finish(stream: StreamText, length: number, lineCount: number) {

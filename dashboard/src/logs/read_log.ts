@@ -15,7 +15,10 @@ const pollMs = 500;
 const retryMs = 2_000;
 
 async function readPage(id: string, offset: number, signal: AbortSignal): Promise<GetTaskLogsResponse> {
-  const response = await send("GET", `/tasks/${id}/logs?offset=${offset}&limit_bytes=${pageBytes}`, { headers: { Accept: "application/json" }, signal });
+  const response = await send("GET", `/tasks/${id}/logs?offset=${offset}&limit_bytes=${pageBytes}`, {
+    headers: { Accept: "application/json" },
+    signal,
+  });
   return response.json();
 }
 

@@ -31,7 +31,8 @@ export class Search {
   matchesIn(blocks: Block[]): Match[] {
     const matches: Match[] = [];
     for (const block of blocks) {
-      for (const at of this.positionsIn(block)) if (matches.push({ block: block.id, at }) === matchesMax) return matches;
+      for (const at of this.positionsIn(block))
+        if (matches.push({ block: block.id, at }) === matchesMax) return matches;
     }
     return matches;
   }

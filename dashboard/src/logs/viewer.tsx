@@ -16,14 +16,28 @@ const costOf = (block: Block) => block.lineCount + block.text.length / 200 + blo
 
 /** The range of blocks to draw around the one with the id `anchor`, or at the end. */
 function windowOf(blocks: Block[], anchor: number | null) {
-  const middle = anchor === null ? blocks.length - 1 : Math.max(0, blocks.findLastIndex((one) => one.id <= anchor));
+  const middle =
+    anchor === null
+      ? blocks.length - 1
+      : Math.max(
+          0,
+          blocks.findLastIndex((one) => one.id <= anchor),
+        );
   let [first, end] = [Math.max(0, middle), Math.min(blocks.length, middle + 1)];
   for (let cost = 0; first > 0 && cost < sideCost; ) cost += costOf(blocks[--first]);
   for (let cost = 0; end < blocks.length && cost < sideCost; ) cost += costOf(blocks[end++]);
   return { first, end };
 }
 
-export function Viewer({ blocks, target, search, withTimes, withAttempts, withNumbers, empty }: {
+export function Viewer({
+  blocks,
+  target,
+  search,
+  withTimes,
+  withAttempts,
+  withNumbers,
+  empty,
+}: {
   blocks: Block[];
   target: Target;
   search: Search;
@@ -60,18 +74,38 @@ export function Viewer({ blocks, target, search, withTimes, withAttempts, withNu
     }
     const isNearEdge = (first > 0 && view.scrollTop < edgePixels) || (end < blocks.length && below < edgePixels);
     if (anchor !== null && !isNearEdge) return;
-    const top = [...view.querySelectorAll<HTMLElement>(".block")].findLast((one, at) => at === 0 || one.offsetTop <= view.scrollTop);
-    if (top && Number(top.dataset.block) !== anchor) setScrolled({ target, anchor: Number(top.dataset.block), top: top.offsetTop - view.scrollTop });
+    const top = [...view.querySelectorAll<HTMLElement>(".block")].findLast(
+      (one, at) => at === 0 || one.offsetTop <= view.scrollTop,
+    );
+    if (top && Number(top.dataset.block) !== anchor)
+      setScrolled({ target, anchor: Number(top.dataset.block), top: top.offsetTop - view.scrollTop });
   };
 
   const last = blocks[blocks.length - 1];
   const digits = withNumbers && last ? String(last.line + last.lineCount).length : 0;
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex lint/a11y/useSemanticElements: a keyboard must be able to scroll this text
-    <pre ref={box} class={`log lines ${digits ? "numbered" : ""} ${withTimes ? "timed" : ""}`} style={{ "--digits": String(digits) }} tabIndex={0} role="group" aria-label="Output" onScroll={onScroll}>
+    <pre
+      ref={box}
+      class={`log lines ${digits ? "numbered" : ""} ${withTimes ? "timed" : ""}`}
+      style={{ "--digits": String(digits) }}
+      tabIndex={0}
+      role="group"
+      aria-label="Output"
+      onScroll={onScroll}
+    >
       {blocks.length === 0 && <span class="nothing quiet">{empty}</span>}
       {blocks.slice(first, end).map((block, at) => (
-        <BlockLines key={block.id} block={block} search={search} current={match?.block === block.id ? match.at : undefined} withTime={withTimes} heading={withAttempts && blocks[first + at - 1]?.attempt !== block.attempt ? `Attempt ${block.attempt}` : undefined} />
+        <BlockLines
+          key={block.id}
+          block={block}
+          search={search}
+          current={match?.block === block.id ? match.at : undefined}
+          withTime={withTimes}
+          heading={
+            withAttempts && blocks[first + at - 1]?.attempt !== block.attempt ? `Attempt ${block.attempt}` : undefined
+          }
+        />
       ))}
     </pre>
   );

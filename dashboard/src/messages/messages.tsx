@@ -45,7 +45,9 @@ export function DroppedSignals({ task: { id, status } }: { task: Task }) {
   if (dropped === 0) return null;
   return (
     <p class="why">
-      The task completed without taking <a href={`events?name=task.signals_dropped&task_id=${id}&after=e0`}>{plural(dropped, "signal")}</a>, which {dropped === 1 ? "was" : "were"} dropped.
+      The task completed without taking{" "}
+      <a href={`events?name=task.signals_dropped&task_id=${id}&after=e0`}>{plural(dropped, "signal")}</a>, which{" "}
+      {dropped === 1 ? "was" : "were"} dropped.
     </p>
   );
 }

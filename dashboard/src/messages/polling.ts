@@ -9,7 +9,12 @@ const retryMs = 2_000;
  * `read` returns true to be called again at once. No request waits at the node, because a browser has only six
  * connections to it, for all its tabs.
  */
-export function usePolling(isWanted: boolean, intervalMs: number, read: (signal: AbortSignal) => Promise<boolean>, firstDelayMs = 0): string {
+export function usePolling(
+  isWanted: boolean,
+  intervalMs: number,
+  read: (signal: AbortSignal) => Promise<boolean>,
+  firstDelayMs = 0,
+): string {
   const [failure, setFailure] = useState("");
   const reader = useRef(read);
   reader.current = read;

@@ -15,7 +15,9 @@ function Step({ output: { step, pieces, isCut, retractedTries } }: { output: Ste
   return (
     <div class="stream-step">
       <h3>{nameOf(step)}</h3>
-      {retractedTries > 0 && <p class="note quiet">The output of {plural(retractedTries, "try", "tries")} was retracted.</p>}
+      {retractedTries > 0 && (
+        <p class="note quiet">The output of {plural(retractedTries, "try", "tries")} was retracted.</p>
+      )}
       {pieces.length > 0 && <pre class={isCut ? "cut" : undefined}>{pieces.join("")}</pre>}
     </div>
   );
@@ -33,7 +35,10 @@ function Steps({ steps, isFollowing }: { steps: StepOutput[]; isFollowing: boole
   // The event of our own scrolling can arrive after more output, so only scrolling up leaves the end.
   const onScroll = ({ currentTarget: { scrollTop, scrollHeight, clientHeight } }: { currentTarget: HTMLElement }) => {
     const { isAtEnd, top } = place.current;
-    place.current = { isAtEnd: scrollHeight - scrollTop - clientHeight < 4 || (isAtEnd && scrollTop >= top), top: scrollTop };
+    place.current = {
+      isAtEnd: scrollHeight - scrollTop - clientHeight < 4 || (isAtEnd && scrollTop >= top),
+      top: scrollTop,
+    };
   };
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex lint/a11y/useSemanticElements: a keyboard must be able to scroll this text
@@ -91,7 +96,9 @@ export function Stream({ id, summary, isRunning }: { id: string; summary: Stream
           Showing only the end. To read all of it, run <code>hivectl task stream {id}</code>.
         </p>
       )}
-      {summary.removed_items > 0 && <p class="note quiet">The node no longer keeps the oldest {plural(summary.removed_items, "item")}.</p>}
+      {summary.removed_items > 0 && (
+        <p class="note quiet">The node no longer keeps the oldest {plural(summary.removed_items, "item")}.</p>
+      )}
       {drawn.current}
     </section>
   );

@@ -51,7 +51,9 @@ export class StreamReader {
 
   private async fetchPage(signal: AbortSignal): Promise<string> {
     try {
-      return await (await send("GET", `/tasks/${this.taskId}/stream${queryOf({ after: this.after })}`, { signal })).text();
+      return await (
+        await send("GET", `/tasks/${this.taskId}/stream${queryOf({ after: this.after })}`, { signal })
+      ).text();
     } catch (problem) {
       if (!(problem instanceof Problem && problem.field === "after" && this.after) || signal.aborted) throw problem;
       // The next items are no longer kept, and discards may be among them.

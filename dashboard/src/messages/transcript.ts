@@ -44,7 +44,9 @@ export class Transcript {
     }
     const json = item.value ?? "null";
     const isInLine = !(output.pieces.at(-1) ?? "\n").endsWith("\n");
-    const piece: string = json.startsWith('"') ? JSON.parse(json) : `${isInLine ? "\n" : ""}${json.replace(/[\r\n]\s*/g, "")}\n`;
+    const piece: string = json.startsWith('"')
+      ? JSON.parse(json)
+      : `${isInLine ? "\n" : ""}${json.replace(/[\r\n]\s*/g, "")}\n`;
     if (piece === "") return;
     output.pieces.push(piece);
     this.cost += costOf(piece);
@@ -69,7 +71,8 @@ export class Transcript {
   private beginTry({ step, attempt, try_id, index }: StreamItem): StepOutput {
     const earlier = this.steps.findLast((one) => one.step.name === step.name && one.step.count === step.count);
     const begun = { attempt, tryId: try_id, isCut: index > 0 };
-    if (earlier && !earlier.tryId && (earlier.attempt === attempt || earlier === this.steps.at(-1))) return Object.assign(earlier, begun);
+    if (earlier && !earlier.tryId && (earlier.attempt === attempt || earlier === this.steps.at(-1)))
+      return Object.assign(earlier, begun);
     const output = { ...begun, id: this.nextId++, step, pieces: [], retractedTries: 0 };
     this.steps.push(output);
     return output;

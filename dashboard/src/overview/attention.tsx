@@ -4,7 +4,14 @@ import { cluster } from "../api/live";
 import { type Query, useQuery, useRead } from "../api/query";
 import { queryOf } from "../api/request";
 import { type Found, scan, taskPages } from "../api/scan";
-import type { ErrorGroup, GetDemandResponse, GetTypeStatsResponse, ListHoldsResponse, ListPlansResponse, TypeStats } from "../api/schema_types";
+import type {
+  ErrorGroup,
+  GetDemandResponse,
+  GetTypeStatsResponse,
+  ListHoldsResponse,
+  ListPlansResponse,
+  TypeStats,
+} from "../api/schema_types";
 import type { Hold, Plan, Status, Task } from "../api/types";
 import { FailedPlans, taskPath } from "../parts/links";
 import { TaskName } from "../parts/task_name";
@@ -42,13 +49,35 @@ function limited(items: Item[], href: string, label: string, hasMore = false): I
 
 function nodeItems(status: Status): Item[] {
   const node = cluster.value;
-  const noWorkers = ["No workers", "The only worker is draining"][status.workers_draining] ?? `All ${count(status.workers_draining)} workers are draining`;
+  const noWorkers =
+    ["No workers", "The only worker is draining"][status.workers_draining] ??
+    `All ${count(status.workers_draining)} workers are draining`;
   const items: [boolean, string, ComponentChildren][] = [
-    [node !== null && node.role !== "standalone" && !node.leader_id, "Cluster", <><a href="cluster">No leader</a>: writes stop until one is elected.</>],
-    [status.workers_active === 0, "Workers", <><a href="workers">{noWorkers}</a>: tasks stay queued until a worker is available.</>],
-    [status.workers_lost > 0, "Workers", <a key="lost" href="workers">{plural(status.workers_lost, "worker")} lost</a>],
+    [
+      node !== null && node.role !== "standalone" && !node.leader_id,
+      "Cluster",
+      <>
+        <a href="cluster">No leader</a>: writes stop until one is elected.
+      </>,
+    ],
+    [
+      status.workers_active === 0,
+      "Workers",
+      <>
+        <a href="workers">{noWorkers}</a>: tasks stay queued until a worker is available.
+      </>,
+    ],
+    [
+      status.workers_lost > 0,
+      "Workers",
+      <a key="lost" href="workers">
+        {plural(status.workers_lost, "worker")} lost
+      </a>,
+    ],
   ];
-  return items.flatMap(([applies, kind, text], at) => (applies ? { key: `node ${at}`, kind, tone: "failed", text } : []));
+  return items.flatMap(([applies, kind, text], at) =>
+    applies ? { key: `node ${at}`, kind, tone: "failed", text } : [],
+  );
 }
 
 /** Points to the node's notices, of which the first is the most urgent. */
@@ -83,7 +112,10 @@ const approvalItem = (task: Task, plan?: Plan): Item => ({
   at: task.status.updated_at,
   text: (
     <>
-      <a href={taskPath(task)}><TaskName task={task} prefersStep /></a> is waiting for approval{plan?.spec.name && ` in ${plan.spec.name}`}.
+      <a href={taskPath(task)}>
+        <TaskName task={task} prefersStep />
+      </a>{" "}
+      is waiting for approval{plan?.spec.name && ` in ${plan.spec.name}`}.
     </>
   ),
 });
@@ -95,7 +127,11 @@ function parkedItems(tasks: Task[], hasMore: boolean, flagged: TypeStats[]): Ite
     const key = JSON.stringify([task.spec.type, task.status.journal?.parking?.message]);
     byError.set(key, [...(byError.get(key) ?? []), task]);
   }
-  const groups = [...byError.values()].map(([first, ...others]) => ({ first, others, covers: flagged.find((one) => one.type === first.spec.type && !one.retrying && !one.hanging) }));
+  const groups = [...byError.values()].map(([first, ...others]) => ({
+    first,
+    others,
+    covers: flagged.find((one) => one.type === first.spec.type && !one.retrying && !one.hanging),
+  }));
   return groups.map(({ first, others, covers }) => ({
     covers,
     key: `parked ${first.id}`,
@@ -106,15 +142,26 @@ function parkedItems(tasks: Task[], hasMore: boolean, flagged: TypeStats[]): Ite
       <>
         {others.length === 0 ? (
           <>
-            <a href={taskPath(first)}><TaskName task={first} prefersStep /></a> is parked.
+            <a href={taskPath(first)}>
+              <TaskName task={first} prefersStep />
+            </a>{" "}
+            is parked.
           </>
         ) : (
           <>
             {hasMore && "At least "}
-            <a href={`tasks${queryOf({ is_parked: true, type: first.spec.type })}`}>{plural(others.length + 1, `${first.spec.type} run`)}</a> are parked.
+            <a href={`tasks${queryOf({ is_parked: true, type: first.spec.type })}`}>
+              {plural(others.length + 1, `${first.spec.type} run`)}
+            </a>{" "}
+            are parked.
           </>
         )}
-        {covers && <> <TypeLink type={covers.type} /> {regressionText(covers)}.</>}
+        {covers && (
+          <>
+            {" "}
+            <TypeLink type={covers.type} /> {regressionText(covers)}.
+          </>
+        )}
         <small>{first.status.journal?.parking?.message}</small>
         {first.status.journal?.parking?.cause === "attempts" && <small>Needs an operator's retry or cancel</small>}
       </>
@@ -123,12 +170,15 @@ function parkedItems(tasks: Task[], hasMore: boolean, flagged: TypeStats[]): Ite
 }
 
 /** Whether the item of a type stands for this group too. Lost work always has an item of its own. */
-const coversGroup = (stats: TypeStats, group: ErrorGroup): boolean => stats.is_failing && stats.type === group.type && stateOfGroup(group) === "failed";
+const coversGroup = (stats: TypeStats, group: ErrorGroup): boolean =>
+  stats.is_failing && stats.type === group.type && stateOfGroup(group) === "failed";
 
 /** The most urgent first. The worst type with each mark leads, so that one common error cannot hide the other marks. */
 function flaggedTypes(types: TypeStats[]): TypeStats[] {
   const sorted = types.filter(urgencyOf).sort((left, right) => urgencyOf(right) - urgencyOf(left));
-  const leading = ["hanging", "failing", "slower"].flatMap((mark) => sorted.find((one) => flagsOf(one).includes(mark)) ?? []);
+  const leading = ["hanging", "failing", "slower"].flatMap(
+    (mark) => sorted.find((one) => flagsOf(one).includes(mark)) ?? [],
+  );
   return [...new Set([...leading, ...sorted])];
 }
 
@@ -183,7 +233,9 @@ function planItems(plans: Plan[], hasMore: boolean): Item[] {
     at: newest.status.finished_at,
     text: (
       <>
-        <a href={`plans/${newest.id}`}>{name}</a> failed{older.length > 0 && ` ${hasMore ? "at least " : ""}${count(older.length + 1)} times`}.<small>{newest.status.reason_text}</small>
+        <a href={`plans/${newest.id}`}>{name}</a> failed
+        {older.length > 0 && ` ${hasMore ? "at least " : ""}${count(older.length + 1)} times`}.
+        <small>{newest.status.reason_text}</small>
       </>
     ),
   }));
@@ -196,19 +248,28 @@ const errorItem = (group: ErrorGroup): Item => ({
   at: group.last_at,
   text: (
     <>
-      <a href={`tasks${queryOf({ state: stateOfGroup(group), error_group: group.id, finished_after: "1h" })}`}>{plural(group.count, `${group.type} task`)} {failureOf(group)}</a> <FailedPlans group={group} most={1} />
+      <a href={`tasks${queryOf({ state: stateOfGroup(group), error_group: group.id, finished_after: "1h" })}`}>
+        {plural(group.count, `${group.type} task`)} {failureOf(group)}
+      </a>{" "}
+      <FailedPlans group={group} most={1} />
       <small>{group.message || words(group.reason)}</small>
     </>
   ),
 });
 
 export function Attention({ status, stats }: { status: Status; stats: Query<GetTypeStatsResponse> }) {
-  const approvals = useRead("approvals", (signal) => scan(taskPages({ ...approvalFilter, limit: shownMax + 1 }), shownMax + 1, signal));
+  const approvals = useRead("approvals", (signal) =>
+    scan(taskPages({ ...approvalFilter, limit: shownMax + 1 }), shownMax + 1, signal),
+  );
   const asking = approvals.data?.items ?? [];
   // A step does not know its plan's name. One list has the names of all but the oldest active plans.
-  const active = useQuery<ListPlansResponse>(asking.some((one) => one.status.plan_id) ? "/plans?state=running,waiting,paused&limit=200" : null).data;
+  const active = useQuery<ListPlansResponse>(
+    asking.some((one) => one.status.plan_id) ? "/plans?state=running,waiting,paused&limit=200" : null,
+  ).data;
   const hasParked = status.parked_tasks > 0;
-  const parked = useRead<Found<Task>>(`parked ${hasParked}`, async (signal) => (hasParked ? taskPages({ is_parked: true, limit: parkedMax })(undefined, signal) : { items: [] }));
+  const parked = useRead<Found<Task>>(`parked ${hasParked}`, async (signal) =>
+    hasParked ? taskPages({ is_parked: true, limit: parkedMax })(undefined, signal) : { items: [] },
+  );
   const hasMoreParked = Boolean(parked.data?.next);
   const demand = useQuery<GetDemandResponse>("/demand?with_unmatched=true");
   const holds = useQuery<ListHoldsResponse>(`/holds?limit=${shownMax + 1}`);
@@ -223,12 +284,30 @@ export function Attention({ status, stats }: { status: Status; stats: Query<GetT
     ...nodeItems(status),
     ...noticeItems(status),
     ...limited(parkedRuns, "tasks?is_parked=true", `All ${plural(status.parked_tasks, "parked run")}`, hasMoreParked),
-    ...limited(otherTypes.map((one) => typeItem(one, errors)), `${location.pathname}${location.search}#types`, `All ${plural(flagged.length, "affected type")}`),
-    ...limited(asking.map((task) => approvalItem(task, active?.plans.find((one) => one.id === task.status.plan_id))), `tasks${queryOf(approvalFilter)}`, "All approvals"),
+    ...limited(
+      otherTypes.map((one) => typeItem(one, errors)),
+      `${location.pathname}${location.search}#types`,
+      `All ${plural(flagged.length, "affected type")}`,
+    ),
+    ...limited(
+      asking.map((task) =>
+        approvalItem(
+          task,
+          active?.plans.find((one) => one.id === task.status.plan_id),
+        ),
+      ),
+      `tasks${queryOf(approvalFilter)}`,
+      "All approvals",
+    ),
     ...limited(demand.data?.unmatched.map(unmatchedItem) ?? [], "tasks?state=queued", "All queued tasks"),
     ...limited(holds.data?.holds.map(holdItem) ?? [], "queues", "All holds"),
     ...limited(webhookItems(status), "events?view=webhooks", "All webhooks"),
-    ...limited(planItems(failures.data?.open ?? [], hasMorePlans), "plans?state=failed", "All failed plans", hasMorePlans),
+    ...limited(
+      planItems(failures.data?.open ?? [], hasMorePlans),
+      "plans?state=failed",
+      "All failed plans",
+      hasMorePlans,
+    ),
     ...limited(otherErrors.map(errorItem), "tasks?view=errors&finished_after=1h", "All errors"),
   ];
   const unread = [approvals, parked, stats, demand, holds, failures].filter((one) => !one.data);
@@ -244,7 +323,16 @@ export function Attention({ status, stats }: { status: Status; stats: Query<GetT
           </li>
         ))}
       </ul>
-      {unread.length > 0 ? <MissingUntilUpgrade what="Failing types and retries" problem={unread.find((one) => one.problem)?.problem} /> : items.length === 0 && <p class="empty">All clear. No failed plan of the last 24 hours or task of the last hour is unresolved, and nothing waits for you.</p>}
+      {unread.length > 0 ? (
+        <MissingUntilUpgrade what="Failing types and retries" problem={unread.find((one) => one.problem)?.problem} />
+      ) : (
+        items.length === 0 && (
+          <p class="empty">
+            All clear. No failed plan of the last 24 hours or task of the last hour is unresolved, and nothing waits for
+            you.
+          </p>
+        )
+      )}
     </section>
   );
 }

@@ -31,12 +31,26 @@ function Lines({ periods, range, status }: { periods: Activity[]; range: Range; 
   const { times, rates, waits } = useMemo(() => {
     const begins = periods.map((one) => Date.parse(one.begin_at));
     // The node has seen only a part of its first period and of the newest one.
-    const seconds = begins.map((at) => Math.max(ranges[0].period_ms, Math.min(at + range.period_ms, end) - Math.max(at, started)) / 1_000);
-    const rate = (key: "created" | "completed" | "failed", color: string): Line => ({ name: key, color, values: periods.map((one, at) => one[key] / seconds[at]) });
-    const wait = (name: string, color: string, key: "wait_p50_ms" | "wait_p99_ms"): Line => ({ name, color, values: periods.map((one) => (one.started ? one[key] : null)) });
+    const seconds = begins.map(
+      (at) => Math.max(ranges[0].period_ms, Math.min(at + range.period_ms, end) - Math.max(at, started)) / 1_000,
+    );
+    const rate = (key: "created" | "completed" | "failed", color: string): Line => ({
+      name: key,
+      color,
+      values: periods.map((one, at) => one[key] / seconds[at]),
+    });
+    const wait = (name: string, color: string, key: "wait_p50_ms" | "wait_p99_ms"): Line => ({
+      name,
+      color,
+      values: periods.map((one) => (one.started ? one[key] : null)),
+    });
     return {
       times: begins.map((at) => at / 1_000),
-      rates: [{ ...rate("created", "--queued"), name: "submissions" }, rate("completed", "--completed"), rate("failed", "--failed")],
+      rates: [
+        { ...rate("created", "--queued"), name: "submissions" },
+        rate("completed", "--completed"),
+        rate("failed", "--failed"),
+      ],
       waits: [wait("p50", "--running", "wait_p50_ms"), wait("p99", "--scheduled", "wait_p99_ms")],
     };
   }, [periods]);
@@ -47,25 +61,48 @@ function Lines({ periods, range, status }: { periods: Activity[]; range: Range; 
   const worst = `highest p99: ${duration(Math.max(...periods.map((one) => one.wait_p99_ms)))}`;
   // The shortest range fills its width from the start, so that a new node shows more than a sliver.
   const last = times[times.length - 1];
-  const span: [number, number] = range === ranges[0] ? [Math.min(times[0], last - 30), last] : [begin / 1_000, end / 1_000];
+  const span: [number, number] =
+    range === ranges[0] ? [Math.min(times[0], last - 30), last] : [begin / 1_000, end / 1_000];
   return (
     <>
       <div class="charts">
         <section>
           <h3>
-            Throughput <small class="quiet">{totals}{spansRestart && " (may be partial: this node has restarted)"}</small>
+            Throughput{" "}
+            <small class="quiet">
+              {totals}
+              {spansRestart && " (may be partial: this node has restarted)"}
+            </small>
           </h3>
-          <Chart times={times} lines={rates} span={span} unit={perSecond} least={0.1} summary={`Throughput in the last ${range.name}: ${totals}`} />
-          <p class="quiet note">{plural(submissions, "submission")}. An array is submitted once, but each item completes or fails.</p>
+          <Chart
+            times={times}
+            lines={rates}
+            span={span}
+            unit={perSecond}
+            least={0.1}
+            summary={`Throughput in the last ${range.name}: ${totals}`}
+          />
+          <p class="quiet note">
+            {plural(submissions, "submission")}. An array is submitted once, but each item completes or fails.
+          </p>
         </section>
         <section>
           <h3>
             Queue wait time <small class="quiet">{worst}</small>
           </h3>
-          <Chart times={times} lines={waits} span={span} unit={duration} least={20} summary={`Queue wait time in the last ${range.name}, ${worst}`} />
+          <Chart
+            times={times}
+            lines={waits}
+            span={span}
+            unit={duration}
+            least={20}
+            summary={`Queue wait time in the last ${range.name}, ${worst}`}
+          />
         </section>
       </div>
-      {started > begin && <p class="quiet note">The history goes back {duration(Math.floor((end - started) / 1_000) * 1_000)}.</p>}
+      {started > begin && (
+        <p class="quiet note">The history goes back {duration(Math.floor((end - started) / 1_000) * 1_000)}.</p>
+      )}
     </>
   );
 }
@@ -75,9 +112,15 @@ export function Charts({ status }: { status: Status }) {
   const isYoung = status.uptime_ms < ranges[0].periods * ranges[0].period_ms;
   const range = ranges.find((one) => one.key === fields.get("range")) ?? ranges[isYoung ? 0 : 1];
   const isLive = range === ranges[0];
-  const history = usePolled<Status>(isLive ? null : `/status?activity_periods=${range.periods}&activity_period_ms=${range.period_ms}`, refreshMs);
+  const history = usePolled<Status>(
+    isLive ? null : `/status?activity_periods=${range.periods}&activity_period_ms=${range.period_ms}`,
+    refreshMs,
+  );
   // The newest 5 seconds are not over yet, and would always look like a drop.
-  const live = useMemo(() => (activity.value.length > 1 ? activity.value.slice(0, -1) : activity.value), [activity.value]);
+  const live = useMemo(
+    () => (activity.value.length > 1 ? activity.value.slice(0, -1) : activity.value),
+    [activity.value],
+  );
   const periods = isLive ? live : history.data?.activity;
   return (
     <section>

@@ -18,12 +18,17 @@ export function repairedPlans(failed: Plan[], later: Plan[]): Set<string> {
 }
 
 export async function readFailedPlans(signal: AbortSignal) {
-  const list = async (filter: Parameters<typeof queryOf>[0]) => (await get<ListPlansResponse>(`/plans${queryOf(filter)}`, signal)).plans;
+  const list = async (filter: Parameters<typeof queryOf>[0]) =>
+    (await get<ListPlansResponse>(`/plans${queryOf(filter)}`, signal)).plans;
   const failed = await list({ state: "failed", finished_after: "24h", limit: failuresRead });
   const oldest = failed.at(-1)?.status.created_at;
-  const repaired = repairedPlans(failed, oldest ? await list({ state: "completed,canceled", created_after: oldest, limit: laterRead }) : []);
+  const repaired = repairedPlans(
+    failed,
+    oldest ? await list({ state: "completed,canceled", created_after: oldest, limit: laterRead }) : [],
+  );
   return { open: failed.filter((plan) => !repaired.has(plan.id)), repaired, hasMore: failed.length === failuresRead };
 }
 
 /** Whether every failure of the group is known to be a step of a repaired plan. */
-export const isRepaired = (group: ErrorGroup, repaired?: Set<string>): boolean => group.plans.filter((plan) => repaired?.has(plan.plan_id)).length === group.count;
+export const isRepaired = (group: ErrorGroup, repaired?: Set<string>): boolean =>
+  group.plans.filter((plan) => repaired?.has(plan.plan_id)).length === group.count;

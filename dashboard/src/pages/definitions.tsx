@@ -33,7 +33,10 @@ async function readDefinitions(signal: AbortSignal): Promise<Definition[]> {
   const all: Definition[] = [];
   let after: string | undefined;
   do {
-    const page = await get<ListDefinitionsResponse>(`/definitions${queryOf({ limit: 1_000, after_name: after })}`, signal);
+    const page = await get<ListDefinitionsResponse>(
+      `/definitions${queryOf({ limit: 1_000, after_name: after })}`,
+      signal,
+    );
     all.push(...page.definitions);
     after = page.next_after_name;
   } while (after);
@@ -49,14 +52,27 @@ export function DefinitionsPage() {
   );
   return (
     <Page title="Definitions" name="Definitions">
-      {data ? <Table label="Definitions" columns={definitionColumns} rows={data} keyOf={(one) => one.name} height="calc(100vh - 9rem)" empty={empty} /> : <Missing problem={problem} />}
+      {data ? (
+        <Table
+          label="Definitions"
+          columns={definitionColumns}
+          rows={data}
+          keyOf={(one) => one.name}
+          height="calc(100vh - 9rem)"
+          empty={empty}
+        />
+      ) : (
+        <Missing problem={problem} />
+      )}
     </Page>
   );
 }
 
 export function DefinitionPage({ name }: { name: string }) {
   const [fields, change] = useFields();
-  const query = useQuery<GetDefinitionResponse>(`/${definitionPath(name)}${queryOf({ version: fields.get("version") })}`);
+  const query = useQuery<GetDefinitionResponse>(
+    `/${definitionPath(name)}${queryOf({ version: fields.get("version") })}`,
+  );
   const version = query.data;
   if (!version)
     return (
@@ -71,7 +87,11 @@ export function DefinitionPage({ name }: { name: string }) {
     </DialogButton>
   );
   const versions = (
-    <select aria-label="Version" value={definition.version} onChange={(event) => change({ version: event.currentTarget.value })}>
+    <select
+      aria-label="Version"
+      value={definition.version}
+      onChange={(event) => change({ version: event.currentTarget.value })}
+    >
       {version.versions.map((one) => (
         <option key={one.version}>{one.version}</option>
       ))}
@@ -83,9 +103,22 @@ export function DefinitionPage({ name }: { name: string }) {
       <Facts
         facts={[
           ["Version", versions],
-          ["Stored", <><Ago at={definition.created_at} /> {definition.created_by && `by ${definition.created_by}`}</>],
+          [
+            "Stored",
+            <>
+              <Ago at={definition.created_at} /> {definition.created_by && `by ${definition.created_by}`}
+            </>,
+          ],
           ["Steps", count(definition.step_count)],
-          ["Schedules", version.schedules.length > 0 && version.schedules.map((one) => <a key={one} href={schedulePath(one)} class="spaced">{one}</a>)],
+          [
+            "Schedules",
+            version.schedules.length > 0 &&
+              version.schedules.map((one) => (
+                <a key={one} href={schedulePath(one)} class="spaced">
+                  {one}
+                </a>
+              )),
+          ],
         ]}
       />
       {!mayNot("ListDefinitionRuns") && <DefinitionRuns name={name} />}

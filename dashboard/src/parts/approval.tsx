@@ -17,14 +17,32 @@ function isApprover(approvers: string[], name: string): boolean {
   return approvers.length === 0 || approvers.includes(name) || approvers.includes(name.slice(name.indexOf(" ") + 1));
 }
 
-function AnswerForm({ label, path, body, close, onDone, children }: { label: "Approve" | "Reject"; path: string; body?: object; close: () => void; onDone: () => void; children: ComponentChildren }) {
+function AnswerForm({
+  label,
+  path,
+  body,
+  close,
+  onDone,
+  children,
+}: {
+  label: "Approve" | "Reject";
+  path: string;
+  body?: object;
+  close: () => void;
+  onDone: () => void;
+  children: ComponentChildren;
+}) {
   const [{ message }, bind] = useTexts({ message: "" });
   const submit = async (key: string) => {
     try {
       await postOnce(path, { ...body, message, is_rejected: label === "Reject" }, key);
       tell(label === "Reject" ? "Rejected" : "Approved");
     } catch (failure) {
-      if (!(failure instanceof Problem) || !["failed_precondition", "not_found", "already_exists"].includes(failure.code)) throw failure;
+      if (
+        !(failure instanceof Problem) ||
+        !["failed_precondition", "not_found", "already_exists"].includes(failure.code)
+      )
+        throw failure;
       // The question has closed. The next update removes this form, along with any error in it.
       tell(`Your answer was not recorded: ${failure.message}`, true);
     }
@@ -40,7 +58,15 @@ function AnswerForm({ label, path, body, close, onDone, children }: { label: "Ap
 }
 
 /** A request for approval, with buttons for those who may answer it. */
-export function Question({ name, subject, approvers, question, answer, effects, onDone }: {
+export function Question({
+  name,
+  subject,
+  approvers,
+  question,
+  answer,
+  effects,
+  onDone,
+}: {
   name: string;
   subject: ComponentChildren;
   approvers: string[];
@@ -95,8 +121,21 @@ export function Approval({ task, plan, onDone }: { task: Task; plan: Plan; onDon
     </>
   );
   const answer = { operation: "AnswerStep", path: `/plans/${plan.id}/steps/${task.id}/answer` };
-  const effects = { approve: "The plan will continue, and this cannot be undone.", reject: "The step will fail, which may fail the plan." };
-  return <Question name={name ?? task.id} subject={<TaskLink id={task.id}>{name}</TaskLink>} approvers={task.approvers ?? []} question={question} answer={answer} effects={effects} onDone={onDone} />;
+  const effects = {
+    approve: "The plan will continue, and this cannot be undone.",
+    reject: "The step will fail, which may fail the plan.",
+  };
+  return (
+    <Question
+      name={name ?? task.id}
+      subject={<TaskLink id={task.id}>{name}</TaskLink>}
+      approvers={task.approvers ?? []}
+      question={question}
+      answer={answer}
+      effects={effects}
+      onDone={onDone}
+    />
+  );
 }
 
 /** Reads the task first, and its plan unless that is given, so that no button appears before the question. */

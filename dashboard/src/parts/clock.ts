@@ -40,16 +40,19 @@ export const dateTime = (at: Moment): string => `${wallTime(at).slice(0, 19).rep
 const clockEnds = { minutes: 16, seconds: 19, milliseconds: 23 };
 
 /** The time of day from `dateTime`, for axes and logs. */
-export const clockTime = (at: Moment, unit: keyof typeof clockEnds = "seconds"): string => wallTime(at).slice(11, clockEnds[unit]);
+export const clockTime = (at: Moment, unit: keyof typeof clockEnds = "seconds"): string =>
+  wallTime(at).slice(11, clockEnds[unit]);
 
 export const zoneName = (): string => (isUtc.value ? "UTC" : Intl.DateTimeFormat().resolvedOptions().timeZone);
 
 /** Converts a typed date, with an optional time and offset, to RFC 3339. Throws an error that names `field`. */
 export function parseDateTime(field: string, text: string): string {
-  const [, day, time = "00:00", seconds = ":00", zone] = text.trim().match(/^(\d{4}-\d\d-\d\d)(?:[ T](\d\d:\d\d)(:\d\d)?)? ?(UTC|Z|[+-]\d\d:\d\d)?$/) ?? [];
+  const [, day, time = "00:00", seconds = ":00", zone] =
+    text.trim().match(/^(\d{4}-\d\d-\d\d)(?:[ T](\d\d:\d\d)(:\d\d)?)? ?(UTC|Z|[+-]\d\d:\d\d)?$/) ?? [];
   const wall = `${day}T${time}${seconds}`;
   const at = new Date(wall + (zone?.replace("UTC", "Z") ?? (isUtc.value ? "Z" : ""))).toJSON();
   // Date would turn February 30 into a day in March.
-  if (!at || !new Date(`${wall}Z`).toJSON()?.startsWith(wall)) throw new Error(`${field}: enter a date such as 2027-03-28, or a time such as 2027-03-28 14:30.`);
+  if (!at || !new Date(`${wall}Z`).toJSON()?.startsWith(wall))
+    throw new Error(`${field}: enter a date such as 2027-03-28, or a time such as 2027-03-28 14:30.`);
   return at;
 }

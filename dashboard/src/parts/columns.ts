@@ -22,7 +22,8 @@ function squeezed({ width = "1fr" }: Sized): string {
 /** Leaves out extra columns from the right until the rest fit into `room` rem. If they still do not, they are narrowed. */
 export function fitColumns<Column extends Sized>(all: Column[], room: number): { columns: Column[]; template: string } {
   const columns = [...all];
-  for (let at = columns.length - 1; at >= 0 && needs(columns) > room; --at) if (columns[at].isExtra) columns.splice(at, 1);
+  for (let at = columns.length - 1; at >= 0 && needs(columns) > room; --at)
+    if (columns[at].isExtra) columns.splice(at, 1);
   const fits = needs(columns) <= room;
   return { columns, template: columns.map((one) => (fits ? (one.width ?? "1fr") : squeezed(one))).join(" ") };
 }

@@ -22,7 +22,8 @@ function isolate(children: ComponentChildren, mayWrap: boolean): ComponentChildr
 export function isolateText() {
   const next = options.vnode;
   options.vnode = (node) => {
-    if (typeof node.type === "string" || node.type === Fragment) node.props.children = isolate(node.props.children, !textOnly.has(node.type));
+    if (typeof node.type === "string" || node.type === Fragment)
+      node.props.children = isolate(node.props.children, !textOnly.has(node.type));
     next?.(node);
   };
 }

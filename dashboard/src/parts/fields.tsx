@@ -7,9 +7,17 @@ export interface Binding {
 }
 
 /** The texts of a form, and a function that connects a field to one of them. */
-export function useTexts<Name extends string>(initial: Record<Name, string>): [Record<Name, string>, (name: Name) => Binding] {
+export function useTexts<Name extends string>(
+  initial: Record<Name, string>,
+): [Record<Name, string>, (name: Name) => Binding] {
   const [texts, setTexts] = useState(initial);
-  return [texts, (name) => ({ value: texts[name], onInput: ({ currentTarget: { value } }) => setTexts((known) => ({ ...known, [name]: value })) })];
+  return [
+    texts,
+    (name) => ({
+      value: texts[name],
+      onInput: ({ currentTarget: { value } }) => setTexts((known) => ({ ...known, [name]: value })),
+    }),
+  ];
 }
 
 interface TextProps extends Binding {
@@ -41,7 +49,11 @@ export function TextField({ label, rows, suggestions, ...rest }: TextProps) {
 }
 
 /** `choices` has the text for each value. */
-export function ChoiceField({ label, choices, ...binding }: Binding & { label: string; choices: Record<string, string> }) {
+export function ChoiceField({
+  label,
+  choices,
+  ...binding
+}: Binding & { label: string; choices: Record<string, string> }) {
   const id = useId();
   return (
     <div class="field">

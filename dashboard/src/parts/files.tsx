@@ -47,7 +47,11 @@ function Parts({ name, parts }: { name: string; parts: TreePart[] }) {
   const tree = parts[chosen].file?.tree ?? "";
   return (
     <>
-      <select aria-label={`Part of ${name}`} value={chosen} onInput={(event) => setChosen(Number(event.currentTarget.value))}>
+      <select
+        aria-label={`Part of ${name}`}
+        value={chosen}
+        onInput={(event) => setChosen(Number(event.currentTarget.value))}
+      >
         {parts.map((part, at) => (
           <option key={part.file?.tree} value={at}>
             {plural(part.paths, "path")} from {part.first_path || "the start"}
@@ -63,18 +67,42 @@ function Tree({ name, tree }: { name: string; tree: string }) {
   const listing = useQuery<GetTreeResponse>(`/files/${tree}?accepts_parts=true`, false);
   if (!listing.data) return <Missing problem={listing.problem} />;
   if (listing.data.parts?.length) return <Parts name={name} parts={listing.data.parts} />;
-  const pathOf = ({ kind, path, target }: TreeEntry) => (kind === "folder" ? `${path}/` : kind === "link" ? `${path} → ${target}` : <Download tree={tree} path={path} name={name} />);
+  const pathOf = ({ kind, path, target }: TreeEntry) =>
+    kind === "folder" ? (
+      `${path}/`
+    ) : kind === "link" ? (
+      `${path} → ${target}`
+    ) : (
+      <Download tree={tree} path={path} name={name} />
+    );
   const columns: Column<TreeEntry>[] = [
     { name: "Path", width: "minmax(8rem, 1fr)", cell: pathOf },
     { name: "Size", width: "6rem", cell: (one) => bytes(one.bytes), isNumber: true },
   ];
-  return <Table label={`Files of ${name}`} columns={columns} rows={listing.data.entries} keyOf={(one) => one.path ?? ""} height="20rem" empty="The folder is empty." />;
+  return (
+    <Table
+      label={`Files of ${name}`}
+      columns={columns}
+      rows={listing.data.entries}
+      keyOf={(one) => one.path ?? ""}
+      height="20rem"
+      empty="The folder is empty."
+    />
+  );
 }
 
 /** So many listings are read at once; the others wait until they are opened. */
 const openMax = 3;
 
-function FileBox({ name, file, isOpenAtFirst }: { name: string; file: { tree: string; bytes: number }; isOpenAtFirst: boolean }) {
+function FileBox({
+  name,
+  file,
+  isOpenAtFirst,
+}: {
+  name: string;
+  file: { tree: string; bytes: number };
+  isOpenAtFirst: boolean;
+}) {
   const [isOpen, setOpen] = useState(isOpenAtFirst);
   return (
     <details class="files" open={isOpen} onToggle={(event) => setOpen(event.currentTarget.open)}>

@@ -11,15 +11,30 @@ export const messageOf = (failure: unknown) => (failure instanceof Error ? failu
 const newKey = () => `dashboard-${crypto.getRandomValues(new BigUint64Array(2)).join("-")}`;
 
 /** Whether the node has refused a request without doing any of it. A backfill can be refused "after 50 runs". */
-const isRefusal = (failure: unknown) => failure instanceof Problem && failure.status >= 400 && failure.status < 500 && !/after \d+ runs/.test(failure.message);
+const isRefusal = (failure: unknown) =>
+  failure instanceof Problem &&
+  failure.status >= 400 &&
+  failure.status < 500 &&
+  !/after \d+ runs/.test(failure.message);
 
-const resendAdvice = "\nThe request may have arrived. It is safe to send this form again without changes. If you edit or reopen it, it counts as a new request.";
+const resendAdvice =
+  "\nThe request may have arrived. It is safe to send this form again without changes. If you edit or reopen it, it counts as a new request.";
 
 /**
  * A form that shows why it was refused, and keeps what was typed. `onSubmit` gets an idempotency key that stays the same until
  * the form is edited, so submitting again after a lost response does nothing twice.
  */
-export function Form({ label, onSubmit, buttons, children }: { label: string; onSubmit: (key: string) => Promise<void>; buttons?: ComponentChildren; children: ComponentChildren }) {
+export function Form({
+  label,
+  onSubmit,
+  buttons,
+  children,
+}: {
+  label: string;
+  onSubmit: (key: string) => Promise<void>;
+  buttons?: ComponentChildren;
+  children: ComponentChildren;
+}) {
   const [failure, setFailure] = useState("");
   const isBusy = useSignal(false);
   const form = useRef<HTMLFormElement>(null);
@@ -40,7 +55,11 @@ export function Form({ label, onSubmit, buttons, children }: { label: string; on
       if (own.tries === 1 && isRefusal(problem)) edit();
       const isUnknown = problem instanceof Problem && [0, 502, 503, 504].includes(problem.status);
       if (form.current) setFailure(messageOf(problem) + (isUnknown ? resendAdvice : ""));
-      else tell(`${label}: ${messageOf(problem)}${isUnknown ? " (the request may have arrived, so check before you repeat it)" : ""}`, true);
+      else
+        tell(
+          `${label}: ${messageOf(problem)}${isUnknown ? " (the request may have arrived, so check before you repeat it)" : ""}`,
+          true,
+        );
     });
     isBusy.value = false;
   };
@@ -63,7 +82,17 @@ export function Form({ label, onSubmit, buttons, children }: { label: string; on
 }
 
 /** A button that opens a dialog. It is shown only to callers who may use `operation`. */
-export function DialogButton({ label, operation, isMain, children }: { label: string; operation: string; isMain?: boolean; children: (close: () => void) => ComponentChildren }) {
+export function DialogButton({
+  label,
+  operation,
+  isMain,
+  children,
+}: {
+  label: string;
+  operation: string;
+  isMain?: boolean;
+  children: (close: () => void) => ComponentChildren;
+}) {
   const [isOpen, setOpen] = useState(false);
   if (!may(operation)) return null;
   const close = () => setOpen(false);

@@ -16,7 +16,8 @@ function FailedItems({ array, failed }: { array: string; failed: number }) {
     <ul class="trouble" aria-label="Failed items">
       {items.map((one) => (
         <li key={one.id}>
-          <StepLink id={one.id}>{one.item_name || `item ${itemName(one)}`}</StepLink>: {one.status.reason_text || words(one.status.reason)}
+          <StepLink id={one.id}>{one.item_name || `item ${itemName(one)}`}</StepLink>:{" "}
+          {one.status.reason_text || words(one.status.reason)}
         </li>
       ))}
       {failed > failuresMax && (

@@ -30,7 +30,12 @@ function shortList(nodes: Node[], json: JsonText, depth: number): string {
   return shorten(texts.join(", "), depth === 0 ? argumentsLettersMax : valueLettersMax);
 }
 
-const djangoFields: Record<string, string> = { args: "array", kwargs: "object", backend: "string", enqueued_at: "string" };
+const djangoFields: Record<string, string> = {
+  args: "array",
+  kwargs: "object",
+  backend: "string",
+  enqueued_at: "string",
+};
 
 /** The arguments in the payload of a Django task, which omits its empty fields. Undefined for other payloads. */
 function djangoArguments(payload: Node): Node[] | undefined {
@@ -48,10 +53,12 @@ export function shortArguments(json: JsonText = "{}"): string {
 }
 
 /** The name of an array's item, or else its value. Empty for other tasks. */
-export const itemName = (task: Task): string => task.item_name || (task.item?.startsWith('"') ? shorten(JSON.parse(task.item), 200) : shortArguments(task.item));
+export const itemName = (task: Task): string =>
+  task.item_name || (task.item?.startsWith('"') ? shorten(JSON.parse(task.item), 200) : shortArguments(task.item));
 
 /** Whether a task has no better name than its type and arguments. */
-export const isNamedByCall = ({ spec, status, step_name, item }: Task): boolean => Boolean(spec.type) && !spec.title && !step_name && item === undefined && !status.is_plan_parent;
+export const isNamedByCall = ({ spec, status, step_name, item }: Task): boolean =>
+  Boolean(spec.type) && !spec.title && !step_name && item === undefined && !status.is_plan_parent;
 
 /** The task's title or step, or else a call such as `refund(order=17)`. The items of an array add their item. */
 export function taskTitle(task: Task, givenArguments?: string): string {
@@ -59,6 +66,9 @@ export function taskTitle(task: Task, givenArguments?: string): string {
   const name = task.spec.title || task.step_name || task.spec.type || task.id;
   const item = itemName(task);
   // A very short item, such as 1, can be in a title by chance.
-  const hasItem = name === item || (item.length > 3 && name.includes(item)) || [`[${item}]`, ` ${item}`].some((ending) => name.endsWith(ending));
+  const hasItem =
+    name === item ||
+    (item.length > 3 && name.includes(item)) ||
+    [`[${item}]`, ` ${item}`].some((ending) => name.endsWith(ending));
   return !item || hasItem ? name : `${name} [${item}]`;
 }

@@ -39,7 +39,10 @@ export function TaskRelatives({ task: { id, spec, status } }: { task: Task }) {
 
 export function PlanRelatives({ plan: { spec }, schedule }: { plan: Plan; schedule?: string }) {
   const links: Relative[] = [
-    [`${spec.definition}@${spec.definition_version}`, spec.definition && `definitions/${encodeURIComponent(spec.definition)}?version=${spec.definition_version}`],
+    [
+      `${spec.definition}@${spec.definition_version}`,
+      spec.definition && `definitions/${encodeURIComponent(spec.definition)}?version=${spec.definition_version}`,
+    ],
     scheduleLink(schedule),
     ["its parent plan", planPath(spec.parent_plan_id)],
     ["its step there", taskPath(spec.parent_step_id)],

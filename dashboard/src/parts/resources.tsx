@@ -11,7 +11,12 @@ export interface Pool {
 }
 
 export const poolsOf = (worker: Worker): Pool[] =>
-  (worker.resource_loads ?? []).map(({ name = "", used, total }) => ({ name, used: Number(used ?? 0), total: Number(total ?? 0), isBytes: name === "memory" || /\d[KMGT]?i?B$/i.test(worker.spec.resources?.[name] ?? "") }));
+  (worker.resource_loads ?? []).map(({ name = "", used, total }) => ({
+    name,
+    used: Number(used ?? 0),
+    total: Number(total ?? 0),
+    isBytes: name === "memory" || /\d[KMGT]?i?B$/i.test(worker.spec.resources?.[name] ?? ""),
+  }));
 
 /** The pools of all these workers, added up by name. */
 export function sumPools(workers: Worker[]): Pool[] {
@@ -27,7 +32,8 @@ function PoolBar({ pool: { name, used, total, isBytes } }: { pool: Pool }) {
   // Both amounts are in the unit of the total.
   const power = isBytes ? byteUnits.findLastIndex((_, at) => at === 0 || total >= 1024 ** at) : 0;
   const unit = isBytes ? ` ${byteUnits[power]}` : "";
-  const amount = (value: number) => (value / 1024 ** power).toLocaleString("en-US", { maximumFractionDigits: isBytes ? 1 : 4 });
+  const amount = (value: number) =>
+    (value / 1024 ** power).toLocaleString("en-US", { maximumFractionDigits: isBytes ? 1 : 4 });
   const label = `${name}: ${amount(used)} of ${amount(total)}${unit}`;
   return (
     <span class="pool" role="img" aria-label={label} title={label}>
@@ -35,7 +41,11 @@ function PoolBar({ pool: { name, used, total, isBytes } }: { pool: Pool }) {
       <span class="amount">
         {amount(used)} / {amount(total) + unit}
       </span>
-      <span class="bar">{total > 0 && <i class={used >= total ? "full" : "running"} style={{ width: `${Math.min(100, (100 * used) / total)}%` }} />}</span>
+      <span class="bar">
+        {total > 0 && (
+          <i class={used >= total ? "full" : "running"} style={{ width: `${Math.min(100, (100 * used) / total)}%` }} />
+        )}
+      </span>
     </span>
   );
 }

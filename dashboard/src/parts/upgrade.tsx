@@ -11,7 +11,9 @@ const isUpgrading = (): boolean => (cluster.value?.rules_level || attemptsLevel)
 
 export function UpgradeNote() {
   if (!isUpgrading()) return null;
-  return <p class="why">Failed attempts, run times and versions are recorded once all members run release 1.3.0 or later.</p>;
+  return (
+    <p class="why">Failed attempts, run times and versions are recorded once all members run release 1.3.0 or later.</p>
+  );
 }
 
 /** `Missing`, for a request that an older leader refuses. `what` is a plural. */

@@ -10,7 +10,10 @@ export const axisHeight = 20;
 export const namesWidth = (width: number): number => Math.min(180, Math.round(width * 0.3));
 
 /** Draws ticks from `left` to `right`, with lines down to `height`. It also sets the font for the rows. */
-export function drawAxis(context: CanvasRenderingContext2D, { left, right, height, endMs }: { left: number; right: number; height: number; endMs: number }): void {
+export function drawAxis(
+  context: CanvasRenderingContext2D,
+  { left, right, height, endMs }: { left: number; right: number; height: number; endMs: number },
+): void {
   const [quiet, line] = colorsOf(["quiet", "line"]);
   context.font = "12px system-ui, sans-serif";
   context.textBaseline = "middle";

@@ -7,7 +7,8 @@ import { StepLink } from "./selection";
 /** `within`: the step that runs this plan, if it is shown as a sub-plan. */
 export function Failures({ plan, within }: { plan: Plan; within?: string }) {
   const total = plan.steps_by_state.failed ?? 0;
-  const failed = useQuery<TaskList>(total > 0 ? `/tasks?plan_id=${plan.id}&state=failed&limit=5` : null).data?.tasks ?? [];
+  const failed =
+    useQuery<TaskList>(total > 0 ? `/tasks?plan_id=${plan.id}&state=failed&limit=5` : null).data?.tasks ?? [];
   if (total === 0 || failed.length === 0) return null;
   return (
     <section class="failures">

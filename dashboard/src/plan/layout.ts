@@ -41,7 +41,11 @@ function route(from: Box, to: Box, lanes: Point[], columns: Map<number, Column>,
   // Groups of steps can need each other, so an edge may run backwards.
   const [first, last, points] = from.x < to.x ? [from, to, lanes] : [to, from, lanes.toReversed()];
   const columnAt = (x: number) => columns.get(Math.round(x));
-  const stops = [{ x: first.x + first.width / 2, y: first.y + first.height / 2 }, ...points.slice(1, -1).map(({ x, y }) => ({ x: x + shift.x, y: y + shift.y })), { x: last.x + last.width / 2, y: last.y + last.height / 2 }];
+  const stops = [
+    { x: first.x + first.width / 2, y: first.y + first.height / 2 },
+    ...points.slice(1, -1).map(({ x, y }) => ({ x: x + shift.x, y: y + shift.y })),
+    { x: last.x + last.width / 2, y: last.y + last.height / 2 },
+  ];
   let path = `M${first.x + first.width} ${stops[0].y}`;
   let previous: { column: Column; y: number } | undefined;
   for (const { x, y } of stops) {
@@ -69,7 +73,10 @@ function layOutPart(graph: Graph, isFinally: boolean, sizes: Map<string, Size>) 
   for (const [from, to] of edges) part.setEdge(from, to);
   dagre.layout(part);
   // dagre's own size leaves out lanes that lie above or below all boxes.
-  const heights = [...nodes.map(({ id }) => part.node(id)).flatMap(({ y, height }) => [y - height / 2, y + height / 2]), ...edges.flatMap(([from, to]) => part.edge(from, to).points.map(({ y }: Point) => y))];
+  const heights = [
+    ...nodes.map(({ id }) => part.node(id)).flatMap(({ y, height }) => [y - height / 2, y + height / 2]),
+    ...edges.flatMap(([from, to]) => part.edge(from, to).points.map(({ y }: Point) => y)),
+  ];
   const [top, bottom] = [heights.reduce((a, b) => Math.min(a, b)), heights.reduce((a, b) => Math.max(a, b))];
 
   const addTo = (layout: Layout, corner: Point) => {
@@ -83,9 +90,11 @@ function layOutPart(graph: Graph, isFinally: boolean, sizes: Map<string, Size>) 
       const box = boxOf(id);
       const middle = Math.round(box.x + box.width / 2);
       layout.boxes.set(id, box);
-      if (box.x < (columns.get(middle)?.left ?? Infinity)) columns.set(middle, { left: box.x, right: box.x + box.width });
+      if (box.x < (columns.get(middle)?.left ?? Infinity))
+        columns.set(middle, { left: box.x, right: box.x + box.width });
     }
-    for (const [from, to] of edges) layout.lines.push({ from, to, path: route(boxOf(from), boxOf(to), part.edge(from, to).points, columns, shift) });
+    for (const [from, to] of edges)
+      layout.lines.push({ from, to, path: route(boxOf(from), boxOf(to), part.edge(from, to).points, columns, shift) });
   };
   return { width: part.graph().width ?? 0, height: bottom - top, addTo };
 }

@@ -21,15 +21,34 @@ import { SubPlanFailures } from "./failures";
 import { type Selection, StepLink } from "./selection";
 
 const itemColumns: Column<Task>[] = [
-  { name: "Item", width: "minmax(6rem, 1fr)", cell: (one) => <StepLink id={one.id}>{one.item_name || one.item}</StepLink> },
+  {
+    name: "Item",
+    width: "minmax(6rem, 1fr)",
+    cell: (one) => <StepLink id={one.id}>{one.item_name || one.item}</StepLink>,
+  },
   { name: "State", width: "6.5rem", cell: (one) => <State state={shownState(one)} /> },
-  { name: "Duration", width: "5rem", cell: ({ status }) => <Span from={status.started_at} to={status.finished_at} />, isNumber: true },
+  {
+    name: "Duration",
+    width: "5rem",
+    cell: ({ status }) => <Span from={status.started_at} to={status.finished_at} />,
+    isNumber: true,
+  },
 ];
 
 function ItemTable({ array }: { array: string }) {
   const { tasks, loadMore, isLoading, problem } = useTasks({ array_id: array });
   if (isLoading || problem) return <Missing problem={problem} />;
-  return <Table label="Started items" columns={itemColumns} rows={tasks} keyOf={(one) => one.id} onEnd={loadMore} height="20rem" empty="No item has started yet." />;
+  return (
+    <Table
+      label="Started items"
+      columns={itemColumns}
+      rows={tasks}
+      keyOf={(one) => one.id}
+      onEnd={loadMore}
+      height="20rem"
+      empty="No item has started yet."
+    />
+  );
 }
 
 /** The tabs that apply to the task, with their contents. The first is the default. */
@@ -78,7 +97,17 @@ async function readEnclosingSteps(plan: string, task: Task, signal: AbortSignal)
   return steps;
 }
 
-function Step({ plan, task, selection, onChange }: { plan: Plan; task: Task; selection: Selection; onChange: () => void }) {
+function Step({
+  plan,
+  task,
+  selection,
+  onChange,
+}: {
+  plan: Plan;
+  task: Task;
+  selection: Selection;
+  onChange: () => void;
+}) {
   const { id, spec, status } = task;
   const isOwn = status.plan_id === plan.id;
   const enclosing = useRead(isOwn ? null : id, (signal) => readEnclosingSteps(plan.id, task, signal), false).data ?? [];
@@ -119,8 +148,14 @@ function Step({ plan, task, selection, onChange }: { plan: Plan; task: Task; sel
         )}
       </div>
       <Situation task={task} onChange={onChange} />
-      {status.state === "failed" && status.sub_plan?.plan_id && <SubPlanFailures id={status.sub_plan.plan_id} step={id} />}
-      <Tabs names={Object.fromEntries(Object.entries(panes).map(([key, [name]]) => [key, name]))} open={pane} onOpen={selection.showPane} />
+      {status.state === "failed" && status.sub_plan?.plan_id && (
+        <SubPlanFailures id={status.sub_plan.plan_id} step={id} />
+      )}
+      <Tabs
+        names={Object.fromEntries(Object.entries(panes).map(([key, [name]]) => [key, name]))}
+        open={pane}
+        onOpen={selection.showPane}
+      />
       <div class="pane" role="tabpanel" aria-labelledby={`tab-${pane}`}>
         {panes[pane][1]}
       </div>
@@ -133,7 +168,8 @@ function useKeyboard({ step, close }: Selection) {
   const panel = useRef<HTMLElement>(null);
   const opener = useRef<Element | null>(null);
   useLayoutEffect(() => {
-    if (document.activeElement !== document.body && !panel.current?.contains(document.activeElement)) opener.current = document.activeElement;
+    if (document.activeElement !== document.body && !panel.current?.contains(document.activeElement))
+      opener.current = document.activeElement;
     panel.current?.focus({ preventScroll: true });
   }, [step]);
   useEffect(() => () => (opener.current as HTMLElement | null)?.focus({ preventScroll: true }), []);
@@ -147,10 +183,22 @@ function useKeyboard({ step, close }: Selection) {
   return panel;
 }
 
-export function StepPanel({ plan, query, selection, onChange }: { plan: Plan; query: Query<Task>; selection: Selection; onChange: () => void }) {
+export function StepPanel({
+  plan,
+  query,
+  selection,
+  onChange,
+}: {
+  plan: Plan;
+  query: Query<Task>;
+  selection: Selection;
+  onChange: () => void;
+}) {
   const panel = useKeyboard(selection);
   const task = query.data;
-  const problem = selection.task ? query.problem : new Problem(404, "not_found", `this plan has no step "${selection.step}".`);
+  const problem = selection.task
+    ? query.problem
+    : new Problem(404, "not_found", `this plan has no step "${selection.step}".`);
   const reload = () => {
     query.reload();
     onChange();
@@ -165,7 +213,11 @@ export function StepPanel({ plan, query, selection, onChange }: { plan: Plan; qu
           ✕
         </button>
       </header>
-      {task ? <Step key={task.id} plan={plan} task={task} selection={selection} onChange={reload} /> : <Missing problem={problem} />}
+      {task ? (
+        <Step key={task.id} plan={plan} task={task} selection={selection} onChange={reload} />
+      ) : (
+        <Missing problem={problem} />
+      )}
     </aside>
   );
 }

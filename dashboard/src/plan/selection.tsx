@@ -15,9 +15,13 @@ export function useSelection(outline?: Outline) {
   const [fields, change] = useFields();
   const step = fields.get("step") ?? "";
   const index = useMemo(() => outline?.shape.names.indexOf(step) ?? -1, [outline?.shape, step]);
-  const expanded = (fields.get("expand") ?? "").split(" ").filter((one) => taskId.test(one)).slice(-expandedMax);
+  const expanded = (fields.get("expand") ?? "")
+    .split(" ")
+    .filter((one) => taskId.test(one))
+    .slice(-expandedMax);
   const nameOf = (task: string) => outline?.shape.names[stepIndex(outline.plan, task)] ?? task;
-  const expandedWith = (task: string, isExpanded: boolean) => [...expanded.filter((one) => one !== task), ...(isExpanded ? [task] : [])].slice(-expandedMax).join(" ");
+  const expandedWith = (task: string, isExpanded: boolean) =>
+    [...expanded.filter((one) => one !== task), ...(isExpanded ? [task] : [])].slice(-expandedMax).join(" ");
   return {
     step,
     /** Undefined if no step is selected, or the plan has none of this name. */
@@ -26,11 +30,13 @@ export function useSelection(outline?: Outline) {
     expanded,
     /** The tab of the panel. */
     pane: fields.get("pane"),
-    open: (task: string, expands = false) => change({ step: nameOf(task), ...(expands && { expand: expandedWith(task, true) }) }, nameOf(task) !== step),
+    open: (task: string, expands = false) =>
+      change({ step: nameOf(task), ...(expands && { expand: expandedWith(task, true) }) }, nameOf(task) !== step),
     close: () => change({ step: null, pane: null }, true),
     expand: (task: string, isExpanded: boolean) => change({ expand: expandedWith(task, isExpanded) }),
     showPane: (pane: string) => change({ pane }),
-    addressOf: (task: string, within?: string) => `${location.pathname}?${new URLSearchParams({ ...Object.fromEntries(fields), step: nameOf(task), ...(within && { expand: expandedWith(within, true) }) })}`,
+    addressOf: (task: string, within?: string) =>
+      `${location.pathname}?${new URLSearchParams({ ...Object.fromEntries(fields), step: nameOf(task), ...(within && { expand: expandedWith(within, true) }) })}`,
   };
 }
 
@@ -40,7 +46,11 @@ export const SelectionContext = createContext<Selection | null>(null);
 export function StepLink({ id, within, children }: { id: string; within?: string; children: ComponentChildren }) {
   const selection = useContext(SelectionContext);
   return (
-    <a href={selection?.addressOf(id, within) ?? `tasks/${id}`} class="step-link" aria-current={selection?.task === id || undefined}>
+    <a
+      href={selection?.addressOf(id, within) ?? `tasks/${id}`}
+      class="step-link"
+      aria-current={selection?.task === id || undefined}
+    >
       {children}
     </a>
   );

@@ -15,7 +15,9 @@ async function readSubPlan(id: string, known: SubPlan[], signal: AbortSignal): P
     const task = await get<Task>(`/tasks/${id}`, signal);
     const plan = task.status.sub_plan?.plan_id;
     if (!plan) return [];
-    return [{ task, outline: await readOutline(plan, known.find((one) => one.outline.plan.id === plan)?.outline, signal) }];
+    return [
+      { task, outline: await readOutline(plan, known.find((one) => one.outline.plan.id === plan)?.outline, signal) },
+    ];
   } catch (failure) {
     // An old address may name a task that has been purged.
     if (failure instanceof Problem && failure.status === 404) return [];
@@ -26,8 +28,14 @@ async function readSubPlan(id: string, known: SubPlan[], signal: AbortSignal): P
 /** Reads the sub-plans that `tasks` have started. They are returned by the task id of the step; for an item, of its array. */
 export function useSubPlans(tasks: string[]): Map<string, SubPlan> {
   const known = useRef<SubPlan[]>([]);
-  const { data } = useRead(tasks.join() || null, async (signal) => (await Promise.all(tasks.map((id) => readSubPlan(id, known.current, signal)))).flat());
+  const { data } = useRead(tasks.join() || null, async (signal) =>
+    (await Promise.all(tasks.map((id) => readSubPlan(id, known.current, signal)))).flat(),
+  );
   // The others stay in the graph while a new one is being read.
   known.current = data ?? known.current;
-  return new Map(known.current.filter((one) => tasks.includes(one.task.id)).map((one) => [one.task.array_task_id ?? one.task.id, one]));
+  return new Map(
+    known.current
+      .filter((one) => tasks.includes(one.task.id))
+      .map((one) => [one.task.array_task_id ?? one.task.id, one]),
+  );
 }

@@ -38,26 +38,56 @@ const scaleMinMs = 200;
 const failedDigit = String(taskStates.indexOf("failed") + 1);
 /** With fewer steps, all are in view and filters would be clutter. */
 const filterFrom = 13;
-const moves = new Map([["ArrowLeft", [0, -1]], ["ArrowRight", [0, 1]], ["ArrowUp", [-1, 0]], ["ArrowDown", [1, 0]], ["PageUp", [-20, 0]], ["PageDown", [20, 0]], ["Home", [0, -Infinity]], ["End", [0, Infinity]]]);
+const moves = new Map([
+  ["ArrowLeft", [0, -1]],
+  ["ArrowRight", [0, 1]],
+  ["ArrowUp", [-1, 0]],
+  ["ArrowDown", [1, 0]],
+  ["PageUp", [-20, 0]],
+  ["PageDown", [20, 0]],
+  ["Home", [0, -Infinity]],
+  ["End", [0, Infinity]],
+]);
 
 const clamp = (value: number, most: number) => Math.max(0, Math.min(value, most));
 
 function Summary({ cells }: { cells: Cell[] }) {
   // A reused step has no duration.
-  const trend = trendOf(cells.filter((one) => one.state === "completed" && one.duration_ms > 0).map((one) => one.duration_ms));
+  const trend = trendOf(
+    cells.filter((one) => one.state === "completed" && one.duration_ms > 0).map((one) => one.duration_ms),
+  );
   const failures = cells.filter((one) => one.state === "failed").length;
   return (
     <>
       <td class="figure">{trend.median_ms === undefined ? "–" : duration(trend.median_ms)}</td>
-      <td class={`figure ${!trend.change ? "quiet" : trend.change > 0 ? "slower" : "faster"}`}>{trend.change === undefined ? "–" : changeText(trend.change)}</td>
+      <td class={`figure ${!trend.change ? "quiet" : trend.change > 0 ? "slower" : "faster"}`}>
+        {trend.change === undefined ? "–" : changeText(trend.change)}
+      </td>
       <td class={`figure ${failures ? "bad" : "quiet"}`}>{count(failures)}</td>
     </>
   );
 }
 
 /** The row of one step, or without `step` that of the whole runs. `tabColumn` is the cell that the Tab key reaches. */
-function Row({ runs, times, step, place, tabColumn }: { runs: GridRun[]; times: string[]; step?: { name: string; index: number }; place: number; tabColumn?: number }) {
-  const cells: Cell[] = step ? runs.map((run) => ({ state: taskStates[Number(run.step_states[step.index]) - 1], duration_ms: run.step_durations_ms[step.index] })) : runs;
+function Row({
+  runs,
+  times,
+  step,
+  place,
+  tabColumn,
+}: {
+  runs: GridRun[];
+  times: string[];
+  step?: { name: string; index: number };
+  place: number;
+  tabColumn?: number;
+}) {
+  const cells: Cell[] = step
+    ? runs.map((run) => ({
+        state: taskStates[Number(run.step_states[step.index]) - 1],
+        duration_ms: run.step_durations_ms[step.index],
+      }))
+    : runs;
   const isBar = ({ state, duration_ms }: Cell) => state === "completed" || (!step && duration_ms > 0);
   const longest = Math.max(scaleMinMs, ...cells.filter(isBar).map((one) => one.duration_ms));
   const name = step?.name ?? "Whole run";
@@ -69,7 +99,9 @@ function Row({ runs, times, step, place, tabColumn }: { runs: GridRun[]; times: 
       {cells.map((cell, at) => {
         const { state, duration_ms } = cell;
         const run = runs[at];
-        const outcome = !state ? "not in this run" : words(state) + (duration_ms > 0 ? ` in ${duration(duration_ms)}` : "");
+        const outcome = !state
+          ? "not in this run"
+          : words(state) + (duration_ms > 0 ? ` in ${duration(duration_ms)}` : "");
         return (
           <td key={run.href}>
             {/* biome-ignore lint/a11y/useAnchorContent: aria-label names it, and hidden text would add thousands of elements */}
@@ -89,7 +121,12 @@ function Row({ runs, times, step, place, tabColumn }: { runs: GridRun[]; times: 
   );
 }
 
-const Caption = ({ text }: { text: ReadonlySignal<string> }) => <figcaption>{text.value || "Each column is a run, with the newest on the right. A taller bar took longer. Select a cell to open it."}</figcaption>;
+const Caption = ({ text }: { text: ReadonlySignal<string> }) => (
+  <figcaption>
+    {text.value ||
+      "Each column is a run, with the newest on the right. A taller bar took longer. Select a cell to open it."}
+  </figcaption>
+);
 
 function Cells({ runs, steps }: { runs: GridRun[]; steps: { name: string; index: number }[] }) {
   const box = useRef<HTMLDivElement>(null);
@@ -106,10 +143,12 @@ function Cells({ runs, steps }: { runs: GridRun[]; steps: { name: string; index:
   // Where not all runs fit, start at the newest.
   useLayoutEffect(() => {
     const newest = box.current?.querySelector(".whole td:nth-last-child(4)");
-    if (box.current && newest) box.current.scrollLeft = newest.getBoundingClientRect().right + 8 - box.current.getBoundingClientRect().right;
+    if (box.current && newest)
+      box.current.scrollLeft = newest.getBoundingClientRect().right + 8 - box.current.getBoundingClientRect().right;
   }, []);
   useLayoutEffect(() => {
-    if (focus.isAsked) box.current?.querySelector<HTMLElement>(`[data-row="${focus.row}"] [data-column="${column}"]`)?.focus();
+    if (focus.isAsked)
+      box.current?.querySelector<HTMLElement>(`[data-row="${focus.row}"] [data-column="${column}"]`)?.focus();
   }, [focus]);
 
   const move = (event: KeyboardEvent) => {
@@ -126,8 +165,19 @@ function Cells({ runs, steps }: { runs: GridRun[]; steps: { name: string; index:
   };
   return (
     <figure class="run-grid">
-      <div ref={box} style={{ maxHeight: `${headHeight + (rowsInView + 1) * rowHeight}px` }} onScroll={(event) => setTopRow(Math.floor(event.currentTarget.scrollTop / rowHeight))}>
-        <table aria-label="Runs by steps" aria-rowcount={steps.length + 2} style={{ "--runs": runs.length }} onKeyDown={move} onPointerOver={describe} onFocusIn={describe}>
+      <div
+        ref={box}
+        style={{ maxHeight: `${headHeight + (rowsInView + 1) * rowHeight}px` }}
+        onScroll={(event) => setTopRow(Math.floor(event.currentTarget.scrollTop / rowHeight))}
+      >
+        <table
+          aria-label="Runs by steps"
+          aria-rowcount={steps.length + 2}
+          style={{ "--runs": runs.length }}
+          onKeyDown={move}
+          onPointerOver={describe}
+          onFocusIn={describe}
+        >
           <thead>
             <tr aria-rowindex={1} class="titles">
               <th scope="col">Step</th>
@@ -142,9 +192,21 @@ function Cells({ runs, steps }: { runs: GridRun[]; steps: { name: string; index:
             </tr>
             <Row runs={runs} times={times} place={0} tabColumn={tabRow === 0 ? column : undefined} />
           </thead>
-          <tbody style={{ paddingTop: `${first * rowHeight}px`, paddingBottom: `${(steps.length - first - shown.length) * rowHeight}px` }}>
+          <tbody
+            style={{
+              paddingTop: `${first * rowHeight}px`,
+              paddingBottom: `${(steps.length - first - shown.length) * rowHeight}px`,
+            }}
+          >
             {shown.map((step, at) => (
-              <Row key={step.name} runs={runs} times={times} step={step} place={first + at + 1} tabColumn={tabRow === first + at + 1 ? column : undefined} />
+              <Row
+                key={step.name}
+                runs={runs}
+                times={times}
+                step={step}
+                place={first + at + 1}
+                tabColumn={tabRow === first + at + 1 ? column : undefined}
+              />
             ))}
           </tbody>
         </table>
@@ -160,18 +222,38 @@ export function RunGrid({ runs, stepNames }: { runs: GridRun[]; stepNames: strin
   const [isFailedOnly, setFailedOnly] = useState(false);
   const oldestFirst = useMemo(() => [...runs].reverse(), [runs]);
   const steps = useMemo(
-    () => stepNames.map((name, index) => ({ name, index })).filter(({ name, index }) => name.toLowerCase().includes(wanted.toLowerCase()) && (!isFailedOnly || runs.some((run) => run.step_states[index] === failedDigit))),
+    () =>
+      stepNames
+        .map((name, index) => ({ name, index }))
+        .filter(
+          ({ name, index }) =>
+            name.toLowerCase().includes(wanted.toLowerCase()) &&
+            (!isFailedOnly || runs.some((run) => run.step_states[index] === failedDigit)),
+        ),
     [runs, stepNames, wanted, isFailedOnly],
   );
-  const states = useMemo(() => taskStates.filter((_, at) => runs.some((run) => run.step_states.includes(String(at + 1)))), [runs]);
+  const states = useMemo(
+    () => taskStates.filter((_, at) => runs.some((run) => run.step_states.includes(String(at + 1)))),
+    [runs],
+  );
   return (
     <>
       <div class="filters" hidden={stepNames.length === 0}>
         {stepNames.length >= filterFrom && (
           <>
-            <input aria-label="Filter steps" placeholder="Filter steps" value={wanted} onInput={(event) => setWanted(event.currentTarget.value)} />
+            <input
+              aria-label="Filter steps"
+              placeholder="Filter steps"
+              value={wanted}
+              onInput={(event) => setWanted(event.currentTarget.value)}
+            />
             <label class="check">
-              <input type="checkbox" checked={isFailedOnly} onChange={(event) => setFailedOnly(event.currentTarget.checked)} /> Only steps with failures
+              <input
+                type="checkbox"
+                checked={isFailedOnly}
+                onChange={(event) => setFailedOnly(event.currentTarget.checked)}
+              />{" "}
+              Only steps with failures
             </label>
           </>
         )}

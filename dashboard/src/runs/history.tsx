@@ -29,7 +29,10 @@ export const gridRunOf = (run: DefinitionRun): GridRun => ({
   step_durations_ms: run.step_durations_ms,
 });
 
-const shortParameters = ({ plan: { spec } }: { plan: Plan }) => [shortArguments(spec.arguments), ...(spec.large_arguments ?? []).map(({ name }) => `${name}=…`)].filter(Boolean).join(", ");
+const shortParameters = ({ plan: { spec } }: { plan: Plan }) =>
+  [shortArguments(spec.arguments), ...(spec.large_arguments ?? []).map(({ name }) => `${name}=…`)]
+    .filter(Boolean)
+    .join(", ");
 
 function RunName({ id }: { id: string }) {
   const parameters = useSummary(`/plans/${id}`, shortParameters) ?? "…";
@@ -46,7 +49,12 @@ function RunName({ id }: { id: string }) {
 const columns: Column<DefinitionRun>[] = [
   { name: "Run", width: "minmax(20rem, 4fr)", cell: (one) => <RunName id={one.plan_id} /> },
   { name: "State", width: "6.5rem", cell: (one) => <State state={one.state} /> },
-  { name: "Duration", width: "6rem", cell: (one) => <Span from={one.created_at} to={one.finished_at} />, isExtra: true },
+  {
+    name: "Duration",
+    width: "6rem",
+    cell: (one) => <Span from={one.created_at} to={one.finished_at} />,
+    isExtra: true,
+  },
   { name: "Started", width: "15rem", cell: (one) => <Time at={one.created_at} />, isExtra: true },
   { name: "Version", width: "5rem", cell: (one) => one.version, isNumber: true, isExtra: true },
   { name: "By", width: "minmax(6rem, 1fr)", cell: (one) => one.created_by, isExtra: true },
@@ -57,7 +65,9 @@ export function DefinitionRuns({ name, schedule }: { name: string; schedule?: st
   const [fields, change] = useFields();
   const [again, setAgain] = useState<string>();
   const before = fields.get("before");
-  const { data, problem } = useQuery<ListDefinitionRunsResponse>(`/${definitionPath(name)}/runs${queryOf({ with_steps: true, limit: pageRuns, before_id: before, schedule })}`);
+  const { data, problem } = useQuery<ListDefinitionRunsResponse>(
+    `/${definitionPath(name)}/runs${queryOf({ with_steps: true, limit: pageRuns, before_id: before, schedule })}`,
+  );
   const runs = useMemo(() => data?.runs.map(gridRunOf) ?? [], [data]);
   const close = () => setAgain(undefined);
   const runAgain: Column<DefinitionRun> = {
@@ -91,7 +101,16 @@ export function DefinitionRuns({ name, schedule }: { name: string; schedule?: st
       {data && runs.length > 0 && (
         <>
           <RunGrid runs={runs} stepNames={data.step_names} />
-          {!schedule && <Table label="Runs" columns={may("RunDefinition") ? [...columns, runAgain] : columns} rows={data.runs} keyOf={(one) => one.plan_id} height="24rem" empty="" />}
+          {!schedule && (
+            <Table
+              label="Runs"
+              columns={may("RunDefinition") ? [...columns, runAgain] : columns}
+              rows={data.runs}
+              keyOf={(one) => one.plan_id}
+              height="24rem"
+              empty=""
+            />
+          )}
         </>
       )}
       <Dialog title="Run again" isOpen={again !== undefined} onClose={close}>

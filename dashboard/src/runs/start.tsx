@@ -12,11 +12,24 @@ import { Missing } from "../parts/page";
 import { argumentsOf, editsOf, ParameterFields, type Edits } from "./parameters";
 
 /** `given` are the arguments of an earlier run, which take the place of the defaults. */
-export function StartForm({ name, version, given, close }: { name: string; version: number; given?: JsonText; close: () => void }) {
+export function StartForm({
+  name,
+  version,
+  given,
+  close,
+}: {
+  name: string;
+  version: number;
+  given?: JsonText;
+  close: () => void;
+}) {
   const [, go] = useLocation();
   const [chosen, setChosen] = useState(version);
   const [typed, setTyped] = useState<Edits>(new Map());
-  const { data, problem } = useQuery<GetDefinitionResponse>(`/${definitionPath(name)}${queryOf({ version: chosen })}`, false);
+  const { data, problem } = useQuery<GetDefinitionResponse>(
+    `/${definitionPath(name)}${queryOf({ version: chosen })}`,
+    false,
+  );
   if (!data)
     return (
       <div class="form">
@@ -56,5 +69,12 @@ export function StartForm({ name, version, given, close }: { name: string; versi
 export function RunAgainForm({ name, planId, close }: { name: string; planId: string; close: () => void }) {
   const { data, problem } = useQuery<{ plan: Plan }>(`/plans/${planId}?with_parameters=true`, false);
   if (!data) return <Missing problem={problem} />;
-  return <StartForm name={name} version={data.plan.spec.definition_version ?? 0} given={data.plan.spec.arguments} close={close} />;
+  return (
+    <StartForm
+      name={name}
+      version={data.plan.spec.definition_version ?? 0}
+      given={data.plan.spec.arguments}
+      close={close}
+    />
+  );
 }

@@ -3,7 +3,8 @@
 import { checkJson, editableJson, type JsonText, membersOf, withMembers } from "../api/json";
 import { type TaskDraft, taskDraftOf, taskSpecOf } from "../task/draft";
 
-export type ScheduleDraft = TaskDraft & Record<"name" | "timing" | "cron" | "zone" | "interval" | "overlap" | "work" | "definition" | "parameters", string>;
+export type ScheduleDraft = TaskDraft &
+  Record<"name" | "timing" | "cron" | "zone" | "interval" | "overlap" | "work" | "definition" | "parameters", string>;
 
 const unitsMs: Record<string, number> = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000, ms: 1 };
 
@@ -15,11 +16,13 @@ function intervalText(ms: number): string {
 function intervalMs(text: string): number {
   const [, amount, unit] = text.trim().match(/^(\d+) ?(ms|[smhd])$/) ?? [];
   const ms = Number(amount) * unitsMs[unit];
-  if (!Number.isSafeInteger(ms) || ms < 1_000) throw new Error("Interval: enter a whole number with a unit, such as 30s, 90m, 6h or 1d. The minimum is 1s.");
+  if (!Number.isSafeInteger(ms) || ms < 1_000)
+    throw new Error("Interval: enter a whole number with a unit, such as 30s, 90m, 6h or 1d. The minimum is 1s.");
   return ms;
 }
 
-const memberOf = (object: JsonText | undefined, name: string): JsonText | undefined => new Map(membersOf(object ?? "{}")).get(name);
+const memberOf = (object: JsonText | undefined, name: string): JsonText | undefined =>
+  new Map(membersOf(object ?? "{}")).get(name);
 
 export function scheduleDraftOf(spec: JsonText): ScheduleDraft {
   const { name = "", cron = [], time_zone = "", every_ms, overlap = "skip", definition, plan } = JSON.parse(spec);
@@ -44,7 +47,9 @@ function definitionCallOf(draft: ScheduleDraft, before: ScheduleDraft, call: Jso
     const values = checkJson("Parameters", draft.parameters.trim() || "{}");
     if (!values.startsWith("{")) throw new Error('Parameters: enter a JSON object, such as {"region": "eu"}.');
     // A spelling such as "007" stands for the earlier value of its parameter.
-    const spellings = Object.entries(JSON.parse(call).number_spellings ?? {}).filter(([name]) => memberOf(values, name) === memberOf(before.parameters, name));
+    const spellings = Object.entries(JSON.parse(call).number_spellings ?? {}).filter(
+      ([name]) => memberOf(values, name) === memberOf(before.parameters, name),
+    );
     changes.arguments = values;
     changes.number_spellings = JSON.stringify(Object.fromEntries(spellings));
   }
@@ -52,9 +57,18 @@ function definitionCallOf(draft: ScheduleDraft, before: ScheduleDraft, call: Jso
 }
 
 function timingOf(draft: ScheduleDraft, before: ScheduleDraft): Record<string, JsonText | undefined> {
-  if (draft.timing === "interval") return { every_ms: String(intervalMs(draft.interval)), ...(before.timing === "cron" && { cron: undefined, time_zone: undefined }) };
+  if (draft.timing === "interval")
+    return {
+      every_ms: String(intervalMs(draft.interval)),
+      ...(before.timing === "cron" && { cron: undefined, time_zone: undefined }),
+    };
   const lines = draft.cron.split("\n").filter((line) => line.trim());
-  return { cron: JSON.stringify(lines), time_zone: JSON.stringify(draft.zone.trim()), every_ms: undefined, offset_ms: undefined };
+  return {
+    cron: JSON.stringify(lines),
+    time_zone: JSON.stringify(draft.zone.trim()),
+    every_ms: undefined,
+    offset_ms: undefined,
+  };
 }
 
 /** `spec` with the fields that were edited. Throws an error that names an invalid field. */
@@ -62,7 +76,10 @@ export function scheduleSpecOf(draft: ScheduleDraft, spec: JsonText): JsonText {
   const before = scheduleDraftOf(spec);
   const changes = timingOf(draft, before);
   const { offset_ms } = JSON.parse(spec);
-  if (offset_ms >= Number(changes.every_ms)) throw new Error(`Interval: enter more than the schedule's offset of ${intervalText(offset_ms)}, or change the offset with hivectl schedule update --offset.`);
+  if (offset_ms >= Number(changes.every_ms))
+    throw new Error(
+      `Interval: enter more than the schedule's offset of ${intervalText(offset_ms)}, or change the offset with hivectl schedule update --offset.`,
+    );
   if (draft.name !== before.name) changes.name = JSON.stringify(draft.name.trim());
   if (draft.overlap !== before.overlap) changes.overlap = JSON.stringify(draft.overlap);
   if (draft.work === "task") changes.task = taskSpecOf(draft, memberOf(spec, "task"));

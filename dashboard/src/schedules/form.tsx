@@ -36,18 +36,39 @@ function TimingFields({ bind }: { bind: Bind }) {
   return (
     <>
       <div class="fields">
-        <ChoiceField label="Repeats" choices={{ cron: "By cron expression", interval: "At an interval" }} {...bind("timing")} />
-        {isCron && <TextField label="Time zone" placeholder="UTC" suggestions={Intl.supportedValuesOf("timeZone")} {...bind("zone")} />}
+        <ChoiceField
+          label="Repeats"
+          choices={{ cron: "By cron expression", interval: "At an interval" }}
+          {...bind("timing")}
+        />
+        {isCron && (
+          <TextField
+            label="Time zone"
+            placeholder="UTC"
+            suggestions={Intl.supportedValuesOf("timeZone")}
+            {...bind("zone")}
+          />
+        )}
         {!isCron && <TextField label="Interval" required placeholder="10m" {...bind("interval")} />}
       </div>
-      {isCron && <TextField label="Cron expressions, one per line" required rows={2} placeholder="30 2 * * MON-FRI" {...bind("cron")} />}
+      {isCron && (
+        <TextField
+          label="Cron expressions, one per line"
+          required
+          rows={2}
+          placeholder="30 2 * * MON-FRI"
+          {...bind("cron")}
+        />
+      )}
       <ChoiceField label="If an earlier run is still active" choices={overlaps} {...bind("overlap")} />
     </>
   );
 }
 
 function DefinitionFields({ bind }: { bind: Bind }) {
-  const definitions = useQuery<ListDefinitionsResponse>(may("ListDefinitions") ? "/definitions?limit=1000" : null, false).data?.definitions ?? [];
+  const definitions =
+    useQuery<ListDefinitionsResponse>(may("ListDefinitions") ? "/definitions?limit=1000" : null, false).data
+      ?.definitions ?? [];
   return (
     <>
       <TextField label="Definition" required suggestions={definitions.map((one) => one.name)} {...bind("definition")} />
@@ -61,12 +82,22 @@ function explainConflict(failure: unknown): never {
   throw new Error("The schedule has changed since you opened this form. Go back and edit it again.");
 }
 
-function ScheduleForm({ stored, close, onSaved }: { stored?: Stored; close: () => void; onSaved: (name: string) => void }) {
+function ScheduleForm({
+  stored,
+  close,
+  onSaved,
+}: {
+  stored?: Stored;
+  close: () => void;
+  onSaved: (name: string) => void;
+}) {
   const spec = stored?.spec ?? "{}";
   const [initial] = useState(() => scheduleDraftOf(spec));
   const [draft, bind] = useTexts(initial);
   const submit = async (key: string) => {
-    const body = withJson(stored ? { expected_revision: stored.revision } : { is_new: true }, { spec: scheduleSpecOf(draft, spec) });
+    const body = withJson(stored ? { expected_revision: stored.revision } : { is_new: true }, {
+      spec: scheduleSpecOf(draft, spec),
+    });
     const { notes } = await postOnce<SetScheduleResponse>("/schedules", body, key).catch(explainConflict);
     tell(stored ? "Schedule saved" : "Schedule created");
     for (const note of notes) tell(`Warning: ${note}`, true);
@@ -75,14 +106,31 @@ function ScheduleForm({ stored, close, onSaved }: { stored?: Stored; close: () =
   };
   return (
     <Form label={stored ? "Save" : "Create"} onSubmit={submit} buttons={<Back onClick={close} />}>
-      {stored?.applySet && <p class="why">This schedule is declared in code or in a file ({stored.applySet}). Change it there too, or the next deployment may undo your edit.</p>}
+      {stored?.applySet && (
+        <p class="why">
+          This schedule is declared in code or in a file ({stored.applySet}). Change it there too, or the next
+          deployment may undo your edit.
+        </p>
+      )}
       {!stored && <TextField label="Name" required {...bind("name")} />}
       <TimingFields bind={bind} />
-      {!stored && <ChoiceField label="Each run starts" choices={{ task: "A task", definition: "A stored definition" }} {...bind("work")} />}
+      {!stored && (
+        <ChoiceField
+          label="Each run starts"
+          choices={{ task: "A task", definition: "A stored definition" }}
+          {...bind("work")}
+        />
+      )}
       {draft.work === "task" && <TaskFields bind={bind} />}
       {draft.work === "definition" && <DefinitionFields bind={bind} />}
-      {stored && <p class="quiet">{draft.work === "plan" ? "The plan and all" : "All"} other settings stay as they are.</p>}
-      {!stored && draft.work === "task" && <p class="quiet">Options in the function's code, such as its queue, retries and limits, do not apply to these runs.</p>}
+      {stored && (
+        <p class="quiet">{draft.work === "plan" ? "The plan and all" : "All"} other settings stay as they are.</p>
+      )}
+      {!stored && draft.work === "task" && (
+        <p class="quiet">
+          Options in the function's code, such as its queue, retries and limits, do not apply to these runs.
+        </p>
+      )}
     </Form>
   );
 }

@@ -14,7 +14,13 @@ export function SearchBox() {
   }, [asked, path]);
   useEffect(() => {
     const jump = (event: KeyboardEvent) => {
-      if (event.key !== "/" || event.ctrlKey || event.metaKey || (event.target as Element).closest("input, textarea, select, dialog")) return;
+      if (
+        event.key !== "/" ||
+        event.ctrlKey ||
+        event.metaKey ||
+        (event.target as Element).closest("input, textarea, select, dialog")
+      )
+        return;
       event.preventDefault();
       input.current?.focus();
       input.current?.select();
@@ -29,7 +35,16 @@ export function SearchBox() {
   };
   return (
     <form class="search" onSubmit={submit}>
-      <input ref={input} type="search" aria-label="Global search" aria-keyshortcuts="/" placeholder="Search" title="An id, part of a name, argument or label value, or key=value" enterKeyHint="search" autocomplete="off" />
+      <input
+        ref={input}
+        type="search"
+        aria-label="Global search"
+        aria-keyshortcuts="/"
+        placeholder="Search"
+        title="An id, part of a name, argument or label value, or key=value"
+        enterKeyHint="search"
+        autocomplete="off"
+      />
     </form>
   );
 }

@@ -26,15 +26,23 @@ export function tasksByType(text: string, wanted: number): ReadPage<Task> {
     const types = (await readTypes(signal)).filter((type) => type.toLowerCase().includes(text.toLowerCase()));
     const closest = types.sort((left, right) => left.length - right.length).slice(0, typesMax);
     const items: Task[] = [];
-    for (const type of closest) items.push(...(await scan(taskPages({ type, newest_first: true, limit: wanted }), wanted, signal)).items);
+    for (const type of closest)
+      items.push(...(await scan(taskPages({ type, newest_first: true, limit: wanted }), wanted, signal)).items);
     return { items: items.sort((left, right) => (left.id < right.id ? 1 : -1)) };
   };
 }
 
-const wordsOf = (text: string): string[] => text.toLowerCase().replaceAll('"', "").split(/[\s(),…]+/).filter(Boolean);
+const wordsOf = (text: string): string[] =>
+  text
+    .toLowerCase()
+    .replaceAll('"', "")
+    .split(/[\s(),…]+/)
+    .filter(Boolean);
 
 function hasWords({ spec }: Task, words: string[]): boolean {
-  const call = `${spec.type} ${shortArguments(spec.payload)} ${spec.payload?.replaceAll('":', "=") ?? ""}`.toLowerCase().replaceAll('"', "");
+  const call = `${spec.type} ${shortArguments(spec.payload)} ${spec.payload?.replaceAll('":', "=") ?? ""}`
+    .toLowerCase()
+    .replaceAll('"', "");
   // JSON doubles each backslash.
   return words.every((word) => call.includes(word) || call.includes(word.replaceAll("\\", "\\\\")));
 }
@@ -49,16 +57,30 @@ export interface ArgumentSearch {
 }
 
 /** Compares the next 2,000 tasks or 2 MiB with the words of `text`, newest first. */
-export async function searchArguments(text: string, before: ArgumentSearch | undefined, signal: AbortSignal): Promise<ArgumentSearch> {
+export async function searchArguments(
+  text: string,
+  before: ArgumentSearch | undefined,
+  signal: AbortSignal,
+): Promise<ArgumentSearch> {
   const words = wordsOf(text);
   if (words.length === 0) return { items: [], searched: 0 };
   const hasType = /[\s(]/.test(text);
-  let found = before ?? { items: [], searched: 0, type: hasType ? (await readTypes(signal)).find((type) => type === text.split(/[\s(]/)[0]) : undefined };
+  let found = before ?? {
+    items: [],
+    searched: 0,
+    type: hasType ? (await readTypes(signal)).find((type) => type === text.split(/[\s(]/)[0]) : undefined,
+  };
   const read = taskPages({ type: found.type, newest_first: true, with_payload: true, limit: pageTasks });
-  const isFoundByName = ({ spec }: Task) => [spec.type, spec.title].some((name) => name?.toLowerCase().includes(text.toLowerCase()));
+  const isFoundByName = ({ spec }: Task) =>
+    [spec.type, spec.title].some((name) => name?.toLowerCase().includes(text.toLowerCase()));
   for (let pages = 0; pages < pagesPerRound; ++pages) {
     const { items, next } = await read(found.next, signal);
-    found = { ...found, next, searched: found.searched + items.length, items: [...found.items, ...items.filter((task) => !isFoundByName(task) && hasWords(task, words))] };
+    found = {
+      ...found,
+      next,
+      searched: found.searched + items.length,
+      items: [...found.items, ...items.filter((task) => !isFoundByName(task) && hasWords(task, words))],
+    };
     if (!next) break;
   }
   return found;

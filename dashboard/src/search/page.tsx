@@ -35,11 +35,19 @@ interface Match {
 }
 
 /** Pages of a list that the node cannot filter. `cursor` names its parameter, which the response has with "next_" in front. */
-function listPages<Item>(operation: string, list: string, cursor: string, toMatch: (item: Item) => Match | false): ReadPage<Match> {
+function listPages<Item>(
+  operation: string,
+  list: string,
+  cursor: string,
+  toMatch: (item: Item) => Match | false,
+): ReadPage<Match> {
   return async (next, signal) => {
     if (!may(operation)) return { items: [] };
     const page = await get<Record<string, unknown>>(`/${list}${queryOf({ limit: 1_000, [cursor]: next })}`, signal);
-    return { items: (page[list] as Item[]).flatMap((item) => toMatch(item) || []), next: page[`next_${cursor}`] as string | undefined };
+    return {
+      items: (page[list] as Item[]).flatMap((item) => toMatch(item) || []),
+      next: page[`next_${cursor}`] as string | undefined,
+    };
   };
 }
 
@@ -50,33 +58,152 @@ function mapPages<Item>(read: ReadPage<Item>, toMatch: (item: Item) => Match | f
   };
 }
 
-const taskMatch = (task: Task): Match => ({ name: <TaskName task={task} prefersStep />, href: taskPath(task), state: shownState(task), note: [!isNamedByCall(task) && task.spec.type, pairs(task.spec.labels)].filter(Boolean).join(" · "), at: task.status.created_at });
-const planMatch = (plan: Plan): Match => ({ name: plan.spec.name || plan.id, href: `plans/${plan.id}`, state: plan.status.state, at: plan.status.created_at });
+const taskMatch = (task: Task): Match => ({
+  name: <TaskName task={task} prefersStep />,
+  href: taskPath(task),
+  state: shownState(task),
+  note: [!isNamedByCall(task) && task.spec.type, pairs(task.spec.labels)].filter(Boolean).join(" · "),
+  at: task.status.created_at,
+});
+const planMatch = (plan: Plan): Match => ({
+  name: plan.spec.name || plan.id,
+  href: `plans/${plan.id}`,
+  state: plan.status.state,
+  at: plan.status.created_at,
+});
 
 /** What is searched, in the order of the results. `all` is the list that has every match. */
 function sourcesOf(text: string): { title: string; read: ReadPage<Match>; all: string }[] {
   const has = (name = "") => name.toLowerCase().includes(text.toLowerCase());
   const labels = labelsOf(text);
-  const hasLabels = ({ spec }: Worker) => (labels.length > 0 ? labels.every((label) => Object.entries(spec.labels).some((pair) => pair.join("=") === label)) : Object.values(spec.labels).some(has));
+  const hasLabels = ({ spec }: Worker) =>
+    labels.length > 0
+      ? labels.every((label) => Object.entries(spec.labels).some((pair) => pair.join("=") === label))
+      : Object.values(spec.labels).some(has);
   // The task list filters by whole labels, so "Show all" leads to the label that the newest match has.
-  const labelMatch = (task: Task): Match => ({ ...taskMatch(task), all: `tasks${queryOf({ label: labels[0] ?? Object.entries(task.spec.labels).find(([, value]) => has(value))?.join("=") })}` });
+  const labelMatch = (task: Task): Match => ({
+    ...taskMatch(task),
+    all: `tasks${queryOf({
+      label:
+        labels[0] ??
+        Object.entries(task.spec.labels)
+          .find(([, value]) => has(value))
+          ?.join("="),
+    })}`,
+  });
   const newest = { newest_first: true, limit: shownMax + 1 };
   return [
-    { title: "Definitions", all: "definitions", read: listPages<Definition>("ListDefinitions", "definitions", "after_name", ({ name, description }) => has(name) && { name, href: definitionPath(name), note: description }) },
-    { title: "Schedules", all: "schedules", read: listPages<Schedule>("ListSchedules", "schedules", "after_name", ({ spec }) => has(spec.name) && { name: spec.name, href: schedulePath(spec.name) }) },
-    { title: "Workers", all: "workers", read: listPages<Worker>("ListWorkers", "workers", "after_id", (one) => (has(one.spec.name) || hasLabels(one)) && { name: one.spec.name, href: `workers?open=${one.id}`, state: one.state, note: pairs(one.spec.labels) }) },
-    { title: "Queues", all: "queues", read: listPages<QueueView>("ListQueues", "queues", "after_name", ({ queue: { name } }) => has(name) && { name, href: `tasks${queryOf({ queue: name })}` }) },
-    { title: "Limits", all: "queues", read: listPages<LimitView>("ListLimits", "limits", "after_name", ({ limit: { name } }) => has(name) && { name, href: `limits/${encodeURIComponent(name)}` }) },
-    { title: "Plans", all: `plans${queryOf({ name_contains: text })}`, read: mapPages(planPages({ name_contains: text, limit: shownMax + 1 }), planMatch) },
-    { title: "Tasks and plans by label", all: "tasks", read: mapPages(taskPages({ ...newest, ...(labels.length > 0 ? { label: labels } : { label_contains: text }) }), labelMatch) },
+    {
+      title: "Definitions",
+      all: "definitions",
+      read: listPages<Definition>(
+        "ListDefinitions",
+        "definitions",
+        "after_name",
+        ({ name, description }) => has(name) && { name, href: definitionPath(name), note: description },
+      ),
+    },
+    {
+      title: "Schedules",
+      all: "schedules",
+      read: listPages<Schedule>(
+        "ListSchedules",
+        "schedules",
+        "after_name",
+        ({ spec }) => has(spec.name) && { name: spec.name, href: schedulePath(spec.name) },
+      ),
+    },
+    {
+      title: "Workers",
+      all: "workers",
+      read: listPages<Worker>(
+        "ListWorkers",
+        "workers",
+        "after_id",
+        (one) =>
+          (has(one.spec.name) || hasLabels(one)) && {
+            name: one.spec.name,
+            href: `workers?open=${one.id}`,
+            state: one.state,
+            note: pairs(one.spec.labels),
+          },
+      ),
+    },
+    {
+      title: "Queues",
+      all: "queues",
+      read: listPages<QueueView>(
+        "ListQueues",
+        "queues",
+        "after_name",
+        ({ queue: { name } }) => has(name) && { name, href: `tasks${queryOf({ queue: name })}` },
+      ),
+    },
+    {
+      title: "Limits",
+      all: "queues",
+      read: listPages<LimitView>(
+        "ListLimits",
+        "limits",
+        "after_name",
+        ({ limit: { name } }) => has(name) && { name, href: `limits/${encodeURIComponent(name)}` },
+      ),
+    },
+    {
+      title: "Plans",
+      all: `plans${queryOf({ name_contains: text })}`,
+      read: mapPages(planPages({ name_contains: text, limit: shownMax + 1 }), planMatch),
+    },
+    {
+      title: "Tasks and plans by label",
+      all: "tasks",
+      read: mapPages(
+        taskPages({ ...newest, ...(labels.length > 0 ? { label: labels } : { label_contains: text }) }),
+        labelMatch,
+      ),
+    },
     // A plan's own task usually has the plan's name as its title, and is then listed under Plans. These pages are larger, to get past such tasks.
-    { title: "Tasks", all: `tasks${queryOf({ title_contains: text })}`, read: mapPages(taskPages({ ...newest, limit: 200, title_contains: text }), (task) => !task.status.is_plan_parent && taskMatch(task)) },
-    { title: "Tasks by function or type", all: "tasks", read: mapPages(tasksByType(text, shownMax + 1), (task) => !task.status.is_plan_parent && !has(task.spec.title) && !has(task.step_name) && { ...taskMatch(task), all: `tasks${queryOf({ type: task.spec.type })}` }) },
-    { title: "Tasks by error", all: `tasks${queryOf({ error_contains: text })}`, read: mapPages(taskPages({ ...newest, error_contains: text }), (task) => ({ ...taskMatch(task), note: lastErrorOf(task) })) },
+    {
+      title: "Tasks",
+      all: `tasks${queryOf({ title_contains: text })}`,
+      read: mapPages(
+        taskPages({ ...newest, limit: 200, title_contains: text }),
+        (task) => !task.status.is_plan_parent && taskMatch(task),
+      ),
+    },
+    {
+      title: "Tasks by function or type",
+      all: "tasks",
+      read: mapPages(
+        tasksByType(text, shownMax + 1),
+        (task) =>
+          !task.status.is_plan_parent &&
+          !has(task.spec.title) &&
+          !has(task.step_name) && { ...taskMatch(task), all: `tasks${queryOf({ type: task.spec.type })}` },
+      ),
+    },
+    {
+      title: "Tasks by error",
+      all: `tasks${queryOf({ error_contains: text })}`,
+      read: mapPages(taskPages({ ...newest, error_contains: text }), (task) => ({
+        ...taskMatch(task),
+        note: lastErrorOf(task),
+      })),
+    },
   ];
 }
 
-function Matches({ title, all, found, most = shownMax }: { title: string; all?: string; found: Scan<Match>; most?: number }) {
+function Matches({
+  title,
+  all,
+  found,
+  most = shownMax,
+}: {
+  title: string;
+  all?: string;
+  found: Scan<Match>;
+  most?: number;
+}) {
   if (found.items.length === 0 && !found.problem) return null;
   return (
     <section aria-label={title}>
@@ -100,7 +227,8 @@ function Matches({ title, all, found, most = shownMax }: { title: string; all?: 
 
 const hint: ComponentChildren = (
   <p class="quiet">
-    Search for an id, for part of a name, title, function, argument, error or label value, or for whole labels, such as <code>team=shop env=prod</code>.
+    Search for an id, for part of a name, title, function, argument, error or label value, or for whole labels, such as{" "}
+    <code>team=shop env=prod</code>.
   </p>
 );
 
@@ -156,7 +284,15 @@ export function SearchPage() {
   const id = idOf(text);
   return (
     <Page title={text ? `Results for “${text}”` : "Search"} name={text || "Search"}>
-      {!text ? hint : !caller.value ? <Missing /> : id ? <ById key={text} id={id} text={text} /> : <Results key={text} text={text} />}
+      {!text ? (
+        hint
+      ) : !caller.value ? (
+        <Missing />
+      ) : id ? (
+        <ById key={text} id={id} text={text} />
+      ) : (
+        <Results key={text} text={text} />
+      )}
     </Page>
   );
 }

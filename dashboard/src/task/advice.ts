@@ -12,9 +12,13 @@ const rewrites: [RegExp, string][] = [
   [/^To try the step at once, run hivectl task retry task-\w{13}\.$/, ""],
   [/with hivectl task move task-\w{13} --to-version VERSION\.$/, "to another version."],
   [/through hivectl task move task-\w{13} --to-version VERSION\.$/, "if you move it."],
-  [/(Resume it|Release it|Release them) with hivectl (?:queue resume|hold release) .*$/, "$1 on the page “Queues and limits”."],
+  [
+    /(Resume it|Release it|Release them) with hivectl (?:queue resume|hold release) .*$/,
+    "$1 on the page “Queues and limits”.",
+  ],
   [/hivectl cluster status (shows the members that are down)/, "The Cluster page $1"],
 ];
 
 /** A sentence of an explanation without the commands that the dashboard replaces. Empty if nothing else is left. */
-export const withoutCommands = (sentence: string): string => rewrites.reduce((text, [pattern, replacement]) => text.replace(pattern, replacement), sentence);
+export const withoutCommands = (sentence: string): string =>
+  rewrites.reduce((text, [pattern, replacement]) => text.replace(pattern, replacement), sentence);

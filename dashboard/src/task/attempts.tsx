@@ -27,30 +27,70 @@ export function Attempts({ task }: { task: Task }) {
   const past = status.past_attempts ?? [];
   const isWaiting = status.state === "queued" || status.state === "scheduled" || status.state === "blocked";
   // The node does not list an attempt that ended in a suspension, but the status still has its times.
-  const suspension = status.reason === "suspended" && status.state === "blocked" && { ended_at: status.journal?.suspended_at ?? status.updated_at };
-  const current: PastAttempt = isWaiting && !suspension
-    ? { attempt: status.attempt + 1, queued_at: status.state === "queued" ? status.queued_at : undefined }
-    : { attempt: status.attempt, worker_id: status.worker_id, worker_version: status.worker_version, queued_at: status.queued_at, leased_at: status.leased_at, started_at: status.started_at, ended_at: status.finished_at, reason: status.reason, text: status.reason_text, usage: status.usage, ...suspension };
-  const end = isFinal(status.state) ? Date.parse(status.finished_at ?? status.created_at) : current.ended_at ? Date.parse(current.ended_at) : now.value;
+  const suspension = status.reason === "suspended" &&
+    status.state === "blocked" && { ended_at: status.journal?.suspended_at ?? status.updated_at };
+  const current: PastAttempt =
+    isWaiting && !suspension
+      ? { attempt: status.attempt + 1, queued_at: status.state === "queued" ? status.queued_at : undefined }
+      : {
+          attempt: status.attempt,
+          worker_id: status.worker_id,
+          worker_version: status.worker_version,
+          queued_at: status.queued_at,
+          leased_at: status.leased_at,
+          started_at: status.started_at,
+          ended_at: status.finished_at,
+          reason: status.reason,
+          text: status.reason_text,
+          usage: status.usage,
+          ...suspension,
+        };
+  const end = isFinal(status.state)
+    ? Date.parse(status.finished_at ?? status.created_at)
+    : current.ended_at
+      ? Date.parse(current.ended_at)
+      : now.value;
   const rows = [...past, ...(current.queued_at ? [current] : [])];
-  const first = Math.min(Date.parse(status.created_at), ...rows.flatMap((one) => (one.queued_at ? [Date.parse(one.queued_at)] : [])));
+  const first = Math.min(
+    Date.parse(status.created_at),
+    ...rows.flatMap((one) => (one.queued_at ? [Date.parse(one.queued_at)] : [])),
+  );
   const wakings = status.journal?.wakings ?? 0;
   const whole = Math.max(1, end - first);
   return (
     <>
       <Resources task={task} />
-      {rows.length === 0 && <p class="empty">{status.attempt === 0 ? "No attempt has been made." : "No attempt is running."}</p>}
-      {wakings > 0 && <p class="quiet">The function has resumed {plural(wakings, "time")}, each with a new attempt number. The journal shows its earlier work.</p>}
+      {rows.length === 0 && (
+        <p class="empty">{status.attempt === 0 ? "No attempt has been made." : "No attempt is running."}</p>
+      )}
+      {wakings > 0 && (
+        <p class="quiet">
+          The function has resumed {plural(wakings, "time")}, each with a new attempt number. The journal shows its
+          earlier work.
+        </p>
+      )}
       <ol class="attempts">
         {rows.map((one) => {
           const parts = stretches(one, one.ended_at ? Date.parse(one.ended_at) : end);
-          const text = parts.map((part) => `${{ queued: "waited", leased: "leased for", running: "ran" }[part.kind]} ${duration(part.to - part.from)}`).join(", ");
+          const text = parts
+            .map(
+              (part) =>
+                `${{ queued: "waited", leased: "leased for", running: "ran" }[part.kind]} ${duration(part.to - part.from)}`,
+            )
+            .join(", ");
           return (
             <li key={one.attempt}>
               <span>{one.attempt}</span>
               <div class="track" role="img" aria-label={text} title={text}>
                 {parts.map((part) => (
-                  <i key={part.kind} class={part.kind} style={{ left: `${(100 * (part.from - first)) / whole}%`, width: `max(2px, ${(100 * (part.to - part.from)) / whole}%)` }} />
+                  <i
+                    key={part.kind}
+                    class={part.kind}
+                    style={{
+                      left: `${(100 * (part.from - first)) / whole}%`,
+                      width: `max(2px, ${(100 * (part.to - part.from)) / whole}%)`,
+                    }}
+                  />
                 ))}
               </div>
               <p>

@@ -5,7 +5,13 @@ export type TaskDraft = Record<"type" | "payload" | "title" | "queue" | "priorit
 
 export function taskDraftOf(spec: JsonText = "{}"): TaskDraft {
   const { type = "", title = "", queue = "", priority } = JSON.parse(spec);
-  return { type, title, queue, priority: priority ? String(priority) : "", payload: editableJson(new Map(membersOf(spec)).get("payload")) };
+  return {
+    type,
+    title,
+    queue,
+    priority: priority ? String(priority) : "",
+    payload: editableJson(new Map(membersOf(spec)).get("payload")),
+  };
 }
 
 function priorityOf(text: string): JsonText {
@@ -22,6 +28,7 @@ export function taskSpecOf(draft: TaskDraft, spec: JsonText = "{}"): JsonText {
   }
   // The module belongs to the earlier function, and a worker would refuse the new one for it.
   if (draft.type.trim() !== before.type) changes.type_module = undefined;
-  if (draft.payload !== before.payload) changes.payload = draft.payload.trim() ? checkJson("Arguments", draft.payload) : undefined;
+  if (draft.payload !== before.payload)
+    changes.payload = draft.payload.trim() ? checkJson("Arguments", draft.payload) : undefined;
   return withMembers(spec, changes);
 }

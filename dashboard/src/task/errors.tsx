@@ -16,12 +16,16 @@ type Filter = Record<string, string>;
 function Group({ group, fields }: { group: ErrorGroup; fields: Filter }) {
   const { retrying = 0, recovered = 0 } = group;
   const failed = group.count - retrying - recovered;
-  const outcomes = Object.entries({ failed, "being retried": retrying, "completed after a retry": recovered }).filter(([, tasks]) => tasks > 0);
+  const outcomes = Object.entries({ failed, "being retried": retrying, "completed after a retry": recovered }).filter(
+    ([, tasks]) => tasks > 0,
+  );
   const all: Filter = { ...fields, error_group: group.id };
   // A purge must not take the tasks that have completed since.
   const { with_retried, ...onlyFailed } = all;
   // The count includes tasks that the button does not select: running, parked and sleeping ones.
-  const inBackoff = useQuery<TaskList>(retrying > 0 ? `/tasks${queryOf({ ...all, ...retryFilter, limit: 1 })}` : null).data;
+  const inBackoff = useQuery<TaskList>(
+    retrying > 0 ? `/tasks${queryOf({ ...all, ...retryFilter, limit: 1 })}` : null,
+  ).data;
   const canRunRetries = Boolean(inBackoff?.tasks.length || inBackoff?.next_page_token);
   return (
     <li>
@@ -39,10 +43,19 @@ function Group({ group, fields }: { group: ErrorGroup; fields: Filter }) {
           {words(group.reason)} · last seen <Ago at={group.last_at} /> · first seen <Ago at={group.first_at} />
         </p>
         <p class="actions">
-          <a href={`tasks${queryOf({ ...all, state: with_retried ? undefined : stateOfGroup(group) })}`}>Show {group.count === 1 ? "task" : `all ${count(group.count)}`}</a>
+          <a href={`tasks${queryOf({ ...all, state: with_retried ? undefined : stateOfGroup(group) })}`}>
+            Show {group.count === 1 ? "task" : `all ${count(group.count)}`}
+          </a>
           <TaskLink id={group.task_id}>Newest</TaskLink>
           {canRunRetries && <RunRetriesButton filter={all} />}
-          {failed > 0 && <BulkActions filter={onlyFailed} actions={["retry", "purge"]} isOne={failed === 1} what={`${plural(failed, failed < group.count ? "failed task" : "task")} with this error`} />}
+          {failed > 0 && (
+            <BulkActions
+              filter={onlyFailed}
+              actions={["retry", "purge"]}
+              isOne={failed === 1}
+              what={`${plural(failed, failed < group.count ? "failed task" : "task")} with this error`}
+            />
+          )}
         </p>
       </div>
     </li>
@@ -55,8 +68,18 @@ export function Errors({ fields, empty }: { fields: Filter; empty: string }) {
   const groups = data.error_groups ?? [];
   return (
     <>
-      {data.are_error_groups_partial && <p class="quiet">These groups cover the newest 100,000 {fields.with_retried ? "tasks" : "failed tasks"}.</p>}
-      {groups.length === 0 ? <p class="empty">{empty}</p> : <ul class="errors">{groups.map((one) => <Group key={one.id} group={one} fields={fields} />)}</ul>}
+      {data.are_error_groups_partial && (
+        <p class="quiet">These groups cover the newest 100,000 {fields.with_retried ? "tasks" : "failed tasks"}.</p>
+      )}
+      {groups.length === 0 ? (
+        <p class="empty">{empty}</p>
+      ) : (
+        <ul class="errors">
+          {groups.map((one) => (
+            <Group key={one.id} group={one} fields={fields} />
+          ))}
+        </ul>
+      )}
     </>
   );
 }

@@ -5,10 +5,12 @@ import { count } from "../parts/text";
 import { Ago } from "../parts/time";
 
 /** Whether a parked run waits for its next try. It keeps its parking during that try, until it gets past the bug. */
-const isPausing = ({ status }: Task) => (status.state === "scheduled" || status.reason === "suspended") && status.journal?.parking !== undefined;
+const isPausing = ({ status }: Task) =>
+  (status.state === "scheduled" || status.reason === "suspended") && status.journal?.parking !== undefined;
 
 /** Whether an attempt or a step has failed, and the task waits out its backoff. */
-export const isRetrying = (task: Task): boolean => (Boolean(task.status.is_retrying) || task.status.reason === "retry_backoff") && !isPausing(task);
+export const isRetrying = (task: Task): boolean =>
+  (Boolean(task.status.is_retrying) || task.status.reason === "retry_backoff") && !isPausing(task);
 
 /** The word that a task's state is shown with. */
 export function shownState(task: Task): string {
@@ -19,9 +21,19 @@ export function shownState(task: Task): string {
 /** The heading and the advice for a parked run. */
 function textsOf({ status }: Task): [string, string] {
   const cause = status.journal?.parking?.cause;
-  if (cause === "attempts") return ["Needs an operator", "The run has used up its attempts. Retry it to continue, or cancel it to let it clean up."];
-  if (cause === "step") return ["Parked by a failing step", "The step is retried, and the run continues by itself when it succeeds."];
-  return ["Parked by a bug", status.run?.version ? "Deploy fixed code as a new version, and move the run to it." : "The run continues by itself when you deploy fixed code."];
+  if (cause === "attempts")
+    return [
+      "Needs an operator",
+      "The run has used up its attempts. Retry it to continue, or cancel it to let it clean up.",
+    ];
+  if (cause === "step")
+    return ["Parked by a failing step", "The step is retried, and the run continues by itself when it succeeds."];
+  return [
+    "Parked by a bug",
+    status.run?.version
+      ? "Deploy fixed code as a new version, and move the run to it."
+      : "The run continues by itself when you deploy fixed code.",
+  ];
 }
 
 function NextTry({ task }: { task: Task }) {
@@ -40,7 +52,16 @@ export function Parking({ task, onChange }: { task: Task; onChange: () => void }
     <section class="details parking" aria-label="Parking">
       <h2>
         {heading}
-        {isPausing(task) && <Action isMain label="Retry now" operation="RetryTasks" path={`/tasks/${id}/retry`} done="Task requeued" onDone={onChange} />}
+        {isPausing(task) && (
+          <Action
+            isMain
+            label="Retry now"
+            operation="RetryTasks"
+            path={`/tasks/${id}/retry`}
+            done="Task requeued"
+            onDone={onChange}
+          />
+        )}
       </h2>
       <p class="description">{parking.message}</p>
       <Facts

@@ -4,10 +4,13 @@ import type { PastAttempt, Task } from "../api/types";
 import { Facts } from "../parts/page";
 import { bytes, duration, pairs } from "../parts/text";
 
-const shareText = ({ name, amount, items }: ResourceShare) => `${name}=${name === "memory" ? bytes(Number(amount)) : amount}${items.length > 0 ? ` [${items.join(", ")}]` : ""}`;
+const shareText = ({ name, amount, items }: ResourceShare) =>
+  `${name}=${name === "memory" ? bytes(Number(amount)) : amount}${items.length > 0 ? ` [${items.join(", ")}]` : ""}`;
 
 export function Resources({ task: { spec, status } }: { task: Task }) {
-  const request = [pairs(spec.resources), spec.resource_variants.map((one) => pairs(one.resources)).join(" or ")].filter(Boolean).join("; ");
+  const request = [pairs(spec.resources), spec.resource_variants.map((one) => pairs(one.resources)).join(" or ")]
+    .filter(Boolean)
+    .join("; ");
   if (!request) return null;
   return (
     <Facts
@@ -20,10 +23,19 @@ export function Resources({ task: { spec, status } }: { task: Task }) {
 }
 
 /** Nothing if the attempt's worker did not measure it. */
-export function Usage({ task: { spec }, attempt: { usage, started_at, ended_at } }: { task: Task; attempt: PastAttempt }) {
+export function Usage({
+  task: { spec },
+  attempt: { usage, started_at, ended_at },
+}: {
+  task: Task;
+  attempt: PastAttempt;
+}) {
   if (!usage) return null;
   const requested = (name: string) => {
-    const variants = spec.resource_variants.length > 0 ? spec.resource_variants.map((one) => one.resources) : [{} as Record<string, string>];
+    const variants =
+      spec.resource_variants.length > 0
+        ? spec.resource_variants.map((one) => one.resources)
+        : [{} as Record<string, string>];
     const amounts = new Set(variants.flatMap((one) => one[name] ?? spec.resources[name] ?? []));
     return amounts.size > 0 && <span class="quiet"> (requested {[...amounts].join(" or ")})</span>;
   };

@@ -19,26 +19,73 @@ import { Parking } from "./parking";
 import { RunNowButton } from "./run_now";
 
 /** Reads a task with everything that these sections need. */
-export const useTask = (id?: string) => useQuery<Task>(id ? `/tasks/${encodeURIComponent(id)}?with_payload=true&with_result=true&with_item_states=true` : null);
+export const useTask = (id?: string) =>
+  useQuery<Task>(
+    id ? `/tasks/${encodeURIComponent(id)}?with_payload=true&with_result=true&with_item_states=true` : null,
+  );
 
 /** Arrays and plans run nothing themselves. */
-export const hasLog = ({ status }: Task) => status.log_bytes > 0 || !(status.is_plan_parent || status.is_array || status.sub_plan);
+export const hasLog = ({ status }: Task) =>
+  status.log_bytes > 0 || !(status.is_plan_parent || status.is_array || status.sub_plan);
 
-export function TaskActions({ task, onChange, children }: { task: Task; onChange: () => void; children: ComponentChildren }) {
+export function TaskActions({
+  task,
+  onChange,
+  children,
+}: {
+  task: Task;
+  onChange: () => void;
+  children: ComponentChildren;
+}) {
   const { id, status } = task;
   const isOver = isFinal(status.state);
   const isFunction = status.journal !== undefined && !status.is_plan_parent;
   return (
     <>
-      {status.state === "completed" && task.items && task.items.failed + task.items.canceled > 0 && <Action isMain label="Retry failed items" operation="RetryTasks" path={`/tasks/${id}/retry`} done="Retrying failed items" onDone={onChange} />}
-      {(status.state === "failed" || status.state === "canceled") && (!status.plan_id || task.array_task_id) && <Action isMain label="Retry" operation="RetryTasks" path={`/tasks/${id}/retry`} done="Task requeued" onDone={onChange} />}
+      {status.state === "completed" && task.items && task.items.failed + task.items.canceled > 0 && (
+        <Action
+          isMain
+          label="Retry failed items"
+          operation="RetryTasks"
+          path={`/tasks/${id}/retry`}
+          done="Retrying failed items"
+          onDone={onChange}
+        />
+      )}
+      {(status.state === "failed" || status.state === "canceled") && (!status.plan_id || task.array_task_id) && (
+        <Action
+          isMain
+          label="Retry"
+          operation="RetryTasks"
+          path={`/tasks/${id}/retry`}
+          done="Task requeued"
+          onDone={onChange}
+        />
+      )}
       <RunNowButton task={task} onDone={onChange} />
       {isOver && isFunction && !status.plan_id && <RerunButton id={id} />}
       {children}
-      {isFunction && status.state !== "completed" && status.state !== "skipped" && <MoveRunButton task={task} onDone={onChange} />}
+      {isFunction && status.state !== "completed" && status.state !== "skipped" && (
+        <MoveRunButton task={task} onDone={onChange} />
+      )}
       {!isOver && isFunction && <SignalButton id={id} onDone={onChange} />}
       {status.reason === "waits_for_signal" && status.plan_id && <SignalButton id={status.plan_id} onDone={onChange} />}
-      {!isOver && <Action label="Cancel" operation="CancelTasks" path={`/tasks/${id}/cancel`} done="Cancellation requested" onDone={onChange} ask={isFunction ? "The function will be told to stop, and gets time to undo its work." : status.worker_id ? "The worker will be asked to stop the task." : "The task will not run."} />}
+      {!isOver && (
+        <Action
+          label="Cancel"
+          operation="CancelTasks"
+          path={`/tasks/${id}/cancel`}
+          done="Cancellation requested"
+          onDone={onChange}
+          ask={
+            isFunction
+              ? "The function will be told to stop, and gets time to undo its work."
+              : status.worker_id
+                ? "The worker will be asked to stop the task."
+                : "The task will not run."
+          }
+        />
+      )}
     </>
   );
 }
@@ -63,7 +110,8 @@ function Why({ id }: { id: string }) {
       )}
       {why.expressions.map((one) => (
         <p key={one.field}>
-          {one.field}: <code>{one.expression}</code> {one.value ? `is ${one.value}` : `cannot be evaluated: ${one.failure}`}
+          {one.field}: <code>{one.expression}</code>{" "}
+          {one.value ? `is ${one.value}` : `cannot be evaluated: ${one.failure}`}
         </p>
       ))}
     </section>
@@ -83,14 +131,17 @@ export function Situation({ task, onChange }: { task: Task; onChange: () => void
   const isOver = isFinal(status.state);
   return (
     <>
-      {status.reason === "waits_for_approval" && status.plan_id && <ApprovalById id={id} plan={status.plan_id} onDone={onChange} />}
+      {status.reason === "waits_for_approval" && status.plan_id && (
+        <ApprovalById id={id} plan={status.plan_id} onDone={onChange} />
+      )}
       <Parking task={task} onChange={onChange} />
       <LostWork task={task} />
       {!isOver && status.reason !== "parked" && <Why id={id} />}
       {status.state === "failed" && <p class="problem">{status.reason_text || words(status.reason)}</p>}
       {status.progress_ppm > 0 && !isOver && (
         <p>
-          <progress max={1_000_000} value={status.progress_ppm} aria-label="Progress" /> {(status.progress_ppm / 10_000).toFixed(0)} % {status.progress_message}
+          <progress max={1_000_000} value={status.progress_ppm} aria-label="Progress" />{" "}
+          {(status.progress_ppm / 10_000).toFixed(0)} % {status.progress_message}
         </p>
       )}
     </>
@@ -124,20 +175,44 @@ export function Details({ task: { spec, status } }: { task: Task }) {
         ["Stage", status.stage],
         ["Queue", spec.queue ?? "default"],
         ["Priority", spec.priority || undefined],
-        ["Created", <><Time at={status.created_at} /> {status.created_by && `by ${status.created_by}`}</>],
+        [
+          "Created",
+          <>
+            <Time at={status.created_at} /> {status.created_by && `by ${status.created_by}`}
+          </>,
+        ],
         ["Started by", status.keyed?.is_started_by_signal && "a signal"],
         ["Unique key", status.keyed && spec.unique?.key],
         ["Updated", status.updated_at && <Time at={status.updated_at} />],
-        ["Duration", !status.is_array && status.started_at && <Span from={status.started_at} to={status.finished_at} />],
+        [
+          "Duration",
+          !status.is_array && status.started_at && <Span from={status.started_at} to={status.finished_at} />,
+        ],
         ["Worker", status.worker_id && <WorkerLink id={status.worker_id} />],
         ["Required capabilities", spec.required_capabilities.join(", ")],
-        ["Limits", spec.limits.length > 0 && spec.limits.map((one) => <a key={one.name + one.key} href={mayNot("GetLimit") ? undefined : `limits/${encodeURIComponent(one.name)}`}>{`${one.name}${one.key ? `:${one.key}` : ""} `}</a>)],
+        [
+          "Limits",
+          spec.limits.length > 0 &&
+            spec.limits.map((one) => (
+              <a
+                key={one.name + one.key}
+                href={mayNot("GetLimit") ? undefined : `limits/${encodeURIComponent(one.name)}`}
+              >{`${one.name}${one.key ? `:${one.key}` : ""} `}</a>
+            )),
+        ],
         ["Retention", retentionText(spec.retention)],
         ["Labels", pairs(spec.labels)],
         ["Annotations", pairs(status.annotations)],
         ["Attempts", !status.is_array && spec.retry && attemptsText(status, spec.retry.max_attempts)],
         ["Resumed", status.journal && status.journal.wakings > 0 && plural(status.journal.wakings, "time")],
-        ["Not stored in the cache", status.cache?.has_other_source ? "The worker's function has other source code" : status.cache?.has_changed_needs ? "A dependency was retried meanwhile" : undefined],
+        [
+          "Not stored in the cache",
+          status.cache?.has_other_source
+            ? "The worker's function has other source code"
+            : status.cache?.has_changed_needs
+              ? "A dependency was retried meanwhile"
+              : undefined,
+        ],
         ["Changed since the cached run", status.cache?.changed?.join(", ")],
       ]}
     />
@@ -158,7 +233,13 @@ export function TaskFiles({ task }: { task: Task }) {
   const { spec } = task;
   return (
     <>
-      <Files title="Input files" files={[...(spec.input_files ?? []).map(({ path, file }) => ({ name: path, file })), ...(spec.files ?? []).map((file) => ({ file }))]} />
+      <Files
+        title="Input files"
+        files={[
+          ...(spec.input_files ?? []).map(({ path, file }) => ({ name: path, file })),
+          ...(spec.files ?? []).map((file) => ({ file })),
+        ]}
+      />
       <Files title="Output files" files={task.result?.files ?? []} />
     </>
   );

@@ -4,9 +4,30 @@ import { Chart } from "../parts/chart";
 import { failureRate, type Figure, figures } from "./figures";
 
 const charts: { title: string; least: number; lines: [name: string, color: string, figure: Figure][] }[] = [
-  { title: "Attempts", least: 1, lines: [["started", "--running", figures.rate], ["failed", "--failed", failureRate]] },
-  { title: "Run time", least: 20, lines: [["p50", "--running", figures.run_p50], ["p95", "--scheduled", figures.run_p95]] },
-  { title: "Queue wait time", least: 20, lines: [["p50", "--running", figures.wait_p50], ["p95", "--scheduled", figures.wait_p95]] },
+  {
+    title: "Attempts",
+    least: 1,
+    lines: [
+      ["started", "--running", figures.rate],
+      ["failed", "--failed", failureRate],
+    ],
+  },
+  {
+    title: "Run time",
+    least: 20,
+    lines: [
+      ["p50", "--running", figures.run_p50],
+      ["p95", "--scheduled", figures.run_p95],
+    ],
+  },
+  {
+    title: "Queue wait time",
+    least: 20,
+    lines: [
+      ["p50", "--running", figures.wait_p50],
+      ["p95", "--scheduled", figures.wait_p95],
+    ],
+  },
 ];
 
 const secondsOf = (at: string): number => Date.parse(at) / 1_000;
@@ -23,7 +44,9 @@ export function TypeCharts({ stats: { series, versions }, now }: { stats: TypeSt
   // A value stands at the end of its span, so that a version's effect never appears before its mark.
   const times = shown.map((_, at) => secondsOf(series.at(at + 1)?.begin_at ?? now));
   const span: [number, number] = [secondsOf(series[0].begin_at), secondsOf(now)];
-  const marks = versions.map((one) => ({ name: one.version, time: secondsOf(one.first_seen_at) })).filter((one) => one.time >= span[0]);
+  const marks = versions
+    .map((one) => ({ name: one.version, time: secondsOf(one.first_seen_at) }))
+    .filter((one) => one.time >= span[0]);
   const marked = marks.length > 0 ? `, with marks for the versions ${marks.map((one) => one.name).join(", ")}` : "";
   return (
     <div class="charts">

@@ -7,7 +7,8 @@ export function Comparison({ figure, stats }: { figure: Figure; stats?: TypeStat
   const before = textOf(figure, stats?.previous);
   return (
     <span class="stacked">
-      <b class={stats && figure.isBad?.(stats) ? "bad" : undefined}>{textOf(figure, stats?.current) ?? "–"}</b> {before && <small title={stats && baselineOf(stats)}>was {before}</small>}
+      <b class={stats && figure.isBad?.(stats) ? "bad" : undefined}>{textOf(figure, stats?.current) ?? "–"}</b>{" "}
+      {before && <small title={stats && baselineOf(stats)}>was {before}</small>}
     </span>
   );
 }

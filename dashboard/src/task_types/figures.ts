@@ -27,7 +27,8 @@ const rateOf = (name: string, key: "attempts_failed" | "started"): Figure => ({
 });
 
 /** The percentile for which the node has marked a type as slower. The thresholds are those of metrics/type_activity.cpp. */
-const slowerKeyOf = ({ current, previous }: TypeStats): string => (current.run_p50_ms >= Math.max(3 * previous.run_p50_ms, previous.run_p50_ms + 100) ? "run_p50_ms" : "run_p95_ms");
+const slowerKeyOf = ({ current, previous }: TypeStats): string =>
+  current.run_p50_ms >= Math.max(3 * previous.run_p50_ms, previous.run_p50_ms + 100) ? "run_p50_ms" : "run_p95_ms";
 
 const runTime = (name: string, key: "run_p50_ms" | "run_p95_ms"): Figure => ({
   name,
@@ -86,12 +87,18 @@ export function baselineOf({ current, previous, since_version, versions }: TypeS
 
 /** What is wrong with a type, worst first. Each word is also a class of the style sheet. */
 export function flagsOf(stats?: TypeStats): string[] {
-  const flags = { hanging: stats?.hanging, failing: stats?.is_failing, slower: stats?.is_slower, retrying: stats?.retrying };
+  const flags = {
+    hanging: stats?.hanging,
+    failing: stats?.is_failing,
+    slower: stats?.is_slower,
+    retrying: stats?.retrying,
+  };
   return Object.entries(flags).flatMap(([word, applies]) => (applies ? word : []));
 }
 
 /** Whether the baseline had more than half of today's share of failures. Such a type ranks below the regressions. */
-const hasFailedAlike = ({ current, previous }: TypeStats): boolean => 2 * (failedShare.valueIn(previous) ?? 0) > (failedShare.valueIn(current) ?? 0);
+const hasFailedAlike = ({ current, previous }: TypeStats): boolean =>
+  2 * (failedShare.valueIn(previous) ?? 0) > (failedShare.valueIn(current) ?? 0);
 
 /** Higher for a type with more affected attempts. An occasional retry is normal, so it counts least. A hang blocks slots, so it counts most. */
 export function urgencyOf(stats?: TypeStats): number {

@@ -14,10 +14,17 @@ const errorRefreshMs = 30_000;
 
 function NewestError({ stats: { type, is_failing, last_failed_at } }: { stats: TypeStats }) {
   const filter = is_failing ? { min_failures: 1 } : retryFilter;
-  const task = usePolled<TaskList>(`/tasks${queryOf({ ...filter, type, newest_first: true, limit: 1 })}`, errorRefreshMs).data?.tasks[0];
+  const task = usePolled<TaskList>(
+    `/tasks${queryOf({ ...filter, type, newest_first: true, limit: 1 })}`,
+    errorRefreshMs,
+  ).data?.tasks[0];
   return (
     <small>
-      {is_failing && <>Last failed <Ago at={last_failed_at} />. </>}
+      {is_failing && (
+        <>
+          Last failed <Ago at={last_failed_at} />.{" "}
+        </>
+      )}
       {task && <span>{lastErrorOf(task)}</span>}
     </small>
   );
@@ -51,14 +58,28 @@ export function Findings({ stats, subject, failed = 0 }: FindingsProps) {
     <>
       {hanging > 0 && (
         <>
-          {subject} has <a href={`tasks${queryOf({ type, state: "running", order: "oldest" })}`}>{plural(hanging, "attempt")}</a> running for up to {duration(stats.hanging_ms)} (longest earlier run: {duration(stats.longest_run_ms)}).{" "}
+          {subject} has{" "}
+          <a href={`tasks${queryOf({ type, state: "running", order: "oldest" })}`}>{plural(hanging, "attempt")}</a>{" "}
+          running for up to {duration(stats.hanging_ms)} (longest earlier run: {duration(stats.longest_run_ms)}).{" "}
         </>
       )}
-      {regression && <>{subject} {regression}. </>}
-      {failed > 0 && <><a href={`tasks${queryOf({ type, view: "errors", finished_after: "1h" })}`}>{plural(failed, "task")}</a> failed for good in 1 h. </>}
+      {regression && (
+        <>
+          {subject} {regression}.{" "}
+        </>
+      )}
+      {failed > 0 && (
+        <>
+          <a href={`tasks${queryOf({ type, view: "errors", finished_after: "1h" })}`}>{plural(failed, "task")}</a>{" "}
+          failed for good in 1 h.{" "}
+        </>
+      )}
       {retrying > 0 && (
         <>
-          <a href={`tasks${queryOf({ ...retryFilter, type })}`}>{plural(retrying, regression ? "task" : `${type} task`)}</a> {retrying === 1 ? "is" : "are"} waiting for a retry.
+          <a href={`tasks${queryOf({ ...retryFilter, type })}`}>
+            {plural(retrying, regression ? "task" : `${type} task`)}
+          </a>{" "}
+          {retrying === 1 ? "is" : "are"} waiting for a retry.
         </>
       )}
       {(stats.is_failing || retrying > 0) && <NewestError stats={stats} />}

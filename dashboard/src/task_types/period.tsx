@@ -38,7 +38,11 @@ export function useFilterPeriod(stats?: TypeStats): string {
 export function PeriodChoice() {
   const [, change] = useFields();
   return (
-    <select aria-label="Period" value={usePeriod().key} onChange={(event) => change({ period: event.currentTarget.value })}>
+    <select
+      aria-label="Period"
+      value={usePeriod().key}
+      onChange={(event) => change({ period: event.currentTarget.value })}
+    >
       {periods.map((one) => (
         <option key={one.key} value={one.key}>
           Last {one.name}
@@ -51,5 +55,9 @@ export function PeriodChoice() {
 /** Leads to a type's page, and keeps the period. */
 export function TypeLink({ type }: { type: string }) {
   const [fields] = useFields();
-  return <a href={typePath(type) + queryOf({ period: fields.get("period") })} title={type}>{type}</a>;
+  return (
+    <a href={typePath(type) + queryOf({ period: fields.get("period") })} title={type}>
+      {type}
+    </a>
+  );
 }

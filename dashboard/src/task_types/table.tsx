@@ -28,7 +28,9 @@ interface SortableColumn extends Column<Row> {
 /** The rows by name. A type that no worker has taken has no history, so the status adds those with queued tasks. */
 function rowsOf(types: TypeStats[], status: Status): Row[] {
   const stats = new Map(types.map((one) => [one.type, one]));
-  const queued = new Map(status.tasks.filter((one) => one.by_state.queued).map((one) => [one.type, one.by_state.queued]));
+  const queued = new Map(
+    status.tasks.filter((one) => one.by_state.queued).map((one) => [one.type, one.by_state.queued]),
+  );
   const names = [...new Set([...stats.keys(), ...queued.keys()])].sort();
   return names.map((type) => ({ type, queued: queued.get(type) ?? 0, stats: stats.get(type) }));
 }
@@ -37,29 +39,40 @@ const TypeName = ({ type, stats }: Row) => (
   <span class="stacked">
     <TypeLink type={type} />
     <small>
-      {flagsOf(stats).map((flag) => <State key={flag} state={flag} />)}
+      {flagsOf(stats).map((flag) => (
+        <State key={flag} state={flag} />
+      ))}
       {stats && stats.current.covered_ms > 0 && periodOf(stats)}
     </small>
   </span>
 );
 
 function countColumn(name: string, valueIn: (row: Row) => number, filter: Record<string, string>): SortableColumn {
-  const cell = (row: Row) => valueIn(row) > 0 && <a href={`tasks${queryOf({ ...filter, type: row.type })}`}>{short(valueIn(row))}</a>;
+  const cell = (row: Row) =>
+    valueIn(row) > 0 && <a href={`tasks${queryOf({ ...filter, type: row.type })}`}>{short(valueIn(row))}</a>;
   return { key: name.toLowerCase(), name, width: "minmax(6rem, 1fr)", isNumber: true, isExtra: true, valueIn, cell };
 }
 
-const figureColumns = Object.entries(figures).map(([key, figure]): SortableColumn => ({
-  key,
-  name: figure.name,
-  width: "minmax(5.5rem, 1fr)",
-  isNumber: true,
-  isExtra: figure !== figures.failed && figure !== figures.run_p50,
-  valueIn: (row) => figure.valueIn(row.stats?.current),
-  cell: (row) => <Comparison figure={figure} stats={row.stats} />,
-}));
+const figureColumns = Object.entries(figures).map(
+  ([key, figure]): SortableColumn => ({
+    key,
+    name: figure.name,
+    width: "minmax(5.5rem, 1fr)",
+    isNumber: true,
+    isExtra: figure !== figures.failed && figure !== figures.run_p50,
+    valueIn: (row) => figure.valueIn(row.stats?.current),
+    cell: (row) => <Comparison figure={figure} stats={row.stats} />,
+  }),
+);
 
 const columns: SortableColumn[] = [
-  { key: "type", name: "Type", width: "minmax(9rem, 2.5fr)", valueIn: (row) => row.type, cell: (row) => <TypeName {...row} /> },
+  {
+    key: "type",
+    name: "Type",
+    width: "minmax(9rem, 2.5fr)",
+    valueIn: (row) => row.type,
+    cell: (row) => <TypeName {...row} />,
+  },
   ...figureColumns,
   countColumn("Retrying", (row) => row.stats?.retrying ?? 0, retryFilter),
   countColumn("Queued", (row) => row.queued, { state: "queued" }),
@@ -83,13 +96,37 @@ function SortedTable({ rows }: { rows: Row[] }) {
   const withButton = (column: SortableColumn): Column<Row> => {
     const ascendsNext = column === chosen ? order === "descending" : !column.isNumber;
     const sort = () => change({ sort: column.key, order: ascendsNext ? "ascending" : null });
-    return { ...column, order: column === chosen ? order : undefined, heading: <button type="button" onClick={sort}>{column.name}</button> };
+    return {
+      ...column,
+      order: column === chosen ? order : undefined,
+      heading: (
+        <button type="button" onClick={sort}>
+          {column.name}
+        </button>
+      ),
+    };
   };
   const shown = sorted(rows, chosen?.valueIn ?? ((row) => urgencyOf(row.stats)), order === "ascending");
-  return <Table label="Task types" columns={columns.map(withButton)} rows={shown} keyOf={(row) => row.type} height="32rem" rowHeight={46} empty="No task has run lately." />;
+  return (
+    <Table
+      label="Task types"
+      columns={columns.map(withButton)}
+      rows={shown}
+      keyOf={(row) => row.type}
+      height="32rem"
+      rowHeight={46}
+      empty="No task has run lately."
+    />
+  );
 }
 
-export function TypeTable({ stats: { data, problem }, status }: { stats: Query<GetTypeStatsResponse>; status: Status }) {
+export function TypeTable({
+  stats: { data, problem },
+  status,
+}: {
+  stats: Query<GetTypeStatsResponse>;
+  status: Status;
+}) {
   return (
     <section id="types" class="types">
       <header class="section">
@@ -97,11 +134,17 @@ export function TypeTable({ stats: { data, problem }, status }: { stats: Query<G
         <PeriodChoice />
       </header>
       <UpgradeNote />
-      {data ? <SortedTable rows={rowsOf(data.types, status)} /> : <MissingUntilUpgrade what="The figures" problem={problem} />}
+      {data ? (
+        <SortedTable rows={rowsOf(data.types, status)} />
+      ) : (
+        <MissingUntilUpgrade what="The figures" problem={problem} />
+      )}
       {data && data.types.length > 0 && (
         <p class="quiet note">
-          “Failed” is the share of attempts that failed. “Was” is from before a new worker version, or else from up to a day ago.
-          {data.untracked_attempts > 0 && ` The history is full, and leaves out ${plural(data.untracked_attempts, "attempt")} of other types.`}
+          “Failed” is the share of attempts that failed. “Was” is from before a new worker version, or else from up to a
+          day ago.
+          {data.untracked_attempts > 0 &&
+            ` The history is full, and leaves out ${plural(data.untracked_attempts, "attempt")} of other types.`}
         </p>
       )}
     </section>

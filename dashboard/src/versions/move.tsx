@@ -11,7 +11,8 @@ import { Back, DialogButton, Form } from "../parts/form";
 import { Missing } from "../parts/page";
 import { plural } from "../parts/text";
 
-export const useVersions = (isLive = true) => useQuery<ListWorkerVersionsResponse>(may("ListWorkerVersions") ? "/worker-versions" : null, isLive);
+export const useVersions = (isLive = true) =>
+  useQuery<ListWorkerVersionsResponse>(may("ListWorkerVersions") ? "/worker-versions" : null, isLive);
 
 /** The filter of the task list for the runs that a version's count includes. */
 export const runsOf = (version: string) => ({ version, state: taskStates.filter((one) => !isFinal(one)).join(",") });
@@ -19,10 +20,23 @@ export const runsOf = (version: string) => ({ version, state: taskStates.filter(
 /** An empty version stands for no pin. */
 const targetText = (version: string) => (version ? `version ${version}` : "any version");
 
-const optionText = ({ version, workers, is_draining }: WorkerVersion) => `${version} (${plural(workers, "worker")}${is_draining ? ", draining" : ""})`;
+const optionText = ({ version, workers, is_draining }: WorkerVersion) =>
+  `${version} (${plural(workers, "worker")}${is_draining ? ", draining" : ""})`;
 
 /** Offers only known versions, because a mistyped one would leave the runs without a worker. */
-function TargetForm({ from, label, note, onSubmit, close }: { from: string; label: string; note: string; onSubmit: (version: string) => Promise<void>; close: () => void }) {
+function TargetForm({
+  from,
+  label,
+  note,
+  onSubmit,
+  close,
+}: {
+  from: string;
+  label: string;
+  note: string;
+  onSubmit: (version: string) => Promise<void>;
+  close: () => void;
+}) {
   const known = useVersions(false);
   const [chosen, setChosen] = useState("");
   if (!known.data) return <Missing problem={known.problem} />;
@@ -65,15 +79,34 @@ export function MoveRunButton({ task: { id, status }, onDone }: { task: Task; on
   const note = `The run is ${from ? `pinned to version ${from}` : "not pinned"}. ${isParked ? "It is parked, and will be retried at once." : "The move takes effect at its next attempt."}`;
   return (
     <DialogButton label="Move to another version" operation="MoveTasks">
-      {(close) => <TargetForm from={from} label="Move" note={note} onSubmit={(version) => move(version, close)} close={close} />}
+      {(close) => (
+        <TargetForm from={from} label="Move" note={note} onSubmit={(version) => move(version, close)} close={close} />
+      )}
     </DialogButton>
   );
 }
 
 function MoveRuns({ from, close }: { from: string; close: () => void }) {
   const [to, setTo] = useState<string | null>(null);
-  if (to === null) return <TargetForm from={from} label="Continue" note={`Each unfinished run of version ${from} moves at its next attempt.`} onSubmit={async (version) => setTo(version)} close={close} />;
-  return <BulkWork action="move" settings={{ to_version: to }} filter={runsOf(from)} what={`the unfinished runs of version ${from} to ${targetText(to)}`} onClose={close} />;
+  if (to === null)
+    return (
+      <TargetForm
+        from={from}
+        label="Continue"
+        note={`Each unfinished run of version ${from} moves at its next attempt.`}
+        onSubmit={async (version) => setTo(version)}
+        close={close}
+      />
+    );
+  return (
+    <BulkWork
+      action="move"
+      settings={{ to_version: to }}
+      filter={runsOf(from)}
+      what={`the unfinished runs of version ${from} to ${targetText(to)}`}
+      onClose={close}
+    />
+  );
 }
 
 export const MoveRunsButton = ({ from }: { from: string }) => (

@@ -18,7 +18,15 @@ function Actions({ row: { version = "", is_draining, runs }, onDone }: { row: Wo
   const drain = { operation: "DrainVersion", path: `/worker-versions/${encodeURIComponent(version)}/drain`, onDone };
   return (
     <>
-      {is_draining ? <Action {...drain} label="Undrain" body={{ undrain: true }} done={`Version ${version} gets new tasks again`} /> : <Action {...drain} label="Drain" done={`Version ${version} is draining: its workers get only the runs that are pinned to it`} />}{" "}
+      {is_draining ? (
+        <Action {...drain} label="Undrain" body={{ undrain: true }} done={`Version ${version} gets new tasks again`} />
+      ) : (
+        <Action
+          {...drain}
+          label="Drain"
+          done={`Version ${version} is draining: its workers get only the runs that are pinned to it`}
+        />
+      )}{" "}
       {runs > 0 && <MoveRunsButton from={version} />}
     </>
   );
@@ -35,7 +43,13 @@ export function Versions({ query, onChange }: { query: Query<ListWorkerVersionsR
   const columns: Column<WorkerVersion>[] = [
     { name: "Version", width: "minmax(3rem, 2fr)", cell: (one) => one.version },
     { name: "State", width: "6.5rem", cell: (one) => <State state={stateOf(one)} />, isExtra: true },
-    { name: "Runs", width: "3.5rem", cell: (one) => (one.runs > 0 ? <a href={`tasks${queryOf(runsOf(one.version ?? ""))}`}>{count(one.runs)}</a> : "0"), isNumber: true },
+    {
+      name: "Runs",
+      width: "3.5rem",
+      cell: (one) =>
+        one.runs > 0 ? <a href={`tasks${queryOf(runsOf(one.version ?? ""))}`}>{count(one.runs)}</a> : "0",
+      isNumber: true,
+    },
     { name: "Other tasks", width: "6.5rem", cell: (one) => count(one.held_tasks), isNumber: true, isExtra: true },
     { name: "Workers", width: "5rem", cell: (one) => count(one.workers), isNumber: true, isExtra: true },
     { name: "Actions", width: "11.5rem", cell: (one) => <Actions row={one} onDone={reload} /> },
@@ -43,8 +57,17 @@ export function Versions({ query, onChange }: { query: Query<ListWorkerVersionsR
   return (
     <section>
       <h2>Versions</h2>
-      <p class="quiet">An unfinished run needs a worker of its version. Once a version is drained, you can stop its workers.</p>
-      <Table label="Versions" columns={columns} rows={query.data.versions} keyOf={(one) => one.version ?? ""} height="20rem" empty={null} />
+      <p class="quiet">
+        An unfinished run needs a worker of its version. Once a version is drained, you can stop its workers.
+      </p>
+      <Table
+        label="Versions"
+        columns={columns}
+        rows={query.data.versions}
+        keyOf={(one) => one.version ?? ""}
+        height="20rem"
+        empty={null}
+      />
     </section>
   );
 }
