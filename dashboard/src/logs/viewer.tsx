@@ -84,11 +84,12 @@ export function Viewer({
   const last = blocks[blocks.length - 1];
   const digits = withNumbers && last ? String(last.line + last.lineCount).length : 0;
   return (
-    // biome-ignore lint/a11y/noNoninteractiveTabindex lint/a11y/useSemanticElements: a keyboard must be able to scroll this text
+    // biome-ignore lint/a11y/useSemanticElements: no semantic element fits a scrolling group of log lines
     <pre
       ref={box}
       class={`log lines ${digits ? "numbered" : ""} ${withTimes ? "timed" : ""}`}
       style={{ "--digits": String(digits) }}
+      // biome-ignore lint/a11y/noNoninteractiveTabindex: a keyboard must be able to scroll this text
       tabIndex={0}
       role="group"
       aria-label="Output"

@@ -3,7 +3,7 @@
 Older files are those of release f3737cc. They are exempt from the linters that came later. older-files.txt lists them
 at today's paths, so the answer depends neither on the Git history nor on how much a file has changed since.
 
-Usage: project_files.py LANGUAGE prints all files of a language (cpp, python, shell or typescript), one per line.
+Usage: project_files.py LANGUAGE prints all files of a language (cpp, css, python, shell or typescript), one per line.
 """
 
 import os
@@ -18,6 +18,7 @@ OLDER_FILES = Path("scripts/dev/checks/older-files.txt")
 _LANGUAGE_OF_SUFFIX = {
     ".cpp": "cpp",
     ".hpp": "cpp",
+    ".css": "css",
     ".py": "python",
     ".sh": "shell",
     ".js": "typescript",
