@@ -1,10 +1,18 @@
 import { once } from "node:events";
 import { existsSync } from "node:fs";
-import { type Context, type DirectOptions, StepFailed, type TaskFailedError, task, workflow } from "hive-orchestration";
+import {
+  type Context,
+  type DirectOptions,
+  StepFailed,
+  type TaskFailedError,
+  type TaskOptions,
+  task,
+  workflow,
+} from "hive-orchestration";
 import { describe, expect, onTestFinished, vi } from "vitest";
 import { z } from "zod";
 import { longTest, test } from "./run_length.js";
-import { ownNode, work } from "./scene.js";
+import { newApp, ownNode, work } from "./scene.js";
 
 const double = task("double", (value: number) => value * 2);
 const odd = task("odd", { maxAttempts: 1 }, (value: number) => {
@@ -195,4 +203,59 @@ test("empty bytes and an empty array end as on a node", async () => {
   await work([parent, empty], { client });
   expect(await empty.invoke()).toEqual(await (await client.submit(empty)).result());
   expect(await parent.invoke()).toEqual(await (await client.submit(parent)).result());
+});
+
+describe("a node's checks", () => {
+  const large = "x".repeat(2_000_000);
+  const refusalOf = ({ code, field }: { code: string; field: string }) => `${code} ${field}`;
+
+  /** Each scenario starts two children with one unique key, and gives the outcome of the second. */
+  function declare(edition: 2027 | 2028, url?: string) {
+    const app = newApp({ edition, url });
+    const size = app.task("size", (text: string) => text.length);
+    const titled = app.task("titled", { title: "x".repeat(400) }, () => "ran");
+    const wait = app.workflow("wait", async (waits: boolean, ctx) => (waits ? ctx.signal<string>("go") : "ran"));
+    const parent = app.workflow("parent", async (_, ctx) => {
+      const outcome = (options: Pick<TaskOptions, "title" | "unique">) =>
+        ctx.call(wait, false, options).catch((error: Error) => error.name);
+      const outcomes: Record<string, unknown> = { title: await outcome({ title: "x".repeat(400) }) };
+      for (const lasting of ["waiting", "active", "always"] as const) {
+        const options = { unique: { key: lasting, lasting } };
+        await outcome(options);
+        outcomes[`after ${lasting}`] = await outcome(options);
+      }
+      for (const on_conflict of ["return", "reject", "restart"] as const) {
+        const options = { unique: { key: on_conflict, on_conflict } };
+        const holder = ctx.start(wait, true, options);
+        outcomes[`beside ${on_conflict}`] = await outcome(options);
+        holder.cancel();
+        await holder.result().catch(() => {});
+      }
+      const brief = { unique: { key: "brief", lasting: "always", for_ms: 50 } } as const;
+      await outcome(brief);
+      await ctx.sleep("expiry", "100ms");
+      return { ...outcomes, expired: await outcome(brief) };
+    });
+    return { app, size, titled, parent };
+  }
+
+  test("apply under edition 2028", async () => {
+    const { app, size, titled, parent } = declare(2028, (await ownNode()).url);
+    await app.start();
+    const refusals = ["invalid_argument payload", "invalid_argument title"];
+    expect([await size.run(large).catch(refusalOf), await titled.run().catch(refusalOf)]).toEqual(refusals);
+    expect([await size.invoke(large).catch(refusalOf), await titled.invoke().catch(refusalOf)]).toEqual(refusals);
+    const outcomes = await parent.invoke();
+    expect(outcomes).toEqual(await parent.run());
+    const refused = Object.entries(outcomes).flatMap(([name, outcome]) => (outcome === "ran" ? [] : [name]));
+    expect(refused).toEqual(["title", "after always", "beside return", "beside reject"]);
+    const keyless = newApp({ edition: 2028 }).task("keyless", { unique: { lasting: "always" } }, () => "ran");
+    expect(await keyless.invoke()).toBe("ran");
+  });
+
+  test("do not apply under edition 2027", async () => {
+    const { size, titled, parent } = declare(2027);
+    expect([await size.invoke(large), await titled.invoke()]).toEqual([large.length, "ran"]);
+    expect(new Set(Object.values(await parent.invoke()))).toEqual(new Set(["ran"]));
+  });
 });

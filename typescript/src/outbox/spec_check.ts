@@ -1,4 +1,4 @@
-// Refuses a request before the commit if a node would refuse one of its fields afterwards.
+// Checks a task's fields as a node with default limits would. For the outbox and direct calls, which have no node.
 import { invalid } from "../base/errors.js";
 import { isRecord, jsonBytes, parse } from "../base/json.js";
 import { SPEC_RULES } from "../generated/spec_rules.js";

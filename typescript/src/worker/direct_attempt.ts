@@ -15,6 +15,7 @@ import type { Outbox } from "../reports/outbox.js";
 import { type Body, Reporter } from "../reports/reporter.js";
 import { Attempt } from "./attempt.js";
 import { Audience } from "./direct_audience.js";
+import { type ChildChecks, followsNode } from "./direct_checks.js";
 import type { Clock } from "./direct_clock.js";
 import { type Child, type Host, MemoryJournal, type Outcome } from "./direct_journal.js";
 import { assignmentOf, servicesOf } from "./dry_run.js";
@@ -25,6 +26,7 @@ const NODE_ATTEMPTS = 3;
 /** What the attempts of one direct call share. */
 export interface Family {
   readonly clock: Clock;
+  readonly checks: ChildChecks;
   readonly mail: Pick<Host, "deliver">;
   join(attempt: DirectAttempt): void;
   leave(attempt: DirectAttempt): void;
@@ -207,8 +209,9 @@ export class DirectAttempt extends Attempt implements Host {
     this.#family.countSkip();
   }
 
-  startChild(name: string, spec: Api.TaskSpec | undefined): Child {
-    return this.#family.startChild(name, spec, this.#childTasks.get(spec?.type));
+  startChild(name: string, spec: Api.TaskSpec | undefined): Child | string {
+    const start = () => this.#family.startChild(name, spec, this.#childTasks.get(spec?.type));
+    return spec && followsNode(this.task) ? this.#family.checks.admit(spec, start) : start();
   }
 
   takeApproval(name: string): object | undefined {

@@ -13,6 +13,7 @@ import type * as Api from "../generated/api.js";
 import { consoleLogger } from "../http/settings.js";
 import { startArray } from "./direct_array.js";
 import { DirectAttempt, type Family } from "./direct_attempt.js";
+import { ChildChecks, checkFields, followsNode } from "./direct_checks.js";
 import { Clock } from "./direct_clock.js";
 import type { Child } from "./direct_journal.js";
 import { Mail } from "./direct_mail.js";
@@ -62,6 +63,7 @@ class DirectCall implements Family {
     () => this.#giveUp(this.#stuckError()),
     () => this.#maySkipTime(),
   );
+  readonly checks = new ChildChecks(this.clock);
   readonly mail: Mail;
   readonly #attempts = new Set<DirectAttempt>();
   readonly #options: DirectOptions;
@@ -171,6 +173,7 @@ export async function callDirectly(task: TaskRef, input: unknown, options: Direc
     throw refusal(`a durable function calls ${task.type} directly, which every replay would repeat`, CHILD_ADVICE);
   }
   const spec = roundTrip(taskSpec(task.type, input, optionsFor(task)), "task") as Api.TaskSpec;
+  if (followsNode(task)) checkFields({ ...spec, unique: undefined }); // a declared one may leave its key to each call
   if (task.config.input) await validate(task.config.input, roundTrip(input, "payload"), "payload");
   const release = tolerateJournalErrors();
   const result = await new DirectCall(options).run(task, spec).finally(release);

@@ -36,8 +36,8 @@ export interface Host {
   /** Resolves with the outcome of the sender's entry. */
   deliver(delivery: Delivery, isRequest: boolean): Promise<Outcome>;
   startTimer(wait: NonNullable<Api.JournalRecord["wait"]>, fire: () => void): void;
-  /** Throws if the child needs a node. */
-  startChild(name: string, spec: Api.TaskSpec | undefined): Child;
+  /** Returns the child, or why a node would refuse it. Throws if the child needs a node. */
+  startChild(name: string, spec: Api.TaskSpec | undefined): Child | string;
   takeApproval(name: string): object | undefined;
   noteRetry(): void;
   /** An entry was closed by something other than the function's own record. */
@@ -124,6 +124,7 @@ export class MemoryJournal {
       if (duration_ms) host.startTimer({ duration_ms }, () => this.#closeAndWake(key, { outcome: "timed_out" }));
     } else if (call) {
       const child = host.startChild(key.name, call.task);
+      if (typeof child === "string") return { outcome: "failed", message: child };
       this.#children.set(key.id, { child, isDetached: Boolean(call.is_detached) });
       void child.ended.then((outcome) => this.#closeAndWake(key, { ...outcome, child_task_id: child.id }));
     } else if (wait && key.kind === "approval") {

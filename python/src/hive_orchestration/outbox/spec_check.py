@@ -1,4 +1,4 @@
-"""Refuses a request before the commit if a node would refuse one of its fields afterwards."""
+"""Checks a task's fields as a node with default limits would. For the outbox and eager mode, which have no node."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ import json
 import math
 import re
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import Any
 
 from ..errors import InvalidArgumentError
@@ -24,7 +25,8 @@ def check_request(request: bytes) -> None:
     """Raises InvalidArgumentError, which names the field as a node does."""
     spec = json.loads(request)
     if spec.get("content_type") == "application/octet-stream":
-        spec["payload"] = base64.b64decode(spec["payload"]["base64"])
+        with suppress(KeyError, TypeError, ValueError):  # the option content_type can come with any payload
+            spec["payload"] = base64.b64decode(spec["payload"]["base64"])
     _check_message(spec, SPEC_RULES["TaskSpec"], "")
 
 

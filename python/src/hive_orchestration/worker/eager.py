@@ -23,13 +23,14 @@ from ..durable.journal import Journal
 from ..durable.link import Link
 from ..durable.local import LocalLink
 from ..durable.rules import Rules
-from ..errors import AlreadyExistsError, InvalidArgumentError
+from ..errors import AlreadyExistsError, HiveError, InvalidArgumentError
 from ..messages.answers import JSON_TYPE, Task
 from ..messages.exchange import encode
 from ..messages.records import EAGER_PREFIX
 from ..messages.specs import Spec
 from ..reports.encoding import Report
 from ..reports.failures import as_message
+from .eager_checks import check_fields, follows_node, holder_for
 from .eager_keys import EagerLink, MailboxLink, Resume, SentMessage
 from .eager_store import EagerStore
 from .run import CANCELED, DEFAULT_ATTEMPTS, Host, Run
@@ -88,6 +89,7 @@ def eager() -> Iterator[None]:
 
     Until the block ends, ``get_task``, handles, ``get_journal`` and ``get_task_logs`` find these tasks by their ids,
     and a handle has the published state and the stream of an ended task. Only an app honors idempotency keys.
+    Edition 2028 also honors unique keys, and refuses the options and sizes that a node with default limits refuses.
 
     A ``keyed`` handle of an app's workflow has ``signal``, ``request`` and ``published``. Each message runs the
     workflow until it waits for the next one, and no time passes in that wait. Other calls still need a node.
@@ -97,7 +99,7 @@ def eager() -> Iterator[None]:
 
 
 def _submit(function: TaskFunction[Any, Any, Any], spec: Spec) -> Handle[Any]:
-    return _handle(function, run_in_place(function, spec))
+    return _handle(function, _run(function, _attempts(function, spec)))
 
 
 async def _submit_async(function: TaskFunction[Any, Any, Any], spec: Spec) -> Handle[Any]:
@@ -108,7 +110,7 @@ def _expect_messages(function: TaskFunction[Any, Any, Any]) -> None:
     def start(spec: Spec, waiting: List[SentMessage]) -> Tuple[MailboxLink, Resume]:
         spec = _as_stored(spec)
         link = MailboxLink(waiting, max_attempts=_attempts_max(spec), run_in_place=run_in_place)
-        task, current_spec = _begin(spec, {}), dict(spec)
+        task, current_spec = _begin(function, spec, {}), dict(spec)
 
         def resume() -> Task:
             attempts = _attempts_until_rest(function, task, link, {}, current_spec)
@@ -130,8 +132,13 @@ def local_front(context: Context, signals: Any = None, approvals: Any = None) ->
 
 
 def run_in_place(function: TaskFunction[Any, Any, Any], spec: Spec) -> Task:
-    """Runs all attempts of a task, and returns the ended task."""
-    return _run(function, _attempts(function, spec))
+    """Runs all attempts of a child, and returns the ended task. A refused child fails without an id."""
+    try:
+        return _run(function, _attempts(function, spec, is_child=True))
+    except HiveError as refusal:
+        if not follows_node(function):
+            raise
+        return Task.of({"status": {"state": "failed", "reason_text": str(refusal)}})
 
 
 def _run(function: TaskFunction[Any, Any, Any], attempts: Attempts) -> Task:
@@ -174,20 +181,22 @@ async def _run_async(function: TaskFunction[Any, Any, Any], attempts: Attempts) 
 
 def _handle(function: TaskFunction[Any, Any, Any], task: Task) -> Handle[Any]:
     handle = function.handle(task.id)
-    if task.is_final:  # otherwise a running task has the same idempotency key
+    if task.is_final:  # otherwise a running task has the same idempotency key or unique key
         handle._note_end(task)
     return handle
 
 
-def _attempts(function: TaskFunction[Any, Any, Any], spec: Spec) -> Attempts:
+def _attempts(function: TaskFunction[Any, Any, Any], spec: Spec, *, is_child: bool = False) -> Attempts:
     sent = encode(_as_stored(spec))
-    if (earlier := _task_of_key(function, json.loads(sent))) is not None:
+    check_fields(function, sent)
+    stored = json.loads(sent)
+    if earlier := _task_of_key(function, stored) or holder_for(function, stored, _store, is_child=is_child):
         return earlier
-    fan_out = json.loads(sent).get("fan_out")
+    fan_out = stored.get("fan_out")
     if fan_out is None:
         return (yield from _attempts_of_one(function, sent, {}))
     items = _items_of(fan_out)
-    array = _begin(json.loads(sent), {})
+    array = _begin(function, json.loads(sent), {})
     ended = []
     for index, item in enumerate(items):
         place = {"item": item, "item_index": index, "item_count": len(items), "array_task_id": array["id"]}
@@ -248,7 +257,7 @@ def _attempts_of_one(function: TaskFunction[Any, Any, Any], sent: bytes, place: 
     spec = json.loads(sent)
     spec.pop("fan_out", None)
     link = EagerLink(max_attempts=_attempts_max(spec), run_in_place=run_in_place)
-    return _attempts_until_rest(function, _begin(spec, place), link, place, json.loads(sent))
+    return _attempts_until_rest(function, _begin(function, spec, place), link, place, json.loads(sent))
 
 
 def _attempts_max(spec: Spec) -> int:
@@ -282,12 +291,12 @@ def _attempts_until_rest(
     return _end(task, _outcome(report), link.page())
 
 
-def _begin(spec: Spec, place: Mapping[str, Any]) -> Dict[str, Any]:
+def _begin(function: TaskFunction[Any, Any, Any], spec: Spec, place: Mapping[str, Any]) -> Dict[str, Any]:
     """A new task in the form of the API."""
     now = _now()
     status = {"state": "running", "created_at": now, "started_at": now}
     task = {"id": f"{EAGER_PREFIX}{next(_numbers)}", "spec": spec, "status": status, **place}
-    _store.add(task)
+    _store.add(task, honors_unique_key=follows_node(function))
     return task
 
 

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import json
 import logging
+import math
 import threading
+import time
 from collections import OrderedDict
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from typing import Any, Optional
+from typing import Any, NamedTuple, Optional
 from urllib.parse import parse_qs
 
 from ..base.forks import renew_in_children
@@ -38,6 +40,7 @@ class _Kept:
     """One task. Its parts are stored as bytes, so that callers cannot change them and their size is known."""
 
     idempotency_key: str = ""
+    unique_key: str = ""
     task: bytes = b""
     status: bytes = b""
     """Set while it is newer than the status in ``task``."""
@@ -51,6 +54,16 @@ class _Kept:
         return len(self.task) + len(self.status) + len(self.journal) + len(self.output) + len(self.log)
 
 
+class _Hold(NamedTuple):
+    """The last task that has taken a unique key."""
+
+    task_id: str
+    outlasts_task: bool
+    expires_at: float
+    is_honored: bool
+    """Whether a lookup by the key finds the task. That is so from edition 2028."""
+
+
 class EagerStore:
     """The newest tasks of the open ``eager()`` blocks. Any thread may call it."""
 
@@ -59,6 +72,7 @@ class EagerStore:
         self._bytes = 0
         self._blocks = 0
         self._ids_by_key: dict[str, str] = {}
+        self._holds: dict[str, _Hold] = {}
         self._starts: dict[str, Start] = {}
         self._mailboxes: dict[str, Mailbox] = {}
         self._warned: set[str] = set()
@@ -83,12 +97,13 @@ class EagerStore:
                 if not self._blocks:
                     self._tasks.clear()
                     self._ids_by_key.clear()
+                    self._holds.clear()
                     self._starts.clear()
                     self._mailboxes.clear()
                     self._warned.clear()
                     self._bytes = 0
 
-    def add(self, task: Mapping[str, Any]) -> None:
+    def add(self, task: Mapping[str, Any], *, honors_unique_key: bool) -> None:
         """Keeps a new task, given in the form of the API. An array is dropped before any of its items."""
         with self._lock:
             if self._blocks:
@@ -97,6 +112,12 @@ class EagerStore:
                     self._ids_by_key.setdefault(kept.idempotency_key, task["id"])
                 if array := self._tasks.get(task.get("array_task_id", "")):
                     array.item_ids.append(task["id"])
+                unique = {} if "array_task_id" in task else task["spec"].get("unique", {})
+                lasting, for_ms = str(unique.get("lasting")).lower(), unique.get("for_ms")
+                if "key" in unique and lasting != "waiting":  # an eager task never waits
+                    kept.unique_key = str(unique["key"])
+                    expires_at = time.time() + for_ms / 1000 if for_ms and type(for_ms) in (int, float) else math.inf
+                    self._holds[kept.unique_key] = _Hold(task["id"], lasting == "always", expires_at, honors_unique_key)
                 self.update(task)
 
     def task_of_key(self, idempotency_key: str) -> Optional[dict[str, Any]]:
@@ -104,6 +125,14 @@ class EagerStore:
         with self._lock:
             kept = self._tasks.get(self._ids_by_key.get(idempotency_key, ""))
         return None if kept is None else dict(json.loads(kept.task))
+
+    def holder_of(self, unique_key: str) -> Optional[dict[str, Any]]:
+        """The task that holds this key now, unless it has been dropped."""
+        with self._lock:
+            if (hold := self._holds.get(unique_key)) is None or time.time() >= hold.expires_at:
+                return None
+            task = dict(json.loads(self._tasks[hold.task_id].task))
+        return task if hold.outlasts_task or task["status"]["state"] not in FINAL_STATES else None
 
     def add_start(self, task_type: str, start: Start) -> None:
         """Lets messages to keys start tasks of this type."""
@@ -161,7 +190,7 @@ class EagerStore:
     def _read_key(self, request: Request, query: Query) -> Reply:
         key = query["unique_key"][0]
         if request.wait or "after" in query:
-            raise _unsupported(f"eager mode cannot follow the key {key!r}")
+            raise unsupported(f"eager mode cannot follow the key {key!r}")
         if (mailbox := self._mailboxes.get(key)) is None or mailbox.task is None:
             raise NotFoundError(f"no task has held the key {key!r}")
         kept = self._find(mailbox.task.id)
@@ -175,9 +204,11 @@ class EagerStore:
             yield kept
             self._bytes += (kept.size() if kept else 0) - before
             while len(self._tasks) > TASKS_MAX or self._bytes > BYTES_MAX:
-                _, oldest = self._tasks.popitem(last=False)
+                oldest_id, oldest = self._tasks.popitem(last=False)
                 self._bytes -= oldest.size()
                 self._ids_by_key.pop(oldest.idempotency_key, None)
+                if (hold := self._holds.get(oldest.unique_key)) and hold.task_id == oldest_id:
+                    del self._holds[oldest.unique_key]
                 self._warn_once(f"eager mode drops its oldest tasks: it keeps {_limits()}")
 
     def _find(self, task_id: str) -> _Kept:
@@ -194,7 +225,7 @@ class EagerStore:
         kept = self._find(task_id)
         if request.method != "GET" or part not in ("", "journal", "logs", "published", "stream"):
             parts = "a task, its journal, its log, its published state and its stream"
-            raise _unsupported(f"{task_id} ran in eager mode, which can only return {parts}")
+            raise unsupported(f"{task_id} ran in eager mode, which can only return {parts}")
         if part in ("published", "stream"):
             return _reply(_output_of(_ended(json.loads(kept.task)), kept, part, query))
         if part == "logs":
@@ -215,7 +246,10 @@ class EagerStore:
 
     def _list(self, query: Query) -> Optional[Reply]:
         if self._blocks and "unique_key" in query:
-            mailbox = self._mailboxes.get(query["unique_key"][0])
+            key = query["unique_key"][0]
+            if (hold := self._holds.get(key)) and hold.is_honored and (held_by := self.holder_of(key)):
+                return _reply({"tasks": [held_by]})
+            mailbox = self._mailboxes.get(key)
             holder = mailbox.holder() if mailbox else None
             return _reply({"tasks": [json.loads(self._find(holder.id).task)] if holder else []})
         owners = [one for name in ("array_id", "parent_task_id", "plan_id") for one in query.get(name, ())]
@@ -224,7 +258,7 @@ class EagerStore:
                 self._warn_once("lists of tasks come from a node, and do not include eager tasks")
             return None
         if not query.keys() <= _ITEM_FILTERS:
-            raise _unsupported("eager mode can only list the items of an array, by array_id and status")
+            raise unsupported("eager mode can only list the items of an array, by array_id and status")
         item_ids = self._find(owners[0]).item_ids
         first, limit = int(query.get("page_token", ["0"])[0]), int(query["limit"][0])
         tasks: list[dict[str, Any]] = []
@@ -267,7 +301,7 @@ def _listed(task: dict[str, Any], query: Query) -> dict[str, Any]:
 
 def _ended(task: dict[str, Any]) -> dict[str, Any]:
     if task["status"]["state"] not in FINAL_STATES:
-        raise _unsupported(f"{task['id']} is still running, and eager mode cannot wait for a task")
+        raise unsupported(f"{task['id']} is still running, and eager mode cannot wait for a task")
     return task
 
 
@@ -275,7 +309,8 @@ def _limits() -> str:
     return f"the newest {TASKS_MAX:,} tasks or {BYTES_MAX // 2**20} MiB"
 
 
-def _unsupported(message: str) -> FailedPreconditionError:
+def unsupported(message: str) -> FailedPreconditionError:
+    """The error for a call that needs a node."""
     return FailedPreconditionError(message, next_step="test this with a node, such as the fixture hive_server")
 
 

@@ -1,0 +1,64 @@
+// The checks that a node makes before it creates a task, for direct calls under edition 2028.
+import { stringify } from "../base/json.js";
+import type { TaskRef } from "../base/target.js";
+import type * as Api from "../generated/api.js";
+import { checkRequest } from "../outbox/spec_check.js";
+import type { Clock } from "./direct_clock.js";
+import type { Child } from "./direct_journal.js";
+
+/** Whether the checks apply to a function and to the children that it starts. */
+export function followsNode({ app }: TaskRef): boolean {
+  return (app?.edition ?? 0) >= 2028;
+}
+
+/** Throws `invalid_argument` for a field that a node with default limits refuses. */
+export function checkFields(spec: Api.TaskSpec): void {
+  checkRequest(stringify(spec, "options"));
+}
+
+interface Hold {
+  type: string | undefined;
+  expiresAt: number;
+  /** Stops the child; undefined once that has been stopped or has ended. */
+  stop?(): void;
+}
+
+/** Checks the children of one direct call, and keeps their unique keys. */
+export class ChildChecks {
+  readonly #holds = new Map<string, Hold>();
+
+  constructor(private readonly clock: Clock) {}
+
+  /** Starts a child, or returns why a node would refuse it. */
+  admit(spec: Api.TaskSpec, start: () => Child): Child | string {
+    try {
+      checkFields(spec);
+    } catch (error) {
+      return (error as Error).message;
+    }
+    if (!spec.unique) return start();
+    const { key = "", lasting, for_ms, on_conflict, is_type_checked } = spec.unique;
+    const now = this.clock.now.getTime();
+    const earlier = this.#holds.get(key);
+    if (earlier && now < earlier.expiresAt) {
+      const mayRestart = on_conflict?.toLowerCase() === "restart" && (earlier.type === spec.type || !is_type_checked);
+      if (!mayRestart || !earlier.stop) return `a task of the type ${earlier.type} holds the unique key ${key}`;
+      earlier.stop();
+      this.#holds.delete(key);
+    }
+    const child = start();
+    if (lasting?.toLowerCase() === "waiting") return child; // it has started already
+    const release = () => {
+      hold.stop = undefined;
+      if (lasting?.toLowerCase() !== "always") hold.expiresAt = 0;
+    };
+    const stop = () => {
+      release();
+      child.stop();
+    };
+    const hold: Hold = { type: spec.type, expiresAt: now + (Number(for_ms) || Number.POSITIVE_INFINITY), stop };
+    this.#holds.set(key, hold);
+    void child.ended.then(release);
+    return { id: child.id, ended: child.ended, signal: (name, value) => child.signal(name, value), stop };
+  }
+}
