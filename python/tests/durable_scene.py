@@ -13,7 +13,7 @@ from waiting_for import SECONDS, eventually
 
 from hive_orchestration import Hive, Worker, task
 from hive_orchestration.authoring.durable_options import WORKFLOW_DEFAULTS
-from hive_orchestration.durable.places import in_step
+from hive_orchestration.durable.drivers.places import in_step
 
 MODES = ["plain", "async"]
 ALL_MODES = [*MODES, "plain-processes", "async-processes"]

@@ -9,7 +9,7 @@ import pytest
 from durable_scene import only_async, outcomes, scene  # noqa: F401
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration.durable import outside
+from hive_orchestration.durable.checks import outside
 
 # ruff: noqa: F811 - the fixture is imported
 

@@ -10,7 +10,7 @@ from durable_scene import Scene, scene  # noqa: F401
 from waiting_for import SECONDS
 
 from hive_orchestration import Client
-from hive_orchestration.durable import outside
+from hive_orchestration.durable.checks import outside
 
 # ruff: noqa: F811 - the fixture is imported
 

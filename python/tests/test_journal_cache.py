@@ -7,8 +7,8 @@ from durable_scene import in_all_modes, only_plain, scene  # noqa: F401
 from waiting_for import SECONDS
 
 from hive_orchestration import InvalidArgumentError, Worker
-from hive_orchestration.durable.cache import Closed, JournalCache
-from hive_orchestration.durable.link import NodeLink
+from hive_orchestration.durable.links.cache import Closed, JournalCache
+from hive_orchestration.durable.links.link import NodeLink
 
 # ruff: noqa: F811 - the fixture is imported
 

@@ -17,9 +17,9 @@ from waiting_for import SECONDS, eventually
 
 from hive_orchestration import Client, RequestRejectedError, TaskError, Worker, current_context
 from hive_orchestration.base.interpreter import has_handler_at
-from hive_orchestration.durable import pausing
-from hive_orchestration.durable.journal import Journal
-from hive_orchestration.durable.link import NodeLink
+from hive_orchestration.durable.drivers.replayer import Journal
+from hive_orchestration.durable.event_loop import pausing
+from hive_orchestration.durable.links.link import NodeLink
 from hive_orchestration.worker import hooks, kept_entities
 from hive_orchestration.worker.engine import Engine
 from hive_orchestration.worker.session import Session

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 import pytest
 
 from hive_orchestration import InvalidArgumentError, PlanBuilder, TaskFailedError, Worker, get_client, task
-from hive_orchestration.durable.children import child_of
+from hive_orchestration.durable.api.children import child_of
 from hive_orchestration.messages.exchange import get
 from hive_orchestration.messages.node_warnings import warn_once
 

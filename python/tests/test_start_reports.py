@@ -4,7 +4,7 @@ from durable_scene import only_plain, scene  # noqa: F401
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import EventBus
-from hive_orchestration.durable.journal import Journal
+from hive_orchestration.durable.drivers.replayer import Journal
 from hive_orchestration.reports.encoding import Report
 from hive_orchestration.worker.engine import Engine
 from hive_orchestration.worker.outbox import Outbox

@@ -10,7 +10,7 @@ from durable_scene import editions, only_async, outcomes, scene  # noqa: F401
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import StepFailed, TaskError
-from hive_orchestration.durable import leftovers
+from hive_orchestration.durable.event_loop import leftovers
 
 # ruff: noqa: F811 - the fixture is imported
 

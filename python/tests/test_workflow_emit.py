@@ -28,7 +28,7 @@ from hive_orchestration import (
     task,
     workflow,
 )
-from hive_orchestration.durable import steps
+from hive_orchestration.durable.drivers import steps
 from hive_orchestration.testing import eager
 
 # ruff: noqa: F811 - the fixture is imported
@@ -313,7 +313,7 @@ def test_the_values_of_a_killed_worker_are_retracted(hive_server):
 
 @only_plain
 def test_the_limit_of_a_generation_counts_earlier_attempts(scene, monkeypatch):
-    monkeypatch.setattr("hive_orchestration.durable.streaming._GENERATION_BYTES_MAX", 3 * (64 + 1))
+    monkeypatch.setattr("hive_orchestration.durable.drivers.streaming._GENERATION_BYTES_MAX", 3 * (64 + 1))
 
     @scene.workflow
     def function(ctx, is_first=True):
@@ -331,7 +331,7 @@ def test_the_limit_of_a_generation_counts_earlier_attempts(scene, monkeypatch):
 
 @only_plain
 def test_a_step_fails_if_the_node_refuses_its_values(scene, monkeypatch):
-    monkeypatch.setattr("hive_orchestration.durable.streaming._VALUE_BYTES_MAX", 100_000)
+    monkeypatch.setattr("hive_orchestration.durable.drivers.streaming._VALUE_BYTES_MAX", 100_000)
 
     @scene.workflow
     def function(ctx):

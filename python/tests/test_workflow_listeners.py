@@ -9,7 +9,7 @@ from test_workflow_local import dry
 from waiting_for import SECONDS
 
 from hive_orchestration import Worker, workflow
-from hive_orchestration.durable import stalls
+from hive_orchestration.durable.checks import stalls
 
 # ruff: noqa: F811 - the fixture is imported
 

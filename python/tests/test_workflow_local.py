@@ -19,8 +19,9 @@ from hive_orchestration import (
     task,
     workflow,
 )
-from hive_orchestration.durable import digests, steps
-from hive_orchestration.durable.dry_run import dry_run
+from hive_orchestration.durable import digests
+from hive_orchestration.durable.drivers import steps
+from hive_orchestration.durable.links.dry_run import dry_run
 from hive_orchestration.testing import eager
 
 HOUR = 3600

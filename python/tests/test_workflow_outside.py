@@ -19,8 +19,9 @@ from waiting_for import SECONDS, eventually
 
 from hive_orchestration import Worker, current_context
 from hive_orchestration.base.interpreter import handles_of, waiter_of
-from hive_orchestration.durable import activity, outside, stalls, turns
-from hive_orchestration.durable.outside_waits import OutsideWait, OutsideWaits
+from hive_orchestration.durable.checks import outside, stalls
+from hive_orchestration.durable.checks.outside_waits import OutsideWait, OutsideWaits
+from hive_orchestration.durable.event_loop import activity, turns
 from hive_orchestration.worker import run
 
 # ruff: noqa: F811 - the fixture is imported

@@ -22,7 +22,8 @@ from hive_orchestration import (
     testing,
     workflow,
 )
-from hive_orchestration.durable import stalls, steps
+from hive_orchestration.durable.checks import stalls
+from hive_orchestration.durable.drivers import steps
 
 # ruff: noqa: F811 - the fixture is imported
 

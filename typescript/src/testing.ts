@@ -11,13 +11,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { checkArguments, checkMethods, optionsOf, promises, takes } from "./base/arguments.js";
-import { Client } from "./client/client.js";
 import { HiveError, invalid } from "./base/errors.js";
 import { parse } from "./base/json.js";
 import { type ReservedPort, reservePort } from "./base/ports.js";
 import type { TaskRef } from "./base/target.js";
 import { encode } from "./base/values.js";
-import { pageOf, type SavedJournal } from "./durable/saved.js";
+import { Client } from "./client/client.js";
+import { pageOf, type SavedJournal } from "./durable/links/saved.js";
 import { DryRun } from "./worker/dry_run.js";
 
 export type { SavedJournal };

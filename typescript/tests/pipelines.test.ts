@@ -5,7 +5,7 @@ import { mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileS
 import { dirname, join } from "node:path";
 import { type Context, type FileRef, PlanBuilder, type StepOptions, type TaskRef, task, workflow } from "hive-orchestration";
 import { expect, onTestFinished, vi } from "vitest";
-import { childOf } from "../src/durable/children.js";
+import { childOf } from "../src/durable/api/children.js";
 import { fingerprintOf } from "../src/durable/digests.js";
 import { findMatches } from "../src/files/globs.js";
 import { listChosen } from "../src/files/listing.js";

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { Client, type Context, type StreamItem, StreamView, workflow } from "hive-orchestration";
 import { describe, expect, onTestFinished } from "vitest";
-import { StreamBudget } from "../src/durable/streaming.js";
+import { StreamBudget } from "../src/durable/drivers/streaming.js";
 import { flows, hang } from "./flows.js";
 import { longTest, shortOnlyIf, test } from "./run_length.js";
 import { childEnv, collect, gate, ownCluster, sharedNode, temporaryFolder } from "./scene.js";

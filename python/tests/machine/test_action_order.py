@@ -3,8 +3,8 @@
 from types import SimpleNamespace
 
 from hive_orchestration import Context
-from hive_orchestration.durable.journal import Journal
-from hive_orchestration.durable.link import Answer
+from hive_orchestration.durable.drivers.replayer import Journal
+from hive_orchestration.durable.links.link import Answer
 from hive_orchestration.durable.machine.calls import Call
 from hive_orchestration.durable.machine.policy import policy_of
 from hive_orchestration.durable.machine.work import RUN

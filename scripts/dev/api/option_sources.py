@@ -12,7 +12,7 @@ from typing import Any
 from hive_orchestration import Client, Context, Hive, Worker
 from hive_orchestration.authoring import durable_options, edition, task_options
 from hive_orchestration.commands import flags
-from hive_orchestration.durable import children, step_options
+from hive_orchestration.durable.api import children, step_options
 from hive_orchestration.transport.settings import DEFAULT_URL
 
 from api_tools import ROOT, TIMEOUT_S, read_document
@@ -158,11 +158,14 @@ def read_sources(programs: Path, api: str) -> dict[str, dict[str, Options]]:
             | popped_keywords(step_options)
             | {"max_attempts": constant("python/src/hive_orchestration/durable/machine/policy.py", '"step_attempts":')},
             "ts": retry
-            | interfaces("durable/step_calls.ts", "DurableStepOptions", "StepArguments")
+            | interfaces("durable/api/step_calls.ts", "DurableStepOptions", "StepArguments")
             | {"maxAttempts": constant("typescript/src/durable/machine/policy.ts", "stepAttempts:")},
         },
-        "child": {"python": popped_keywords(children), "ts": interfaces("durable/children.ts", "ChildOptions")},
-        "entity": {"python": keywords(Context.serve), "ts": interfaces("authoring/entities.ts", "ServeOptions")},
+        "child": {"python": popped_keywords(children), "ts": interfaces("durable/api/children.ts", "ChildOptions")},
+        "entity": {
+            "python": keywords(Context.serve),
+            "ts": interfaces("durable/extensions/entities.ts", "ServeOptions"),
+        },
         "worker": {
             "python": keywords(Worker)
             | keywords(Hive)

@@ -5,16 +5,16 @@ import { invalid } from "../base/errors.js";
 import { READ_INPUTS, UNREAD_INPUTS } from "../base/source_hashes.js";
 import type { TaskRef } from "../base/target.js";
 import type { Stored } from "../base/values.js";
+import { beginRestart, type CallSource, Front } from "../durable/api/context_calls.js";
+import type { DurableStepOptions, StepArguments } from "../durable/api/step_calls.js";
 import { Runtime } from "../durable/extension.js";
-import { beginRestart, type CallSource, Front } from "../durable/front.js";
-import type { DurableStepOptions, StepArguments } from "../durable/step_calls.js";
+import { BATCH_OPTIONS, type BatchOptions, collectBatch } from "../durable/extensions/batches.js";
+import { type Handlers, SERVE_OPTIONS, serveEntity, type ServeOptions } from "../durable/extensions/entities.js";
+import type { Payload } from "../durable/extensions/entity_state.js";
 import type { Files } from "../files/transfer.js";
 import type * as Api from "../generated/api.js";
 import { TaskError } from "../reports/failures.js";
 import type { Reporter } from "../reports/reporter.js";
-import { BATCH_OPTIONS, type BatchOptions, collectBatch } from "./batch.js";
-import type { Payload } from "./entity_state.js";
-import { type Handlers, SERVE_OPTIONS, serveEntity, type ServeOptions } from "./entities.js";
 
 /** What a context needs of the worker's attempt. */
 interface Attempt extends CallSource {

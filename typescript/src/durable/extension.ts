@@ -1,25 +1,25 @@
 // All that entities and batches may use of the runtime, beside the context's public calls.
 import type { Duration } from "../base/duration.js";
 import type { Raw } from "../base/json.js";
-import { isBug } from "./bugs.js";
+import { isBug } from "./checks/bugs.js";
+import { Scope, scopeOf } from "./drivers/places.js";
+import type { Journal } from "./drivers/replayer.js";
 import type { Entry, Key } from "./entries.js";
-import type { Journal } from "./journal.js";
+import { Pending } from "./event_loop/pending.js";
 import { Branch, Call, Group, type Wait } from "./machine/calls.js";
 import type { PausePoint } from "./machine/pause.js";
 import { type BatchEnd, Claim, countByName } from "./machine/signals.js";
-import { failedNumber } from "./outcomes.js";
-import { Pending } from "./pending.js";
-import { Scope, scopeOf } from "./places.js";
+import { failedNumber } from "./results/outcomes.js";
+import type { SeenValues } from "./results/seen_values.js";
 import { waitMs } from "./rules.js";
-import type { SeenValues } from "./seen_values.js";
 
 export { checkName, Key, withSuffix } from "./entries.js";
-export type { Front } from "./front.js";
-export { batches, type Started } from "./handles.js";
-export { misfitSignal, withdrawal } from "./outcomes.js";
-export { encodeReply, type IncomingRequest } from "./requests.js";
-export { Restarting } from "./restarts.js";
-export { formOf, hasFields, partOf } from "./seen_forms.js";
+export type { Front } from "./api/context_calls.js";
+export { batches, type Started } from "./api/handles.js";
+export { misfitSignal, withdrawal } from "./results/outcomes.js";
+export { encodeReply, type IncomingRequest } from "./api/requests.js";
+export { Restarting } from "./drivers/restarts.js";
+export { formOf, hasFields, partOf } from "./results/seen_forms.js";
 export { Branch, type Call, Claim, countByName };
 
 /** Like `ctx.shield`, but it can be entered again. Code inside can cancel the calls of earlier visits. */

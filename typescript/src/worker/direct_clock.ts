@@ -1,4 +1,4 @@
-import { unscoped } from "../durable/places.js";
+import { unscoped } from "../durable/drivers/places.js";
 
 const TIMEOUT_MS_MAX = 2 ** 31 - 1;
 

@@ -1,8 +1,8 @@
 // The node's side of a journal, in memory.
 import { HiveError } from "../base/errors.js";
+import type { Delivery } from "../durable/api/messages.js";
 import { type Entry, Key } from "../durable/entries.js";
 import type { StepEnd } from "../durable/machine/calls.js";
-import type { Delivery } from "../durable/messages.js";
 import type * as Api from "../generated/api.js";
 
 /** A node would retry such a step for ever. */

@@ -2,7 +2,7 @@
 import type { DirectMessage, DirectOptions } from "../authoring/direct.js";
 import { HiveError } from "../base/errors.js";
 import { roundTrip } from "../base/values.js";
-import type { Delivery } from "../durable/messages.js";
+import type { Delivery } from "../durable/api/messages.js";
 import { TaskError } from "../reports/failures.js";
 import type { Family } from "./direct_attempt.js";
 import { failedMessage, type Outcome } from "./direct_journal.js";

@@ -2,7 +2,7 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { emptyContext } from "../base/interpreter.js";
 import { hasEdition, type TaskRef } from "../base/target.js";
-import { captureContext } from "../durable/places.js";
+import { captureContext } from "../durable/drivers/places.js";
 
 /** A request can start the worker, and can even be the first to import this package. */
 const rootContext = emptyContext();

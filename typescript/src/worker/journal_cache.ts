@@ -1,7 +1,7 @@
 // Keeps the closed entries of the functions that this worker has suspended, so that a waking need not fetch them.
 import { jsonBytes } from "../base/json.js";
 import type { Entry } from "../durable/entries.js";
-import type { Ledger } from "../durable/machine/ledger.js";
+import type { Ledger } from "../durable/machine/journal_copy.js";
 import type * as Api from "../generated/api.js";
 
 export const JOURNAL_CACHE_BYTES = 64 << 20;

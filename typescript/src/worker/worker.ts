@@ -17,7 +17,7 @@ import { HiveError, invalid } from "../base/errors.js";
 import { amountTexts } from "../base/options.js";
 import { hasEdition, isWorkflow, type TaskRef } from "../base/target.js";
 import { Client, clientOf } from "../client/client.js";
-import { wrapJoins } from "../durable/joins.js";
+import { wrapJoins } from "../durable/event_loop/joins.js";
 import { JOURNAL_LEVEL } from "../durable/rules.js";
 import type * as Api from "../generated/api.js";
 import { Connection } from "../http/connection.js";

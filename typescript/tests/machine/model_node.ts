@@ -1,6 +1,6 @@
 // Just enough of a node to answer the workflow machine.
 import { type Entry, Key } from "../../src/durable/entries.js";
-import type { Page } from "../../src/durable/machine/ledger.js";
+import type { Page } from "../../src/durable/machine/journal_copy.js";
 import type * as Api from "../../src/generated/api.js";
 import type { Answer } from "../../src/reports/advice.js";
 

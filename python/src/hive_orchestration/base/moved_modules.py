@@ -28,7 +28,10 @@ _MOVES = {
     "durable.calls": "context.durable_calls",
     "durable.client_calls": "client.journal_calls",
     "durable.entries": "messages.entries",
-    "durable.ledger": "durable.machine.ledger",
+    "durable.front": "durable.api.context_calls",
+    "durable.journal": "durable.drivers.replayer",
+    "durable.ledger": "durable.machine.journal_copy",
+    "durable.machine.ledger": "durable.machine.journal_copy",
     "durable.waits": "durable.machine.waits",
     "eager": "worker.eager",
     "event_models": "messages.event_models",
@@ -89,6 +92,15 @@ _MOVES = {
     "worker_signals": "worker.signals",
     "worker_slots": "worker.slots",
 }
+_DURABLE_FOLDERS = {
+    "api": "caller changed_arguments children direct groups handles messages spellings step_options undo",
+    "checks": "bugs creates outside outside_waits stalls",
+    "drivers": "blocking function_end places restarts shields steps streaming",
+    "event_loop": "activity branches joins leftovers looping pausing pending turns unwinding",
+    "links": "cache dry_run link local relay replaying saved",
+    "results": "renames seen typed_errors values",
+}
+_MOVES |= {f"durable.{one}": f"durable.{to}.{one}" for to, names in _DURABLE_FOLDERS.items() for one in names.split()}
 _MERGES = {"client.keyed": "client"}  # into modules that have a released path of their own
 _NEW_PATHS = {f"{PACKAGE}.{old}": f"{PACKAGE}.{new}" for old, new in {**_MOVES, **_MERGES}.items()}
 _OLD_PATHS = {f"{PACKAGE}.{new}": f"{PACKAGE}.{old}" for old, new in _MOVES.items()}

@@ -8,8 +8,8 @@ from typing import Any
 
 from django.db import Error
 
-from ..durable.places import in_step
-from ..durable.steps import Step
+from ..durable.drivers.places import in_step
+from ..durable.drivers.steps import Step
 
 
 def guard_commits(connection: Any, **_: object) -> None:

@@ -17,22 +17,22 @@ from ..base.running_loop import running_loop
 from ..context import current_context
 from ..messages.entries import COMPLETED, STEP, Entry, Key
 from ..values.defaults import with_first_defaults
-from .blocking import Started
-from .bugs import Foreseen, is_bug, text_of
-from .caller import Caller
+from .api.caller import Caller
+from .api.handles import Handle, winner_of
+from .checks.bugs import Foreseen, is_bug, text_of
 from .digests import DEPTH_MAX, VALUES_MAX, digest, fingerprint
-from .handles import Handle, winner_of
+from .drivers.blocking import Started
+from .drivers.places import Scope, cancel_count, in_scope
+from .drivers.shields import shields_here
+from .drivers.steps import step_here
+from .event_loop.pending import Pending
 from .machine.calls import Call
 from .machine.findings import described
 from .machine.protocol import Pause, Phase
 from .machine.signals import Claim
 from .outcomes import Approval, DivergedError, Suspended
-from .pending import Pending
-from .places import Scope, cancel_count, in_scope
 from .requests import Request, entry_of
-from .shields import shields_here
-from .steps import step_here
-from .values import (
+from .results.values import (
     OTHER_ANSWER,
     REPLY_BYTES_MAX,
     UNCHECKED,

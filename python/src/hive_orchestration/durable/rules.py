@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 from ..authoring.durable_options import DurableOptions
 from ..authoring.tasks import TaskFunction
 from ..messages.entries import JOURNAL_LEVEL, WORKFLOW_LEVEL
-from .bugs import Foreseen
+from .checks.bugs import Foreseen
 from .machine.policy import Policy, policy_of
 
 

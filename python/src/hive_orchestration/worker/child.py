@@ -3,7 +3,7 @@
 Messages are marshaled tuples. The parent first sends the grant of the one task that the child is for, or None. Then it
 sends an assignment, or nothing to end the child. The child answers its start with READY or BROKEN, and each assignment
 with any number of LOG and PROGRESS messages and then one END. Requests to stop a task come on a second connection, so
-that they are read while the function runs. A durable function also sends JOURNAL messages; see :mod:`.durable.relay`.
+that they are read while the function runs. A durable function also sends JOURNAL messages; see :mod:`.links.relay`.
 After its downloads, a task sends LEASES, and the parent answers with the reason to stop, or with "" once it may start.
 A child that is due to be replaced sends LEAVING if its stop hooks have run, but its threads need more time.
 """
@@ -23,9 +23,9 @@ from ..authoring.tasks import TaskFunction
 from ..base.forks import renew_in_children
 from ..base.loop_thread import LoopThread
 from ..context import current
-from ..durable import relay
-from ..durable.activity import take_over
-from ..durable.link import Link
+from ..durable.event_loop.activity import take_over
+from ..durable.links import relay
+from ..durable.links.link import Link
 from ..reports.encoding import Report
 from ..reports.failures import sendable, traceback_of
 from ..resources import shares_of

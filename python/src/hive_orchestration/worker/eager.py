@@ -18,10 +18,10 @@ from ..base.interpreter import thread_loop
 from ..base.running_loop import running_loop, separate_loop
 from ..client.handles import Handle
 from ..context import Context
-from ..durable.front import Front
-from ..durable.journal import Journal
-from ..durable.link import Link
-from ..durable.local import LocalLink
+from ..durable.api.context_calls import Front
+from ..durable.drivers.replayer import Journal
+from ..durable.links.link import Link
+from ..durable.links.local import LocalLink
 from ..durable.rules import Rules
 from ..errors import AlreadyExistsError, HiveError, InvalidArgumentError
 from ..messages.answers import JSON_TYPE, Task

@@ -9,8 +9,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Callable, NamedTuple
 
-from ..durable.link import Item
-from ..durable.local import LocalLink
+from ..durable.links.link import Item
+from ..durable.links.local import LocalLink
 from ..errors import AlreadyExistsError, FailedPreconditionError
 from ..messages.answers import Task
 from ..messages.entries import COMPLETED, SIGNAL, Key

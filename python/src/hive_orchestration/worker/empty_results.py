@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from contextlib import closing
 from typing import TYPE_CHECKING, Any
 
-from ..durable.values import BINARY_TYPE
+from ..durable.results.values import BINARY_TYPE
 from ..errors import PermissionDeniedError
 from ..messages.exchange import Steps, get, once
 from ..transport.blocking import BlockingConnections

@@ -14,8 +14,8 @@ from typing import TYPE_CHECKING, Any, Callable, Dict, Iterable, List, Mapping, 
 
 from ..authoring.tasks import TaskFunction
 from ..base.forks import renew_in_children
-from ..durable.cache import JournalCache
-from ..durable.link import Answer, Services
+from ..durable.links.cache import JournalCache
+from ..durable.links.link import Answer, Services
 from ..errors import HiveError, InternalError
 from ..messages.exchange import Request
 from ..reports.advice import DROP, STOP_ATTEMPT

@@ -16,12 +16,12 @@ from typing import TYPE_CHECKING, Any
 
 from ..base.awaiters import variables_of
 from ..context import current
+from ..durable.event_loop.pausing import Pausable
 from ..durable.machine.protocol import Fate
-from ..durable.pausing import Pausable
 from ..reports.encoding import Report
 
 if TYPE_CHECKING:
-    from ..durable.front import Front
+    from ..durable.api.context_calls import Front
 
 _ENTITY_BYTES = 40_000
 _BYTES_PER_ENCODED_BYTE = 10  # measured with small messages, and with states that consist of small dicts

@@ -16,7 +16,7 @@ from typing import Any, AsyncContextManager, Awaitable, Callable, ContextManager
 from ..base import framework
 from ..context import Context
 from ..context.tracing import continuing_trace, has_opentelemetry
-from ..durable.places import in_hook
+from ..durable.drivers.places import in_hook
 from .capture import capturing, capturing_all_threads
 from .options import WorkerOptions
 

@@ -10,7 +10,7 @@ from contextlib import suppress
 from typing import Any, Callable
 from weakref import WeakSet
 
-from ..durable.activity import unowned_variables
+from ..durable.event_loop.activity import unowned_variables
 from ..reports.encoding import Report
 from .entity import KeptEntity
 from .run import Run

@@ -9,7 +9,7 @@ from collections import deque
 from contextlib import suppress
 from typing import Deque, Dict, List, NamedTuple, Optional
 
-from ..durable.link import Answer
+from ..durable.links.link import Answer
 from ..errors import UnavailableError
 from ..messages.exchange import Request
 from ..reports.encoding import Report

@@ -17,8 +17,8 @@ from typing import Any, Callable, Deque, Dict, Mapping, NamedTuple, Optional, Se
 from ..authoring.tasks import TaskFunction
 from ..base import framework
 from ..base.forks import renew_in_children
-from ..durable.link import in_background
-from ..durable.relay import Relay
+from ..durable.links.link import in_background
+from ..durable.links.relay import Relay
 from ..errors import HiveError, InternalError
 from ..reports.encoding import Report
 from ..resources import names_gpus, shares_of

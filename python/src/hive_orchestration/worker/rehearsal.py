@@ -12,9 +12,9 @@ from typing import Any, Callable
 from ..authoring.tasks import TaskFunction
 from ..base.loop_thread import LoopThread
 from ..client.journal_calls import journal_of
-from ..durable.dry_run import DryRun, dry_run
+from ..durable.links.dry_run import DryRun, dry_run
+from ..durable.links.replaying import assignment_of
 from ..durable.machine.findings import UNASKED, Finding
-from ..durable.replaying import assignment_of
 from ..errors import DataLossError, FailedPreconditionError, InternalError, InvalidArgumentError, NotFoundError
 from ..messages.entries import has_history
 from ..messages.exchange import QueryValue, get, once

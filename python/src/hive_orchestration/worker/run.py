@@ -16,16 +16,16 @@ from typing import TYPE_CHECKING, Any, Callable, Dict, List, Mapping, NamedTuple
 
 from ..base.interpreter import unhandled_error_of
 from ..context import Context, TaskError, TaskStoppedError, current
-from ..durable.activity import Activity, is_standard_loop, watch
-from ..durable.bugs import is_bug, parking_line
-from ..durable.creates import FunctionCode
-from ..durable.link import Link, NodeLink, Services
+from ..durable.checks.bugs import is_bug, parking_line
+from ..durable.checks.creates import FunctionCode
+from ..durable.checks.stalls import stalls
+from ..durable.event_loop.activity import Activity, is_standard_loop, watch
+from ..durable.links.link import Link, NodeLink, Services
 from ..durable.machine.policy import Policy
 from ..durable.machine.protocol import OWN_END, Fate
 from ..durable.outcomes import Approval
+from ..durable.results.values import failed_number, members_of, misfit_signal, nearest_failed_number
 from ..durable.rules import Rules
-from ..durable.stalls import stalls
-from ..durable.values import failed_number, members_of, misfit_signal, nearest_failed_number
 from ..errors import InvalidArgumentError
 from ..files.attempt import AttemptFiles
 from ..messages.entries import has_history
@@ -41,8 +41,8 @@ from .remote_failures import pack_failure
 
 if TYPE_CHECKING:
     from ..authoring.tasks import TaskFunction
-    from ..durable.front import Front
-    from ..durable.journal import Journal
+    from ..durable.api.context_calls import Front
+    from ..durable.drivers.replayer import Journal
     from ..transport.settings import Settings
 
 _log = logging.getLogger("hive_orchestration.worker")
@@ -358,8 +358,8 @@ class Run(Context):
         return Rules.of(self._assignment, self.function).policy
 
     def _new_front(self, *_: Any) -> Front:
-        from ..durable.front import Front  # only durable functions need these
-        from ..durable.journal import Journal
+        from ..durable.api.context_calls import Front  # only durable functions need these
+        from ..durable.drivers.replayer import Journal
 
         page = self._assignment.get("journal", {})
         link = self._new_link()

@@ -14,7 +14,7 @@ from threading import Lock
 from typing import Any, Protocol
 
 from ..base.running_loop import running_loop
-from ..durable.turns import call_after_turns
+from ..durable.event_loop.turns import call_after_turns
 from ..errors import HiveError, InvalidArgumentError
 from ..messages.exchange import Request
 from ..reports.advice import DETAILS, SEND_AGAIN, SEND_WITHOUT, advice_for

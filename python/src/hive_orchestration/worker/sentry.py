@@ -17,7 +17,7 @@ from contextvars import ContextVar
 from typing import Any, TypeVar, cast
 
 from ..context import Context, TaskError
-from ..durable.values import members_of
+from ..durable.results.values import members_of
 
 Method = TypeVar("Method", bound=Callable[..., Any])
 

@@ -21,7 +21,7 @@ from typing import Callable, Deque, Dict, Iterable, List, Optional
 from ..base.loop_thread import LoopThread
 from ..base.running_loop import separate_loop
 from ..context import current
-from ..durable.activity import take_over
+from ..durable.event_loop.activity import take_over
 from ..reports.encoding import Report
 from ..resources.held_shares import PATIENCE_SECONDS, HeldShares
 from .kept_entities import KeptEntities

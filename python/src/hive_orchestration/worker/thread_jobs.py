@@ -8,7 +8,7 @@ from typing import Any, Callable, TypeVar
 from ..base.framework import call_in_scope
 from ..base.running_loop import separate_loop
 from ..context import Context, current
-from ..durable.places import step_jobs
+from ..durable.drivers.places import step_jobs
 
 _Result = TypeVar("_Result")
 

@@ -1,9 +1,9 @@
 // The children of a durable function, and their form in the journal.
-import { joined, optionsOf, type Parameter, STRICT } from "../base/arguments.js";
-import { optionsFor } from "../base/edition.js";
-import { invalid } from "../base/errors.js";
-import { isRecord } from "../base/json.js";
-import { ITEM_MARKER } from "../base/markers.js";
+import { joined, optionsOf, type Parameter, STRICT } from "../../base/arguments.js";
+import { optionsFor } from "../../base/edition.js";
+import { invalid } from "../../base/errors.js";
+import { isRecord } from "../../base/json.js";
+import { ITEM_MARKER } from "../../base/markers.js";
 import {
   ARRAY_OPTIONS,
   type ArrayOptions,
@@ -12,16 +12,16 @@ import {
   type Items,
   TASK_OPTIONS,
   taskSpec,
-} from "../base/options.js";
-import { refOf, type Target, type TaskRef } from "../base/target.js";
-import type { Schema } from "../base/values.js";
-import { withoutSourceHashes } from "../client/cache.js";
-import { documentOf, PlanBuilder, type PlanLike, splitDefinition } from "../client/plan.js";
-import type * as Api from "../generated/api.js";
-import type { Entry } from "./entries.js";
+} from "../../base/options.js";
+import { refOf, type Target, type TaskRef } from "../../base/target.js";
+import type { Schema } from "../../base/values.js";
+import { withoutSourceHashes } from "../../client/cache.js";
+import { documentOf, PlanBuilder, type PlanLike, splitDefinition } from "../../client/plan.js";
+import type * as Api from "../../generated/api.js";
+import type { Entry } from "../entries.js";
+import type { RecordBody } from "../machine/calls.js";
+import { callOutcome } from "../results/outcomes.js";
 import { checkInput } from "./inputs.js";
-import type { RecordBody } from "./machine/calls.js";
-import { callOutcome } from "./outcomes.js";
 
 /** How a child relates to its workflow. `ctx.call` and `ctx.start` take these beside a task's own options. */
 export interface ChildOptions {

@@ -1,15 +1,27 @@
 import { randomUUID } from "node:crypto";
-import { checkMethods, EDITION, type OptionsAt, optionsOf, type Parameter, STRICT, takes } from "../base/arguments.js";
-import { type Duration, requireUnit, type WithUnits } from "../base/duration.js";
-import { ApprovalRejectedError, HiveError, invalid, SignalTimeoutError, TaskStoppedError } from "../base/errors.js";
-import { Raw, stringify } from "../base/json.js";
-import * as options from "../base/options.js";
-import { consoleLogger } from "../base/logger.js";
-import { withoutAppFields } from "../base/older_nodes.js";
-import { runSubmitHooks } from "../base/submit_hooks.js";
-import type { Target } from "../base/target.js";
-import { encode, encodeJson, JSON_TYPE, type Schema, type Stored } from "../base/values.js";
-import { IGNORED_SOURCE, withoutSourceHashes } from "../client/cache.js";
+import { checkMethods, EDITION, type OptionsAt, optionsOf, type Parameter, STRICT, takes } from "../../base/arguments.js";
+import { type Duration, requireUnit, type WithUnits } from "../../base/duration.js";
+import { ApprovalRejectedError, HiveError, invalid, SignalTimeoutError, TaskStoppedError } from "../../base/errors.js";
+import { Raw, stringify } from "../../base/json.js";
+import { consoleLogger } from "../../base/logger.js";
+import { withoutAppFields } from "../../base/older_nodes.js";
+import * as options from "../../base/options.js";
+import { runSubmitHooks } from "../../base/submit_hooks.js";
+import type { Target } from "../../base/target.js";
+import { encode, encodeJson, JSON_TYPE, type Schema, type Stored } from "../../base/values.js";
+import { IGNORED_SOURCE, withoutSourceHashes } from "../../client/cache.js";
+import { fingerprintOf, MARKER_FINGERPRINT } from "../digests.js";
+import { type Activity, currentScope, type StepTry, unscoped } from "../drivers/places.js";
+import type { Journal } from "../drivers/replayer.js";
+import { Restarting } from "../drivers/restarts.js";
+import { runShielded } from "../drivers/shields.js";
+import { BIND_ADVICE } from "../drivers/streaming.js";
+import { checkName, type Entry, type Kind } from "../entries.js";
+import { Pending } from "../event_loop/pending.js";
+import { type Call, type CallSpec, Group, MARK, type RecordBody } from "../machine/calls.js";
+import type { Policy } from "../machine/policy.js";
+import { type Approval, approvalOutcome, firstOf, signalOutcome, stepOutcome, throwFor } from "../results/outcomes.js";
+import { requireLevel, waitMs } from "../rules.js";
 import {
   type ArrayCounts,
   type ChildArguments,
@@ -19,21 +31,10 @@ import {
   childParameters,
   type ChildPlan,
 } from "./children.js";
-import { fingerprintOf, MARKER_FINGERPRINT } from "./digests.js";
-import { checkName, type Entry, type Kind } from "./entries.js";
 import { batches, Started, startBranch, startPromise } from "./handles.js";
 import { checkNextInput, type RunInput } from "./inputs.js";
-import type { Journal } from "./journal.js";
-import { type Call, type CallSpec, Group, MARK, type RecordBody } from "./machine/calls.js";
-import type { Policy } from "./machine/policy.js";
 import { askFor, type MessageTarget, sendMessage } from "./messages.js";
-import { type Approval, approvalOutcome, firstOf, signalOutcome, stepOutcome, throwFor } from "./outcomes.js";
-import { Pending } from "./pending.js";
-import { type Activity, currentScope, type StepTry, unscoped } from "./places.js";
 import { type IncomingRequest, requestOutcome } from "./requests.js";
-import { Restarting } from "./restarts.js";
-import { requireLevel, waitMs } from "./rules.js";
-import { runShielded } from "./shields.js";
 import {
   type DurableStepOptions,
   prepareStep,
@@ -42,7 +43,6 @@ import {
   type StepArguments,
   type StepFunction,
 } from "./step_calls.js";
-import { BIND_ADVICE } from "./streaming.js";
 import type { UndoCalls, Undos } from "./undo.js";
 
 /** What the calls need of their attempt. */

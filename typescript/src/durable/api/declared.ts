@@ -1,7 +1,7 @@
 // The options that a function declares. A task that was created by the name of its type has none of them.
-import { limitUse, splitRetry } from "../base/options.js";
-import type * as Api from "../generated/api.js";
-import type { Link } from "./link.js";
+import { limitUse, splitRetry } from "../../base/options.js";
+import type * as Api from "../../generated/api.js";
+import type { Link } from "../links/link.js";
 
 /** The most attempts that the task may use, whatever its sender has chosen. */
 export function attemptsCeiling({ task, policy }: Link): number {

@@ -1,14 +1,14 @@
 // What a function holds of the calls and branches that it has started.
-import { checkMethods, takes } from "../base/arguments.js";
-import { invalid } from "../base/errors.js";
-import { encodeJson } from "../base/values.js";
-import { fingerprintOf } from "./digests.js";
-import { checkName, cutName } from "./entries.js";
-import type { Journal } from "./journal.js";
-import { Branch, Call } from "./machine/calls.js";
-import { isCancel, stepOutcome } from "./outcomes.js";
-import { Pending } from "./pending.js";
-import { type Activity, adopt, Scope } from "./places.js";
+import { checkMethods, takes } from "../../base/arguments.js";
+import { invalid } from "../../base/errors.js";
+import { encodeJson } from "../../base/values.js";
+import { fingerprintOf } from "../digests.js";
+import { type Activity, adopt, Scope } from "../drivers/places.js";
+import type { Journal } from "../drivers/replayer.js";
+import { checkName, cutName } from "../entries.js";
+import { Pending } from "../event_loop/pending.js";
+import { Branch, Call } from "../machine/calls.js";
+import { isCancel, stepOutcome } from "../results/outcomes.js";
 
 /** Each batch by its promise. `ctx.first` cancels a loser, and `ctx.all` is sure to take the values. */
 export const batches = new WeakMap<object, { cancel(): void; noteAwaited(): void }>();

@@ -1,7 +1,7 @@
 // Checks of inputs. A run stores its input as it was sent, and its schema parses that again in every attempt.
-import { invalid } from "../base/errors.js";
-import { isRecord, stringify } from "../base/json.js";
-import { outputOf, roundTrip, type Schema } from "../base/values.js";
+import { invalid } from "../../base/errors.js";
+import { isRecord, stringify } from "../../base/json.js";
+import { outputOf, roundTrip, type Schema } from "../../base/values.js";
 
 /** A run's input as it is stored, and as its schema has given it to the function. */
 export interface RunInput {

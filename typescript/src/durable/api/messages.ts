@@ -1,19 +1,19 @@
 // The messages that a function sends to other runs. The node delivers each in the command that records it.
-import type { Duration } from "../base/duration.js";
-import { invalid } from "../base/errors.js";
-import { encodeJson, type Schema } from "../base/values.js";
-import type { KeyedAddress } from "../client/address.js";
-import type { Handle } from "../client/handle.js";
-import type { KeyedHandle } from "../client/keyed.js";
-import { addressOf, Reader } from "../client/reader.js";
-import { fingerprintOf } from "./digests.js";
-import { checkName, cutName } from "./entries.js";
+import type { Duration } from "../../base/duration.js";
+import { invalid } from "../../base/errors.js";
+import { encodeJson, type Schema } from "../../base/values.js";
+import type { KeyedAddress } from "../../client/address.js";
+import type { Handle } from "../../client/handle.js";
+import type { KeyedHandle } from "../../client/keyed.js";
+import { addressOf, Reader } from "../../client/reader.js";
+import { fingerprintOf } from "../digests.js";
+import type { Journal } from "../drivers/replayer.js";
+import { checkName, cutName } from "../entries.js";
+import { Pending } from "../event_loop/pending.js";
+import type { Call, CallSpec, RecordBody } from "../machine/calls.js";
+import { stepOutcome } from "../results/outcomes.js";
+import { requireUndoLevel, waitMs } from "../rules.js";
 import { checkInput } from "./inputs.js";
-import type { Journal } from "./journal.js";
-import type { Call, CallSpec, RecordBody } from "./machine/calls.js";
-import { stepOutcome } from "./outcomes.js";
-import { Pending } from "./pending.js";
-import { requireUndoLevel, waitMs } from "./rules.js";
 
 /** Where a message goes: a task's id or handle, or a keyed handle, which starts its run or entity if there is none. */
 export type MessageTarget = string | Handle | KeyedHandle;

@@ -1,13 +1,13 @@
 // The requests that a function has taken, and its answers to them.
-import { checkMethods, takes } from "../base/arguments.js";
-import { invalid, TooLargeError } from "../base/errors.js";
-import { encodeJson, type Schema } from "../base/values.js";
-import { finalFailure } from "../reports/failures.js";
-import { type Entry, Key, withSuffix } from "./entries.js";
-import type { Journal } from "./journal.js";
-import type { Call, RecordBody } from "./machine/calls.js";
-import { signalOutcome, stepOutcome } from "./outcomes.js";
-import { Pending } from "./pending.js";
+import { checkMethods, takes } from "../../base/arguments.js";
+import { invalid, TooLargeError } from "../../base/errors.js";
+import { encodeJson, type Schema } from "../../base/values.js";
+import { finalFailure } from "../../reports/failures.js";
+import type { Journal } from "../drivers/replayer.js";
+import { type Entry, Key, withSuffix } from "../entries.js";
+import { Pending } from "../event_loop/pending.js";
+import type { Call, RecordBody } from "../machine/calls.js";
+import { signalOutcome, stepOutcome } from "../results/outcomes.js";
 
 const REPLY_BYTES_MAX = 1 << 20;
 

@@ -1,19 +1,19 @@
 // Turns the arguments of `ctx.step` into a call, with the retry policy that applies to it.
-import { optionsOf, STRICT } from "../base/arguments.js";
-import { type Duration, milliseconds } from "../base/duration.js";
-import { invalid } from "../base/errors.js";
-import { stringify } from "../base/json.js";
-import { RETRY_OPTIONS, type RetryOptions, splitRetry } from "../base/options.js";
-import { encodeJson } from "../base/values.js";
+import { optionsOf, STRICT } from "../../base/arguments.js";
+import { type Duration, milliseconds } from "../../base/duration.js";
+import { invalid } from "../../base/errors.js";
+import { stringify } from "../../base/json.js";
+import { RETRY_OPTIONS, type RetryOptions, splitRetry } from "../../base/options.js";
+import { encodeJson } from "../../base/values.js";
+import { fingerprintOf, STEP_FINGERPRINT } from "../digests.js";
+import type { Journal } from "../drivers/replayer.js";
+import { checkName, cutName, type Entry } from "../entries.js";
+import { Pending } from "../event_loop/pending.js";
+import { RUN } from "../machine/calls.js";
+import { stepOutcome } from "../results/outcomes.js";
+import { classesByName, type ErrorClass, typedOutcome } from "../results/typed_errors.js";
+import { requireLevel } from "../rules.js";
 import { stepRetry } from "./declared.js";
-import { fingerprintOf, STEP_FINGERPRINT } from "./digests.js";
-import { checkName, cutName, type Entry } from "./entries.js";
-import type { Journal } from "./journal.js";
-import { RUN } from "./machine/calls.js";
-import { stepOutcome } from "./outcomes.js";
-import { Pending } from "./pending.js";
-import { requireLevel } from "./rules.js";
-import { classesByName, type ErrorClass, typedOutcome } from "./typed_errors.js";
 
 /** The options of `ctx.step`. The retry options default to those of the task. */
 export interface DurableStepOptions extends RetryOptions {

@@ -1,18 +1,18 @@
 // Runs the blocks of `ctx.undo`, and their undos. An undo depends only on the error that leaves its block, and on the
 // results that the function has received, so every replay decides in the same way.
-import { invalid, TaskStoppedError } from "../base/errors.js";
-import { failureOf } from "../reports/failures.js";
-import { isBug } from "./bugs.js";
-import { fingerprintOf } from "./digests.js";
-import { checkName } from "./entries.js";
-import type { Journal } from "./journal.js";
-import { Branch, type Call, Group, reaches } from "./machine/calls.js";
-import { stepOutcome, withdrawal } from "./outcomes.js";
-import { Pending } from "./pending.js";
-import { Scope } from "./places.js";
-import { Restarting } from "./restarts.js";
-import { requireUndoLevel } from "./rules.js";
-import { runShielded } from "./shields.js";
+import { invalid, TaskStoppedError } from "../../base/errors.js";
+import { failureOf } from "../../reports/failures.js";
+import { isBug } from "../checks/bugs.js";
+import { fingerprintOf } from "../digests.js";
+import { Scope } from "../drivers/places.js";
+import type { Journal } from "../drivers/replayer.js";
+import { Restarting } from "../drivers/restarts.js";
+import { runShielded } from "../drivers/shields.js";
+import { checkName } from "../entries.js";
+import { Pending } from "../event_loop/pending.js";
+import { Branch, type Call, Group, reaches } from "../machine/calls.js";
+import { stepOutcome, withdrawal } from "../results/outcomes.js";
+import { requireUndoLevel } from "../rules.js";
 import { type GivenStepOptions, prepareStep, type StepFunction } from "./step_calls.js";
 
 const USAGE = "write ctx.undo(name, () => refund(), async () => { ... })";

@@ -1,7 +1,7 @@
 // Tells bugs from the failures that a function means.
-import { TaskStoppedError } from "../base/errors.js";
-import { failureOf, TaskError } from "../reports/failures.js";
-import { failedNumber, isWithdrawal, misfitSignal } from "./outcomes.js";
+import { TaskStoppedError } from "../../base/errors.js";
+import { failureOf, TaskError } from "../../reports/failures.js";
+import { failedNumber, isWithdrawal, misfitSignal } from "../results/outcomes.js";
 
 type RetryIf = ((error: unknown) => boolean) | undefined;
 

@@ -1,6 +1,6 @@
 // Finds the tasks, plans and signals that a durable function creates or sends outside its steps.
-import { HiveError } from "../base/errors.js";
-import { type Activity, currentScope } from "./places.js";
+import { HiveError } from "../../base/errors.js";
+import { type Activity, currentScope } from "../drivers/places.js";
 
 const STEP_ADVICE = "move the call into ctx.step, or give it an idempotency key";
 const CONSEQUENCES = {

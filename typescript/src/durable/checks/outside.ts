@@ -1,11 +1,11 @@
 // Tells the machine when outside work speaks against a decision.
-import type { Link } from "./link.js";
-import type { Call } from "./machine/calls.js";
-import { STEP_ADVICE } from "./machine/changes.js";
-import type { Machine } from "./machine/core.js";
-import type { Finding, FindingKind } from "./machine/findings.js";
-import { findingOf } from "./machine/policy.js";
-import type { Decision, Objection, RivalTimers } from "./machine/protocol.js";
+import type { Link } from "../links/link.js";
+import type { Call } from "../machine/calls.js";
+import { STEP_ADVICE } from "../machine/changes.js";
+import type { Machine } from "../machine/core.js";
+import type { Finding, FindingKind } from "../machine/findings.js";
+import { findingOf } from "../machine/policy.js";
+import type { Decision, Objection, RivalTimers } from "../machine/protocol.js";
 import type { Job } from "./outside_waits.js";
 
 const LOOK_MS = 5;

@@ -2,8 +2,8 @@
 // work only seems to be at rest.
 import { AsyncResource, createHook, executionAsyncId } from "node:async_hooks";
 import type { Socket } from "node:net";
-import * as internals from "../base/interpreter.js";
-import type { Resource } from "../base/interpreter.js";
+import * as internals from "../../base/interpreter.js";
+import type { Resource } from "../../base/interpreter.js";
 
 const PRUNE_SIZE_MIN = 256;
 

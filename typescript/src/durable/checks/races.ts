@@ -7,8 +7,8 @@
 // 2. The function does nothing on getting the signal, no join collects it, and it is not awaited again.
 // 3. The function has a later wait for the same name, or it restarts. With a known loser, a return counts too,
 //    but only warns if it would have dropped the signal anyway.
-import { watchAwaits } from "../base/interpreter.js";
-import { Call, type Wait } from "./machine/calls.js";
+import { watchAwaits } from "../../base/interpreter.js";
+import { Call, type Wait } from "../machine/calls.js";
 
 const ADVICE =
   "pass ctx.signal(...) itself to ctx.first, because a promise that has lost a race goes on waiting; " +

@@ -1,6 +1,6 @@
 // Describes a durable function that neither makes nor awaits a journal call for long, as when it waits for a lock.
-import { failureOf } from "../reports/failures.js";
-import type { Link } from "./link.js";
+import { failureOf } from "../../reports/failures.js";
+import type { Link } from "../links/link.js";
 
 function causeOfStall({ activity }: Link, isCanceled: boolean): string {
   const advice = "if the function awaits a promise that a branch resolves, race it with that branch's result";

@@ -1,9 +1,9 @@
 // Finds the branches that a return would cancel although the function has never given them up, as those of
 // `items.forEach(async ...)`. Awaiting them instead would never end a run that has a loop in the background.
-import type { Branch, Wait } from "./machine/calls.js";
-import type { Machine } from "./machine/core.js";
-import type { Finding } from "./machine/findings.js";
-import { findingOf } from "./machine/policy.js";
+import type { Branch, Wait } from "../machine/calls.js";
+import type { Machine } from "../machine/core.js";
+import type { Finding } from "../machine/findings.js";
+import { findingOf } from "../machine/policy.js";
 
 const ADVICE =
   "await the branch, as with ctx.all(items.map(...)) in place of forEach, " +

@@ -1,11 +1,11 @@
 // Finds the error, if any, with which an attempt ends, and tells the machine what it means. That may be one that no
 // `await` of the function receives: the error of another branch, an unawaited step or a shield.
-import { failureOf } from "../reports/failures.js";
-import { isMistake } from "./bugs.js";
-import type { Link } from "./link.js";
-import type { Machine } from "./machine/core.js";
-import type { Exit } from "./machine/protocol.js";
-import { errorOfEntry, failedNumber, isCancel, type Thrown, misfitSignal } from "./outcomes.js";
+import { failureOf } from "../../reports/failures.js";
+import { isMistake } from "../checks/bugs.js";
+import type { Link } from "../links/link.js";
+import type { Machine } from "../machine/core.js";
+import type { Exit } from "../machine/protocol.js";
+import { errorOfEntry, failedNumber, isCancel, type Thrown, misfitSignal } from "../results/outcomes.js";
 import { Restarting } from "./restarts.js";
 
 const ERRORS_MAX = 20;

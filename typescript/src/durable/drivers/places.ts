@@ -5,11 +5,11 @@
 // are enabled only while they are needed.
 import { AsyncLocalStorage, AsyncResource, createHook } from "node:async_hooks";
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
-import { FETCH_CHANNEL, watchAwaits, watchWrites } from "../base/interpreter.js";
-import type { Logger } from "../base/logger.js";
-import type { Branch, Call, Place } from "./machine/calls.js";
-import type { Policy } from "./machine/policy.js";
-import { OutsideWaits } from "./outside_waits.js";
+import { FETCH_CHANNEL, watchAwaits, watchWrites } from "../../base/interpreter.js";
+import type { Logger } from "../../base/logger.js";
+import { OutsideWaits } from "../checks/outside_waits.js";
+import type { Branch, Call, Place } from "../machine/calls.js";
+import type { Policy } from "../machine/policy.js";
 import { Restarting } from "./restarts.js";
 
 const SCOPE = Symbol("hive.scope");

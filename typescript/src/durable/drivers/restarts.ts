@@ -1,9 +1,9 @@
 // The way from `ctx.restart` to the end of a structured function, on which its `finally` blocks run.
-import type { Body } from "../reports/reporter.js";
-import { type Machine, restartExit } from "./machine/core.js";
-import type { Exit } from "./machine/protocol.js";
-import { SIGNAL_ADVICE } from "./machine/refusals.js";
-import { type Thrown, withdrawal } from "./outcomes.js";
+import type { Body } from "../../reports/reporter.js";
+import { type Machine, restartExit } from "../machine/core.js";
+import type { Exit } from "../machine/protocol.js";
+import { SIGNAL_ADVICE } from "../machine/refusals.js";
+import { type Thrown, withdrawal } from "../results/outcomes.js";
 
 /** What a restart needs of its journal. The class Journal describes these members. */
 interface RestartJournal {

@@ -1,7 +1,7 @@
 // Runs the code of `ctx.shield`, and follows what it returns.
-import type { Journal } from "./journal.js";
-import { Pending } from "./pending.js";
+import { Pending } from "../event_loop/pending.js";
 import { Scope } from "./places.js";
+import type { Journal } from "./replayer.js";
 
 const LAZY_WARNING =
   "ctx.shield has made no call, and returns a thenable; calls that this makes when it is awaited are not shielded, " +

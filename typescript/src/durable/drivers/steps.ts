@@ -1,21 +1,21 @@
 // The bodies of steps: their tries, timeouts and interruptions.
 import type { AsyncResource } from "node:async_hooks";
-import { startTimer } from "../base/duration.js";
-import { HiveError, TaskStoppedError } from "../base/errors.js";
-import { encodeResult } from "../base/values.js";
-import type * as Api from "../generated/api.js";
-import type { Answer } from "../reports/advice.js";
-import { failureOf, TaskError } from "../reports/failures.js";
-import type { Key } from "./entries.js";
-import type { Link } from "./link.js";
-import type { Call, StepEnd } from "./machine/calls.js";
-import type { Machine } from "./machine/core.js";
-import type { FindingKind } from "./machine/findings.js";
-import type { RunStep, StopStep } from "./machine/protocol.js";
-import { type Thrown, withdrawal } from "./outcomes.js";
+import { startTimer } from "../../base/duration.js";
+import { HiveError, TaskStoppedError } from "../../base/errors.js";
+import { encodeResult } from "../../base/values.js";
+import type * as Api from "../../generated/api.js";
+import type { Answer } from "../../reports/advice.js";
+import { failureOf, TaskError } from "../../reports/failures.js";
+import type { Key } from "../entries.js";
+import type { Link } from "../links/link.js";
+import type { Call, StepEnd } from "../machine/calls.js";
+import type { Machine } from "../machine/core.js";
+import type { FindingKind } from "../machine/findings.js";
+import type { RunStep, StopStep } from "../machine/protocol.js";
+import { type Thrown, withdrawal } from "../results/outcomes.js";
+import { type ErrorClass, errorFields } from "../results/typed_errors.js";
 import { captureContext, holdScopes, releaseScopes, Scope, type StepTry, unscoped } from "./places.js";
 import { BIND_ADVICE, TryOutput, StreamBudget } from "./streaming.js";
-import { type ErrorClass, errorFields } from "./typed_errors.js";
 
 const ABANDON_MS = 5000;
 const KEY_ADVICE = "a queued callback can get a wrong key, so read the key once, at the start of the step's function";

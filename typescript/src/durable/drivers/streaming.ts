@@ -1,11 +1,11 @@
 // Sends the values that one try of a step emits to its task's stream.
-import { HiveError, TooLargeError } from "../base/errors.js";
-import { Raw, stringify } from "../base/json.js";
-import { Queue } from "../base/queue.js";
-import type { Answer } from "../reports/advice.js";
-import { Bell } from "../reports/bell.js";
-import type { Key } from "./entries.js";
-import type { Link } from "./link.js";
+import { HiveError, TooLargeError } from "../../base/errors.js";
+import { Raw, stringify } from "../../base/json.js";
+import { Queue } from "../../base/queue.js";
+import type { Answer } from "../../reports/advice.js";
+import { Bell } from "../../reports/bell.js";
+import type { Key } from "../entries.js";
+import type { Link } from "../links/link.js";
 
 const VALUE_BYTES_MAX = 64 << 10;
 const STREAM_BYTES_MAX = 64 << 20;

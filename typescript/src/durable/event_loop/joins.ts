@@ -2,12 +2,12 @@
 //
 // They do not tell their members when they have ended, so they are wrapped. Steps and all other code of the process get
 // the native behavior. No hook is needed, so this works in every runtime.
-import { HiveError } from "../base/errors.js";
-import { batches } from "./handles.js";
-import type { Journal } from "./journal.js";
-import { Group } from "./machine/calls.js";
+import { HiveError } from "../../base/errors.js";
+import { batches } from "../api/handles.js";
+import { type Activity, currentScope } from "../drivers/places.js";
+import type { Journal } from "../drivers/replayer.js";
+import { Group } from "../machine/calls.js";
 import { Pending } from "./pending.js";
-import { type Activity, currentScope } from "./places.js";
 
 /** Whether one member's value or error ends a join. */
 interface Kind {

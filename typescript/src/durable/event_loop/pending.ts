@@ -1,11 +1,11 @@
 // The promises that journal calls give to a function. Awaiting one watches its call in the machine.
-import { TaskStoppedError } from "../base/errors.js";
-import { copyOf } from "../base/json.js";
-import type { Entry } from "./entries.js";
-import type { Journal } from "./journal.js";
-import { Call, type Wait } from "./machine/calls.js";
-import { withdrawal } from "./outcomes.js";
-import { traceError } from "./places.js";
+import { TaskStoppedError } from "../../base/errors.js";
+import { copyOf } from "../../base/json.js";
+import { traceError } from "../drivers/places.js";
+import type { Journal } from "../drivers/replayer.js";
+import type { Entry } from "../entries.js";
+import { Call, type Wait } from "../machine/calls.js";
+import { withdrawal } from "../results/outcomes.js";
 
 function cancelError(entry: Entry | undefined): Error {
   return new TaskStoppedError(entry?.message || "the task was canceled");

@@ -1,9 +1,9 @@
 // Node.js ends the process when a promise is rejected before anything awaits it. That happens to a durable function's
 // background branch on a cancel, and to a branch that fails before the function gets to await it. Every replay would
 // repeat the crash, and take the other tasks of that worker with it.
-import { consoleLogger } from "../base/logger.js";
-import { failedNumber, isCancel } from "./outcomes.js";
-import { adopt, scopeOf, suspects, watchHandling } from "./places.js";
+import { consoleLogger } from "../../base/logger.js";
+import { adopt, scopeOf, suspects, watchHandling } from "../drivers/places.js";
+import { failedNumber, isCancel } from "../results/outcomes.js";
 
 let holders = 0;
 

@@ -1,8 +1,8 @@
 // `ctx.batch`, which collects the signals of one name.
-import { optionsOf, STRICT } from "../base/arguments.js";
-import type { Duration } from "../base/duration.js";
-import { invalid } from "../base/errors.js";
-import type { Schema } from "../base/values.js";
+import { optionsOf, STRICT } from "../../base/arguments.js";
+import type { Duration } from "../../base/duration.js";
+import { invalid } from "../../base/errors.js";
+import type { Schema } from "../../base/values.js";
 import {
   batches,
   type Call,
@@ -14,7 +14,7 @@ import {
   type Started,
   withdrawal,
   withSuffix,
-} from "../durable/extension.js";
+} from "../extension.js";
 import { flawOf } from "./flaws.js";
 
 const SIZE_MAX = 10_000;

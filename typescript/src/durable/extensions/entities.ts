@@ -1,9 +1,10 @@
 // `ctx.serve`, which records only what the context's other calls record.
-import { optionsOf, STRICT } from "../base/arguments.js";
-import { type Duration, milliseconds } from "../base/duration.js";
-import { hasCode, invalid } from "../base/errors.js";
-import { isPlain, isRecord, parse, Raw } from "../base/json.js";
-import type { Schema } from "../base/values.js";
+import { optionsOf, STRICT } from "../../base/arguments.js";
+import { type Duration, milliseconds } from "../../base/duration.js";
+import { hasCode, invalid } from "../../base/errors.js";
+import { isPlain, isRecord, parse, Raw } from "../../base/json.js";
+import type { Schema } from "../../base/values.js";
+import { failureOf, TaskError } from "../../reports/failures.js";
 import {
   Branch,
   checkName,
@@ -14,8 +15,7 @@ import {
   Restarting,
   type Runtime,
   type Shield,
-} from "../durable/extension.js";
-import { failureOf, TaskError } from "../reports/failures.js";
+} from "../extension.js";
 import { halfDone, isDeliberate, isRefusal, keepSignal, Misfit } from "./entity_failures.js";
 import { withDefaults } from "./entity_input.js";
 import { EntityRecords, type Outcome } from "./entity_records.js";

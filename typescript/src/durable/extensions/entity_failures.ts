@@ -1,7 +1,7 @@
 // Which of a handler's errors reject its message.
-import { ApprovalRejectedError, HiveError, TaskStoppedError, TooLargeError } from "../base/errors.js";
-import { type Branch, Restarting, type Runtime } from "../durable/extension.js";
-import { TaskError } from "../reports/failures.js";
+import { ApprovalRejectedError, HiveError, TaskStoppedError, TooLargeError } from "../../base/errors.js";
+import { TaskError } from "../../reports/failures.js";
+import { type Branch, Restarting, type Runtime } from "../extension.js";
 
 /** A schema refuses a message's value, or the state after it. Other code might accept it, so this drops no signal. */
 export class Misfit extends TaskError {}

@@ -1,9 +1,9 @@
 // Keeps an entity's input the same across its restarts, each of which parses the input again.
 import { isDeepStrictEqual } from "node:util";
-import { invalid } from "../base/errors.js";
-import { copyOf } from "../base/json.js";
-import { roundTrip, type Schema, validate } from "../base/values.js";
-import { formOf, hasFields, partOf, type Runtime } from "../durable/extension.js";
+import { invalid } from "../../base/errors.js";
+import { copyOf } from "../../base/json.js";
+import { roundTrip, type Schema, validate } from "../../base/values.js";
+import { formOf, hasFields, partOf, type Runtime } from "../extension.js";
 import type { Payload } from "./entity_state.js";
 
 /** What was sent, with the parts that the schema has filled in. */

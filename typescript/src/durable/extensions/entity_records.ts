@@ -1,7 +1,7 @@
 // The steps in which an entity records its state, so that changed code cannot change its past. One holds the state
 // before the first message, and one the state after each message. The latter has no value if nothing has changed.
-import { Raw, stringify } from "../base/json.js";
-import { Key, type Runtime, withSuffix } from "../durable/extension.js";
+import { Raw, stringify } from "../../base/json.js";
+import { Key, type Runtime, withSuffix } from "../extension.js";
 
 const REASON_MAX = 1000; // characters, which fit the node's 4 KiB
 

@@ -1,8 +1,8 @@
 // Decides when an entity restarts before `ctx.shouldRestart` is true. A sleep of no length records that decision,
 // because `finally` blocks may suspend during the restart, and a replay must then reach them. The same holds
 // for a restart that was put off, because it would have canceled the work that handlers have left running.
-import { jsonBytes } from "../base/json.js";
-import { Key, type Runtime, withSuffix } from "../durable/extension.js";
+import { jsonBytes } from "../../base/json.js";
+import { Key, type Runtime, withSuffix } from "../extension.js";
 import type { HandlerWork } from "./handler_work.js";
 
 /** An entity that is suspended between its messages replays all earlier ones for each, which soon costs more. */

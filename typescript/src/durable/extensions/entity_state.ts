@@ -1,7 +1,7 @@
 // The state of an entity, which must be the same before and after it has gone through JSON at a restart.
-import { hasCode, invalid, TooLargeError } from "../base/errors.js";
-import { copyOf, isPlain, isRecord, jsonBytes, parse, stringify } from "../base/json.js";
-import { type Schema, validate } from "../base/values.js";
+import { hasCode, invalid, TooLargeError } from "../../base/errors.js";
+import { copyOf, isPlain, isRecord, jsonBytes, parse, stringify } from "../../base/json.js";
+import { type Schema, validate } from "../../base/values.js";
 import { Misfit } from "./entity_failures.js";
 
 const ORDINARY_DEPTH_MAX = 100;

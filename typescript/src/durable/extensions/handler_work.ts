@@ -1,7 +1,7 @@
 // The work that an entity's handlers have left running, which a restart or a return would cancel. It goes by the
 // results that the function has received, and not by the ledger, so a replay finds the same.
-import { Branch, type Call, type Runtime } from "../durable/extension.js";
-import { failureOf } from "../reports/failures.js";
+import { failureOf } from "../../reports/failures.js";
+import { Branch, type Call, type Runtime } from "../extension.js";
 
 function isEndless(call: Call): boolean {
   return call.isEndless;

@@ -1,7 +1,7 @@
 // Keeps the object that was passed to `ctx.serve` current, so that a cleanup or another branch reads no old state.
 // Nothing shows whether that object is a module's constant, so its second use is a bug, which also restores it.
-import { invalid } from "../base/errors.js";
-import { parse } from "../base/json.js";
+import { invalid } from "../../base/errors.js";
+import { parse } from "../../base/json.js";
 import { stateText } from "./entity_state.js";
 
 const COPY_ADVICE = "pass a new object, as in ctx.serve({ ...initial, ...input.state }, ...)";

@@ -1,13 +1,13 @@
-import type { TaskRef } from "../base/target.js";
-import type * as Api from "../generated/api.js";
-import type { Query } from "../http/connection.js";
-import type { Answer } from "../reports/advice.js";
-import type { Body, Reporter } from "../reports/reporter.js";
-import type { Key } from "./entries.js";
-import type { Finding } from "./machine/findings.js";
-import type { Policy } from "./machine/policy.js";
-import type { Fate } from "./machine/protocol.js";
-import type { Activity } from "./places.js";
+import type { TaskRef } from "../../base/target.js";
+import type * as Api from "../../generated/api.js";
+import type { Query } from "../../http/connection.js";
+import type { Answer } from "../../reports/advice.js";
+import type { Body, Reporter } from "../../reports/reporter.js";
+import type { Activity } from "../drivers/places.js";
+import type { Key } from "../entries.js";
+import type { Finding } from "../machine/findings.js";
+import type { Policy } from "../machine/policy.js";
+import type { Fate } from "../machine/protocol.js";
 
 /** What a journal needs of its attempt. A worker, a dry run and a direct call each implement this. */
 export interface Link {

@@ -1,9 +1,9 @@
 // Reads a saved journal, and says what is wrong with a malformed one.
 import { readFileSync } from "node:fs";
 import { inspect } from "node:util";
-import { HiveError } from "../base/errors.js";
-import { isRecord, parse } from "../base/json.js";
-import type * as Api from "../generated/api.js";
+import { HiveError } from "../../base/errors.js";
+import { isRecord, parse } from "../../base/json.js";
+import type * as Api from "../../generated/api.js";
 
 /** What `handle.journal()` returns, or the output of `hivectl task journal -o json`, parsed or as a path. */
 export type SavedJournal = readonly Api.JournalEntry[] | Api.JournalPage | Api.GetJournalResponse | string;

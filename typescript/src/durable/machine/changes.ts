@@ -2,7 +2,7 @@
 import { type Entry, Key } from "../entries.js";
 import type { Branch, Call } from "./calls.js";
 import { type Finding, misuse } from "./findings.js";
-import type { Page } from "./ledger.js";
+import type { Page } from "./journal_copy.js";
 import { ADVICE, type Matcher } from "./matching.js";
 import { changeFinding, findingOf, type Policy } from "./policy.js";
 import type { RivalTimers } from "./protocol.js";

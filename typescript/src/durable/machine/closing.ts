@@ -2,7 +2,7 @@
 import type { Entry, Key } from "../entries.js";
 import type { Call, Wait } from "./calls.js";
 import type { Finding } from "./findings.js";
-import type { Ledger } from "./ledger.js";
+import type { Ledger } from "./journal_copy.js";
 import type { Matcher } from "./matching.js";
 import { findingOf, type Policy } from "./policy.js";
 import type { Progress } from "./progress.js";

@@ -12,7 +12,7 @@ import { Changes } from "./changes.js";
 import { Closing } from "./closing.js";
 import { type Finding, type FindingKind, isRemark, misuse, YIELD_TO_CANCEL } from "./findings.js";
 import { GuardOrder } from "./guards.js";
-import { Ledger, type Page } from "./ledger.js";
+import { Ledger, type Page } from "./journal_copy.js";
 import { Matcher } from "./matching.js";
 import { Pause, type PausePoint } from "./pause.js";
 import { bugReport, findingOf, type Policy } from "./policy.js";

@@ -1,7 +1,7 @@
 // The suspension of an entity between two messages, after which the next attempt can continue the same function.
 import { Key } from "../entries.js";
 import type { Wait } from "./calls.js";
-import type { Page } from "./ledger.js";
+import type { Page } from "./journal_copy.js";
 
 /** A wait of an entity that no code of a handler follows before the next message. */
 export interface PausePoint {

@@ -2,7 +2,7 @@
 import { jsonBytes } from "../../base/json.js";
 import type { Entry } from "../entries.js";
 import type { Origin } from "./calls.js";
-import type { Ledger } from "./ledger.js";
+import type { Ledger } from "./journal_copy.js";
 
 const RESTART_RESULTS = 1000;
 const RESTART_BYTES = 8 << 20;

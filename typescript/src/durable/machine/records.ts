@@ -2,7 +2,7 @@
 import type * as Api from "../../generated/api.js";
 import { Key } from "../entries.js";
 import type { Call } from "./calls.js";
-import type { Ledger } from "./ledger.js";
+import type { Ledger } from "./journal_copy.js";
 import type { Action, Send } from "./protocol.js";
 import type { Signals } from "./signals.js";
 

@@ -2,7 +2,7 @@
 import type * as Api from "../../generated/api.js";
 import type { Key } from "../entries.js";
 import { Call, Group, type Origin, type Wait } from "./calls.js";
-import type { Ledger } from "./ledger.js";
+import type { Ledger } from "./journal_copy.js";
 import type { Waits } from "./waits.js";
 
 const LINGER_MS = 1000;

@@ -6,7 +6,7 @@ import type * as Api from "../../generated/api.js";
 import { finalFailure } from "../../reports/failures.js";
 import { type Call, MARK, type Origin, type RecordBody, RUN, type StepEnd } from "./calls.js";
 import type { Changes } from "./changes.js";
-import type { Ledger } from "./ledger.js";
+import type { Ledger } from "./journal_copy.js";
 import type { Policy } from "./policy.js";
 import type { Action, Send } from "./protocol.js";
 import type { Records } from "./records.js";

@@ -9,9 +9,9 @@ import {
   TaskCanceledError,
   TaskFailedError,
   TaskStoppedError,
-} from "../base/errors.js";
-import { decode, type Schema } from "../base/values.js";
-import { type Entry, Key } from "./entries.js";
+} from "../../base/errors.js";
+import { decode, type Schema } from "../../base/values.js";
+import { type Entry, Key } from "../entries.js";
 import type { SeenValues } from "./seen_values.js";
 
 /** What code has thrown, which can be any value, even undefined. */

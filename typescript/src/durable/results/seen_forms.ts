@@ -1,9 +1,9 @@
 // Describes a schema's output by how it differs from the value that was sent. Journals store these forms, so their
 // meaning must never change.
 import { isDate, isMap, isSet } from "node:util/types";
-import { HiveError } from "../base/errors.js";
-import { isPlain, isRecord, stringify } from "../base/json.js";
-import { fingerprintOf } from "./digests.js";
+import { HiveError } from "../../base/errors.js";
+import { isPlain, isRecord, stringify } from "../../base/json.js";
+import { fingerprintOf } from "../digests.js";
 
 /** Null stands for the value as it was sent. An instance of a class cannot be stored, so it has only a digest. */
 export type Form =

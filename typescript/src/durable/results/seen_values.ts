@@ -1,10 +1,10 @@
 // Keeps the output of a schema the same in every replay, whatever its defaults or the clock do.
 import { deflateSync, inflateSync } from "node:zlib";
-import { invalid, TooLargeError } from "../base/errors.js";
-import { copyOf, isRecord } from "../base/json.js";
-import { type Issue, keysOf, outputOf, refusalOf, type Schema, validate } from "../base/values.js";
-import { Key } from "./entries.js";
-import type { Policy } from "./machine/policy.js";
+import { invalid, TooLargeError } from "../../base/errors.js";
+import { copyOf, isRecord } from "../../base/json.js";
+import { type Issue, keysOf, outputOf, refusalOf, type Schema, validate } from "../../base/values.js";
+import { Key } from "../entries.js";
+import type { Policy } from "../machine/policy.js";
 import { changedValue, type Form, formOf, partOf, restore } from "./seen_forms.js";
 
 const MEMO_PREFIX = "ctx.seen:";

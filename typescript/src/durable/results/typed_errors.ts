@@ -1,8 +1,8 @@
 // Records the errors whose classes a step lists in `raises`, and rebuilds them from its entry.
-import { invalid } from "../base/errors.js";
-import { isRecord, Raw, stringify } from "../base/json.js";
-import { TaskError } from "../reports/failures.js";
-import type { Entry } from "./entries.js";
+import { invalid } from "../../base/errors.js";
+import { isRecord, Raw, stringify } from "../../base/json.js";
+import { TaskError } from "../../reports/failures.js";
+import type { Entry } from "../entries.js";
 import { stepOutcome, throwFor } from "./outcomes.js";
 
 const FIELDS_BYTES_MAX = 16 << 10;

@@ -13,27 +13,27 @@ from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Callable, NoReturn
 
-from ..base.running_loop import running_loop
-from ..context import TaskStoppedError
-from ..errors import InvalidArgumentError
-from ..messages.entries import APPROVAL, ASK, STEP, TIMEOUT, Key
-from .blocking import Started, ThreadDriver
-from .digests import fingerprint
-from .function_end import FateOf, FunctionEnd
+from ...base.running_loop import running_loop
+from ...context import TaskStoppedError
+from ...errors import InvalidArgumentError
+from ...messages.entries import APPROVAL, ASK, STEP, TIMEOUT, Key
+from ..digests import fingerprint
+from ..drivers.blocking import Started, ThreadDriver
+from ..drivers.function_end import FateOf, FunctionEnd
+from ..drivers.places import branch_here, in_scope, in_step
+from ..drivers.replayer import Journal
+from ..drivers.restarts import Restart
+from ..drivers.shields import Shield, shield_here
+from ..event_loop.looping import LoopDriver
+from ..event_loop.pending import PendingCall
+from ..machine.calls import Call, CancelReached, Group, Wait
+from ..machine.core import WARNINGS_MAX
+from ..machine.findings import ORDER, USAGE, named
+from ..machine.guards import GuardOrder
+from ..machine.protocol import Phase
+from ..outcomes import Restarted, Suspended
+from ..results.values import Outcome, result_of
 from .handles import Handle, Member, Read, all_values
-from .journal import Journal
-from .looping import LoopDriver
-from .machine.calls import Call, CancelReached, Group, Wait
-from .machine.core import WARNINGS_MAX
-from .machine.findings import ORDER, USAGE, named
-from .machine.guards import GuardOrder
-from .machine.protocol import Phase
-from .outcomes import Restarted, Suspended
-from .pending import PendingCall
-from .places import branch_here, in_scope, in_step
-from .restarts import Restart
-from .shields import Shield, shield_here
-from .values import Outcome, result_of
 
 _LATE_CALLS_MAX = 1000  # of one branch, after the function's end
 _NO_ARGUMENTS = fingerprint((), {})

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
-from .digests import encodings, mutable_parts
+from ..digests import encodings, mutable_parts
 
 _IMMUTABLE = frozenset(map(id, (str, int, float, bool, bytes, type(None))))
 

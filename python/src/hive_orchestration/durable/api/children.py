@@ -5,17 +5,17 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, Callable, NamedTuple
 
-from ..authoring.edition import check_options, options_of_call
-from ..authoring.plan_builder import PlanBuilder
-from ..authoring.tasks import TaskFunction
-from ..client.definition_calls import definition_call
-from ..client.task_calls import task_spec
-from ..errors import InvalidArgumentError
-from ..messages.entries import COMPLETED, Entry
-from ..messages.source_hashes import without_source_hashes
-from ..messages.type_modules import with_module
-from ..values.codec import Codec
-from .values import Outcome
+from ...authoring.edition import check_options, options_of_call
+from ...authoring.plan_builder import PlanBuilder
+from ...authoring.tasks import TaskFunction
+from ...client.definition_calls import definition_call
+from ...client.task_calls import task_spec
+from ...errors import InvalidArgumentError
+from ...messages.entries import COMPLETED, Entry
+from ...messages.source_hashes import without_source_hashes
+from ...messages.type_modules import with_module
+from ...values.codec import Codec
+from ..results.values import Outcome
 
 
 class Child(NamedTuple):

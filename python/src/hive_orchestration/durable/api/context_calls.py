@@ -10,15 +10,15 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 from typing import Any, Callable, NoReturn
 
-from ..authoring.signatures import KEPT_DEFAULTS, Signature
-from ..base.running_loop import running_loop
-from ..context import Context
-from ..context.durable_calls import NO_DEFAULT
-from ..errors import FailedPreconditionError, InvalidArgumentError
-from ..files.renewal import renew_for_journal
-from ..messages.app_fields import without_app_fields
-from ..messages.durations import Duration
-from ..messages.entries import (
+from ...authoring.signatures import KEPT_DEFAULTS, Signature
+from ...base.running_loop import running_loop
+from ...context import Context
+from ...context.durable_calls import NO_DEFAULT
+from ...errors import FailedPreconditionError, InvalidArgumentError
+from ...files.renewal import renew_for_journal
+from ...messages.app_fields import without_app_fields
+from ...messages.durations import Duration
+from ...messages.entries import (
     APPROVAL,
     ASK,
     CALL,
@@ -34,37 +34,38 @@ from ..messages.entries import (
     reply_name,
     time_of,
 )
-from ..messages.exchange import encode, signed_milliseconds
-from ..messages.specs import _names, _put_payload, _time_text
-from ..reports.failures import sendable
-from ..values.losses import check_losses
-from . import groups, values
+from ...messages.exchange import encode, signed_milliseconds
+from ...messages.specs import _names, _put_payload, _time_text
+from ...reports.failures import sendable
+from ...values.losses import check_losses
+from ..digests import encodings, fingerprint_of
+from ..drivers.places import scope_here
+from ..drivers.replayer import Journal
+from ..drivers.shields import Shield
+from ..drivers.steps import Body, Step, step_here
+from ..event_loop.pending import Pending
+from ..extension import Runtime
+from ..extensions.batches import batch, cancel_losing_batches
+from ..extensions.entities import serve
+from ..machine.calls import Call
+from ..machine.findings import USAGE, described
+from ..machine.work import MARK, RUN
+from ..requests import Request
+from ..results import values
+from ..results.renames import checked_outcome
+from ..results.seen import stable
+from ..results.typed_errors import typed_outcome
+from ..results.values import Outcome
+from . import groups
 from .caller import Caller
 from .changed_arguments import Argument, ChangedArguments
 from .children import checked_options, child_of, definition_outcome
-from .digests import encodings, fingerprint_of
 from .direct import DirectCalls
-from .extension import Runtime
-from .extensions.batches import batch, cancel_losing_batches
-from .extensions.entities import serve
 from .handles import all_values, winner_of
-from .journal import Journal
-from .machine.calls import Call
-from .machine.findings import USAGE, described
-from .machine.work import MARK, RUN
 from .messages import Receiver, reply_outcome, sent_outcome
-from .pending import Pending
-from .places import scope_here
-from .renames import checked_outcome
-from .requests import Request
-from .seen import stable
-from .shields import Shield
 from .spellings import spellings_of
 from .step_options import StepOptions, misfit_of
-from .steps import Body, Step, step_here
-from .typed_errors import typed_outcome
 from .undo import Compensation, Undo, Undos
-from .values import Outcome
 
 _MESSAGE_MAX = 4096
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 import uuid
 from typing import Any, Callable
 
-from ..authoring.signatures import Signature
+from ...authoring.signatures import Signature
+from ..checks.creates import FunctionCode
+from ..machine.protocol import Fate
+from ..rules import Rules
 from .caller import Caller
-from .creates import FunctionCode
-from .machine.protocol import Fate
-from .rules import Rules
 
 
 class DirectCalls:

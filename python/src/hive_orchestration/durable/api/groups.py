@@ -6,10 +6,10 @@ import asyncio
 from collections.abc import Sequence
 from typing import Any
 
-from ..base.awaiters import Join
-from ..base.interpreter import allow_dropping
-from .outcomes import Suspended
-from .pending import Pending, SlowToCancel
+from ...base.awaiters import Join
+from ...base.interpreter import allow_dropping
+from ..event_loop.pending import Pending, SlowToCancel
+from ..outcomes import Suspended
 
 
 def future_of(member: Any) -> asyncio.Future[Any]:

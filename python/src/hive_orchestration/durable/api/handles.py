@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, Callable, NamedTuple
 
-from ..errors import InvalidArgumentError
-from ..messages.entries import APPROVAL, CALL, CANCELED
-from .journal import Journal
-from .machine.calls import Call, CancelReached, Group, Wait
-from .machine.findings import CONDITION
-from .shields import shields_here
-from .values import note_earliest
+from ...errors import InvalidArgumentError
+from ...messages.entries import APPROVAL, CALL, CANCELED
+from ..drivers.replayer import Journal
+from ..drivers.shields import shields_here
+from ..machine.calls import Call, CancelReached, Group, Wait
+from ..machine.findings import CONDITION
+from ..results.values import note_earliest
 
 Read = Callable[[], Any]
 """Gives a delivered result as the function sees it. Raises its failure, or CancelReached."""

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from ..base import providers
-from ..client import KeyedHandle, get_client
-from ..client.handles import Handle
-from ..client.journal_calls import plain_value
-from ..context.creates import create_check
-from ..errors import (
+from ...base import providers
+from ...client import KeyedHandle, get_client
+from ...client.handles import Handle
+from ...client.journal_calls import plain_value
+from ...context.creates import create_check
+from ...errors import (
     HiveError,
     InvalidArgumentError,
     RequestError,
@@ -18,9 +18,9 @@ from ..errors import (
     RequestTimeoutError,
     RequestUnansweredError,
 )
-from ..messages.entries import ASK, COMPLETED, FAILED, TIMED_OUT, Entry
-from ..values.codec import Codec
-from .values import encoded, plain_outcome, standing_for
+from ...messages.entries import ASK, COMPLETED, FAILED, TIMED_OUT, Entry
+from ...values.codec import Codec
+from ..results.values import encoded, plain_outcome, standing_for
 
 _ERRORS: Mapping[str, type[RequestError]] = {"Rejected": RequestRejectedError, "Unanswered": RequestUnansweredError}
 

@@ -6,9 +6,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from inspect import Parameter
 from typing import Any
 
-from ..authoring.tasks import TaskFunction
-from ..values.hints import signature_of
-from .journal import Journal
+from ...authoring.tasks import TaskFunction
+from ...values.hints import signature_of
+from ..drivers.replayer import Journal
 
 
 def spellings_of(journal: Journal, function: Any, args: Sequence[Any], kwargs: Mapping[str, Any]) -> Iterator[bytes]:

@@ -8,14 +8,14 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Callable, NamedTuple
 
-from ..authoring.edition import check_options
-from ..errors import InvalidArgumentError
-from ..messages.exchange import milliseconds
-from ..messages.specs import _retry
-from ..values.hints import signature_of
-from .journal import Journal
-from .places import Scope, scope_here
-from .typed_errors import Classes, classes_of
+from ...authoring.edition import check_options
+from ...errors import InvalidArgumentError
+from ...messages.exchange import milliseconds
+from ...messages.specs import _retry
+from ...values.hints import signature_of
+from ..drivers.places import Scope, scope_here
+from ..drivers.replayer import Journal
+from ..results.typed_errors import Classes, classes_of
 
 _RETRY_OPTIONS = ("max_attempts", "backoff", "backoff_multiplier", "backoff_max", "backoff_jitter")
 # Release 1.1.0 passed these on to the step's function.

@@ -11,18 +11,18 @@ from collections.abc import Mapping, Sequence
 from types import FunctionType
 from typing import Any, Callable
 
-from ..base.interpreter import held_by
-from ..base.running_loop import running_loop
-from ..context import TaskStoppedError
-from ..messages.entries import CANCELED, WITHDRAWN
-from .bugs import is_bug, text_of
+from ...base.interpreter import held_by
+from ...base.running_loop import running_loop
+from ...context import TaskStoppedError
+from ...messages.entries import CANCELED, WITHDRAWN
+from ..checks.bugs import is_bug, text_of
+from ..digests import fingerprint
+from ..drivers.places import Scope, branch_here, in_scope
+from ..extension import Runtime, Script, run_script
+from ..machine.findings import MUTATED, USAGE
+from ..machine.protocol import Phase
+from ..outcomes import Suspended
 from .caller import Caller
-from .digests import fingerprint
-from .extension import Runtime, Script, run_script
-from .machine.findings import MUTATED, USAGE
-from .machine.protocol import Phase
-from .outcomes import Suspended
-from .places import Scope, branch_here, in_scope
 
 _COMPARED_MAX = 20  # so that entering a block takes constant time
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 import asyncio
 from typing import Union
 
-from ..context import TaskError, TaskStoppedError
-from ..reports.failures import failure_report
-from .outcomes import Restarted
-from .values import failed_number, members_of, misfit_signal
+from ...context import TaskError, TaskStoppedError
+from ...reports.failures import failure_report
+from ..outcomes import Restarted
+from ..results.values import failed_number, members_of, misfit_signal
 
 Foreseen = Union[tuple[type[BaseException], ...], type[BaseException]]
 """A function's ``no_retry_on``."""

@@ -5,12 +5,12 @@ from __future__ import annotations
 import sys
 from typing import Any
 
-from ..authoring.durable_options import DurableOptions
-from ..context import Context
-from ..context.creates import create_check
-from .journal import Journal
-from .machine.findings import UNWOUND, USAGE, Finding
-from .rules import local_policy
+from ...authoring.durable_options import DurableOptions
+from ...context import Context
+from ...context.creates import create_check
+from ..drivers.replayer import Journal
+from ..machine.findings import UNWOUND, USAGE, Finding
+from ..rules import local_policy
 
 _UNWINDING_ADVICE = "which it may have taken for a failure; move the call into ctx.step"
 

@@ -11,16 +11,16 @@ import time
 import weakref
 from typing import Any
 
-from ..base.awaiters import awaiters_of
-from ..base.interpreter import callbacks_of, gathered_by, is_timeout
+from ...base.awaiters import awaiters_of
+from ...base.interpreter import callbacks_of, gathered_by, is_timeout
+from ..event_loop.activity import Activity, Timer, is_standard_loop
+from ..event_loop.pending import Listeners
+from ..machine.findings import OUTSIDE, OVERLOOKED, RACE, UNASKED, USAGE, Finding
+from ..machine.policy import Policy
+from ..machine.protocol import Decision, Objection
 from . import stalls
-from .activity import Activity, Timer, is_standard_loop
 from .bugs import TIMEOUT_ADVICE
-from .machine.findings import OUTSIDE, OVERLOOKED, RACE, UNASKED, USAGE, Finding
-from .machine.policy import Policy
-from .machine.protocol import Decision, Objection
 from .outside_waits import OutsideWait, OutsideWaits
-from .pending import Listeners
 
 UNKNOWN_WAIT_SECONDS = 5.0
 _ORDER_WAIT_SECONDS = 5.0

@@ -12,9 +12,9 @@ import functools
 from collections.abc import Collection
 from typing import Any
 
-from ..base.awaiters import chain_of, children_of, parts_of
-from ..base.compatibility import is_in_network_client, is_in_synchronization, is_in_thread_call
-from ..base.interpreter import (
+from ...base.awaiters import chain_of, children_of, parts_of
+from ...base.compatibility import is_in_network_client, is_in_synchronization, is_in_thread_call
+from ...base.interpreter import (
     attributes_of,
     callbacks_of,
     frames_of,
@@ -23,8 +23,8 @@ from ..base.interpreter import (
     is_thread_job,
     waiter_of,
 )
-from .activity import Timer
-from .handles import Handle
+from ..api.handles import Handle
+from ..event_loop.activity import Timer
 
 
 class OutsideWait(enum.Enum):

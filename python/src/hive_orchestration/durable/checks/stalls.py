@@ -7,9 +7,9 @@ import time
 from contextlib import suppress
 from typing import Any
 
-from ..base.forks import renew_in_children
-from .link import in_background
-from .machine.findings import STALL, Finding
+from ...base.forks import renew_in_children
+from ..links.link import in_background
+from ..machine.findings import STALL, Finding
 
 WAIT_SECONDS = 10.0
 STRICT_WAIT_SECONDS = 60.0

@@ -6,17 +6,17 @@ import threading
 import time
 from typing import Any, NoReturn
 
-from ..base.compatibility import is_outer_timeout
-from ..context import TaskStoppedError
+from ...base.compatibility import is_outer_timeout
+from ...context import TaskStoppedError
+from ..api.handles import Handle, Read
+from ..links.link import in_background
+from ..machine.calls import Call, CancelReached, Wait
+from ..machine.findings import USAGE
+from ..machine.protocol import Deliver, End, Idle, Phase, Settled
+from ..machine.waits import Agenda
 from .function_end import FunctionEnd
-from .handles import Handle, Read
-from .journal import Chore, Journal
-from .link import in_background
-from .machine.calls import Call, CancelReached, Wait
-from .machine.findings import USAGE
-from .machine.protocol import Deliver, End, Idle, Phase, Settled
-from .machine.waits import Agenda
 from .places import branch_here
+from .replayer import Chore, Journal
 from .restarts import NEEDS_SHIELD, Restart
 
 

@@ -6,16 +6,16 @@ import asyncio
 from collections.abc import Iterable, Mapping
 from typing import Callable
 
-from ..context import TaskError
-from .bugs import text_of
-from .handles import Read
-from .journal import Journal
-from .machine.calls import Call
-from .machine.findings import USAGE
-from .machine.protocol import Fate
-from .machine.waits import Agenda
+from ...context import TaskError
+from ..api.handles import Read
+from ..checks.bugs import text_of
+from ..machine.calls import Call
+from ..machine.findings import USAGE
+from ..machine.protocol import Fate
+from ..machine.waits import Agenda
+from ..results.values import failed_number, withdrawal
+from .replayer import Journal
 from .restarts import NEEDS_SHIELD
-from .values import failed_number, withdrawal
 
 FateOf = Callable[[BaseException], Fate]
 

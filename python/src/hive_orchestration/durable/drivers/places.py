@@ -8,8 +8,8 @@ import threading
 from collections.abc import Iterable, Iterator
 from typing import Any, Callable
 
-from ..base.running_loop import running_loop
-from .machine.calls import Call
+from ...base.running_loop import running_loop
+from ..machine.calls import Call
 
 in_step: contextvars.ContextVar[object] = contextvars.ContextVar("hive_step", default=None)
 """The try of the step whose body runs here. The SDK's own callbacks set some other object."""

@@ -8,24 +8,24 @@ import time
 from collections.abc import Mapping, Sequence
 from typing import Any, Callable, NoReturn, Protocol, Union
 
-from ..base.compatibility import BLOCKING_TIMEOUT, has_blocking_timeouts
-from ..context import Context, TaskError
-from ..errors import FailedPreconditionError, HiveError
-from ..messages.entries import Key
-from ..reports.encoding import encode_record, name_of, to_json
-from ..reports.failures import type_name
-from .bugs import TIMEOUT_ADVICE
-from .digests import fingerprint
-from .link import Item, Link, in_background, refusal_of
-from .machine.calls import Call
-from .machine.core import Machine
-from .machine.findings import USAGE, named
-from .machine.protocol import OWN_END, WAKE, End, Host, Idle, Phase, RunStep, Send, StopStep, Stuck, Verdict, Warn
-from .machine.waits import Agenda
-from .outcomes import Restarted, Suspended
+from ...base.compatibility import BLOCKING_TIMEOUT, has_blocking_timeouts
+from ...context import Context, TaskError
+from ...errors import FailedPreconditionError, HiveError
+from ...messages.entries import Key
+from ...reports.encoding import encode_record, name_of, to_json
+from ...reports.failures import type_name
+from ..checks.bugs import TIMEOUT_ADVICE
+from ..digests import fingerprint
+from ..links.link import Item, Link, in_background, refusal_of
+from ..machine.calls import Call
+from ..machine.core import Machine
+from ..machine.findings import USAGE, named
+from ..machine.protocol import OWN_END, WAKE, End, Host, Idle, Phase, RunStep, Send, StopStep, Stuck, Verdict, Warn
+from ..machine.waits import Agenda
+from ..outcomes import Restarted, Suspended
+from ..rules import Rules
 from .places import in_step
 from .restarts import Restart
-from .rules import Rules
 from .shields import shield_here
 
 _POLL_PAUSE_SECONDS = 0.02

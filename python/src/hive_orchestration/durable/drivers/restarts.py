@@ -9,11 +9,11 @@ from collections import Counter
 from collections.abc import Iterable
 from typing import Any
 
-from ..context import TaskStoppedError
-from .outcomes import Restarted
+from ...context import TaskStoppedError
+from ..outcomes import Restarted
+from ..results.values import members_of
 from .places import branch_here
 from .shields import Shield
-from .values import members_of
 
 NEEDS_SHIELD = (
     "the cleanup after ctx.restart waits for a signal, but signals now go to the next generation;"

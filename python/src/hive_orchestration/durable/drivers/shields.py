@@ -6,9 +6,9 @@ import asyncio
 import contextvars
 from typing import Any, Callable
 
-from ..base.interpreter import override
-from .machine.core import Machine
-from .machine.findings import SHIELD
+from ...base.interpreter import override
+from ..machine.core import Machine
+from ..machine.findings import SHIELD
 
 _in_shield: contextvars.ContextVar[Shield | None] = contextvars.ContextVar("hive_shield", default=None)
 

@@ -16,32 +16,32 @@ from contextlib import suppress
 from types import FunctionType
 from typing import Any, Callable
 
-from ..base import framework
-from ..base.compatibility import is_outer_timeout
-from ..base.framework import await_in_scope, call_in_scope
-from ..base.running_loop import running_loop
-from ..context import Context, TaskError, TaskStoppedError, current, looked_up_in
-from ..context.ownership import is_owned_by
-from ..errors import FailedPreconditionError, InvalidArgumentError
-from ..files.renewal import FileGoneError, renew_for_journal
-from ..messages.entries import CANCELED, COMPLETED, FAILED
-from ..reports.encoding import to_json
-from ..reports.failures import failure_report, sendable, traceback_of, type_name
-from ..values.codec import Codec, MissingAnnotationError
-from ..values.dict_keys import check_keys
-from ..values.time_zones import check_zones
-from .changed_arguments import Argument, ChangedArguments, can_change, copied, states_of
-from .journal import Chore, Journal
-from .link import in_background
-from .machine.calls import Call
-from .machine.findings import MODIFIED, MUTATED, STRAY, USAGE
+from ...base import framework
+from ...base.compatibility import is_outer_timeout
+from ...base.framework import await_in_scope, call_in_scope
+from ...base.running_loop import running_loop
+from ...context import Context, TaskError, TaskStoppedError, current, looked_up_in
+from ...context.ownership import is_owned_by
+from ...errors import FailedPreconditionError, InvalidArgumentError
+from ...files.renewal import FileGoneError, renew_for_journal
+from ...messages.entries import CANCELED, COMPLETED, FAILED
+from ...reports.encoding import to_json
+from ...reports.failures import failure_report, sendable, traceback_of, type_name
+from ...values.codec import Codec, MissingAnnotationError
+from ...values.dict_keys import check_keys
+from ...values.time_zones import check_zones
+from ..api.changed_arguments import Argument, ChangedArguments, can_change, copied, states_of
+from ..api.step_options import Options, misfit_of
+from ..event_loop.turns import Turns
+from ..links.link import in_background
+from ..machine.calls import Call
+from ..machine.findings import MODIFIED, MUTATED, STRAY, USAGE
+from ..results.renames import remark_on
+from ..results.typed_errors import error_fields
+from ..results.values import encoded
 from .places import in_step, step_jobs
-from .renames import remark_on
-from .step_options import Options, misfit_of
+from .replayer import Chore, Journal
 from .streaming import TryOutput
-from .turns import Turns
-from .typed_errors import error_fields
-from .values import encoded
 
 _ABANDON_SECONDS = 5.0  # how long a body may ignore its timeout or its handle's cancel
 _JOB_POLL_SECONDS = 0.02

@@ -6,11 +6,11 @@ import threading
 from collections import deque
 from typing import Any
 
-from ..errors import FailedPreconditionError, InvalidArgumentError
-from ..messages.entries import Key
-from ..reports.encoding import to_json
-from .journal import Journal
-from .link import Answer
+from ...errors import FailedPreconditionError, InvalidArgumentError
+from ...messages.entries import Key
+from ...reports.encoding import to_json
+from ..links.link import Answer
+from .replayer import Journal
 
 _VALUE_BYTES_MAX = 64 * 1024
 _GENERATION_BYTES_MAX = 64 * 1024 * 1024

@@ -17,12 +17,12 @@ from contextlib import suppress
 from typing import Any, Callable
 from weakref import WeakSet
 
-from ..base.awaiters import variables_of
-from ..base.forks import lock_of_module
-from ..base.interpreter import bound_to, handles_of, is_task_step, is_timeout, unhandled_error_of
-from ..context import current
-from .outcomes import Suspended
-from .places import in_hook, in_step, note_task
+from ...base.awaiters import variables_of
+from ...base.forks import lock_of_module
+from ...base.interpreter import bound_to, handles_of, is_task_step, is_timeout, unhandled_error_of
+from ...context import current
+from ..drivers.places import in_hook, in_step, note_task
+from ..outcomes import Suspended
 
 _KEPT_MIN = 64
 

@@ -5,17 +5,17 @@ from __future__ import annotations
 import asyncio
 from typing import Any, Callable
 
-from ..base.awaiters import awaited_by, chain_of, is_awaited
-from ..base.interpreter import gathered_by, is_in_unordered_join, unhandled_error_of
-from ..reports.failures import traceback_of
+from ...base.awaiters import awaited_by, chain_of, is_awaited
+from ...base.interpreter import gathered_by, is_in_unordered_join, unhandled_error_of
+from ...reports.failures import traceback_of
+from ..checks.bugs import is_mistake, text_of
+from ..drivers.places import note_task
+from ..drivers.replayer import Journal
+from ..drivers.shields import HeldCancels, shield_here
+from ..machine.findings import USAGE, Finding
+from ..outcomes import Suspended
+from ..results.values import misfit_signal
 from .activity import Activity
-from .bugs import is_mistake, text_of
-from .journal import Journal
-from .machine.findings import USAGE, Finding
-from .outcomes import Suspended
-from .places import note_task
-from .shields import HeldCancels, shield_here
-from .values import misfit_signal
 
 _TEXT = "a branch that nobody is awaiting has raised"
 

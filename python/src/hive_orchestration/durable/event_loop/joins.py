@@ -18,11 +18,11 @@ import sys
 from collections.abc import Generator, Iterable, Iterator
 from typing import Any, Callable
 
-from ..base.awaiters import awaiters_of, children_of, woken_by
-from ..base.interpreter import override, waiter_of
-from .outcomes import Suspended
+from ...base.awaiters import awaiters_of, children_of, woken_by
+from ...base.interpreter import override, waiter_of
+from ..drivers.places import branch_here
+from ..outcomes import Suspended
 from .pending import Pending, has_ended, prefer_suspension, suspension_of
-from .places import branch_here
 
 
 def _reading(method: Callable[..., Any]) -> Callable[..., Any]:

@@ -13,16 +13,16 @@ import asyncio
 from collections.abc import Container, Iterable
 from typing import Any
 
-from ..base.awaiters import children_of, parts_of, variables_of
-from ..base.interpreter import waiter_of
-from ..messages.entries import STEP
-from .groups import Race
-from .machine.calls import Call
-from .machine.findings import described
-from .outcomes import Suspended
+from ...base.awaiters import children_of, parts_of, variables_of
+from ...base.interpreter import waiter_of
+from ...messages.entries import STEP
+from ..api.groups import Race
+from ..drivers.places import in_step
+from ..drivers.shields import shield_here
+from ..machine.calls import Call
+from ..machine.findings import described
+from ..outcomes import Suspended
 from .pending import Listeners, Pending
-from .places import in_step
-from .shields import shield_here
 from .turns import Turns
 
 OBSERVED_STEP_SECONDS = 5.0

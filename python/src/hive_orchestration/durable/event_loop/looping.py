@@ -7,15 +7,13 @@ import time
 from contextlib import suppress
 from typing import Any, Callable
 
-from ..base.interpreter import has_cancel_due
-from ..context import current
-from .activity import Activity, watch
-from .branches import Branches
-from .function_end import FunctionEnd
-from .journal import Journal
-from .leftovers import OBSERVED_STEP_SECONDS, Leftovers
-from .machine.calls import Wait
-from .machine.protocol import (
+from ...base.interpreter import has_cancel_due
+from ...context import current
+from ..checks.outside import OutsideWork
+from ..drivers.function_end import FunctionEnd
+from ..drivers.replayer import Journal
+from ..machine.calls import Wait
+from ..machine.protocol import (
     AnnounceCancel,
     Decision,
     Deliver,
@@ -30,7 +28,9 @@ from .machine.protocol import (
     Settled,
     Verdict,
 )
-from .outside import OutsideWork
+from .activity import Activity, watch
+from .branches import Branches
+from .leftovers import OBSERVED_STEP_SECONDS, Leftovers
 from .pausing import can_pause_here, pause_here
 from .pending import Listeners, Pending
 from .turns import turns_of

@@ -6,8 +6,8 @@ import types
 from collections.abc import Coroutine, Generator
 from typing import Any
 
-from ..base.interpreter import callers, has_handler_at
-from .outcomes import Suspended
+from ...base.interpreter import callers, has_handler_at
+from ..outcomes import Suspended
 
 _PAUSE = object()
 _OWN_MODULES = __name__.rpartition("durable.")[0]

@@ -10,21 +10,21 @@ import sys
 from collections.abc import Generator, Iterable
 from typing import TYPE_CHECKING, Any, Callable
 
-from ..base.awaiters import is_awaited
-from ..base.interpreter import callbacks_of, calling_module, on_ensure_future, override, unhandled_error_of, waiter_of
-from ..messages.entries import SIGNAL
+from ...base.awaiters import is_awaited
+from ...base.interpreter import callbacks_of, calling_module, on_ensure_future, override, unhandled_error_of, waiter_of
+from ...messages.entries import SIGNAL
+from ..api.handles import Handle, Member, Read
+from ..drivers.places import Scope, in_scope, in_step
+from ..drivers.replayer import Journal
+from ..drivers.restarts import NEEDS_SHIELD
+from ..drivers.shields import Shield, shield_here
+from ..machine.calls import Call, CancelReached, Group, Wait
+from ..machine.findings import CONDITION, LOST_SIGNAL, USAGE, described
+from ..machine.protocol import Phase
+from ..machine.waits import Agenda
+from ..outcomes import Suspended
+from ..results.values import is_withdrawal
 from .branches import Branches
-from .handles import Handle, Member, Read
-from .journal import Journal
-from .machine.calls import Call, CancelReached, Group, Wait
-from .machine.findings import CONDITION, LOST_SIGNAL, USAGE, described
-from .machine.protocol import Phase
-from .machine.waits import Agenda
-from .outcomes import Suspended
-from .places import Scope, in_scope, in_step
-from .restarts import NEEDS_SHIELD
-from .shields import Shield, shield_here
-from .values import is_withdrawal
 
 if TYPE_CHECKING:
     _Future = asyncio.Future[Any]

@@ -8,8 +8,8 @@ from collections import deque
 from contextlib import suppress
 from typing import Callable
 
-from ..base.interpreter import handles_of
-from ..base.running_loop import running_loop
+from ...base.interpreter import handles_of
+from ...base.running_loop import running_loop
 from .activity import Activity, next_ticket, unowned_variables
 
 _ROUNDS_MAX = 1000  # code that spins on sleep(0) never comes to rest

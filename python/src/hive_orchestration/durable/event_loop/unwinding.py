@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import asyncio
 
-from ..base.awaiters import awaited_by
-from ..base.interpreter import is_thread_job
+from ...base.awaiters import awaited_by
+from ...base.interpreter import is_thread_job
+from ..drivers.places import branch_here
+from ..drivers.restarts import Restart
+from ..outcomes import Restarted
 from .activity import Activity
 from .joins import Joins
-from .outcomes import Restarted
 from .pending import Listeners
-from .places import branch_here
-from .restarts import Restart
 from .turns import Turns
 
 _UNWIND_SECONDS = 1.0

@@ -10,20 +10,20 @@ from concurrent.futures import Future
 from dataclasses import dataclass
 from typing import Any
 
-from ..authoring.tasks import TaskFunction
-from ..context import Context
-from ..messages.entries import Key
-from ..reports.failures import text_of
-from .bugs import is_bug
-from .creates import FunctionCode
-from .front import Front
-from .journal import Journal
+from ...authoring.tasks import TaskFunction
+from ...context import Context
+from ...messages.entries import Key
+from ...reports.failures import text_of
+from ..api.context_calls import Front
+from ..checks.bugs import is_bug
+from ..checks.creates import FunctionCode
+from ..drivers.places import in_step
+from ..drivers.replayer import Journal
+from ..machine.findings import EXCEPTION, LOST_SIGNAL, ORDER, RACE, SHIELD, STRAY, THREADS, Finding
+from ..machine.protocol import OWN_END, Fate
+from ..rules import Rules
 from .link import Answer, Item, in_background
 from .local import LocalLink
-from .machine.findings import EXCEPTION, LOST_SIGNAL, ORDER, RACE, SHIELD, STRAY, THREADS, Finding
-from .machine.protocol import OWN_END, Fate
-from .places import in_step
-from .rules import Rules
 
 Arguments = tuple[Sequence[Any], Mapping[str, Any]]
 

@@ -9,12 +9,12 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Callable, Protocol
 
-from ..base.running_loop import separate_loop
-from ..errors import HiveError
-from ..messages.entries import WORKFLOW_LEVEL, Key, page_request, with_later_pages
-from ..messages.exchange import QueryValue, Steps, once
-from ..reports.advice import STOP_ATTEMPT
-from ..reports.encoding import Report
+from ...base.running_loop import separate_loop
+from ...errors import HiveError
+from ...messages.entries import WORKFLOW_LEVEL, Key, page_request, with_later_pages
+from ...messages.exchange import QueryValue, Steps, once
+from ...reports.advice import STOP_ATTEMPT
+from ...reports.encoding import Report
 from .cache import Collector, JournalCache
 
 _NUMBER_MAX = 2**32 - 1

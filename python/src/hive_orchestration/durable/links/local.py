@@ -10,10 +10,10 @@ from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime, timedelta, timezone
 from typing import Any, Callable
 
-from ..authoring.tasks import TaskFunction
-from ..base.running_loop import separate_loop
-from ..messages.answers import Task
-from ..messages.entries import (
+from ...authoring.tasks import TaskFunction
+from ...base.running_loop import separate_loop
+from ...messages.answers import Task
+from ...messages.entries import (
     APPROVAL,
     COMPLETED,
     DEFAULT_ATTEMPTS,
@@ -25,12 +25,12 @@ from ..messages.entries import (
     Key,
     time_of,
 )
-from ..messages.exchange import QueryValue
-from ..messages.specs import Spec
+from ...messages.exchange import QueryValue
+from ...messages.specs import Spec
+from ..drivers.places import in_step
+from ..outcomes import Approval
+from ..results.values import encoded
 from .link import Answer, Item
-from .outcomes import Approval
-from .places import in_step
-from .values import encoded
 
 _LAST_TIME = datetime(9000, 1, 1, tzinfo=timezone.utc)
 _KEPT_FIELDS = ("digest", "position", "is_marker", "is_memo", "is_inserted", "is_shielded", "undo")

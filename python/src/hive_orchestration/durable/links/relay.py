@@ -8,9 +8,9 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from typing import Any, Callable
 
-from ..errors import HiveError, UnavailableError
-from ..messages.entries import Key
-from ..messages.exchange import QueryValue
+from ...errors import HiveError, UnavailableError
+from ...messages.entries import Key
+from ...messages.exchange import QueryValue
 from .link import Answer, Item, NodeLink, in_background, refusal_of
 
 BEGIN, ASK, ASK_SOON, READ, STATE = range(5)

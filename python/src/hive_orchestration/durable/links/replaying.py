@@ -5,10 +5,10 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any, Callable
 
-from ..authoring.tasks import TaskFunction
+from ...authoring.tasks import TaskFunction
+from ..machine.findings import EXCEPTION
+from ..outcomes import DivergedError
 from .dry_run import dry_run
-from .machine.findings import EXCEPTION
-from .outcomes import DivergedError
 from .saved import page_of
 
 

@@ -8,10 +8,10 @@ from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from ..errors import InvalidArgumentError
-from ..messages.entries import APPROVAL, COMPLETED, Entry, time_of
-from ..messages.long_integers import parse_leniently, why_unreadable
-from .values import rebuilt
+from ...errors import InvalidArgumentError
+from ...messages.entries import APPROVAL, COMPLETED, Entry, time_of
+from ...messages.long_integers import parse_leniently, why_unreadable
+from ..results.values import rebuilt
 
 _ADVICE = "save one with hivectl task journal -o json"
 _TEXT, _NUMBER, _OBJECT, _TIME = "a string", "a number", "an object", "a time such as 2030-01-31T12:00:00Z"

@@ -10,7 +10,7 @@ from typing import Any
 from ...messages.entries import COMPLETED, SIGNAL, Entry, Key
 from .calls import Call
 from .findings import LOST_TIMER, MARKER, PROMPT, UNASKED, UNCHANGED_ADVICE, USAGE, WITHDRAWAL, Finding, described
-from .ledger import Ledger
+from .journal_copy import Ledger
 from .policy import HasPolicy
 
 _NAMES_TOLD = 20

@@ -13,7 +13,7 @@ from .calls import Call, CancelReached, Group, Wait
 from .changes import Changes
 from .closing import Closing
 from .findings import THREADS, USAGE, WITHDRAWAL, Finding, described, kind_text, named
-from .ledger import Ledger
+from .journal_copy import Ledger
 from .matching import Matcher
 from .memos import Memos
 from .policy import Policy

@@ -9,7 +9,7 @@ from ...messages.entries import SIGNAL, STEP, Entry, Key, check_name
 from ..digests import digest
 from .calls import Call
 from .findings import AMBIGUOUS, ARGUMENTS, SWAPPED, UNCHANGED_ADVICE, Finding, described
-from .ledger import Ledger
+from .journal_copy import Ledger
 from .policy import HasPolicy
 
 _MISMATCH = f"was recorded with other arguments; {UNCHANGED_ADVICE}"

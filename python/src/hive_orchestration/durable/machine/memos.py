@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from ...messages.entries import COMPLETED, STEP, Key, derived_name
-from .ledger import Ledger
+from .journal_copy import Ledger
 from .records import Records
 
 _ENTRY_BYTES_MAX = 256 * 1024

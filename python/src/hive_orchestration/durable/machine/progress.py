@@ -7,7 +7,7 @@ import math
 from collections.abc import Sized
 
 from ...messages.entries import CANCELED, WITHDRAWN, Entry
-from .ledger import Ledger
+from .journal_copy import Ledger
 
 _RESTART_RESULTS = 1000
 _RESTART_BYTES = 8 * 1024 * 1024

@@ -9,7 +9,7 @@ from typing import Any, Optional
 
 from ...messages.entries import SIGNAL, Key
 from .calls import Call
-from .ledger import Ledger
+from .journal_copy import Ledger
 from .protocol import Action, Send
 from .published import Update
 from .signals import Signals

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 from ...messages.entries import ASK, CALL, SIGNAL, TIMEOUT, Key
-from .ledger import Ledger
+from .journal_copy import Ledger
 from .progress import Progress
 from .waits import Waits
 

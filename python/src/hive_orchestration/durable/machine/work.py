@@ -13,7 +13,7 @@ from typing import Any
 from ...messages.entries import CANCELED, COMPLETED, FAILED, STEP, Key
 from .calls import Call
 from .changes import Changes
-from .ledger import Ledger
+from .journal_copy import Ledger
 from .policy import HasPolicy
 from .protocol import Action, RunStep, StopStep
 from .published import Update

@@ -9,11 +9,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 
-from ..messages.entries import Entry
-from ..values.class_fields import given_fields, is_root_model, names_by_key
-from ..values.codec import Codec
-from .journal import Journal
-from .machine.findings import RESULT, described
+from ...messages.entries import Entry
+from ...values.class_fields import given_fields, is_root_model, names_by_key
+from ...values.codec import Codec
+from ..drivers.replayer import Journal
+from ..machine.findings import RESULT, described
 from .values import step_outcome
 
 

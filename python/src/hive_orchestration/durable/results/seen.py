@@ -5,13 +5,13 @@ from __future__ import annotations
 import functools
 from typing import Any
 
-from ..errors import InvalidArgumentError
-from ..messages.entries import ASK, COMPLETED, SIGNAL, Entry
-from ..reports.failures import sendable
-from ..values.codec import Codec
-from ..values.defaults import REPLAY_ADVICE, with_first_defaults
-from .journal import Journal
-from .machine.findings import USAGE, described
+from ...errors import InvalidArgumentError
+from ...messages.entries import ASK, COMPLETED, SIGNAL, Entry
+from ...reports.failures import sendable
+from ...values.codec import Codec
+from ...values.defaults import REPLAY_ADVICE, with_first_defaults
+from ..drivers.replayer import Journal
+from ..machine.findings import USAGE, described
 from .values import Outcome, as_misfit
 
 _MESSAGE_MAX = 1000

@@ -11,12 +11,12 @@ from copy import deepcopy
 from enum import Enum
 from typing import Any, NoReturn, TypeVar
 
-from ..base.interpreter import is_built_in
-from ..context import TaskError
-from ..errors import InvalidArgumentError
-from ..messages.entries import Entry
-from ..reports.failures import printable, sendable, text_of, type_name
-from .outcomes import StepFailed
+from ...base.interpreter import is_built_in
+from ...context import TaskError
+from ...errors import InvalidArgumentError
+from ...messages.entries import Entry
+from ...reports.failures import printable, sendable, text_of, type_name
+from ..outcomes import StepFailed
 from .values import MARKS, Outcome, slots_of, standing_for
 
 Classes = tuple[type[Exception], ...]

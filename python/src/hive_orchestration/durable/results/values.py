@@ -9,17 +9,17 @@ from collections.abc import Iterator, Sequence
 from types import MemberDescriptorType
 from typing import Any, Callable, NamedTuple, TypeVar, get_args, get_origin
 
-from ..base.interpreter import json_encoder
-from ..errors import InvalidArgumentError, SignalTimeoutError, TaskCanceledError, TaskFailedError, cache_remedy
-from ..messages.answers import JSON_TYPE, Task, decoded
-from ..messages.entries import CANCELED, COMPLETED, FAILED, SIGNAL, WITHDRAWN, Entry, Key
-from ..messages.long_integers import UNREADABLE
-from ..messages.records import Id, Record
-from ..values.codec import Codec, encode_by_class
-from ..values.hints import Hints, signature_of
-from .machine.calls import Call, CancelReached
-from .machine.findings import described
-from .outcomes import Approval, StepFailed
+from ...base.interpreter import json_encoder
+from ...errors import InvalidArgumentError, SignalTimeoutError, TaskCanceledError, TaskFailedError, cache_remedy
+from ...messages.answers import JSON_TYPE, Task, decoded
+from ...messages.entries import CANCELED, COMPLETED, FAILED, SIGNAL, WITHDRAWN, Entry, Key
+from ...messages.long_integers import UNREADABLE
+from ...messages.records import Id, Record
+from ...values.codec import Codec, encode_by_class
+from ...values.hints import Hints, signature_of
+from ..machine.calls import Call, CancelReached
+from ..machine.findings import described
+from ..outcomes import Approval, StepFailed
 
 Outcome = Callable[[Entry], Any]
 """Gives the function's view of an entry, or raises its failure."""

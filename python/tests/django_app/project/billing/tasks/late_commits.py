@@ -6,7 +6,7 @@ from pathlib import Path
 from django.db import transaction
 
 from hive_orchestration import workflow
-from hive_orchestration.durable.places import in_step
+from hive_orchestration.durable.drivers.places import in_step
 
 from .queries import fetch
 

@@ -1,0 +1,1 @@
+"""Tells the machine what the function and its steps do, and carries out what it decides."""

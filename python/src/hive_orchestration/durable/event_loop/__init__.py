@@ -1,0 +1,1 @@
+"""The driver for async functions, and its dealings with asyncio's tasks and futures."""

@@ -1,0 +1,1 @@
+"""Reaches the node, or stands in for it."""

@@ -1,0 +1,1 @@
+"""Turns values and errors into journal entries, and back."""
