@@ -50,8 +50,7 @@ from .client.plan_results import PlanCreated
 from .client.progress import Progress
 from .client.submit_timeout import set_submit_timeout
 from .context import Context, TaskError, TaskStoppedError, current_context
-from .durable.outcomes import Approval, DivergedError, Restarted, StepFailed, Suspended
-from .durable.requests import Request
+from .durable.outcomes import Approval, DivergedError, Request, Restarted, StepFailed, Suspended
 from .errors import (
     AlreadyExistsError,
     DataLossError,

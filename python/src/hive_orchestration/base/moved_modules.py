@@ -93,7 +93,7 @@ _MOVES = {
     "worker_slots": "worker.slots",
 }
 _DURABLE_FOLDERS = {
-    "api": "caller changed_arguments children direct groups handles messages spellings step_options undo",
+    "api": "caller changed_arguments children direct groups handles messages step_options undo",
     "checks": "bugs creates outside outside_waits stalls",
     "drivers": "blocking function_end places restarts shields steps streaming",
     "event_loop": "activity branches joins leftovers looping pausing pending turns unwinding",
@@ -101,7 +101,8 @@ _DURABLE_FOLDERS = {
     "results": "renames seen typed_errors values",
 }
 _MOVES |= {f"durable.{one}": f"durable.{to}.{one}" for to, names in _DURABLE_FOLDERS.items() for one in names.split()}
-_MERGES = {"client.keyed": "client"}  # into modules that have a released path of their own
+# These went into modules that have a released path of their own.
+_MERGES = {"client.keyed": "client", "durable.requests": "durable.outcomes", "durable.spellings": "durable.api.caller"}
 _NEW_PATHS = {f"{PACKAGE}.{old}": f"{PACKAGE}.{new}" for old, new in {**_MOVES, **_MERGES}.items()}
 _OLD_PATHS = {f"{PACKAGE}.{new}": f"{PACKAGE}.{old}" for old, new in _MOVES.items()}
 

@@ -30,8 +30,7 @@ from .machine.calls import Call
 from .machine.findings import described
 from .machine.protocol import Pause, Phase
 from .machine.signals import Claim
-from .outcomes import Approval, DivergedError, Suspended
-from .requests import Request, entry_of
+from .outcomes import Approval, DivergedError, Request, Suspended, entry_of
 from .results.values import (
     OTHER_ANSWER,
     REPLY_BYTES_MAX,

@@ -9,14 +9,17 @@ import sys
 import threading
 import time
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from inspect import Parameter
 from typing import Any, Callable, NoReturn
 
+from ...authoring.tasks import TaskFunction
 from ...base.running_loop import running_loop
 from ...context import TaskStoppedError
 from ...errors import InvalidArgumentError
 from ...messages.entries import APPROVAL, ASK, STEP, TIMEOUT, Key
+from ...values.hints import signature_of
 from ..digests import fingerprint
 from ..drivers.blocking import Started, ThreadDriver
 from ..drivers.function_end import FateOf, FunctionEnd
@@ -326,6 +329,24 @@ class Caller:
         self.journal.raise_if_over()
         self.journal.log_warnings()
         raise (TaskStoppedError if driver is None else asyncio.CancelledError) from None
+
+
+def spellings_of(journal: Journal, function: Any, args: Sequence[Any], kwargs: Mapping[str, Any]) -> Iterator[bytes]:
+    """The fingerprints of a call, for each number of arguments that it could pass by position. They differ, although
+    the calls mean the same."""
+    try:
+        is_task = isinstance(function, TaskFunction)
+        signature = function.signature._signature if is_task else signature_of(function, follow_wrapped=False)
+        bound = signature.bind_partial(*args, **kwargs)
+    except (TypeError, ValueError):  # it has no signature, or the arguments do not fit
+        return
+    positional, keywords = list(bound.args), bound.kwargs
+    yield journal.fingerprint(positional, keywords)
+    for parameter in reversed(list(signature.parameters.values())[: len(positional)]):
+        if parameter.kind is not Parameter.POSITIONAL_OR_KEYWORD:
+            return
+        keywords[parameter.name] = positional.pop()
+        yield journal.fingerprint(positional, keywords)
 
 
 @functools.lru_cache(maxsize=1024, typed=True)

@@ -50,20 +50,19 @@ from ..extensions.entities import serve
 from ..machine.calls import Call
 from ..machine.findings import USAGE, described
 from ..machine.work import MARK, RUN
-from ..requests import Request
+from ..outcomes import Request
 from ..results import values
 from ..results.renames import checked_outcome
 from ..results.seen import stable
 from ..results.typed_errors import typed_outcome
 from ..results.values import Outcome
 from . import groups
-from .caller import Caller
+from .caller import Caller, spellings_of
 from .changed_arguments import Argument, ChangedArguments
 from .children import checked_options, child_of, definition_outcome
 from .direct import DirectCalls
 from .handles import all_values, winner_of
 from .messages import Receiver, reply_outcome, sent_outcome
-from .spellings import spellings_of
 from .step_options import StepOptions, misfit_of
 from .undo import Compensation, Undo, Undos
 
