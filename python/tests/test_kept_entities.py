@@ -17,7 +17,7 @@ from waiting_for import SECONDS, eventually
 
 from hive_orchestration import Client, RequestRejectedError, TaskError, Worker, current_context
 from hive_orchestration.base.interpreter import has_handler_at
-from hive_orchestration.durable.drivers.replayer import Journal
+from hive_orchestration.durable.drivers.replayer import Replayer
 from hive_orchestration.durable.event_loop import pausing
 from hive_orchestration.durable.links.link import NodeLink
 from hive_orchestration.worker import hooks, kept_entities
@@ -194,14 +194,14 @@ def test_a_unit_of_work_from_a_hook_gets_the_writes_of_every_message(scene):
 @only_async
 @pytest.mark.parametrize("spoiled", [0, 1])
 def test_a_refused_state_or_reply_is_recorded_by_a_replay(scene, monkeypatch, spoiled):
-    def spoil(journal, encode=Journal.last_records):
-        if records := encode(journal):
+    def spoil(replayer, encode=Replayer.last_records):
+        if records := encode(replayer):
             report = json.loads(records[spoiled])
             report["record"]["is_memo"] = True
             records[spoiled] = json.dumps(report).encode()
         return records
 
-    monkeypatch.setattr(Journal, "last_records", spoil)
+    monkeypatch.setattr(Replayer, "last_records", spoil)
     counters = Counters(scene)
     scene.work()
     assert counters.count_to(2).request("add", 1, timeout=SECONDS) == 3
@@ -344,7 +344,7 @@ def test_entities_that_python_has_freed_cause_no_further_collection(scene, monke
 
     async def note_end(kept, entity):
         await serve(kept, entity)
-        ended.append(weakref.ref(entity.first._durable.journal))
+        ended.append(weakref.ref(entity.first._durable.replayer))
 
     monkeypatch.setattr(kept_entities.KeptEntities, "serve", note_end)
     monkeypatch.setattr(kept_entities, "KEPT_SECONDS", 0)

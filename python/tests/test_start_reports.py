@@ -4,7 +4,7 @@ from durable_scene import only_plain, scene  # noqa: F401
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import EventBus
-from hive_orchestration.durable.drivers.replayer import Journal
+from hive_orchestration.durable.drivers.replayer import Replayer
 from hive_orchestration.reports.encoding import Report
 from hive_orchestration.worker.engine import Engine
 from hive_orchestration.worker.outbox import Outbox
@@ -42,5 +42,5 @@ def test_a_record_starts_the_attempt(scene, monkeypatch):
 
 @only_plain
 def test_a_start_report_follows_a_refused_record(scene, monkeypatch):
-    monkeypatch.setattr(Journal, "_encode", lambda journal, _: Report("record", {"step": {}}).encode(journal.name))
+    monkeypatch.setattr(Replayer, "_encode", lambda replayer, _: Report("record", {"step": {}}).encode(replayer.name))
     assert run_after_record(scene, monkeypatch, lambda ctx: ctx.start(ctx.sleep, "nap", 1)) == ("failed", 1)

@@ -100,15 +100,15 @@ from .worker import Worker
 from .worker.app import Hive
 
 
-def _new_local_front(*arguments: Any) -> Any:
-    from .worker.eager import local_front  # most programs never need it
+def _new_local_calls(*arguments: Any) -> Any:
+    from .worker.eager import local_calls  # most programs never need it
 
-    return local_front(*arguments)
+    return local_calls(*arguments)
 
 
 providers.supply(
     clients=lambda urls: client_at(urls) if urls else get_client(),
-    local_fronts=_new_local_front,
+    local_calls=_new_local_calls,
     eager_test=lambda: _tasks.submit_hook is not None,
 )
 keep_old_paths()

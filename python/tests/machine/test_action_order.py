@@ -3,7 +3,7 @@
 from types import SimpleNamespace
 
 from hive_orchestration import Context
-from hive_orchestration.durable.drivers.replayer import Journal
+from hive_orchestration.durable.drivers.replayer import Replayer
 from hive_orchestration.durable.links.link import Answer
 from hive_orchestration.durable.machine.calls import Call
 from hive_orchestration.durable.machine.policy import policy_of
@@ -16,13 +16,13 @@ def test_a_cancel_in_an_immediate_answer_stops_the_step_that_starts_with_the_rec
     answer.set_result({"journal": {"is_cancel_pending": True}})
     link = SimpleNamespace(ask_soon=lambda _: answer, is_draining=lambda: False, is_full=lambda: False)
     step = SimpleNamespace(launch=lambda: events.append("launch"), stop=lambda **_: events.append("stop"))
-    journal = Journal(Context(), link, {}, Rules(policy_of(), "", ()))
+    replayer = Replayer(Context(), link, {}, Rules(policy_of(), "", ()))
     nap, work = Call("sleep", "nap"), Call("step", "work")
-    journal.add_step(work, lambda _: step)
-    with journal as machine:
+    replayer.add_step(work, lambda _: step)
+    with replayer as machine:
         for call, body in [(nap, {"wait": {}}), (work, RUN)]:
             machine.call(call)
             machine.submit(call, body, None)
 
-    journal.start_early()
+    replayer.start_early()
     assert events == ["launch", "stop"]

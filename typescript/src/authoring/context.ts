@@ -5,7 +5,7 @@ import { invalid } from "../base/errors.js";
 import { READ_INPUTS, UNREAD_INPUTS } from "../base/source_hashes.js";
 import type { TaskRef } from "../base/target.js";
 import type { Stored } from "../base/values.js";
-import { beginRestart, type CallSource, Front } from "../durable/api/context_calls.js";
+import { beginRestart, type CallSource, ContextCalls } from "../durable/api/context_calls.js";
 import type { DurableStepOptions, StepArguments } from "../durable/api/step_calls.js";
 import { Runtime } from "../durable/extension.js";
 import { BATCH_OPTIONS, type BatchOptions, collectBatch } from "../durable/extensions/batches.js";
@@ -55,7 +55,7 @@ function shadow(context: object, name: string, value: unknown): void {
  * What a handler knows about its task, and the calls that record steps in its journal. An app's functions get a
  * {@link TaskContext} or a {@link WorkflowContext}.
  */
-export class Context<Time extends Duration = Duration, TimedOut = undefined> extends Front<Time, TimedOut> {
+export class Context<Time extends Duration = Duration, TimedOut = undefined> extends ContextCalls<Time, TimedOut> {
   readonly #firstAttempt: Attempt;
 
   constructor(attempt: Attempt) {
@@ -68,7 +68,7 @@ export class Context<Time extends Duration = Duration, TimedOut = undefined> ext
   }
 
   get #runtime(): Runtime {
-    return new Runtime(this.#attempt.useJournal());
+    return new Runtime(this.#attempt.useReplayer());
   }
 
   #refuseWithheld(name: string, variable: string): void {
@@ -264,7 +264,7 @@ export interface WorkflowContext extends Context<DurationText, never> {
 }
 
 /** The context of an app's task. Only a workflow can make journal calls, such as `step`. */
-export type TaskContext = Omit<Context, Exclude<keyof Front, "publish"> | "batch" | "serve" | "shouldRestart">;
+export type TaskContext = Omit<Context, Exclude<keyof ContextCalls, "publish"> | "batch" | "serve" | "shouldRestart">;
 
 checkMethods("ctx", Context, {
   batch: promises("name", BATCH_OPTIONS),

@@ -3,7 +3,7 @@ import type { Duration } from "../base/duration.js";
 import type { Raw } from "../base/json.js";
 import { isBug } from "./checks/bugs.js";
 import { Scope, scopeOf } from "./drivers/places.js";
-import type { Journal } from "./drivers/replayer.js";
+import type { Replayer } from "./drivers/replayer.js";
 import type { Entry, Key } from "./entries.js";
 import { Pending } from "./event_loop/pending.js";
 import { Branch, Call, Group, type Wait } from "./machine/calls.js";
@@ -14,7 +14,7 @@ import type { SeenValues } from "./results/seen_values.js";
 import { waitMs } from "./rules.js";
 
 export { checkName, Key, withSuffix } from "./entries.js";
-export type { Front } from "./api/context_calls.js";
+export type { ContextCalls } from "./api/context_calls.js";
 export { batches, type Started } from "./api/handles.js";
 export { misfitSignal, withdrawal } from "./results/outcomes.js";
 export { encodeReply, type IncomingRequest } from "./api/requests.js";
@@ -24,16 +24,16 @@ export { Branch, type Call, Claim, countByName };
 
 /** Like `ctx.shield`, but it can be entered again. Code inside can cancel the calls of earlier visits. */
 export class Shield {
-  readonly #journal: Journal;
+  readonly #replayer: Replayer;
   readonly #scope: Scope;
 
-  constructor(journal: Journal, outer: Scope) {
-    this.#journal = journal;
+  constructor(replayer: Replayer, outer: Scope) {
+    this.#replayer = replayer;
     this.#scope = new Scope(outer.activity, outer, { isShield: true });
   }
 
   run(code: () => Promise<void>): Promise<void> {
-    const count = (change: 1 | -1) => this.#journal.tell((machine) => machine.countShield(change));
+    const count = (change: 1 | -1) => this.#replayer.tell((machine) => machine.countShield(change));
     count(1);
     return this.#scope.run(code).finally(() => count(-1));
   }
@@ -42,37 +42,37 @@ export class Shield {
   abandon(): void {
     const isInside = (wait: Wait): boolean =>
       wait instanceof Group ? wait.members.some(isInside) : wait.shield === this.#scope.shields.at(-1);
-    for (const root of [...this.#journal.machine.waits.roots].filter(isInside)) this.#journal.unwatch(root);
+    for (const root of [...this.#replayer.machine.waits.roots].filter(isInside)) this.#replayer.unwatch(root);
   }
 }
 
 export class Runtime {
-  readonly #journal: Journal;
+  readonly #replayer: Replayer;
 
-  constructor(journal: Journal) {
-    this.#journal = journal;
+  constructor(replayer: Replayer) {
+    this.#replayer = replayer;
   }
 
   get #machine() {
-    return this.#journal.machine;
+    return this.#replayer.machine;
   }
 
   // The journal. A replay may see more of it, so a decision that rests on it must be recorded.
 
   closedEntries(): Entry[] {
-    return this.#machine.ledger.closedEntries();
+    return this.#machine.journal.closedEntries();
   }
 
   closedEntry(key: Key): Entry | undefined {
-    return this.#machine.ledger.closed.get(key.id);
+    return this.#machine.journal.closed.get(key.id);
   }
 
   hasClosed(key: Key): boolean {
-    return this.#machine.ledger.hasClosed(key);
+    return this.#machine.journal.hasClosed(key);
   }
 
   get knownNumber(): number {
-    return this.#machine.ledger.knownNumber;
+    return this.#machine.journal.knownNumber;
   }
 
   /** Whether an earlier attempt has asked for this entry, and this one has not. */
@@ -89,7 +89,7 @@ export class Runtime {
   }
 
   get streamBytes(): number {
-    return this.#journal.steps.streamBudget.usedBytes;
+    return this.#replayer.steps.streamBudget.usedBytes;
   }
 
   get isReplaying(): boolean {
@@ -108,12 +108,12 @@ export class Runtime {
   }
 
   get seen(): SeenValues {
-    return this.#journal.seen;
+    return this.#replayer.seen;
   }
 
   /** How often the run has restarted. */
   get generation(): number {
-    return this.#journal.link.assignment.journal?.generation ?? 0;
+    return this.#replayer.link.assignment.journal?.generation ?? 0;
   }
 
   get shouldRestart(): boolean {
@@ -144,7 +144,7 @@ export class Runtime {
 
   /** Whether the function has ended, or has asked for a restart. */
   get isEnding(): boolean {
-    return Boolean(this.#machine.closing ?? this.#journal.restart.report);
+    return Boolean(this.#machine.closing ?? this.#replayer.restart.report);
   }
 
   /** Rises whenever the function makes a call or begins to wait. */
@@ -171,8 +171,8 @@ export class Runtime {
     const fingerprint = how.isRejection ? "rejection" : "state";
     const dropped_message = this.#machine.policy.hasUndo ? how.droppedMessage : undefined;
     const body = { step: { outcome: "completed" as const, value, dropped_message } };
-    const call = this.#journal.call({ kind: "step", name, body, fingerprint, isAnswer: true, isQuiet: how.isQuiet });
-    return Pending.of(this.#journal, call, () => undefined);
+    const call = this.#replayer.call({ kind: "step", name, body, fingerprint, isAnswer: true, isQuiet: how.isQuiet });
+    return Pending.of(this.#replayer, call, () => undefined);
   }
 
   /** Checks a duration as the context's waits do. */
@@ -182,17 +182,17 @@ export class Runtime {
 
   /** Waits for all or the first of these calls, and ignores their outcomes. */
   waitFor(calls: readonly Call[], { isAll }: { isAll: boolean }): Promise<undefined> {
-    return new Pending(this.#journal, new Group(calls, isAll), () => undefined);
+    return new Pending(this.#replayer, new Group(calls, isAll), () => undefined);
   }
 
   /** Runs code whose calls belong to these branches. `what` names the caller in messages. */
   runIn<Value>(what: string, branches: readonly Branch[], code: () => Value): Value {
-    const outer = this.#journal.scopeFor(what);
+    const outer = this.#replayer.scopeFor(what);
     return new Scope(outer.activity, outer, { branches }).run(code);
   }
 
   newShield(what: string): Shield {
-    return new Shield(this.#journal, this.#journal.scopeFor(what));
+    return new Shield(this.#replayer, this.#replayer.scopeFor(what));
   }
 
   /** The call whose failure an error stands for. */
@@ -202,12 +202,12 @@ export class Runtime {
   }
 
   cancel(branch: Branch): void {
-    this.#journal.cancel(branch);
+    this.#replayer.cancel(branch);
   }
 
   /** Returns the unhandled errors of a branch, which then count as handled. A bug stays, and so parks the run. */
   takeFailures(branch: Branch): unknown[] {
-    const { activity } = this.#journal.link;
+    const { activity } = this.#replayer.link;
     const failures = [...activity.unhandled].filter(
       ([promise, error]) => !isBug(error, undefined) && scopeOf(promise)?.branches.includes(branch),
     );
@@ -221,18 +221,18 @@ export class Runtime {
   claim(promise: Promise<unknown>, claim: Claim): Call | undefined {
     const call = promise instanceof Pending ? promise.wait : undefined;
     if (!(call instanceof Call && call.isAdmitted)) return undefined;
-    this.#journal.tell((machine) => machine.claim(call, claim));
+    this.#replayer.tell((machine) => machine.claim(call, claim));
     return call;
   }
 
   /** Unless the batch has returned, the next waits get its signals again. */
   endBatch(claim: Claim, end: BatchEnd): void {
-    this.#journal.tell((machine) => machine.endBatch(claim, end));
+    this.#replayer.tell((machine) => machine.endBatch(claim, end));
   }
 
   /** The batch with this last wait may have lost a race. In an app, another wait for its signals then parks the run. */
   noteIgnored(call: Call): void {
-    if (this.#machine.policy.bugs.includes("lost_signal")) this.#journal.races.noteIgnored(call);
+    if (this.#machine.policy.bugs.includes("lost_signal")) this.#replayer.races.noteIgnored(call);
   }
 
   // The attempt
@@ -244,22 +244,22 @@ export class Runtime {
 
   /** Whether the run is pinned to a version that waits for its last runs to leave. */
   get isVersionDraining(): boolean {
-    return Boolean(this.#journal.link.assignment.is_version_draining);
+    return Boolean(this.#replayer.link.assignment.is_version_draining);
   }
 
   /** Whether an error that the function does not catch calls for a fix of its code. */
   isBug(error: unknown): boolean {
-    return isBug(error, this.#journal.link.task.config.retryIf);
+    return isBug(error, this.#replayer.link.task.config.retryIf);
   }
 
   /** Ends the attempt with a bug, whatever the function catches. */
   refuse(message: string): never {
-    return this.#journal.refuse(message);
+    return this.#replayer.refuse(message);
   }
 
   /** From now on, a bug parks the run even if it has recorded nothing. */
   expectRequests(): void {
-    this.#journal.tell((machine) => machine.tookRequest());
+    this.#replayer.tell((machine) => machine.tookRequest());
   }
 
   /** Whether the function has stayed in memory since an earlier attempt. */
@@ -269,26 +269,26 @@ export class Runtime {
 
   /** Whether the worker will soon have to drop entities that it keeps. */
   get isMemoryShort(): boolean {
-    return this.#journal.link.services.isMemoryShort ?? false;
+    return this.#replayer.link.services.isMemoryShort ?? false;
   }
 
   /** Lets the function stay in memory if it is suspended while it awaits only this call. See {@link PausePoint}. */
   allowPause(promise: Promise<unknown>, reply?: PausePoint["reply"]): void {
-    if (promise instanceof Pending) this.#journal.tell((machine) => machine.allowPause({ wait: promise.wait, reply }));
+    if (promise instanceof Pending) this.#replayer.tell((machine) => machine.allowPause({ wait: promise.wait, reply }));
   }
 
   /** Call after each message. On a full worker, the next wait may then suspend even if it has a result. */
   offerSlot(): void {
-    this.#journal.tell((machine) => machine.offerSlot(performance.now(), this.#journal.link.services.isFull()));
+    this.#replayer.tell((machine) => machine.offerSlot(performance.now(), this.#replayer.link.services.isFull()));
   }
 
   /** Sets the one listener that is called if the function is suspended with nothing left to do. */
   onSuspension(listener: (() => void) | undefined): void {
-    this.#journal.onSuspension(listener);
+    this.#replayer.onSuspension(listener);
   }
 
   /** Warns of the run's state, also in a replay. A dry run judges only the code, so it ignores this. */
   warn(message: string): void {
-    if (this.#machine.policy.warnsOfState) this.#journal.link.warn(message);
+    if (this.#machine.policy.warnsOfState) this.#replayer.link.warn(message);
   }
 }

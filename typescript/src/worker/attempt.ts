@@ -12,7 +12,7 @@ import { Undos } from "../durable/api/undo.js";
 import { isBug, isFinalFailure, UnfitPayload } from "../durable/checks/bugs.js";
 import { stallOf } from "../durable/checks/stalls.js";
 import { Activity, type StepTry } from "../durable/drivers/places.js";
-import { Journal } from "../durable/drivers/replayer.js";
+import { Replayer } from "../durable/drivers/replayer.js";
 import { hasHistory } from "../durable/entries.js";
 import { followJoins } from "../durable/event_loop/joins.js";
 import type { Payload } from "../durable/extensions/entity_state.js";
@@ -70,7 +70,7 @@ export class Attempt implements Link {
   /** Whether code outside steps may hold `files`, which has the rights of this attempt only. */
   #hasSharedFiles = false;
   #policy: Policy | undefined;
-  #journal: Journal | undefined;
+  #replayer: Replayer | undefined;
   #undos: Undos | undefined;
   #activity: Activity | undefined;
   /** When the handler was called. 0 before that, and after its end. */
@@ -185,27 +185,27 @@ export class Attempt implements Link {
   }
 
   /** Created on first use, so that other tasks do not pay for it. */
-  get journal(): Journal {
-    if (!this.#journal) {
+  get replayer(): Replayer {
+    if (!this.#replayer) {
       if (this.phase === "running") this.activity.follow(this.#invokedAt > 0);
-      this.#journal = new Journal(this);
-      if (this.stopReason) this.#journal.stop();
-      else if (this.#cancelNumber !== undefined) this.#journal.noteCancel(this.#cancelNumber);
+      this.#replayer = new Replayer(this);
+      if (this.stopReason) this.#replayer.stop();
+      else if (this.#cancelNumber !== undefined) this.#replayer.noteCancel(this.#cancelNumber);
     }
-    return this.#journal;
+    return this.#replayer;
   }
 
   get #machine(): Machine | undefined {
-    return this.#journal?.machine;
+    return this.#replayer?.machine;
   }
 
-  useJournal(): Journal {
+  useReplayer(): Replayer {
     this.services.functionTypes.noteJournal(this.task.type);
-    return this.journal;
+    return this.replayer;
   }
 
   get undos(): Undos {
-    this.#undos ??= new Undos(this.useJournal());
+    this.#undos ??= new Undos(this.useReplayer());
     return this.#undos;
   }
 
@@ -219,7 +219,7 @@ export class Attempt implements Link {
   }
 
   get isDurable(): boolean {
-    return this.#journal !== undefined || this.assignment.is_structured || hasHistory(this.assignment.journal);
+    return this.#replayer !== undefined || this.assignment.is_structured || hasHistory(this.assignment.journal);
   }
 
   get isFunction(): boolean {
@@ -257,7 +257,7 @@ export class Attempt implements Link {
   stop(reason: StopReason): void {
     if (this.stopReason || this.phase === "ended") return;
     this.stopReason = reason;
-    this.#journal?.stop(new TaskStoppedError(STOP_MESSAGES[reason]));
+    this.#replayer?.stop(new TaskStoppedError(STOP_MESSAGES[reason]));
     this.interrupt();
   }
 
@@ -266,11 +266,11 @@ export class Attempt implements Link {
     if (this.#invokedAt === 0 || this.#hasStalled) return;
     const { task, services } = this;
     if (services.functionTypes.hasUsedJournal(task.type) || hasHistory(this.assignment.journal)) {
-      const idleMs = now - Math.max(this.#invokedAt, this.#journal?.idleSince ?? 0);
+      const idleMs = now - Math.max(this.#invokedAt, this.#replayer?.idleSince ?? 0);
       const stall = stallOf(this, idleMs, this.#machine?.progress.hasMetCancel ?? false);
       if (!stall) return;
       this.#hasStalled = true;
-      if (this.policy.bugs.includes("stall")) this.journal.bug(stall);
+      if (this.policy.bugs.includes("stall")) this.replayer.bug(stall);
       else this.warn(stall);
       if (this.policy.abandonsStalls) this.abandon();
     } else if (now - this.#invokedAt >= PROBE_MS && !this.isFunction) {
@@ -288,7 +288,7 @@ export class Attempt implements Link {
       if (answer.status) this.stop("canceled");
       if (!answer.journal?.is_cancel_pending) return;
       this.#cancelNumber = answer.journal.last_number;
-      this.#journal?.noteCancel(answer.journal.last_number);
+      this.#replayer?.noteCancel(answer.journal.last_number);
     });
   }
 
@@ -330,7 +330,7 @@ export class Attempt implements Link {
     if (report.completed?.files) report.completed.files = await withoutData(this.files, report.completed.files);
     if (this.#folder) report = await this.#withOutputs(report, this.#folder);
     else if (hasUploads()) report = await this.#withRenewedFiles(report);
-    if (this.#journal) report = this.#journal.close(report);
+    if (this.#replayer) report = this.#replayer.close(report);
     const isFinal = report.failed && !this.stopReason && (!report.failed.is_retryable || this.#attemptsLeft === 1);
     if (isFinal && !this.#isCanceledForGood) this.#logFinalFailure(report);
     return report;
@@ -396,15 +396,15 @@ export class Attempt implements Link {
   }
 
   isFailedCleanup(error: unknown): boolean {
-    return this.#journal?.functionEnd.isFailedCleanup(error) ?? false;
+    return this.#replayer?.functionEnd.isFailedCleanup(error) ?? false;
   }
 
   noteHiddenTimer(): void {
-    if (this.#machine?.isInCall) this.journal.outside.noteHiddenTimer();
+    if (this.#machine?.isInCall) this.replayer.outside.noteHiddenTimer();
   }
 
   noteStrayRestart(): void {
-    if (this.#invokedAt > 0) this.#journal?.restart.force("ctx.restart has ended a branch that nobody awaits");
+    if (this.#invokedAt > 0) this.#replayer?.restart.force("ctx.restart has ended a branch that nobody awaits");
   }
 
   noteFinding(finding: Finding): void {
@@ -470,16 +470,16 @@ export class Attempt implements Link {
   /** Takes over the function that an earlier attempt has paused, if a replay would arrive at the same place. */
   #tryToContinue(kept: Attempt): void {
     const { attempt, journal: page } = this.assignment;
-    const { journal } = kept;
+    const { replayer } = kept;
     // The node sends this number only to the session that has suspended the task, and only if no entry has changed.
-    if (page?.cached_number !== journal.machine.ledger.knownNumber || attempt !== kept.assignment.attempt + 1) return;
+    if (page?.cached_number !== replayer.machine.journal.knownNumber || attempt !== kept.assignment.attempt + 1) return;
     if (!this.canKeep || !kept.canKeep || this.policy !== kept.policy) return;
     const entries = page.entries.filter(({ number }) => !number || number > page.cached_number);
-    if (!journal.resume({ ...page, entries })) return;
+    if (!replayer.resume({ ...page, entries })) return;
     this.#invocation = kept.#invocation as Invocation;
     this.#invocation.current = this;
     this.#invocation.adoptCaller();
-    this.#journal = journal;
+    this.#replayer = replayer;
     this.#context = kept.#context;
     this.#undos = kept.#undos;
     this.#abort = kept.#abort; // the function may have read its signal before `serve`
@@ -501,7 +501,7 @@ export class Attempt implements Link {
   async #call(context: Context): Promise<unknown> {
     let value: unknown;
     let thrown: { error: unknown } | undefined;
-    this.#journal?.reopen();
+    this.#replayer?.reopen();
     try {
       value = await new Promise((resolve, reject) => {
         this.#endCall = { resolve, reject };
@@ -514,7 +514,7 @@ export class Attempt implements Link {
       thrown = { error };
     }
     this.#invokedAt = 0;
-    if (this.#journal && !this.#machine?.isPaused) thrown = await this.#journal.finish(thrown);
+    if (this.#replayer && !this.#machine?.isPaused) thrown = await this.#replayer.finish(thrown);
     if (thrown) throw thrown.error;
     return value;
   }
@@ -538,7 +538,7 @@ export class Attempt implements Link {
   #isCancel(error: unknown): boolean {
     const isWrapped = error instanceof AggregateError && this.policy.refusesMisuse && !isBug(error, undefined);
     const parts: unknown[] = isWrapped ? error.errors : [error];
-    return parts.some((part) => part instanceof TaskStoppedError) && (this.#machine?.ledger.canceledNumber ?? 0) > 0;
+    return parts.some((part) => part instanceof TaskStoppedError) && (this.#machine?.journal.canceledNumber ?? 0) > 0;
   }
 
   async #invoke(context: Context): Promise<unknown> {
@@ -560,8 +560,8 @@ export class Attempt implements Link {
     if (isFollowed) this.activity.follow(false);
     // An entity restarts with the input as it was, even if the function changes it.
     this.payload = { stored: isFollowed ? copyOf(stored) : stored, parsed: input, schema: task.config.input };
-    if (isDurable) void this.journal; // it silences the log from the first line on
-    if (isDurable && this.policy.followsJoins) followJoins(this.journal);
+    if (isDurable) void this.replayer; // it silences the log from the first line on
+    if (isDurable && this.policy.followsJoins) followJoins(this.replayer);
     this.#invokedAt = performance.now();
     // The function's scope must also cover the wait for a journal call that it returns.
     return isFollowed ? this.activity.root.run(async () => handler(input, context)) : handler(input, context);
@@ -569,7 +569,7 @@ export class Attempt implements Link {
 
   #parseInput(schema: Schema, stored: unknown): Promise<unknown> {
     if (!hasEdition(this.task) || !isWorkflow(this.task)) return validate(schema, stored, "payload");
-    return this.journal.seen.parse(schema, stored, { id: "input", field: "payload" });
+    return this.replayer.seen.parse(schema, stored, { id: "input", field: "payload" });
   }
 
   #ended(): Body {
@@ -606,7 +606,7 @@ export class Attempt implements Link {
     const signal = this.policy.hasLevel ? misfitSignal(error) : undefined;
     const note = signal && { rejected_signal: signal.toJSON() };
     if (this.policy.parks && isBug(error, retryIf)) return { parked: failed, journal: note };
-    if (!this.#journal) return { failed };
+    if (!this.#replayer) return { failed };
     if (this.#isFinal(error)) failed.is_retryable = false;
     return { failed, journal: { ...note, failed_number: failedNumber(error, true) || undefined } };
   }

@@ -133,7 +133,7 @@ export class DirectAttempt extends Attempt implements Host {
   /** Stores no outputs. */
   protected override async settle(report: Body): Promise<Body> {
     if (!this.isDurable) return report;
-    const closed = this.journal.close(report);
+    const closed = this.replayer.close(report);
     try {
       this.#audience.heard(roundTrip({ journal: closed.journal }, "report") as Body);
       this.#audience.close();
@@ -225,6 +225,6 @@ export class DirectAttempt extends Attempt implements Host {
   wake(): void {
     if (this.phase !== "running" || !this.isDurable) return;
     this.#family.clock.noteBusy(this);
-    this.journal.heard({ last_number: this.memory.closed.length });
+    this.replayer.heard({ last_number: this.memory.closed.length });
   }
 }

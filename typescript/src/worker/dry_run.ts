@@ -163,7 +163,7 @@ export class DryRun extends Attempt {
 
   /** The end of a completed run also cancels its children, so only a cancel that the function has met counts. */
   protected override isResultCanceled(): boolean {
-    return super.isResultCanceled() && this.journal.machine.progress.hasMetCancel;
+    return super.isResultCanceled() && this.replayer.machine.progress.hasMetCancel;
   }
 
   /** Stores and sends nothing. */
@@ -174,7 +174,7 @@ export class DryRun extends Attempt {
   /** Foresees what the next waking would find. */
   #judgeEnd(isFinished: boolean): void {
     const { thrown, task, policy } = this;
-    const { matcher, changes, progress } = this.journal.machine;
+    const { matcher, changes, progress } = this.replayer.machine;
     if (thrown) {
       const { message } = failureOf(thrown.error);
       const hadGoneOn = matcher.unaskedWork.size > 0 || changes.isInserted(progress.position, false);

@@ -309,8 +309,8 @@ export class Engine implements Services {
     let report = await isolated(attempt.task, () => whileExecuting(execute));
     if (attempt.isDurable) warnIfHookIsMissing(this.connection.logger);
     if (report.suspended && attempt.policy.hasLevel) {
-      const { machine, callCount } = attempt.journal;
-      const cached_number = this.journalCache.keep(attempt.assignment, machine.ledger);
+      const { machine, callCount } = attempt.replayer;
+      const cached_number = this.journalCache.keep(attempt.assignment, machine.journal);
       if (cached_number && machine.isPaused) {
         const bytes = estimateBytes(callCount, this.journalCache.bytesOf(task_id), jsonBytes(attempt.spec.payload));
         this.#kept.keep(task_id, attempt, bytes, performance.now());

@@ -24,7 +24,7 @@ from ..messages.records import Id
 from ..messages.source_hashes import read_mark_for
 from ..resources import Share, shares_of
 from .durable_calls import DurableCalls
-from .interfaces import AttemptFiles, Front
+from .interfaces import AttemptFiles, ContextCalls
 
 _event_lock = lock_of_module()  # one for all: an event is rarely asked for
 _front_lock = lock_of_module()
@@ -141,7 +141,7 @@ class Context(DurableCalls):
             }
         )
         if signals or approvals:
-            self._durable: Optional[Front] = self._new_front(signals, approvals)
+            self._durable: Optional[ContextCalls] = self._new_calls(signals, approvals)
 
     def __enter__(self) -> Context:
         self._entered = current.set(self)
@@ -371,17 +371,17 @@ class Context(DurableCalls):
     def _is_retryable(self, failure: BaseException) -> Optional[bool]:  # noqa: ARG002 - a worker's context heeds it
         return None
 
-    def _front(self) -> Front:
+    def _calls(self) -> ContextCalls:
         if self is _OUTSIDE:  # it is shared, so it keeps no journal
-            return Context()._front()
+            return Context()._calls()
         if self._durable is None:
             with _front_lock:
-                self._durable = self._durable or self._new_front()
+                self._durable = self._durable or self._new_calls()
         return self._durable
 
-    def _new_front(self, *given: Any) -> Front:
-        front: Front = providers.new_local_front(self, *given)
-        return front
+    def _new_calls(self, *given: Any) -> ContextCalls:
+        calls: ContextCalls = providers.new_local_calls(self, *given)
+        return calls
 
 
 def _input_of(answer: Mapping[str, Any]) -> Any:

@@ -32,8 +32,8 @@ class UndoBlock(Protocol):
     async def __aexit__(self, kind: object, failure: BaseException | None, traceback: object, /) -> None: ...
 
 
-class Front(Protocol):
-    """Carries out the journal calls that :class:`DurableCalls` describes. ``durable.front`` implements it."""
+class ContextCalls(Protocol):
+    """Carries out the journal calls that :class:`DurableCalls` describes. ``durable.api`` implements it."""
 
     def step_key(self) -> str: ...
 

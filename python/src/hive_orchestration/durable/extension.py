@@ -86,31 +86,31 @@ class Runtime:
     """One attempt, as an extension sees it. Any thread may call it."""
 
     def __init__(self, caller: Caller) -> None:
-        self.context = caller.journal.context
-        self.generation = caller.journal.machine.ledger.generation
+        self.context = caller.replayer.context
+        self.generation = caller.replayer.machine.journal.generation
         self._caller = caller
-        self._journal = caller.journal
-        self._machine = caller.journal.machine
+        self._replayer = caller.replayer
+        self._machine = caller.replayer.machine
 
     # ---- the journal; it can be ahead of what the function has received, so a replay may see more
 
     def closed_entry(self, key: Key) -> Entry | None:
         """The entry, if it has closed."""
-        return self._machine.ledger.closed.get(key)
+        return self._machine.journal.closed.get(key)
 
     def closed_entries(self) -> list[Entry]:
         """In the order in which they became known."""
-        with self._journal as machine:
-            return list(machine.ledger.closed.values())
+        with self._replayer as machine:
+            return list(machine.journal.closed.values())
 
     def open_keys(self, *, with_queued: bool = False) -> list[Key]:
         """``with_queued``: also the calls whose work has not started."""
-        with self._journal as machine:
-            return [*machine.ledger.open, *(machine.work.queue if with_queued else ())]
+        with self._replayer as machine:
+            return [*machine.journal.open, *(machine.work.queue if with_queued else ())]
 
     def unasked_entries(self) -> list[Entry]:
         """The entries of earlier attempts that the function has not asked for."""
-        with self._journal as machine:
+        with self._replayer as machine:
             return list(machine.matcher.unasked.values())
 
     def has_called_since(self, number: int) -> bool:
@@ -119,12 +119,12 @@ class Runtime:
 
     def remember(self, subject: str, fields: Mapping[str, Any]) -> Mapping[str, Any]:
         """Records the fields that this memo lacks, and returns all that it has. Only an app's workflow has memos."""
-        return self._journal.remember(subject, fields)
+        return self._replayer.remember(subject, fields)
 
     def as_first_seen(self, entry: Entry, rebuild: Callable[[Any], Any]) -> Any:
         """``rebuild`` of the entry's JSON value, with the same defaults in every replay."""
         data, remember = entry.fields.get("value"), functools.partial(self.remember, str(entry.number))
-        return with_first_defaults(data, rebuild, remember) if self._journal.policy.keeps_values else rebuild(data)
+        return with_first_defaults(data, rebuild, remember) if self._replayer.policy.keeps_values else rebuild(data)
 
     def is_unasked(self, key: Key) -> bool:
         """Whether the entry is one of those."""
@@ -132,22 +132,22 @@ class Runtime:
 
     def allow_unasked_copies(self) -> None:
         """The entries that a rerun has copied may stay unasked, as they may after a new approval."""
-        with self._journal as machine:
+        with self._replayer as machine:
             machine.changes.note_repeatable()
 
     @property
     def known_number(self) -> int:
         """The number of the last closed entry."""
-        return self._machine.ledger.known_number
+        return self._machine.journal.known_number
 
     @property
     def stream_bytes(self) -> int:
         """How much this generation has emitted."""
-        return self._journal.stream_bytes
+        return self._replayer.stream_bytes
 
     def room_to_publish(self, name: str) -> int:
         """How many bytes of JSON this name's value may have."""
-        with self._journal as machine:
+        with self._replayer as machine:
             return machine.published.room_for(name)
 
     # ---- the attempt
@@ -155,12 +155,12 @@ class Runtime:
     @property
     def foreseen(self) -> Foreseen:
         """The function's ``no_retry_on``."""
-        return self._journal.foreseen
+        return self._replayer.foreseen
 
     @property
     def has_edition(self) -> bool:
         """Whether the function belongs to an app."""
-        return self._journal.policy.refuses_misuse
+        return self._replayer.policy.refuses_misuse
 
     @property
     def journal_level(self) -> int:
@@ -185,7 +185,7 @@ class Runtime:
     @property
     def is_replaying(self) -> bool:
         """Whether the code that runs now has run before."""
-        return self._journal.is_replaying
+        return self._replayer.is_replaying
 
     @property
     def has_entries_ahead(self) -> bool:
@@ -195,7 +195,7 @@ class Runtime:
     @property
     def has_seen_all(self) -> bool:
         """Whether this is a real attempt, and nothing is kept for a replay."""
-        return self._journal.policy.starts_work and not (self._machine.is_withholding or self.has_entries_ahead)
+        return self._replayer.policy.starts_work and not (self._machine.is_withholding or self.has_entries_ahead)
 
     @property
     def is_alone(self) -> bool:
@@ -206,7 +206,7 @@ class Runtime:
     @property
     def are_replays_costly(self) -> bool:
         """False in the modes for tests."""
-        return self._journal.policy.has_node and not self._journal.policy.replays_always
+        return self._replayer.policy.has_node and not self._replayer.policy.replays_always
 
     @property
     def is_resumed(self) -> bool:
@@ -225,13 +225,13 @@ class Runtime:
 
     def has_step_seen_stop(self) -> bool:
         """Whether the calling step was asked to stop, and its code has noticed."""
-        step = step_here(self._journal)
+        step = step_here(self._replayer)
         return step is not None and step.has_seen_stop()
 
     def warn(self, message: str) -> None:
         """Writes to the task's log, also during a replay."""
-        self._journal.warn(message)
-        self._journal.log_warnings()
+        self._replayer.warn(message)
+        self._replayer.log_warnings()
 
     def review_at_rest(self, review: Callable[[], bool]) -> None:
         """In an async function, calls ``review`` whenever the code is at rest, until it returns False."""
@@ -247,49 +247,49 @@ class Runtime:
 
     def next_signal(self, name: str) -> Entry | None:
         """The signal that the next wait for this name takes, if it has arrived."""
-        with self._journal as machine:
-            return machine.ledger.closed.get(machine.signals.next(name))
+        with self._replayer as machine:
+            return machine.journal.closed.get(machine.signals.next(name))
 
     def untaken_signals(self) -> list[Entry]:
         """The signals that have arrived, and were not delivered."""
-        with self._journal as machine:
+        with self._replayer as machine:
             return list(machine.signals.untaken())
 
     def expect_requests(self) -> None:
         """A bug then parks the run even if it has recorded nothing, so that it keeps its key."""
-        with self._journal as machine:
+        with self._replayer as machine:
             machine.took_request()
 
     def claim(self, signal: Handle, claim: Claim) -> None:
         """The signal that this wait takes stays untaken for the node, until :meth:`keep` or :meth:`give_back`."""
-        with self._journal as machine:
+        with self._replayer as machine:
             machine.signals.claim(next(signal.wait.calls()), claim)
 
     def keep(self, claim: Claim, needless: Handle | None) -> None:
         """Takes the claim's signals for good, and withdraws a ``needless`` wait. Raises if the attempt is over."""
-        with self._journal as machine:
-            self._journal.raise_if_over()
+        with self._replayer as machine:
+            self._replayer.raise_if_over()
             machine.signals.keep(claim)
             if needless is not None:
                 needless.withdraw()
 
     def give_back(self, claim: Claim) -> None:
         """The next waits for this name get the claim's signals again."""
-        with self._journal as machine:
+        with self._replayer as machine:
             machine.waits.give_back(claim)
 
     # ---- calls
 
     def step(self, name: str, function: Callable[..., Any], argument: Any, options: dict[str, Any], advice: str) -> Any:
         """``ctx.step``, with the ``advice`` to give if unchanged code passes another argument in a replay."""
-        front: Any = self.context._front()
+        calls: Any = self.context._calls()
         mismatch = f"was recorded with other arguments; if the code has not changed, {advice}"
-        return front.step(name, function, (argument,), options, waits=True, mismatch=mismatch)
+        return calls.step(name, function, (argument,), options, waits=True, mismatch=mismatch)
 
     def restart_entity(self, payload: Mapping[str, Any]) -> None:
         """``ctx.restart`` on behalf of ``ctx.serve``, with a payload in its JSON form. Always raises."""
-        front: Any = self.context._front()
-        front.restart(payload, {}, is_of_entity=True)
+        calls: Any = self.context._calls()
+        calls.restart(payload, {}, is_of_entity=True)
 
     def record(self, name: str, fields: Callable[[], Mapping[str, Any]], *, is_rejection: bool, is_quiet: bool) -> Call:
         """Queues a completed step, which shares a commit with the next call. ``fields`` is not called in a replay.
@@ -299,13 +299,13 @@ class Runtime:
         call = Call(STEP, name, caller.own_fingerprint(is_rejection), mismatch=OTHER_ANSWER)
         if caller.begin(driver, call):
             body = {"step": {"outcome": COMPLETED, **fields()}}
-            with self._journal as machine:
+            with self._replayer as machine:
                 machine.submit(call, body, driver.agenda if driver else None, is_quiet=is_quiet, is_loose=False)
         return call
 
     def wait_for_record(self, call: Call) -> Any:
         """Waits until the node has a step of :meth:`record`."""
-        self._journal.check_call("result of another entry")
+        self._replayer.check_call("result of another entry")
         driver = self._caller.driver()
         if driver is not None and driver.deliver_at_once(call):
             return result_of(call, plain_outcome)
@@ -323,8 +323,8 @@ class Runtime:
 
     def offer_slot(self) -> None:
         """Call after each message. On a full worker, the next wait may then suspend even if it has a result."""
-        with self._journal as machine:
-            machine.offer_slot(time.monotonic(), self._journal.host.is_full)
+        with self._replayer as machine:
+            machine.offer_slot(time.monotonic(), self._replayer.host.is_full)
 
     def between_messages(
         self, given: Any, on_pause: Callable[[], None], request: Key | None = None, names: Sequence[str] = ()
@@ -359,12 +359,12 @@ class Runtime:
 
     def withdraw(self, handle: Handle) -> None:
         """Cancels a wait. In an async function that is not structured, the handle's ``cancel`` would leave it open."""
-        with self._journal.lock:
-            self._journal.raise_if_over()
+        with self._replayer.lock:
+            self._replayer.raise_if_over()
             handle.withdraw()
 
     def _handles_of(self, calls: Sequence[Call]) -> list[Handle]:
-        return [Started(self._journal, call, lambda: None) for call in calls]
+        return [Started(self._replayer, call, lambda: None) for call in calls]
 
     # ---- scopes
 
@@ -374,8 +374,8 @@ class Runtime:
             tasks = [task for task in scope.tasks if not task.done() and task is not asyncio.current_task()]
             for task in tasks:
                 task.cancel()
-            with self._journal as machine:
-                self._journal.raise_if_over()
+            with self._replayer as machine:
+                self._replayer.raise_if_over()
                 for call in scope.calls:
                     if not call.is_detached:
                         machine.cancel(call, shields_here(machine))
@@ -404,8 +404,8 @@ class Runtime:
 
 def current_runtime() -> Runtime:
     """That of the calling function or step. It is one object until the function ends, and can be a weak key."""
-    front: Any = current_context()._front()
-    runtime: Runtime = front.runtime
+    calls: Any = current_context()._calls()
+    runtime: Runtime = calls.runtime
     return runtime
 
 

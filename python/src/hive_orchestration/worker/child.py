@@ -100,7 +100,7 @@ class _ChildRun(Run):
     def log(self, text: str, stream: str = "stdout") -> None:
         if self._tell is None:
             super().log(text, stream)
-        elif self._durable is None or not self._durable.journal.is_replaying:
+        elif self._durable is None or not self._durable.replayer.is_replaying:
             self.child.forward(self, LOG, str.__str__(sendable(text)), str.__str__(stream))
 
 

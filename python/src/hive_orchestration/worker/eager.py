@@ -18,8 +18,8 @@ from ..base.interpreter import thread_loop
 from ..base.running_loop import running_loop, separate_loop
 from ..client.handles import Handle
 from ..context import Context
-from ..durable.api.context_calls import Front
-from ..durable.drivers.replayer import Journal
+from ..durable.api.context_calls import ContextCalls
+from ..durable.drivers.replayer import Replayer
 from ..durable.links.link import Link
 from ..durable.links.local import LocalLink
 from ..durable.rules import Rules
@@ -64,7 +64,7 @@ class _EagerRun(Run):
 
     def _suspend(self) -> None:
         assert self._durable is not None
-        self._durable.journal.machine.end("suspended", {})
+        self._durable.replayer.machine.end("suspended", {})
 
     def log(self, text: str, stream: str = "stdout") -> None:
         Context.log(self, text, stream)
@@ -125,10 +125,10 @@ def _expect_messages(function: TaskFunction[Any, Any, Any]) -> None:
     _store.add_start(function.task_type, start)
 
 
-def local_front(context: Context, signals: Any = None, approvals: Any = None) -> Front:
+def local_calls(context: Context, signals: Any = None, approvals: Any = None) -> ContextCalls:
     """The journal calls of a context that has no worker. Its children run in place."""
     link = LocalLink(signals, approvals, run_in_place=run_in_place)
-    return Front(Journal(context, link, link.page(), Rules()))
+    return ContextCalls(Replayer(context, link, link.page(), Rules()))
 
 
 def run_in_place(function: TaskFunction[Any, Any, Any], spec: Spec) -> Task:

@@ -21,7 +21,7 @@ from ..durable.machine.protocol import Fate
 from ..reports.encoding import Report
 
 if TYPE_CHECKING:
-    from ..durable.api.context_calls import Front
+    from ..durable.api.context_calls import ContextCalls
 
 _ENTITY_BYTES = 40_000
 _BYTES_PER_ENCODED_BYTE = 10  # measured with small messages, and with states that consist of small dicts
@@ -51,9 +51,9 @@ class KeptEntity:
         return can_serve and run.policy().keeps_entities and run.can_keep_function()
 
     @property
-    def _front(self) -> Front:
-        front: Front = self.first._durable
-        return front
+    def _calls(self) -> ContextCalls:
+        calls: ContextCalls = self.first._durable
+        return calls
 
     def can_pause(self) -> bool:
         """Call while the function waits. If it has replaced a hook's variable, such as the current span, then only a
@@ -69,10 +69,10 @@ class KeptEntity:
 
     def suspension(self) -> Report:
         """The last report of such an attempt."""
-        journal = self._front.journal
-        with journal as machine:
+        replayer = self._calls.replayer
+        with replayer as machine:
             assert machine.ending is not None
-            records = journal.last_records()
+            records = replayer.last_records()
             note = None if records else machine.last_note("suspended")  # the records have their own notes
             return Report("suspended", machine.ending.body, journal=note, records=records)
 
@@ -91,18 +91,18 @@ class KeptEntity:
             return False
         if not run.can_keep_function() or run._needs_downloads():
             return False
-        with self._front.journal as machine:
+        with self._calls.replayer as machine:
             return run.policy() == machine.policy and machine.can_resume(page)
 
-    def resume(self, run: Any) -> Front:
+    def resume(self, run: Any) -> ContextCalls:
         """Moves the journal to a new attempt. Call it inside that attempt's hooks, and then await :attr:`function`."""
         self.latest = run
         current.set(self.first)
         self._hooks_variables = {variable: variable.get(None) for variable in self._hooks_variables}
         link, page = run.node_link(), run._assignment["journal"]
         link.resume(page)
-        self._front.journal.resume(run.name, link, page, is_memory_short=self.is_memory_short)
-        return self._front
+        self._calls.replayer.resume(run.name, link, page, is_memory_short=self.is_memory_short)
+        return self._calls
 
     async def unwind(self) -> None:
         """Raises Suspended in the function. As after any suspension, nothing that it does then changes the run."""
@@ -110,5 +110,5 @@ class KeptEntity:
         with suppress(BaseException), self.first._function_code():
             await self.function
         with suppress(asyncio.CancelledError):
-            await self._front.caller.finish_async(None, lambda _: Fate.RETRIED)
-        self._front.journal.stop()
+            await self._calls.caller.finish_async(None, lambda _: Fate.RETRIED)
+        self._calls.replayer.stop()

@@ -41,8 +41,8 @@ from .remote_failures import pack_failure
 
 if TYPE_CHECKING:
     from ..authoring.tasks import TaskFunction
-    from ..durable.api.context_calls import Front
-    from ..durable.drivers.replayer import Journal
+    from ..durable.api.context_calls import ContextCalls
+    from ..durable.drivers.replayer import Replayer
     from ..transport.settings import Settings
 
 _log = logging.getLogger("hive_orchestration.worker")
@@ -116,7 +116,7 @@ class Run(Context):
         "task",
         "thread_id",
     )
-    _durable: Optional[Front]
+    _durable: Optional[ContextCalls]
 
     def __init__(
         self, assignment: Mapping[str, Any], function: TaskFunction[Any, Any, Any], host: Host, arrived_at: float = 0.0
@@ -244,8 +244,8 @@ class Run(Context):
 
     def _warn_of_swallowed(self, failure: BaseException) -> None:
         """The exceptions that stop or suspend a function do not count: its report does not depend on them."""
-        journal = None if self._durable is None else self._durable.journal
-        is_suspended = journal is not None and bool(journal.machine.ending or journal.restart)
+        replayer = None if self._durable is None else self._durable.replayer
+        is_suspended = replayer is not None and bool(replayer.machine.ending or replayer.restart)
         if is_suspended or (self._is_canceled and isinstance(failure, STOPS)):
             return
         if self.function.durable.has_edition:
@@ -311,7 +311,7 @@ class Run(Context):
 
     def _attempts_left_by_node(self) -> int:
         """How many more attempts may fail, as the node last said. 0 if a node is older than 1.2.0."""
-        told = self._durable.journal.machine.ledger.attempts_left if self._durable is not None else 0
+        told = self._durable.replayer.machine.journal.attempts_left if self._durable is not None else 0
         return int(told or self._assignment.get("attempts_left", 0))
 
     def _attempts_left(self) -> int:
@@ -333,7 +333,7 @@ class Run(Context):
         """The node's number, or else an estimate."""
         most = self._max_attempts()
         if self._durable is not None:
-            with self._durable.journal as machine:
+            with self._durable.replayer as machine:
                 if machine.work.will_reset_failures:
                     return most
         if told := self._attempts_left_by_node():
@@ -357,9 +357,9 @@ class Run(Context):
         """What the options of the function and its run mean, also before it has a journal."""
         return Rules.of(self._assignment, self.function).policy
 
-    def _new_front(self, *_: Any) -> Front:
-        from ..durable.api.context_calls import Front  # only durable functions need these
-        from ..durable.drivers.replayer import Journal
+    def _new_calls(self, *_: Any) -> ContextCalls:
+        from ..durable.api.context_calls import ContextCalls  # only durable functions need these
+        from ..durable.drivers.replayer import Replayer
 
         page = self._assignment.get("journal", {})
         link = self._new_link()
@@ -367,14 +367,14 @@ class Run(Context):
             rules = Rules.local(self.function)
         else:
             rules = Rules.of(self._assignment, self.function, replay_always=link.replays_always)
-        journal = Journal(self, link, page, rules, lambda: self.entity is not None and self.entity.can_pause())
+        replayer = Replayer(self, link, page, rules, lambda: self.entity is not None and self.entity.can_pause())
         self.function._note_journal_use()
         self._watch_for_stalls()
-        front = self._durable = Front(journal, self.function.signature, self.task, self.thread_id)
-        self.note_cancel = journal.note_cancel
+        calls = self._durable = ContextCalls(replayer, self.function.signature, self.task, self.thread_id)
+        self.note_cancel = replayer.note_cancel
         if self.stop_reason:
-            journal.stop()
-        return front
+            replayer.stop()
+        return calls
 
     def check_cancel(self, stop: Callable[[], None]) -> bool:
         """Takes the node's notice of a cancel, if the task has a journal. Calls ``stop`` if the attempt is over."""
@@ -398,7 +398,7 @@ class Run(Context):
         if self.entity is not None and self.has_ended:  # the journal may belong to the next attempt
             return
         if self._durable is not None:
-            self._durable.journal.stop()
+            self._durable.replayer.stop()
             if self.entity is not None:
                 self.entity.first.cancel()
         self.cancel()
@@ -423,7 +423,7 @@ class Run(Context):
         if "journal" in self._assignment:
             self._complete_journal()
             if has_history(self._assignment):
-                self._front()
+                self._calls()
         if function.may_use_journal:
             self._watch_for_stalls()
         if function.is_async and (function.may_use_journal or not is_standard_loop()):  # any task may turn out durable
@@ -450,11 +450,11 @@ class Run(Context):
     def _resume(self, entity: KeptEntity) -> Any:
         """The function keeps the context of its first attempt, which stands for this one from now on."""
         entity.first._assignment, entity.first._ends_at = self._assignment, self._ends_at
-        front = self._durable = entity.resume(self)
-        self.note_cancel = front.journal.note_cancel
+        calls = self._durable = entity.resume(self)
+        self.note_cancel = calls.replayer.note_cancel
         self._watch_for_stalls()
         if self.stop_reason:
-            front.journal.stop()
+            calls.replayer.stop()
         return entity.function
 
     def _latest(self) -> Run:
@@ -498,31 +498,31 @@ class Run(Context):
     def _finish(self, value: object, failure: Optional[BaseException]) -> Report:
         """The report of a plain function that has returned ``value`` or raised ``failure``, once its work has ended."""
         stalls.forget(self)
-        if (front := self._durable) is None:
+        if (calls := self._durable) is None:
             return self._completed(value) if failure is None else self.failed(failure)
         if self._tell is not None:  # a forked process has none of the threads
-            failure = front.caller.finish(failure, functools.partial(self._fate_of, front.journal))
-        return self._last_report(front.journal, value, failure)
+            failure = calls.caller.finish(failure, functools.partial(self._fate_of, calls.replayer))
+        return self._last_report(calls.replayer, value, failure)
 
     async def _finish_async(self, value: object, failure: Optional[BaseException]) -> Report:
         """The same for an async function."""
         has_only_returned = failure is None and self._durable is None
         tasks = self._activity.tasks if has_only_returned and self._activity is not None else ()
         if any(unhandled_error_of(task) is not None for task in tasks):
-            self._front()
+            self._calls()
         elif not all(task.done() for task in tasks) and self.policy().owns_work:
             self.log("hive: the function has ended, so its unfinished branches can record no calls; await them", "stderr")
         stalls.forget(self)
-        if (front := self._durable) is None:
+        if (calls := self._durable) is None:
             return self._completed(value) if failure is None else self.failed(failure)
         if self.entity is not None and self.entity.has_paused(self):
             return self.entity.suspension()
         try:
-            failure = await front.caller.finish_async(failure, functools.partial(self._fate_of, front.journal))
+            failure = await calls.caller.finish_async(failure, functools.partial(self._fate_of, calls.replayer))
         except asyncio.CancelledError:
             if failure is None:
                 raise
-        return self._last_report(front.journal, value, failure)
+        return self._last_report(calls.replayer, value, failure)
 
     def _is_parking(self, failure: Optional[BaseException]) -> bool:
         """Whether this exception parks the task. None stands for a bug that the SDK has found."""
@@ -537,26 +537,26 @@ class Run(Context):
             body["is_retryable"] = False
         return body
 
-    def _fate_of(self, journal: Journal, failure: BaseException) -> Fate:
+    def _fate_of(self, replayer: Replayer, failure: BaseException) -> Fate:
         """What the node will do with the task after this exception."""
         if self._is_parking(failure):
             return Fate.PARKED
-        if journal.machine.ledger.canceled_number or (isinstance(failure, STOPS) and journal.machine.progress.last_withdrawn):
+        if replayer.machine.journal.canceled_number or (isinstance(failure, STOPS) and replayer.machine.progress.last_withdrawn):
             return Fate.FINAL
         is_retried = self._failure_body(failure, "")["is_retryable"] and self._attempts_left() > 1
         return Fate.RETRIED if is_retried and not self._forbids_retry() else Fate.FINAL
 
-    def _last_report(self, journal: Journal, value: object, failure: Optional[BaseException]) -> Report:
-        kind, body, *_ = journal.machine.ending or OWN_END
+    def _last_report(self, replayer: Replayer, value: object, failure: Optional[BaseException]) -> Report:
+        kind, body, *_ = replayer.machine.ending or OWN_END
         if kind == "parked" and self.stop_reason:  # the node must learn that a running step may have been cut off
             kind = "stopped"
         skipped = "" if self._durable is None else self._durable.caller.skipped_cleanup
-        if skipped and kind == OWN_END.kind and _has_ended_by_cancel(journal, failure):
+        if skipped and kind == OWN_END.kind and _has_ended_by_cancel(replayer, failure):
             failure = TaskError(skipped, is_retryable=False)  # the node then lists the canceled run as a failed cleanup
         number, rejected = 0, None
         if kind == "stopped" and isinstance(failure, KeyboardInterrupt):
             report = self.failed(failure)
-        elif kind == "stopped" or (kind == OWN_END.kind and _has_ended_by_cancel(journal, failure)):
+        elif kind == "stopped" or (kind == OWN_END.kind and _has_ended_by_cancel(replayer, failure)):
             report = self.stopped()
         elif kind in ("failed", "parked"):
             report = self._failed(body, parks=kind == "parked")
@@ -567,10 +567,10 @@ class Run(Context):
         else:
             report, rejected = self.failed(failure), misfit_signal(failure)
             if report.kind != "parked":
-                is_nearest = journal.policy.blames_nearest_failure
+                is_nearest = replayer.policy.blames_nearest_failure
                 number = nearest_failed_number(failure) if is_nearest else failed_number(failure, with_causes=True)
-        journal.stop()  # for threads and tasks that the function has left behind
-        with journal as machine:
+        replayer.stop()  # for threads and tasks that the function has left behind
+        with replayer as machine:
             return report.replace(journal=machine.last_note(report.kind, number, rejected))
 
     def _completed(self, value: Any) -> Report:
@@ -777,7 +777,7 @@ class Run(Context):
         if self._tell is None:
             super().log(text, stream)
             return
-        if self._durable is not None and self._durable.journal.is_replaying:
+        if self._durable is not None and self._durable.replayer.is_replaying:
             return
         for piece in log_pieces(sendable(text if text.endswith("\n") else text + "\n")):
             with self._log_lock:  # pieces leave in the order of their offsets, whichever threads log them
@@ -786,11 +786,11 @@ class Run(Context):
                 self._tell(self, "log", Report("log", body).encode(self.name))
 
 
-def _has_ended_by_cancel(journal: Journal, failure: Optional[BaseException]) -> bool:
+def _has_ended_by_cancel(replayer: Replayer, failure: Optional[BaseException]) -> bool:
     """False if the cleanup has failed. The node still ends a structured task as canceled, but with that message."""
-    if not journal.machine.ledger.canceled_number:
+    if not replayer.machine.journal.canceled_number:
         return False
-    if journal.policy.cancel_is_final:
+    if replayer.policy.cancel_is_final:
         return failure is None or _is_stop(failure)
     return isinstance(failure, STOPS)
 

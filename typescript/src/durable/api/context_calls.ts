@@ -12,7 +12,7 @@ import { encode, encodeJson, JSON_TYPE, type Schema, type Stored } from "../../b
 import { IGNORED_SOURCE, withoutSourceHashes } from "../../client/cache.js";
 import { fingerprintOf, MARKER_FINGERPRINT } from "../digests.js";
 import { type Activity, currentScope, type StepTry, unscoped } from "../drivers/places.js";
-import type { Journal } from "../drivers/replayer.js";
+import type { Replayer } from "../drivers/replayer.js";
 import { Restarting } from "../drivers/restarts.js";
 import { runShielded } from "../drivers/shields.js";
 import { BIND_ADVICE } from "../drivers/streaming.js";
@@ -50,9 +50,9 @@ export interface CallSource {
   /** This attempt, or the latest one that has continued its function. */
   readonly current: CallSource;
   readonly policy: Policy;
-  readonly journal: Journal;
-  /** Returns the journal, and marks the task type as a durable function. */
-  useJournal(): Journal;
+  readonly replayer: Replayer;
+  /** Returns the replayer, and marks the task type as a durable function. */
+  useReplayer(): Replayer;
   readonly activity: Activity;
   readonly undos: Undos;
   readonly payload: RunInput;
@@ -110,13 +110,13 @@ function snapshotOf(body: RecordBody): RecordBody {
 /** `ctx.restart`. `isOfEntity`: `ctx.serve` asks for it, and not the program. */
 export function beginRestart(source: CallSource, input: unknown, how: { isOfEntity: boolean }): Promise<never> {
   const { value, contentType = JSON_TYPE } = encode(input, "payload");
-  const journal = source.useJournal();
+  const replayer = source.useReplayer();
   const report = { restarted: { payload: value, content_type: contentType } };
-  journal.scopeFor("restart");
+  replayer.scopeFor("restart");
   if (source.policy.refusesMisuse) checkNextInput(source.payload, input);
   source.undos.checkRestart();
-  journal.races.check("restart");
-  return journal.restart.begin(report, how) ?? Pending.never(journal);
+  replayer.races.check("restart");
+  return replayer.restart.begin(report, how) ?? Pending.never(replayer);
 }
 
 /**
@@ -128,7 +128,7 @@ export function beginRestart(source: CallSource, input: unknown, how: { isOfEnti
  *
  * `Time` is the type of a duration, and `TimedOut` is what `signal` returns at its timeout. Both differ in an app.
  */
-export class Front<Time extends Duration = Duration, TimedOut = undefined> {
+export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined> {
   readonly #firstSource: CallSource;
 
   constructor(source: CallSource) {
@@ -144,8 +144,8 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
     return this.#source.policy.refusesMisuse;
   }
 
-  get #journal(): Journal {
-    return this.#source.useJournal();
+  get #replayer(): Replayer {
+    return this.#source.useReplayer();
   }
 
   /**
@@ -155,7 +155,7 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
   get stepKey(): string {
     const { activity, policy, stepTry } = this.#source;
     const reader = currentScope()?.step;
-    if (reader && activity.isFollowed && activity.owner.isDurable) this.#source.journal.steps.checkKeyRead(reader);
+    if (reader && activity.isFollowed && activity.owner.isDurable) this.#source.replayer.steps.checkKeyRead(reader);
     const key = stepTry?.stepKey;
     if (key || !policy.needsStepForKey) return key ?? "";
     const advice = "read it inside the step's function, as in ctx.step(name, () => pay(ctx.stepKey))";
@@ -174,7 +174,7 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
     how: WithUnits<DurableStepOptions, Time> = {},
   ): Promise<Stored<Awaited<Value>>> {
     if (typeof run !== "function") throw invalid("run", "must be a function", "write ctx.step(name, () => work())");
-    return prepareStep(this.#journal, name, run, how)() as Promise<Stored<Awaited<Value>>>;
+    return prepareStep(this.#replayer, name, run, how)() as Promise<Stored<Awaited<Value>>>;
   }
 
   /**
@@ -216,7 +216,7 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
    * @param how.delay How long the node holds the signal back. Default: no delay.
    */
   send(target: MessageTarget, name: string, value?: unknown, how: { delay?: Time } = {}): Promise<void> {
-    return sendMessage(this.#journal, { target, name, value }, how);
+    return sendMessage(this.#replayer, { target, name, value }, how);
   }
 
   /**
@@ -233,17 +233,17 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
     value?: unknown,
     how: { timeout?: Time; schema?: Schema<unknown, Reply> } = {},
   ): Promise<Reply> {
-    return askFor(this.#journal, { target, name, value }, how);
+    return askFor(this.#replayer, { target, name, value }, how);
   }
 
   /** The current time, by the node's clock. It is recorded, so a replay gets the same. `name` is as for `uuid`. */
   now(name = "now"): Promise<Date> {
-    return recordValue(this.#journal, "now", name, undefined, (entry) => new Date(entry.closed_at as string));
+    return recordValue(this.#replayer, "now", name, undefined, (entry) => new Date(entry.closed_at as string));
   }
 
   /** A new random UUID. It is recorded, so a replay gets the same. `name` tells concurrent branches apart. */
   uuid(name = "uuid"): Promise<string> {
-    return recordValue(this.#journal, "uuid", name, randomUUID(), stepOutcome);
+    return recordValue(this.#replayer, "uuid", name, randomUUID(), stepOutcome);
   }
 
   /** Waits for a duration or until a time, without holding a slot. In an app, a negative duration is due at once. */
@@ -254,7 +254,7 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
       throw invalid("time", "must be a duration or a Date, got undefined");
     const isDate = time instanceof Date;
     const wait = isDate ? { until_at: options.timeText(time, "time") } : { duration_ms: waitMs(policy, time, "time") };
-    return Pending.of(this.#journal, this.#wait("sleep", name, wait), () => undefined);
+    return Pending.of(this.#replayer, this.#wait("sleep", name, wait), () => undefined);
   }
 
   /**
@@ -304,10 +304,10 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
     const throws = signalTimeoutRaises && !("default" in how);
     const outcome = (entry: Entry) => {
       if (entry.key.kind !== "signal") return throws ? this.#giveUp(entry, new SignalTimeoutError(name)) : fallback;
-      const value = signalOutcome(entry, schema, this.#journal.seen);
+      const value = signalOutcome(entry, schema, this.#replayer.seen);
       return predatesEdition ? value : (value ?? null); // an empty signal must not look like a timeout
     };
-    return Pending.of(this.#journal, this.#waitForSignal(name, timeout), outcome);
+    return Pending.of(this.#replayer, this.#waitForSignal(name, timeout), outcome);
   }
 
   /**
@@ -331,17 +331,17 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
     how: { schema?: Schema<unknown, Value>; timeout?: Time },
   ): Promise<IncomingRequest<Value> | undefined>;
   request(name: string, { schema, timeout }: { schema?: Schema; timeout?: Duration } = {}): Promise<unknown> {
-    const journal = this.#journal;
+    const replayer = this.#replayer;
     requireLevel(this.#source.policy, "ctx.request");
     const call = this.#waitForSignal(name, timeout);
     // A value that the schema rejects still needs the timeout.
     const closeTimeout = (request: unknown) => {
-      if (request) journal.tell((machine) => machine.tookRequest({ call }));
+      if (request) replayer.tell((machine) => machine.tookRequest({ call }));
       return request;
     };
     let taken: Promise<unknown> | undefined; // `first` asks for the result too, and both must get one request
-    return Pending.of(journal, call, (entry) => {
-      taken ??= requestOutcome(journal, entry, schema).then(closeTimeout);
+    return Pending.of(replayer, call, (entry) => {
+      taken ??= requestOutcome(replayer, entry, schema).then(closeTimeout);
       return taken;
     });
   }
@@ -352,7 +352,7 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
    * An app reserves the name `state` for `serve`.
    */
   publish(name: string, value: unknown): void {
-    const { journal, policy, stepTry } = this.#source;
+    const { replayer, policy, stepTry } = this.#source;
     requireLevel(policy, "ctx.publish");
     if (stepTry?.isRunning) {
       const message = `the step ${stepTry.name} calls ctx.publish, which a replay would skip`;
@@ -364,8 +364,8 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
       throw invalid("name", '"state" is reserved for ctx.serve', 'publish under another name, such as "status"');
     }
     const text = stringify(value, "value");
-    journal.races.noteAction();
-    journal.tell((machine) => machine.publish(name, text));
+    replayer.races.noteAction();
+    replayer.tell((machine) => machine.publish(name, text));
   }
 
   /**
@@ -401,7 +401,7 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
     const duration_ms = waitMs(this.#source.policy, timeout, "timeout", 1);
     const wait = { prompt, approvers: by?.slice(), duration_ms };
     const call = this.#wait("approval", name, wait, prompt ?? "");
-    return Pending.of(this.#journal, call, (entry) => {
+    return Pending.of(this.#replayer, call, (entry) => {
       const answer = approvalOutcome(entry);
       if (answer.approved || allowRejection) return answer;
       return this.#giveUp(entry, new ApprovalRejectedError(String(call.key), answer));
@@ -438,9 +438,9 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
   ): Started<Result>;
   start(...args: ChildArguments): Started {
     const [call] = args;
-    if (typeof call === "function") return startBranch(this.#journal, call as () => unknown);
+    if (typeof call === "function") return startBranch(this.#replayer, call as () => unknown);
     if (!(call instanceof Promise)) return new Started(call instanceof Pending ? call : this.#call(args));
-    if (this.#source.policy.followsJoins) this.#source.journal.strays.noteStart(call, undefined);
+    if (this.#source.policy.followsJoins) this.#source.replayer.strays.noteStart(call, undefined);
     return startPromise(this.#source.activity, call);
   }
 
@@ -451,7 +451,7 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
    */
   shield<Value>(run: () => Value): Value {
     if (typeof run !== "function") throw invalid("run", "must be a function", "write ctx.shield(() => ctx.step(...))");
-    return runShielded(this.#journal, run);
+    return runShielded(this.#replayer, run);
   }
 
   /**
@@ -477,11 +477,11 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
     const promises = this.#promisesOf(list);
     const calls = promises.filter((one) => this.#isCall(one));
     for (const promise of promises) batches.get(promise as object)?.noteAwaited();
-    const noteResult = () => this.#source.activity.owner.isDurable && this.#source.journal.races.noteCollected();
+    const noteResult = () => this.#source.activity.owner.isDurable && this.#source.replayer.races.noteCollected();
     if (calls.length < promises.length) return allOf(promises, returnExceptions, noteResult);
     const waits = calls.map(({ wait }) => wait);
     const values = () => calls.map(async (call) => call.value());
-    return new Pending(this.#journal, new Group(waits, true), () => allOf(values(), returnExceptions));
+    return new Pending(this.#replayer, new Group(waits, true), () => allOf(values(), returnExceptions));
   }
 
   /** Returns the handle that ends first, also if it has failed. The others go on, and a losing signal is not taken. */
@@ -497,11 +497,11 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
       await allOf([Promise.resolve().then(value)], true); // throws a cancel
       return handles[index];
     };
-    const journal = this.#journal;
+    const replayer = this.#replayer;
     const calls = promises.filter((one) => this.#isCall(one));
     const waits = calls.map(({ wait }) => wait);
     const group = new Group(waits, false);
-    const race = new Pending(journal, group, () => {
+    const race = new Pending(replayer, group, () => {
       const winner = calls.find(({ wait }) => wait === group.winner) as Pending<unknown>;
       return won(promises.indexOf(winner), winner.value);
     });
@@ -509,18 +509,18 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
     const branches = promises.filter((promise) => promise instanceof Promise);
     for (const branch of branches) {
       this.#source.activity.watchCleanup(branch);
-      journal.races.noteMember(branch);
+      replayer.races.noteMember(branch);
     }
     // The group is given up when another promise wins. In a journal that release 1.1.0 began, its signals were taken.
     const isGrouped = calls.length > 0 && this.#source.policy.hasDigests;
-    const callsBefore = journal.callCount;
+    const callsBefore = replayer.callCount;
     const ends = promises.flatMap((promise, index) => {
       if (isGrouped && this.#isCall(promise)) return [];
       const member = Promise.resolve(promise);
       const isThenable = member !== promise && !(promise instanceof Pending);
       const outcome = () => {
         if (!isThenable) return won(index, () => promise);
-        if (journal.callCount === callsBefore || !journal.link.policy.predatesEdition) return won(index, () => member);
+        if (replayer.callCount === callsBefore || !this.#source.policy.predatesEdition) return won(index, () => member);
         // A lazy thenable starts again here. Stored journals have the calls of both starts, so that must stay.
         return this.#warnOfRepeat(won(index, () => promise));
       };
@@ -528,15 +528,15 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
     });
     const firstEnd = unscoped(() => Promise.race(ends));
     const decide = (outcome: () => unknown) => {
-      if (journal.link.policy.followsJoins) for (const branch of branches) journal.races.noteLoser(branch);
-      if (!journal.machine.progress.hasMetCancel) for (const member of list) batches.get(member as object)?.cancel();
+      if (replayer.link.policy.followsJoins) for (const branch of branches) replayer.races.noteLoser(branch);
+      if (!replayer.machine.progress.hasMetCancel) for (const member of list) batches.get(member as object)?.cancel();
       return outcome();
     };
     if (!isGrouped) return firstEnd.then(decide);
-    journal.scopeFor("for the result of another entry");
+    replayer.scopeFor("for the result of another entry");
     return new Promise<() => unknown>((resolve) => {
-      const giveUp = () => journal.unwatch(group);
-      journal.watch(group, () => resolve(() => race.receive()));
+      const giveUp = () => replayer.unwatch(group);
+      replayer.watch(group, () => resolve(() => race.receive()));
       void firstEnd.then(resolve).then(giveUp);
     }).then(decide);
   }
@@ -546,8 +546,8 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
    * app, a name keeps its first answer until the run restarts. Each message of an entity gets its own answer.
    */
   changed(name: string): Promise<boolean> {
-    const call = this.#journal.call({ kind: "step", name, body: MARK, fingerprint: MARKER_FINGERPRINT });
-    return Pending.of(this.#journal, call, stepOutcome);
+    const call = this.#replayer.call({ kind: "step", name, body: MARK, fingerprint: MARKER_FINGERPRINT });
+    return Pending.of(this.#replayer, call, stepOutcome);
   }
 
   /**
@@ -564,7 +564,7 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
   #call([target, second, how]: ChildArguments): Promise<unknown> {
     const child = childOf(target, second, how, this.#source.policy.refusesMisuse);
     const { name, call, args, outcome, output, task } = child;
-    const { link, seen, machine } = this.#journal;
+    const { link, seen, machine } = this.#replayer;
     if (task?.handler) link.noteChild?.(task);
     const sent = call.plan && !link.policy.hasLevel ? { ...call, plan: this.#forOldNode(call.plan) } : call;
     let body = snapshotOf({ call: sent }); // only arguments that can be stored have a fingerprint
@@ -573,7 +573,7 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
       body = snapshotOf({ call: { ...call, task: runSubmitHooks(task.app, call.task, child.payload) } });
     if (!link.policy.hasUndo) body = { call: withoutAppFields(body.call, consoleLogger) };
     const spec: CallSpec = { kind: "call", name, body, fingerprint, isDetached: call.is_detached, isQuiet: true };
-    return Pending.of(this.#journal, this.#journal.call(spec), (entry) => {
+    return Pending.of(this.#replayer, this.#replayer.call(spec), (entry) => {
       const result = outcome(entry);
       return output ? seen.parse(output, result, { id: entry.number, field: "result" }) : result;
     });
@@ -590,7 +590,7 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
     const stripped = withoutSourceHashes(plan, () => {
       hadHash = true;
     });
-    if (hadHash) this.#journal.link.warn(IGNORED_SOURCE);
+    if (hadHash) this.#replayer.link.warn(IGNORED_SOURCE);
     return stripped;
   }
 
@@ -600,7 +600,7 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
   }
 
   #wait(kind: Kind, name: string, wait: RecordBody["wait"], prompt?: string): Call {
-    return this.#journal.call({ kind, name, body: wait && snapshotOf({ wait }), prompt, isQuiet: true });
+    return this.#replayer.call({ kind, name, body: wait && snapshotOf({ wait }), prompt, isQuiet: true });
   }
 
   /** The members of a list for `all` or `first`, with promises in place of handles. */
@@ -608,20 +608,20 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
     if (!Array.isArray(list)) throw invalid("list", "must be an array of calls or handles");
     if (list.some((member) => typeof member === "function")) {
       const problem = "ctx.all and ctx.first do not call a function in their list";
-      this.#source.journal.findInCode("uncalled", `${problem}; call it, or pass it to ctx.start`);
+      this.#source.replayer.findInCode("uncalled", `${problem}; call it, or pass it to ctx.start`);
     }
     const promises = list.map((member) => (member instanceof Started ? member.result() : member));
-    for (const promise of promises) if (promise instanceof Pending) promise.journal.races.noteRead(promise.wait);
+    for (const promise of promises) if (promise instanceof Pending) promise.replayer.races.noteRead(promise.wait);
     return promises;
   }
 
   /** Warns if the second wait for a thenable makes journal calls. Returns that wait. */
   #warnOfRepeat(secondWait: Promise<unknown>): Promise<unknown> {
-    const journal = this.#journal;
-    const callsBefore = journal.callCount;
+    const replayer = this.#replayer;
+    const callsBefore = replayer.callCount;
     const check = () => {
       const problem = "ctx.first awaits a lazy thenable twice, which repeats its calls";
-      if (journal.callCount > callsBefore) journal.findInCode("repeated", `${problem}; wrap it in Promise.resolve`);
+      if (replayer.callCount > callsBefore) replayer.findInCode("repeated", `${problem}; wrap it in Promise.resolve`);
     };
     secondWait.then(check, check);
     return secondWait;
@@ -629,25 +629,25 @@ export class Front<Time extends Duration = Duration, TimedOut = undefined> {
 
   /** Whether this is a journal call, and not a promise of the function's own. */
   #isCall(promise: unknown): promise is Pending<unknown> {
-    return promise instanceof Pending && promise.journal === this.#journal;
+    return promise instanceof Pending && promise.replayer === this.#replayer;
   }
 }
 
 const SIGNAL_OPTIONS = optionsOf<SignalOptions>()(["schema", "timeout", "default"], STRICT);
-const RECEIVE_OPTIONS = optionsOf<OptionsAt<Front["request"], 1>>()(["schema", "timeout"], STRICT);
-const SEND_OPTIONS = optionsOf<OptionsAt<Front["send"], 3>>()(["delay"], STRICT);
-const APPROVAL_OPTIONS = optionsOf<OptionsAt<Front["approval"], 1>>()(
+const RECEIVE_OPTIONS = optionsOf<OptionsAt<ContextCalls["request"], 1>>()(["schema", "timeout"], STRICT);
+const SEND_OPTIONS = optionsOf<OptionsAt<ContextCalls["send"], 3>>()(["delay"], STRICT);
+const APPROVAL_OPTIONS = optionsOf<OptionsAt<ContextCalls["approval"], 1>>()(
   ["prompt", "by", "timeout", "allowRejection"],
   STRICT,
 );
-const ALL_OPTIONS = optionsOf<OptionsAt<Front["all"], 1>>()(["returnExceptions"], STRICT);
+const ALL_OPTIONS = optionsOf<OptionsAt<ContextCalls["all"], 1>>()(["returnExceptions"], STRICT);
 
 function startParameters(first: unknown): Parameter[] {
   const isChild = !(typeof first === "function" || first instanceof Promise || first instanceof Pending);
   return isChild ? childParameters(first) : ["call"];
 }
 
-checkMethods("ctx", Front, {
+checkMethods("ctx", ContextCalls, {
   step: takes("name", "run", STEP_OPTIONS),
   undo: takes("name", "undo", "block", STEP_OPTIONS),
   send: takes("target", "name", "value", SEND_OPTIONS),

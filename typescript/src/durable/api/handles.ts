@@ -4,7 +4,7 @@ import { invalid } from "../../base/errors.js";
 import { encodeJson } from "../../base/values.js";
 import { fingerprintOf } from "../digests.js";
 import { type Activity, adopt, Scope } from "../drivers/places.js";
-import type { Journal } from "../drivers/replayer.js";
+import type { Replayer } from "../drivers/replayer.js";
 import { checkName, cutName } from "../entries.js";
 import { Pending } from "../event_loop/pending.js";
 import { Branch, Call } from "../machine/calls.js";
@@ -41,7 +41,7 @@ export class Started<Value = unknown> {
    */
   cancel(): void {
     const promise = this.#promise;
-    if (promise instanceof Pending) promise.journal.cancel(promise.wait);
+    if (promise instanceof Pending) promise.replayer.cancel(promise.wait);
     else if (this.#control?.cancel) this.#control.cancel();
     else throw invalid("handle", "stands for a promise, which cannot be canceled", "pass a function to ctx.start");
   }
@@ -64,12 +64,12 @@ export class Started<Value = unknown> {
     if (!(pending instanceof Pending) || child?.key.kind !== "call") {
       throw invalid("handle", `does not stand for a child, so it has no ${what}`);
     }
-    const { journal } = pending;
-    journal.scopeForNew(what);
+    const { replayer } = pending;
+    replayer.scopeForNew(what);
     const name = cutName(`${child.key.name}.${suffix}`);
     const fingerprint = fingerprintOf(message);
-    const call = journal.call({ kind: "step", name, body: { send: message }, fingerprint, child, isQuiet: true });
-    return Pending.of(journal, call, message.signal ? (entry) => void stepOutcome(entry) : stepOutcome);
+    const call = replayer.call({ kind: "step", name, body: { send: message }, fingerprint, child, isQuiet: true });
+    return Pending.of(replayer, call, message.signal ? (entry) => void stepOutcome(entry) : stepOutcome);
   }
 }
 
@@ -86,16 +86,16 @@ export function startPromise<Value>(activity: Activity, promise: Promise<Value>,
   const onResult = () => {
     isHandled = true;
     activity.noteHandled(promise);
-    if (activity.owner.isDurable) activity.owner.journal.races.noteJoined();
+    if (activity.owner.isDurable) activity.owner.replayer.races.noteJoined();
   };
   return new Started(promise, { onResult, cancel });
 }
 
 /** Runs a function whose calls can be canceled together. */
-export function startBranch(journal: Journal, run: () => unknown): Started {
-  const parent = journal.scopeFor("ctx.start");
+export function startBranch(replayer: Replayer, run: () => unknown): Started {
+  const parent = replayer.scopeFor("ctx.start");
   const branch = new Branch();
   const promise = new Scope(parent.activity, parent, { branches: [branch] }).run(async () => run());
-  journal.strays.noteStart(promise, branch);
-  return startPromise(parent.activity, promise, () => journal.cancel(branch));
+  replayer.strays.noteStart(promise, branch);
+  return startPromise(parent.activity, promise, () => replayer.cancel(branch));
 }

@@ -7,7 +7,7 @@ import type { Handle } from "../../client/handle.js";
 import type { KeyedHandle } from "../../client/keyed.js";
 import { addressOf, Reader } from "../../client/reader.js";
 import { fingerprintOf } from "../digests.js";
-import type { Journal } from "../drivers/replayer.js";
+import type { Replayer } from "../drivers/replayer.js";
 import { checkName, cutName } from "../entries.js";
 import { Pending } from "../event_loop/pending.js";
 import type { Call, CallSpec, RecordBody } from "../machine/calls.js";
@@ -36,8 +36,8 @@ function receiverOf(target: MessageTarget): Omit<Delivery, "start"> & Pick<Keyed
   return { task_id: taskId, unique_key: uniqueKey, start };
 }
 
-function deliver(journal: Journal, verb: "send" | "ask", { target, name, value }: Message, times: Delivery): Call {
-  const { policy, assignment } = journal.link;
+function deliver(replayer: Replayer, verb: "send" | "ask", { target, name, value }: Message, times: Delivery): Call {
+  const { policy, assignment } = replayer.link;
   requireUndoLevel(policy, `ctx.${verb}`);
   checkName(name);
   const receiver = receiverOf(target);
@@ -50,23 +50,23 @@ function deliver(journal: Journal, verb: "send" | "ask", { target, name, value }
     fingerprint: fingerprintOf([isToItself || receiver.task_id, receiver.unique_key, stored]),
     isQuiet: verb === "ask",
   };
-  const start = journal.machine.matcher.isRecorded(spec) ? undefined : receiver.start?.();
-  return journal.call({ ...spec, body: { deliver: { ...receiver, start, name, value: stored, ...times } } });
+  const start = replayer.machine.matcher.isRecorded(spec) ? undefined : receiver.start?.();
+  return replayer.call({ ...spec, body: { deliver: { ...receiver, start, name, value: stored, ...times } } });
 }
 
-export function sendMessage(journal: Journal, message: Message, { delay }: { delay?: Duration }): Promise<void> {
-  const call = deliver(journal, "send", message, { delay_ms: waitMs(journal.link.policy, delay, "delay") });
-  return Pending.of(journal, call, (entry) => void stepOutcome(entry));
+export function sendMessage(replayer: Replayer, message: Message, { delay }: { delay?: Duration }): Promise<void> {
+  const call = deliver(replayer, "send", message, { delay_ms: waitMs(replayer.link.policy, delay, "delay") });
+  return Pending.of(replayer, call, (entry) => void stepOutcome(entry));
 }
 
 export function askFor<Reply>(
-  journal: Journal,
+  replayer: Replayer,
   message: Message,
   { timeout, schema }: { timeout?: Duration; schema?: Schema },
 ): Promise<Reply> {
-  const timeout_ms = waitMs(journal.link.policy, timeout, "timeout", 1);
-  return Pending.of(journal, deliver(journal, "ask", message, { timeout_ms }), (entry) => {
+  const timeout_ms = waitMs(replayer.link.policy, timeout, "timeout", 1);
+  return Pending.of(replayer, deliver(replayer, "ask", message, { timeout_ms }), (entry) => {
     const reply = stepOutcome(entry);
-    return schema ? journal.seen.parse(schema, reply, { id: entry.number, field: "reply" }) : reply;
+    return schema ? replayer.seen.parse(schema, reply, { id: entry.number, field: "reply" }) : reply;
   });
 }

@@ -3,7 +3,7 @@ import { checkMethods, takes } from "../../base/arguments.js";
 import { invalid, TooLargeError } from "../../base/errors.js";
 import { encodeJson, type Schema } from "../../base/values.js";
 import { finalFailure } from "../../reports/failures.js";
-import type { Journal } from "../drivers/replayer.js";
+import type { Replayer } from "../drivers/replayer.js";
 import { type Entry, Key, withSuffix } from "../entries.js";
 import { Pending } from "../event_loop/pending.js";
 import type { Call, RecordBody } from "../machine/calls.js";
@@ -31,12 +31,12 @@ export class IncomingRequest<Value = unknown> {
   readonly by: string;
   /** False for a plain signal, whose `reply` and `reject` do nothing. */
   readonly expectsReply: boolean;
-  readonly #journal: Journal;
+  readonly #replayer: Replayer;
   readonly #key: Key;
   #answer: Call | undefined;
 
-  constructor(journal: Journal, entry: Entry, value: Value) {
-    this.#journal = journal;
+  constructor(replayer: Replayer, entry: Entry, value: Value) {
+    this.#replayer = replayer;
     this.#key = Key.of(entry);
     this.name = this.#key.name;
     this.value = value;
@@ -57,10 +57,10 @@ export class IncomingRequest<Value = unknown> {
   }
 
   #send(answer: Answer): Promise<void> {
-    const journal = this.#journal;
+    const replayer = this.#replayer;
     const key = this.#key;
-    if (this.#isAnswered) journal.refuse(`the request ${key} is answered twice; call reply or reject only once`);
-    this.#answer = journal.call({
+    if (this.#isAnswered) replayer.refuse(`the request ${key} is answered twice; call reply or reject only once`);
+    this.#answer = replayer.call({
       kind: "step",
       name: withSuffix(key.name, `.reply:${key.ordinal}`),
       // New code that rejects what the sender was told had succeeded has changed the run's past.
@@ -68,7 +68,7 @@ export class IncomingRequest<Value = unknown> {
       body: { reply: { ...answer, request: key.toJSON() } },
       isAnswer: true,
     });
-    return Pending.of(journal, this.#answer, (entry) => void stepOutcome(entry));
+    return Pending.of(replayer, this.#answer, (entry) => void stepOutcome(entry));
   }
 
   /** An answer that a cancel has stopped does not count, so that the cleanup can give one. */
@@ -81,8 +81,8 @@ export class IncomingRequest<Value = unknown> {
 checkMethods("request", IncomingRequest, { reply: takes("value"), reject: takes("message") });
 
 /** The result of a wait for a request. Undefined after its timeout. */
-export async function requestOutcome(journal: Journal, entry: Entry, schema: Schema | undefined): Promise<unknown> {
+export async function requestOutcome(replayer: Replayer, entry: Entry, schema: Schema | undefined): Promise<unknown> {
   if (entry.key.kind !== "signal") return undefined;
-  journal.tell((machine) => machine.tookRequest({ expectsReply: Boolean(entry.is_request) }));
-  return new IncomingRequest(journal, entry, await signalOutcome(entry, schema, journal.seen));
+  replayer.tell((machine) => machine.tookRequest({ expectsReply: Boolean(entry.is_request) }));
+  return new IncomingRequest(replayer, entry, await signalOutcome(entry, schema, replayer.seen));
 }

@@ -6,7 +6,7 @@ import { stringify } from "../../base/json.js";
 import { RETRY_OPTIONS, type RetryOptions, splitRetry } from "../../base/options.js";
 import { encodeJson } from "../../base/values.js";
 import { fingerprintOf, STEP_FINGERPRINT } from "../digests.js";
-import type { Journal } from "../drivers/replayer.js";
+import type { Replayer } from "../drivers/replayer.js";
 import { checkName, cutName, type Entry } from "../entries.js";
 import { Pending } from "../event_loop/pending.js";
 import { RUN } from "../machine/calls.js";
@@ -62,8 +62,8 @@ function withArguments(run: StepFunction, args: unknown): { run: () => unknown; 
 }
 
 /** Checks and copies the arguments of a step now. Returns a function that makes the call. */
-export function prepareStep(journal: Journal, name: string, code: StepFunction, how: GivenStepOptions) {
-  const { link } = journal;
+export function prepareStep(replayer: Replayer, name: string, code: StepFunction, how: GivenStepOptions) {
+  const { link } = replayer;
   const [own, { timeout, raises: listed, args }] = splitRetry(how);
   encodeJson(own, "retry"); // throws here, and not when a try has failed
   const raises = listed === undefined ? undefined : classesByName(listed);
@@ -75,15 +75,15 @@ export function prepareStep(journal: Journal, name: string, code: StepFunction, 
     const isUndoable = branches.some(({ traits }) => traits.isUndoable);
     const isPersistent = branches.some(({ traits }) => traits.persists);
     const retry = stepRetry(link, own, isPersistent);
-    const call = journal.call({ kind: "step", name, body: RUN, fingerprint, isSingle: retry?.max_attempts === 1 });
-    journal.steps.add(call, { run, retry, raises, timeoutMs, isPersistent, isUndoable });
-    return Pending.of(journal, call, raises ? (entry) => typedOutcome(entry, raises) : stepOutcome);
+    const call = replayer.call({ kind: "step", name, body: RUN, fingerprint, isSingle: retry?.max_attempts === 1 });
+    replayer.steps.add(call, { run, retry, raises, timeoutMs, isPersistent, isUndoable });
+    return Pending.of(replayer, call, raises ? (entry) => typedOutcome(entry, raises) : stepOutcome);
   };
 }
 
 /** A step without a body, whose one record keeps a value for replays. */
 export function recordValue<Value>(
-  journal: Journal,
+  replayer: Replayer,
   method: "now" | "uuid",
   name: string,
   value: unknown,
@@ -91,9 +91,9 @@ export function recordValue<Value>(
 ): Promise<Value> {
   checkName(name);
   const body = { step: { outcome: "completed" as const, value } };
-  const call = journal.call({ kind: "step", name: cutName(`ctx.${name}`), body, fingerprint: method });
+  const call = replayer.call({ kind: "step", name: cutName(`ctx.${name}`), body, fingerprint: method });
   // As text, every promise is the same "[object Promise]".
-  const refuse = () => journal.refuse(`ctx.${method}() is used without await; write await ctx.${method}()`);
-  const pending: Promise<Value> = Pending.of(journal, call, outcome);
+  const refuse = () => replayer.refuse(`ctx.${method}() is used without await; write await ctx.${method}()`);
+  const pending: Promise<Value> = Pending.of(replayer, call, outcome);
   return Object.defineProperties(pending, { [Symbol.toPrimitive]: { value: refuse }, toJSON: { value: refuse } });
 }

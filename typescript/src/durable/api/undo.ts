@@ -5,7 +5,7 @@ import { failureOf } from "../../reports/failures.js";
 import { isBug } from "../checks/bugs.js";
 import { fingerprintOf } from "../digests.js";
 import { Scope } from "../drivers/places.js";
-import type { Journal } from "../drivers/replayer.js";
+import type { Replayer } from "../drivers/replayer.js";
 import { Restarting } from "../drivers/restarts.js";
 import { runShielded } from "../drivers/shields.js";
 import { checkName } from "../entries.js";
@@ -64,13 +64,13 @@ export class Undos {
   /** Whether a block has begun to undo. A retry would then reuse steps whose effects are gone. */
   hasBegun = false;
 
-  constructor(private readonly journal: Journal) {}
+  constructor(private readonly replayer: Replayer) {}
 
   /** Throws a mistake in the arguments at once, and not when the undo is needed. */
   enter(name: string, undo: StepFunction | UndoCalls, code: () => unknown, how: GivenStepOptions): Promise<unknown> {
-    const { journal } = this;
-    const outer = journal.scopeFor("ctx.undo");
-    requireUndoLevel(journal.link.policy, "ctx.undo");
+    const { replayer } = this;
+    const outer = replayer.scopeFor("ctx.undo");
+    requireUndoLevel(replayer.link.policy, "ctx.undo");
     checkName(name);
     if (typeof code !== "function") throw invalid("block", "must be a function", USAGE);
     const block = new Block(name, outer);
@@ -87,36 +87,36 @@ export class Undos {
   checkRestart(): void {
     for (const { name } of this.#open.values()) {
       const problem = `ctx.restart was called inside ctx.undo(${name}), which could then never run`;
-      this.journal.refuse(`${problem}; restart after the block`);
+      this.replayer.refuse(`${problem}; restart after the block`);
     }
   }
 
   /** Throws if the calling code is inside a block. */
   checkServe(): void {
     if (this.#open.size === 0) return;
-    const [block] = this.journal.scopeFor("ctx.serve").branches.flatMap((branch) => this.#open.get(branch) ?? []);
+    const [block] = this.replayer.scopeFor("ctx.serve").branches.flatMap((branch) => this.#open.get(branch) ?? []);
     if (!block) return;
     const problem = `ctx.serve is inside ctx.undo(${block.name}), which cannot outlast the entity's restarts`;
-    this.journal.tell((machine) => machine.tookRequest()); // so that the run is parked, and keeps its messages
-    this.journal.refuse(`${problem}; end the block before ctx.serve, or move it into a handler`);
+    this.replayer.tell((machine) => machine.tookRequest()); // so that the run is parked, and keeps its messages
+    this.replayer.refuse(`${problem}; end the block before ctx.serve, or move it into a handler`);
   }
 
   #prepare(name: string, undo: StepFunction, how: GivenStepOptions): () => Promise<unknown> {
-    const prepare = () => prepareStep(this.journal, name, withoutValue(undo), how);
+    const prepare = () => prepareStep(this.replayer, name, withoutValue(undo), how);
     prepare(); // checks the options
     const fingerprint = fingerprintOf(how.args);
     return () => {
       const call = prepare();
       if (fingerprintOf(how.args) !== fingerprint) {
         const problem = `the block has changed the arguments of the undo '${name}', which gets their new values`;
-        this.journal.findInCode("mutated", `${problem}; pass a copy, or enter one block for each item`);
+        this.replayer.findInCode("mutated", `${problem}; pass a copy, or enter one block for each item`);
       }
       return call();
     };
   }
 
   async #run(block: Block, code: () => unknown, undo: () => unknown): Promise<unknown> {
-    const { machine, link } = this.journal;
+    const { machine, link } = this.replayer;
     const traits = { undoAfter: machine.progress.seenNumber, persists: link.policy.undoPersists };
     const isCleanup = machine.progress.hasMetCancel;
     const around = block.outer.branches.flatMap((branch) => this.#open.get(branch) ?? []);
@@ -131,7 +131,7 @@ export class Undos {
       if (!this.#callsForUndo(block, error)) throw error;
       this.hasBegun = true;
       const scope = new Scope(link.activity, block.outer, { branches: [new Branch(traits)] });
-      await scope.run(() => runShielded(this.journal, () => this.#stop(block).then(undo)));
+      await scope.run(() => runShielded(this.replayer, () => this.#stop(block).then(undo)));
       throw error;
     } finally {
       for (const { inner } of around) inner.delete(block);
@@ -142,7 +142,7 @@ export class Undos {
 
   /** Like a workflow's end, a block's end awaits the work that nobody has awaited, and throws its first failure. */
   async #join({ branch }: Block): Promise<void> {
-    const { waits } = this.journal.machine;
+    const { waits } = this.replayer.machine;
     const calls = branch.calls.filter((call) => call.needsJoin && !waits.wasWatched(call));
     if (calls.length > 0) await this.#waitFor(calls, { isAll: true });
     for (const { entry } of calls) if (entry) stepOutcome(entry);
@@ -150,7 +150,7 @@ export class Undos {
 
   /** Any `catch` also catches a cancel, so a block that returns after one has not finished its work. */
   #throwIfCanceled({ name, outer }: Block, isCleanup: boolean): void {
-    const { progress, closing } = this.journal.machine;
+    const { progress, closing } = this.replayer.machine;
     const shield = outer.shields.at(-1) ?? 0;
     if (shield === 0 && progress.hasMetCancel && !isCleanup) throw new TaskStoppedError("the task was canceled");
     const isCutShort = (shield === 0 && closing?.leftovers) || outer.branches.some((branch) => branch.refuses(shield));
@@ -158,20 +158,20 @@ export class Undos {
   }
 
   #callsForUndo({ name }: Block, error: unknown): boolean {
-    const { machine, link } = this.journal;
+    const { machine, link } = this.replayer;
     if (machine.ending || error instanceof Restarting) return false;
     if (!isBug(error, link.task.config.retryIf)) return true;
     const cause = `${failureOf(error).error?.type} counts as a bug`;
     const advice = "fix the code, or throw TaskError for an expected failure";
     const message = `the undo '${name}' does not run, even after a cancel, because ${cause}; ${advice}`;
-    this.journal.findInCode("leftover", message);
+    this.replayer.findInCode("leftover", message);
     return false;
   }
 
   /** Cancels the block's work, and waits for that, for its shielded work, and for the undos of the blocks inside it. */
   async #stop({ branch, outer, inner }: Block): Promise<void> {
-    const { waits } = this.journal.machine;
-    this.journal.tell((machine) => machine.cancel(branch, outer.shields));
+    const { waits } = this.replayer.machine;
+    this.replayer.tell((machine) => machine.cancel(branch, outer.shields));
     for (;;) {
       await this.#waitFor([], { isAll: true }); // the block's branches make their next calls
       for (const other of inner) {
@@ -190,6 +190,6 @@ export class Undos {
 
   #waitFor(calls: readonly Call[], { isAll }: { isAll: boolean }): Promise<unknown> {
     const isShielded = true;
-    return new Pending(this.journal, new Group(calls, isAll, isShielded), () => undefined);
+    return new Pending(this.replayer, new Group(calls, isAll, isShielded), () => undefined);
   }
 }

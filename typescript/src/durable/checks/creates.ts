@@ -26,7 +26,7 @@ export function judgeCreate(verb: keyof typeof CONSEQUENCES, subject: string): v
   subjects.set(activity, seen);
   const mistake = `${verb} ${subject} outside a step, so ${CONSEQUENCES[verb]}`;
   if (isRefused) {
-    owner.journal.bug(`the workflow ${mistake}`);
+    owner.replayer.bug(`the workflow ${mistake}`);
     throw new HiveError("failed_precondition", `the workflow ${mistake}`);
   }
   if (seen.has(subject) || seen.size >= WARNINGS_MAX) return;

@@ -194,7 +194,7 @@ export class Activity {
       readonly policy: Policy;
       /** Whether this attempt has a journal. */
       readonly isDurable: boolean;
-      readonly journal: { bug(message: string): void; readonly races: { noteJoined(): void } };
+      readonly replayer: { bug(message: string): void; readonly races: { noteJoined(): void } };
       /** Writes to the task's log. */
       warn(message: string): void;
       /** Whether the handler is known to be a durable function. */

@@ -27,7 +27,7 @@ import { Steps } from "./steps.js";
 const LOOK_MS_MAX = 60_000;
 const POLL_PAUSE_MS = 20;
 
-export class Journal {
+export class Replayer {
   /** Others may read it, and change it only through {@link tell}. */
   readonly machine: Machine;
   readonly steps: Steps;
@@ -57,7 +57,7 @@ export class Journal {
     this.machine = new Machine(link.assignment.journal ?? {}, link.policy, performance.now());
     this.steps = new Steps(this);
     this.seen = new SeenValues(link, {
-      read: (key) => this.machine.ledger.closed.get(key.id)?.value,
+      read: (key) => this.machine.journal.closed.get(key.id)?.value,
       write: (key, value) => unscoped(() => this.tell((machine) => machine.recordMemo(key.toJSON(), value))),
     });
     this.functionEnd = new FunctionEnd(link, this.machine, (message) => this.find("hidden_error", message));
@@ -320,8 +320,8 @@ export class Journal {
 
   /** This comes before the end cancels anything, so that fixed code can go on. An error or a cancel goes first. */
   #checkReturn(): void {
-    const { policy, closing, ledger } = this.machine;
-    const hasReturned = closing?.exit.fate === "returned" && !ledger.hasCancel && !this.functionEnd.branchExit();
+    const { policy, closing, journal } = this.machine;
+    const hasReturned = closing?.exit.fate === "returned" && !journal.hasCancel && !this.functionEnd.branchExit();
     if (!policy.followsJoins || !hasReturned) return;
     this.races.check("return");
     const finding = this.strays.judge(this.machine, this.races.losers);
@@ -369,14 +369,14 @@ export class Journal {
   }
 
   async #readNews(): Promise<void> {
-    const { ledger } = this.machine;
+    const { journal } = this.machine;
     this.#poll = new AbortController();
-    const query = { after: ledger.knownNumber, only_closed: true, wait_ms: 1000 };
+    const query = { after: journal.knownNumber, only_closed: true, wait_ms: 1000 };
     // After a failure, the suspension or the next record finds out what is wrong.
     const page = await this.link.readJournal(query, this.#poll.signal).catch(() => ({}));
-    const { knownNumber } = ledger;
+    const { knownNumber } = journal;
     this.heard(page);
-    if (ledger.knownNumber === knownNumber) await sleep(POLL_PAUSE_MS);
+    if (journal.knownNumber === knownNumber) await sleep(POLL_PAUSE_MS);
     this.#poll = undefined;
     this.#wake();
   }

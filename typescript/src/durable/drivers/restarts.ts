@@ -5,8 +5,8 @@ import type { Exit } from "../machine/protocol.js";
 import { SIGNAL_ADVICE } from "../machine/refusals.js";
 import { type Thrown, withdrawal } from "../results/outcomes.js";
 
-/** What a restart needs of its journal. The class Journal describes these members. */
-interface RestartJournal {
+/** What a restart needs of its replayer. The class Replayer describes these members. */
+interface RestartReplayer {
   readonly machine: Machine;
   readonly link: { warn(message: string): void };
   tell(input: (machine: Machine) => void): void;
@@ -31,7 +31,7 @@ export class Restart {
   /** The names of the signals whose waits the restart has ended, by their errors. */
   readonly #endedWaits = new WeakMap<object, string>();
 
-  constructor(private readonly journal: RestartJournal) {}
+  constructor(private readonly replayer: RestartReplayer) {}
 
   /** The error of an unshielded wait for a signal. The new payload is fixed, so a signal that it took would be lost. */
   endOfWait(name: string): Error {
@@ -46,8 +46,8 @@ export class Restart {
    * undefined if the function ends where it stands, as a loop that catches everything must.
    */
   begin(report: Body, { isOfEntity }: { isOfEntity: boolean }): Promise<never> | undefined {
-    this.journal.tell((machine) => machine.restart(report));
-    if (!this.journal.machine.policy.restartCleansUp) return undefined;
+    this.replayer.tell((machine) => machine.restart(report));
+    if (!this.replayer.machine.policy.restartCleansUp) return undefined;
     const isRepeated = this.report !== undefined;
     this.report = report;
     this.#isOfEntity = isOfEntity;
@@ -70,28 +70,29 @@ export class Restart {
     if (!this.#isOfEntity) return;
     const problem = `the cleanup around ctx.serve calls ${title} at a restart, although the entity lives on`;
     const message = `${problem}; make that call after ctx.serve, or in a catch block unless the error is Restarting`;
-    const { policy } = this.journal.machine;
-    if (policy.refusesMisuse) this.journal.bug(message);
-    else if (policy.warnsOfState) this.journal.link.warn(message);
+    const { policy } = this.replayer.machine;
+    if (policy.refusesMisuse) this.replayer.bug(message);
+    else if (policy.warnsOfState) this.replayer.link.warn(message);
   }
 
   /** Restarts before the function's end. The function is canceled like a branch. */
   force(why: string): void {
     const report = this.#take();
     if (!report) return;
-    this.journal.find("skipped", `${why}, so the rest of the function is canceled; cleanup needs ctx.shield`);
-    this.journal.noteExit(restartExit(report));
+    this.replayer.find("skipped", `${why}, so the rest of the function is canceled; cleanup needs ctx.shield`);
+    this.replayer.noteExit(restartExit(report));
   }
 
   /** The function has ended. Returns its error, unless that is the restart. Any other error replaces the restart. */
   conclude(thrown: Thrown | undefined): Thrown | undefined {
+    const { replayer } = this;
     const isCaught = this.#isThrown && !thrown;
     const report = this.#take();
     const signal = report && this.#endedWaits.get(thrown?.error as object);
-    if (signal) return void this.journal.bug(`the function still waits for the signal ${signal}, but ${SIGNAL_ADVICE}`);
+    if (signal) return void replayer.bug(`the function still waits for the signal ${signal}, but ${SIGNAL_ADVICE}`);
     if (thrown && !(report && thrown.error instanceof Restarting)) return thrown;
-    if (isCaught) this.journal.bug("the function returns after it has awaited ctx.restart; it must pass Restarting on");
-    else if (report) this.journal.noteExit(restartExit(report));
+    if (isCaught) replayer.bug("the function returns after it has awaited ctx.restart; it must pass Restarting on");
+    else if (report) replayer.noteExit(restartExit(report));
     return undefined;
   }
 

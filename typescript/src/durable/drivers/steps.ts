@@ -23,8 +23,8 @@ const KEY_ADVICE = "a queued callback can get a wrong key, so read the key once,
 /** How a body has ended. Undefined if it was abandoned. */
 type Outcome = { value: unknown } | Thrown | undefined;
 
-/** What steps need of their journal. The class Journal describes these members. */
-interface StepJournal {
+/** What steps need of their replayer. The class Replayer describes these members. */
+interface StepReplayer {
   readonly link: Link;
   readonly machine: Machine;
   tell(input: (machine: Machine) => void): void;
@@ -165,22 +165,22 @@ export class Steps {
   #stopped = 0;
   #stopReason: Error | undefined;
 
-  constructor(private readonly journal: StepJournal) {
-    this.streamBudget = new StreamBudget(Number(journal.link.assignment.journal?.stream_bytes ?? 0));
+  constructor(private readonly replayer: StepReplayer) {
+    this.streamBudget = new StreamBudget(Number(replayer.link.assignment.journal?.stream_bytes ?? 0));
   }
 
   get link(): Link {
-    return this.journal.link;
+    return this.replayer.link;
   }
 
   /** Keeps the body of a step that may have to run, with the async context of its caller. */
   add(call: Call, body: Body): void {
-    if (!this.journal.machine.ledger.hasClosed(call.key)) this.#bodies.set(call, { body, context: captureContext() });
+    if (!this.replayer.machine.journal.hasClosed(call.key)) this.#bodies.set(call, { body, context: captureContext() });
   }
 
   /** Frees the body of a step that has closed, with all that it refers to. */
   release(call: Call): void {
-    if (this.journal.machine.ledger.hasClosed(call.key)) this.#bodies.delete(call);
+    if (this.replayer.machine.journal.hasClosed(call.key)) this.#bodies.delete(call);
   }
 
   async run({ call, tryNumber }: RunStep): Promise<void> {
@@ -200,7 +200,7 @@ export class Steps {
     if (!outcome) {
       const why = `it has ignored ctx.abortSignal for ${ABANDON_MS / 1000} s`;
       const effect = "it may still be running, and its result will be dropped";
-      this.journal.find("abandoned", `the step ${call.key} is abandoned, because ${why}; ${effect}`);
+      this.replayer.find("abandoned", `the step ${call.key} is abandoned, because ${why}; ${effect}`);
       end = failed(one.reason);
     } else if ("error" in outcome || one.streamError || (hasNoticed && this.#mayBePartial(outcome.value))) {
       end = failed("error" in outcome ? outcome.error : one.reason);
@@ -211,7 +211,7 @@ export class Steps {
       if (renewal) end = await renewal.then(() => end, failed);
     }
     this.#running.delete(call);
-    if (one.isStopped && --this.#stopped === 0 && !this.journal.machine.ending) this.link.renewAbortSignal();
+    if (one.isStopped && --this.#stopped === 0 && !this.replayer.machine.ending) this.link.renewAbortSignal();
     this.#report(call, end);
   }
 
@@ -225,10 +225,10 @@ export class Steps {
       `ctx.stepKey is read in the context of the step ${reader.name}, which ${fact}; ${KEY_ADVICE}`;
     if (!own?.isRunning) {
       const message = describe(own ? "has ended" : "belongs to another attempt");
-      this.journal.findOnce("foreign_key", message);
+      this.replayer.findOnce("foreign_key", message);
       if (this.link.policy.bugs.includes("foreign_key")) throw new HiveError("failed_precondition", message);
     } else if (++own.keyReads > 1 && own.hasYielded && this.#running.size > 1) {
-      this.journal.findOnce("shared_key", describe("has read it before, while other steps are running"));
+      this.replayer.findOnce("shared_key", describe("has read it before, while other steps are running"));
     }
   }
 
@@ -267,10 +267,10 @@ export class Steps {
   #noteLateValue({ name, reason }: Step, hasNoticed: boolean): void {
     if (hasNoticed) {
       const problem = `the step ${name} has returned a value after ctx.abortSignal aborted, which counts as its result`;
-      this.journal.find("partial", `${problem}; if its work is incomplete, call ctx.abortSignal.throwIfAborted()`);
+      this.replayer.find("partial", `${problem}; if its work is incomplete, call ctx.abortSignal.throwIfAborted()`);
     } else if (reason instanceof StepTimeout) {
       const problem = `the step ${name} has exceeded its timeout, but has finished, so its result is kept`;
-      this.journal.find("overrun", `${problem}; to stop it in time, pass ctx.abortSignal to its work`);
+      this.replayer.find("overrun", `${problem}; to stop it in time, pass ctx.abortSignal to its work`);
     }
   }
 
@@ -281,7 +281,7 @@ export class Steps {
   }
 
   #isUnwanted(call: Call): boolean {
-    return call.isWithdrawn || this.journal.machine.ending !== undefined;
+    return call.isWithdrawn || this.replayer.machine.ending !== undefined;
   }
 
   #failed(call: Call, { retry, raises, isPersistent }: Body, one: Step, thrown: unknown): StepEnd {
@@ -300,7 +300,7 @@ export class Steps {
   }
 
   #report(call: Call, end: StepEnd): void {
-    this.journal.tell((machine) => machine.stepEnded(call, end, performance.now()));
+    this.replayer.tell((machine) => machine.stepEnded(call, end, performance.now()));
   }
 }
 

@@ -5,7 +5,7 @@
 import { HiveError } from "../../base/errors.js";
 import { batches } from "../api/handles.js";
 import { type Activity, currentScope } from "../drivers/places.js";
-import type { Journal } from "../drivers/replayer.js";
+import type { Replayer } from "../drivers/replayer.js";
 import { Group } from "../machine/calls.js";
 import { Pending } from "./pending.js";
 
@@ -22,7 +22,7 @@ const KINDS: Record<string, Kind> = {
   allSettled: { endsAtValue: false, endsAtError: false },
 };
 
-const journals = new WeakMap<Activity, Journal>();
+const journals = new WeakMap<Activity, Replayer>();
 /** False if `Promise` is frozen. */
 let isInstalled: boolean | undefined;
 
@@ -32,7 +32,7 @@ class Join {
   readonly #releases = new Set<() => void>();
 
   constructor(
-    private readonly journal: Journal,
+    private readonly replayer: Replayer,
     private readonly kind: Kind,
   ) {}
 
@@ -42,18 +42,18 @@ class Join {
   }
 
   #add(member: unknown): Promise<unknown> {
-    const { journal, kind } = this;
+    const { replayer, kind } = this;
     // In a journal that began outside an app, a losing call has taken its signal.
-    const unwatchesLosers = kind.endsAtValue && !journal.link.policy.predatesEdition;
-    if (unwatchesLosers && member instanceof Pending && member.journal === journal) {
+    const unwatchesLosers = kind.endsAtValue && !replayer.link.policy.predatesEdition;
+    if (unwatchesLosers && member instanceof Pending && member.replayer === replayer) {
       const group = new Group([member.wait], false); // other code may await the call too
-      journal.races.noteRead(member.wait);
-      return this.#follow(new Pending(journal, group, () => member.receive()).then(), () => journal.unwatch(group));
+      replayer.races.noteRead(member.wait);
+      return this.#follow(new Pending(replayer, group, () => member.receive()).then(), () => replayer.unwatch(group));
     }
     if (!kind.endsAtValue) batches.get(member as object)?.noteAwaited();
     const promise = Promise.resolve(member);
-    journal.races.noteMember(promise);
-    return this.#follow(promise, () => journal.races.noteLoser(promise));
+    replayer.races.noteMember(promise);
+    return this.#follow(promise, () => replayer.races.noteLoser(promise));
   }
 
   #follow(promise: Promise<unknown>, release: () => void): Promise<unknown> {
@@ -67,7 +67,7 @@ class Join {
 
   #noteEnd(own: () => void, endsJoin: boolean): void {
     if (!this.#releases.delete(own)) return;
-    this.journal.races.noteJoined();
+    this.replayer.races.noteJoined();
     if (!endsJoin) return;
     for (const release of this.#releases) release();
     this.#releases.clear();
@@ -77,8 +77,8 @@ class Join {
 function wrap(name: string, kind: Kind): boolean {
   const apply = (native: () => unknown, self: unknown, [members]: [Iterable<unknown>]) => {
     const scope = currentScope();
-    const journal = self === Promise && scope?.activity.isFollowed && !scope.step && journals.get(scope.activity);
-    return Reflect.apply(native, self, [journal ? new Join(journal, kind).promisesOf(members) : members]);
+    const replayer = self === Promise && scope?.activity.isFollowed && !scope.step && journals.get(scope.activity);
+    return Reflect.apply(native, self, [replayer ? new Join(replayer, kind).promisesOf(members) : members]);
   };
   return Reflect.set(Promise, name, new Proxy(Reflect.get(Promise, name), { apply }));
 }
@@ -93,7 +93,7 @@ export function wrapJoins(): void {
 }
 
 /** Follows the joins of this attempt from now on. */
-export function followJoins(journal: Journal): void {
+export function followJoins(replayer: Replayer): void {
   wrapJoins();
-  journals.set(journal.link.activity, journal);
+  journals.set(replayer.link.activity, replayer);
 }

@@ -2,7 +2,7 @@
 import { TaskStoppedError } from "../../base/errors.js";
 import { copyOf } from "../../base/json.js";
 import { traceError } from "../drivers/places.js";
-import type { Journal } from "../drivers/replayer.js";
+import type { Replayer } from "../drivers/replayer.js";
 import type { Entry } from "../entries.js";
 import { Call, type Wait } from "../machine/calls.js";
 import { withdrawal } from "../results/outcomes.js";
@@ -12,10 +12,10 @@ function cancelError(entry: Entry | undefined): Error {
 }
 
 /** The error of a call that has ended without a result. */
-function interruptionOf(journal: Journal, call: Call): Error | undefined {
+function interruptionOf(replayer: Replayer, call: Call): Error | undefined {
   const { key, entry, droppedBy } = call;
-  if (droppedBy === "cancel") return cancelError(journal.machine.progress.cancel);
-  if (droppedBy === "restart") return journal.restart.endOfWait(key.name);
+  if (droppedBy === "cancel") return cancelError(replayer.machine.progress.cancel);
+  if (droppedBy === "restart") return replayer.restart.endOfWait(key.name);
   if (droppedBy) return withdrawal(call.isAdmitted ? `the wait for the ${key.kind} ${key}` : call.title);
   if (entry?.outcome === "canceled") return cancelError(entry);
   if (entry?.outcome !== "withdrawn") return undefined;
@@ -30,16 +30,16 @@ export class Pending<Value> implements Promise<Value> {
 
   /** `value` gives the delivered result, or a promise of it. It throws a failure. */
   constructor(
-    readonly journal: Journal,
+    readonly replayer: Replayer,
     readonly wait: Wait,
     readonly value: () => unknown,
   ) {}
 
   /** `outcome` gets a copy of the entry, because the function may change its values. */
-  static of<Value>(journal: Journal, call: Call, outcome: (entry: Entry) => unknown): Pending<Value> {
+  static of<Value>(replayer: Replayer, call: Call, outcome: (entry: Entry) => unknown): Pending<Value> {
     let copy: Entry | undefined;
-    return new Pending(journal, call, () => {
-      const interruption = interruptionOf(journal, call);
+    return new Pending(replayer, call, () => {
+      const interruption = interruptionOf(replayer, call);
       if (interruption) throw interruption;
       const entry = call.entry as Entry;
       copy ??= { ...entry, value: copyOf(entry.value), error_fields: copyOf(entry.error_fields) };
@@ -48,8 +48,8 @@ export class Pending<Value> implements Promise<Value> {
   }
 
   /** One that never settles, because its call is never made. */
-  static never(journal: Journal): Pending<never> {
-    return new Pending(journal, new Call({ kind: "sleep", name: "" }), () => undefined);
+  static never(replayer: Replayer): Pending<never> {
+    return new Pending(replayer, new Call({ kind: "sleep", name: "" }), () => undefined);
   }
 
   /** `ctx.shield` returns it. The shield cannot use `catch`, which would count as awaiting. */
@@ -59,7 +59,7 @@ export class Pending<Value> implements Promise<Value> {
 
   /** What the code that awaits it gets, after its delivery. */
   receive(): Value {
-    const { machine, functionEnd, link } = this.journal;
+    const { machine, functionEnd, link } = this.replayer;
     if (machine.waits.isOvertakenByCancel(this.wait)) throw cancelError(machine.progress.cancel);
     try {
       const value = this.value();
@@ -77,10 +77,10 @@ export class Pending<Value> implements Promise<Value> {
     onValue?: ((value: Value) => Next | PromiseLike<Next>) | null,
     onError?: ((error: unknown) => Rescued | PromiseLike<Rescued>) | null,
   ): Promise<Next | Rescued> {
-    this.journal.races.noteRead(this.wait);
+    this.replayer.races.noteRead(this.wait);
     this.#promise ??= new Promise<void>((resolve) => {
-      this.journal.scopeFor("for the result of another entry");
-      this.journal.watch(this.wait, resolve);
+      this.replayer.scopeFor("for the result of another entry");
+      this.replayer.watch(this.wait, resolve);
     }).then(() => this.receive());
     return this.#promise.then(onValue, onError);
   }

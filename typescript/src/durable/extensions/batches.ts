@@ -7,7 +7,7 @@ import {
   batches,
   type Call,
   Claim,
-  type Front,
+  type ContextCalls,
   type IncomingRequest,
   misfitSignal,
   type Runtime,
@@ -39,7 +39,7 @@ export const BATCH_OPTIONS = optionsOf<BatchOptions<unknown>>()(
   STRICT,
 );
 
-type Calls = Front & { log(text: string, stream: "stderr"): void };
+type Calls = ContextCalls & { log(text: string, stream: "stderr"): void };
 
 class Batch<Value> {
   readonly #claim: Claim;

@@ -10,7 +10,7 @@ import {
   checkName,
   countByName,
   encodeReply,
-  type Front,
+  type ContextCalls,
   type IncomingRequest,
   Restarting,
   type Runtime,
@@ -39,7 +39,7 @@ import { PassedState } from "./passed_state.js";
 const UNHANDLED_NAMES_MAX = 20;
 
 /** What an entity needs of its context. */
-type Calls = Front & {
+type Calls = ContextCalls & {
   readonly taskId: string;
   readonly shouldRestart: boolean;
   log(text: string, stream: "stderr"): void;

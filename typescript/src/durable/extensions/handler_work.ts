@@ -1,5 +1,5 @@
 // The work that an entity's handlers have left running, which a restart or a return would cancel. It goes by the
-// results that the function has received, and not by the ledger, so a replay finds the same.
+// results that the function has received, and not by the journal, so a replay finds the same.
 import { failureOf } from "../../reports/failures.js";
 import { Branch, type Call, type Runtime } from "../extension.js";
 

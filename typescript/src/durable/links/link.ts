@@ -9,7 +9,7 @@ import type { Finding } from "../machine/findings.js";
 import type { Policy } from "../machine/policy.js";
 import type { Fate } from "../machine/protocol.js";
 
-/** What a journal needs of its attempt. A worker, a dry run and a direct call each implement this. */
+/** What a replayer needs of its attempt. A worker, a dry run and a direct call each implement this. */
 export interface Link {
   /** This attempt, or the latest one that has continued its function. */
   readonly current: Link;

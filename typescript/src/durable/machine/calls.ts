@@ -75,7 +75,7 @@ export class Call {
   withdrawnAt: Origin | undefined;
   /** The result's place in the journal; 0 until it has been delivered. */
   number = 0;
-  /** The delivered result. It is the ledger's own entry, which must not change. */
+  /** The delivered result. It is the journal's own entry, which must not change. */
   entry: Entry | undefined;
   droppedBy: DropCause | undefined;
 

@@ -2,7 +2,7 @@
 import type { Entry, Key } from "../entries.js";
 import type { Call, Wait } from "./calls.js";
 import type { Finding } from "./findings.js";
-import type { Ledger } from "./journal_copy.js";
+import type { JournalCopy } from "./journal_copy.js";
 import type { Matcher } from "./matching.js";
 import { findingOf, type Policy } from "./policy.js";
 import type { Progress } from "./progress.js";
@@ -22,7 +22,7 @@ const UNAWAITED_CHILDREN =
 /** The parts of the machine that an end looks at. */
 interface Parts {
   readonly policy: Policy;
-  readonly ledger: Ledger;
+  readonly journal: JournalCopy;
   readonly progress: Progress;
   readonly signals: Signals;
   readonly waits: Waits;
@@ -169,11 +169,11 @@ export class Closing {
 
   /** Names the cancel, the signals or the children that the function has ended without. */
   warnOfLosses(hasRestarted: boolean): void {
-    const { policy, ledger, signals } = this.machine;
+    const { policy, journal, signals } = this.machine;
     if (this.exit.fate === "retried") return;
     for (const loss of signals.lossesOfBatches()) this.#warn(loss);
     if (!policy.ownsWork || !this.#returnsUncanceled) return;
-    if (ledger.canceledNumber > 0) {
+    if (journal.canceledNumber > 0) {
       this.#warn(MISSED_CANCEL);
     } else if (!this.exit.hasThrown && !this.isImposed) {
       const dropped = [...countByName(signals.dropped(hasRestarted))].map(([name, count]) => `${name} (${count})`);
@@ -193,14 +193,14 @@ export class Closing {
   }
 
   #takeOverSteps(calls: readonly Call[]): void {
-    const { ledger, waits, policy } = this.machine;
+    const { journal, waits, policy } = this.machine;
     const hasReturned = this.exit.fate === "returned";
     for (const call of calls) {
       if (!call.needsJoin || (call.key.kind !== "step" && !policy.awaitsChildren)) continue;
       if (hasReturned && !waits.wasWatched(call)) {
         this.#unawaited.add(call);
         this.#duties.push(call);
-      } else if (call.runsCode && !call.isShielded && !ledger.hasClosed(call.key)) {
+      } else if (call.runsCode && !call.isShielded && !journal.hasClosed(call.key)) {
         // A loser of ctx.first is no longer watched. Any other step may have been meant to finish.
         const text = `the step ${call.key} is canceled, because the function has ended before it`;
         if (hasReturned && waits.isWatched(call)) this.#warn(text);
@@ -219,7 +219,7 @@ export class Closing {
   }
 
   #entryOf({ key }: Call): Entry | undefined {
-    return this.machine.ledger.closed.get(key.id);
+    return this.machine.journal.closed.get(key.id);
   }
 
   #warn(message: string): void {

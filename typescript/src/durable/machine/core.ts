@@ -12,7 +12,7 @@ import { Changes } from "./changes.js";
 import { Closing } from "./closing.js";
 import { type Finding, type FindingKind, isRemark, misuse, YIELD_TO_CANCEL } from "./findings.js";
 import { GuardOrder } from "./guards.js";
-import { Ledger, type Page } from "./journal_copy.js";
+import { JournalCopy, type Page } from "./journal_copy.js";
 import { Matcher } from "./matching.js";
 import { Pause, type PausePoint } from "./pause.js";
 import { bugReport, findingOf, type Policy } from "./policy.js";
@@ -57,7 +57,7 @@ export class Machine {
   openShields = 0;
   readonly actions = new Queue<Action>();
 
-  readonly ledger: Ledger;
+  readonly journal: JournalCopy;
   readonly matcher: Matcher;
   readonly changes: Changes;
   readonly progress: Progress;
@@ -89,17 +89,17 @@ export class Machine {
     readonly policy: Policy,
     now: number,
   ) {
-    this.ledger = new Ledger(page, now);
+    this.journal = new JournalCopy(page, now);
     this.matcher = new Matcher(policy, page.entries ?? [], (finding) => this.found(finding));
     this.changes = new Changes(policy, this.matcher, page);
-    this.progress = new Progress(this.ledger);
-    this.signals = new Signals(this.ledger.closed);
-    this.waits = new Waits(policy, this.ledger.closed, this.signals, this.progress);
-    this.#records = new Records(this.ledger, this.signals, this.actions);
-    this.work = new Work(policy, this.ledger, this.changes, this.#records, this.actions);
+    this.progress = new Progress(this.journal);
+    this.signals = new Signals(this.journal.closed);
+    this.waits = new Waits(policy, this.journal.closed, this.signals, this.progress);
+    this.#records = new Records(this.journal, this.signals, this.actions);
+    this.work = new Work(policy, this.journal, this.changes, this.#records, this.actions);
     this.#page = page;
-    this.#horizon = policy.replaysAlways ? this.ledger.knownNumber : Number.POSITIVE_INFINITY;
-    this.#turn = { firstKnownNumber: this.ledger.knownNumber, beganAt: now };
+    this.#horizon = policy.replaysAlways ? this.journal.knownNumber : Number.POSITIVE_INFINITY;
+    this.#turn = { firstKnownNumber: this.journal.knownNumber, beganAt: now };
     this.#activeAt = now;
   }
 
@@ -114,7 +114,7 @@ export class Machine {
     for (const branch of branches) branch.add(call);
     if (call.spec.child) this.work.need(call.spec.child);
     this.matcher.match(call);
-    if (call.isMarker) this.changes.noteGuard(call, this.ledger.closed.get(call.key.id));
+    if (call.isMarker) this.changes.noteGuard(call, this.journal.closed.get(call.key.id));
     if (this.#guards.isOvertaken(call)) {
       const problem = `ctx.changed has put one branch behind another, which swaps the results of ${call.title}`;
       this.found(findingOf(this.policy, "order", `${problem}; await the guard in every branch`));
@@ -167,7 +167,7 @@ export class Machine {
   tookRequest({ expectsReply, call }: { expectsReply?: boolean; call?: Call } = {}): void {
     if (this.#served !== "requests") this.#served = expectsReply ? "requests" : "signals";
     if (expectsReply) this.work.openAllSteps();
-    if (!call || !(this.work.isBusyWith(call) || this.ledger.has(call.key))) return;
+    if (!call || !(this.work.isBusyWith(call) || this.journal.has(call.key))) return;
     this.work.withdraw(call, this.progress.origin);
     this.actions.push(WAKE);
   }
@@ -181,7 +181,7 @@ export class Machine {
   offerSlot(now: number, isFull: boolean): void {
     if (this.progress.position <= this.#turn.firstKnownNumber) {
       this.#turn.beganAt = now; // a replay does not count
-    } else if (now - this.#turn.beganAt >= TURN_MS && !this.work.isRunning && !this.ledger.hasCancel) {
+    } else if (now - this.#turn.beganAt >= TURN_MS && !this.work.isRunning && !this.journal.hasCancel) {
       this.#turn.beganAt = now;
       if (this.policy.keepsEntities && isFull) this.#horizon = TURN_OVER;
     }
@@ -281,7 +281,7 @@ export class Machine {
       this.#heedRefusal(send, answer, now);
       return;
     }
-    this.#heed(this.ledger.addAnswer(answer.journal ?? {}, now, Boolean(send.record.is_quiet)));
+    this.#heed(this.journal.addAnswer(answer.journal ?? {}, now, Boolean(send.record.is_quiet)));
     this.work.accepted(send);
     // An opened step need not wait for the next rest, unless a result may come first and make the function cancel it.
     const isAlone = send.record.open && this.#records.unanswered === 0 && !this.#nextNumber();
@@ -292,13 +292,13 @@ export class Machine {
 
   /** Takes news that no record has asked for. The page may only say that a cancel is pending. */
   heard(page: Page, now: number): void {
-    this.#heed(this.ledger.addPage(page, now));
+    this.#heed(this.journal.addPage(page, now));
     this.actions.push(WAKE);
   }
 
   /** Begins the next attempt of a paused function, with the entries that are new. Returns false if it must replay. */
   resume(page: Page, now: number): boolean {
-    if (!this.#pause?.canEndWith(page) || this.work.isBusy || this.ledger.hasCancel) return false;
+    if (!this.#pause?.canEndWith(page) || this.work.isBusy || this.journal.hasCancel) return false;
     this.#pause = undefined;
     this.ending = undefined;
     this.#phase = Phase.RUNNING;
@@ -310,13 +310,13 @@ export class Machine {
     this.heard(page, now);
     this.#isWithholding = false;
     this.#horizon = Number.POSITIVE_INFINITY;
-    this.#turn = { firstKnownNumber: this.ledger.knownNumber, beganAt: now };
+    this.#turn = { firstKnownNumber: this.journal.knownNumber, beganAt: now };
     return true;
   }
 
   /** Warns, or ends the attempt for a bug. No cleanup runs then, as in a suspension. */
   found(given: Finding): void {
-    const finding = this.ledger.hasCancel && YIELD_TO_CANCEL.includes(given.kind) ? { ...given, isBug: false } : given;
+    const finding = this.journal.hasCancel && YIELD_TO_CANCEL.includes(given.kind) ? { ...given, isBug: false } : given;
     if (finding.isBug && this.ending) return;
     const count = this.#warnings.get(finding.kind) ?? 0;
     if (!finding.isBug && count >= WARNINGS_MAX) return;
@@ -366,7 +366,7 @@ export class Machine {
     if (pause) return pause;
     if (this.work.isBusy || this.waits.roots.size === 0) return this.#waitInPlace(now);
     const retries = this.work.retries().map(({ call }) => call.key);
-    return this.#lingerOrSuspend(Suspension.of(this.waits, this.ledger, [...this.waits.roots], retries), now, host);
+    return this.#lingerOrSuspend(Suspension.of(this.waits, this.journal, [...this.waits.roots], retries), now, host);
   }
 
   // Questions
@@ -398,7 +398,7 @@ export class Machine {
 
   /** Whether the task ends as canceled, whatever its function returns. */
   get isCanceledForGood(): boolean {
-    return this.policy.cancelIsFinal && this.ledger.canceledNumber > 0;
+    return this.policy.cancelIsFinal && this.journal.canceledNumber > 0;
   }
 
   /** Takes the place of the report `canceled`, so that the node lists the run among its failures. */
@@ -517,7 +517,7 @@ export class Machine {
   /** A worker that wants to stop leaves new steps to the next attempt. */
   #dueJobs(now: number, host: Host): Job[] {
     const due = this.work.due(now);
-    const mustFinish = this.#phase >= Phase.CLOSING || this.ledger.isCancelPending;
+    const mustFinish = this.#phase >= Phase.CLOSING || this.journal.isCancelPending;
     if (due.length === 0 || mustFinish || !host.isDraining()) return due;
     const brief = due.filter((job) => !job.runsCode || this.work.hasUsedOnlyTry(job));
     this.#isWithholding ||= brief.length < due.length;
@@ -533,7 +533,7 @@ export class Machine {
   }
 
   #diverge(act: string, host: Host): void {
-    this.#records.tell({ known_number: this.ledger.knownNumber, passed_by: this.changes.passedBy() });
+    this.#records.tell({ known_number: this.journal.knownNumber, passed_by: this.changes.passedBy() });
     this.found(this.changes.divergence(act, this.progress.position, host.rivalTimers()));
   }
 
@@ -567,7 +567,7 @@ export class Machine {
     if (pause) return this.#idle(pause.ms, !this.#isWithholding);
     const mistake = this.policy.ownsWork && !this.closing && host.reportBranchErrors();
     // A withheld result may still lead to a handler, and a cancel must get to its cleanup.
-    if (mistake && !this.#isWithholding && !this.ledger.hasCancel) {
+    if (mistake && !this.#isWithholding && !this.journal.hasCancel) {
       this.found(misuse(mistake));
     } else if (this.policy.suspends) {
       this.#suspend(suspension);
@@ -579,8 +579,8 @@ export class Machine {
   }
 
   #patienceMs(suspension: Suspension, host: Host): number {
-    if (!this.policy.lingers || this.ledger.isCancelPending || host.isFull() || host.isDraining()) return 0;
-    return suspension.patienceMs(this.ledger, this.#activeAt, this.#served === "requests");
+    if (!this.policy.lingers || this.journal.isCancelPending || host.isFull() || host.isDraining()) return 0;
+    return suspension.patienceMs(this.journal, this.#activeAt, this.#served === "requests");
   }
 
   /** Published changes gather while earlier ones are on their way. */
@@ -598,10 +598,10 @@ export class Machine {
 
   /** Suspends an entity that has nothing to do before its next message. */
   #pauseEntity(host: Host): Idle | undefined {
-    const { waits, work, ledger } = this;
+    const { waits, work, journal } = this;
     const point = this.#pausePoint;
     if (!point || waits.roots.size > 1 || !waits.roots.has(point.wait)) return undefined;
-    if (this.#phase !== Phase.RUNNING || ledger.hasCancel) return undefined;
+    if (this.#phase !== Phase.RUNNING || journal.hasCancel) return undefined;
     if (work.isRunning || work.queue.size > 0 || this.matcher.unaskedWork.size > 0) return undefined;
     const suspension = this.#suspensionAt(point);
     if (!suspension || !host.canKeep()) return undefined;
@@ -618,19 +618,19 @@ export class Machine {
    * the node refuses the reply, the task so wakes at once. The replay is not resumed, and waits for the refusal.
    */
   #suspensionAt({ wait, reply }: PausePoint): Suspension | undefined {
-    const { policy, ledger } = this;
-    if (!reply) return this.work.isBusy ? undefined : Suspension.of(this.waits, ledger, [wait], []);
+    const { policy, journal } = this;
+    if (!reply) return this.work.isBusy ? undefined : Suspension.of(this.waits, journal, [wait], []);
     const nodeIgnoresAnswered = policy.hasUndo && !policy.predatesEdition;
     if (!nodeIgnoresAnswered || !this.#isResumed || !this.#records.hasOnlyAnswers) return undefined;
     const next = reply.names.map((name) => this.signals.next(name));
-    return next.some((key) => ledger.hasClosed(key)) ? undefined : new Suspension([...next, reply.request]);
+    return next.some((key) => journal.hasClosed(key)) ? undefined : new Suspension([...next, reply.request]);
   }
 
   // News and cancels
 
-  /** The ledger has changed, and the entries with these ids have closed. */
+  /** The journal's copy has changed, and the entries with these ids have closed. */
   #heed(closed: readonly string[]): void {
-    if (this.ledger.takeCancel()) this.work.interrupt({ sparesShields: true });
+    if (this.journal.takeCancel()) this.work.interrupt({ sparesShields: true });
     for (const id of closed) this.waits.review(id);
     if (this.#phase < Phase.CLOSING || (this.#phase < Phase.PARKING && this.#hasDuties)) this.#records.catchUp();
   }
@@ -705,7 +705,7 @@ export class Machine {
       return isSettled ? { type: "settled" } : this.#waitInPlace(now);
     }
     if (!hasDuties) return this.#settle(closing, host);
-    const suspension = Suspension.of(this.waits, this.ledger, this.#shieldedRoots(), closing.awaited());
+    const suspension = Suspension.of(this.waits, this.journal, this.#shieldedRoots(), closing.awaited());
     return this.#lingerOrSuspend(suspension, now, host);
   }
 

@@ -10,7 +10,7 @@ export type Page = Partial<Api.JournalPage>;
  * `closed` has no holes up to `knownNumber`. An entry that arrives ahead of others is held back, or the function could
  * see it earlier than a replay would.
  */
-export class Ledger {
+export class JournalCopy {
   readonly closed = new Map<string, Entry>();
   readonly open = new Map<string, Entry>();
   /** When open entries are due, by the driver's clock. */

@@ -2,7 +2,7 @@
 import { jsonBytes } from "../../base/json.js";
 import type { Entry } from "../entries.js";
 import type { Origin } from "./calls.js";
-import type { Ledger } from "./journal_copy.js";
+import type { JournalCopy } from "./journal_copy.js";
 
 const RESTART_RESULTS = 1000;
 const RESTART_BYTES = 8 << 20;
@@ -21,7 +21,7 @@ export class Progress {
   #unmeasured: Entry[] = [];
   #resultBytes = 0;
 
-  constructor(private readonly ledger: Ledger) {}
+  constructor(private readonly journal: JournalCopy) {}
 
   get hasMetCancel(): boolean {
     return this.cancel !== undefined;
@@ -42,7 +42,7 @@ export class Progress {
 
   /** The origin of a new call. Shielded and inserted results do not carry it past a cancel that is still to come. */
   get origin(): Origin {
-    const cancelAhead = this.#mayPassCancel && !this.cancel ? this.ledger.firstCanceledNumber : 0;
+    const cancelAhead = this.#mayPassCancel && !this.cancel ? this.journal.firstCanceledNumber : 0;
     const seenNumber = cancelAhead ? Math.min(this.seenNumber, cancelAhead - 1) : this.seenNumber;
     return { seenNumber, position: this.position };
   }

@@ -2,7 +2,7 @@
 import type * as Api from "../../generated/api.js";
 import { Key } from "../entries.js";
 import type { Call } from "./calls.js";
-import type { Ledger } from "./journal_copy.js";
+import type { JournalCopy } from "./journal_copy.js";
 import type { Action, Send } from "./protocol.js";
 import type { Signals } from "./signals.js";
 
@@ -19,7 +19,7 @@ export class Records {
   readonly #toldSignals = new Map<string, number>();
 
   constructor(
-    private readonly ledger: Ledger,
+    private readonly journal: JournalCopy,
     private readonly signals: Signals,
     private readonly actions: { push(action: Action): void },
   ) {}
@@ -55,7 +55,7 @@ export class Records {
     if (wantsQuiet || this.#newsId) {
       record.is_quiet = true;
     } else {
-      record.known_number = this.ledger.knownNumber;
+      record.known_number = this.journal.knownNumber;
       this.#newsId = id;
     }
     this.#ask({ type: "send", id, record, note: hasNote ? this.#takeNote() : undefined, call });
@@ -69,7 +69,7 @@ export class Records {
 
   /** Asks for the entries that quiet answers have left out. */
   catchUp(): void {
-    if (!this.#newsId && this.ledger.lastNumber > this.ledger.knownNumber) this.send({}, undefined, false);
+    if (!this.#newsId && this.journal.lastNumber > this.journal.knownNumber) this.send({}, undefined, false);
   }
 
   answered(send: Send, isRefused: boolean): void {

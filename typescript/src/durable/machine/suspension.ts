@@ -2,7 +2,7 @@
 import type * as Api from "../../generated/api.js";
 import type { Key } from "../entries.js";
 import { Call, Group, type Origin, type Wait } from "./calls.js";
-import type { Ledger } from "./journal_copy.js";
+import type { JournalCopy } from "./journal_copy.js";
 import type { Waits } from "./waits.js";
 
 const LINGER_MS = 1000;
@@ -39,14 +39,14 @@ export class Suspension {
   ) {}
 
   /** The entries that decide the `roots`, and the `others`. A signal's timeout counts only if it was recorded. */
-  static of(waits: Waits, ledger: Ledger, roots: readonly Wait[], others: readonly Key[]): Suspension {
+  static of(waits: Waits, journal: JournalCopy, roots: readonly Wait[], others: readonly Key[]): Suspension {
     const all = allNeeded(waits, roots, others);
     if (all) return new Suspension(all, true);
     const keys = new Map<string, Key>();
     const exposed = new Set<string>();
     for (const call of roots.flatMap((root) => deciding(waits, root))) {
       for (const key of waits.keysOf(call)) {
-        if (key.kind !== "timeout" || ledger.has(key)) keys.set(key.id, key);
+        if (key.kind !== "timeout" || journal.has(key)) keys.set(key.id, key);
         if (!call.isShielded) exposed.add(key.id);
       }
     }
@@ -56,11 +56,11 @@ export class Suspension {
   }
 
   /** How long after `activeAt` waiting in place is worth a slot. A sender with a reply often asks again soon. */
-  patienceMs(ledger: Ledger, activeAt: number, hasRequests: boolean): number {
+  patienceMs(journal: JournalCopy, activeAt: number, hasRequests: boolean): number {
     if (this.keys.length === 0) return 0;
     const each = this.keys.map(({ kind, id }): number => {
       if (kind === "signal") return hasRequests ? LINGER_MS : SIGNAL_LINGER_MS;
-      const dueAt = ledger.due.get(id) ?? Number.POSITIVE_INFINITY;
+      const dueAt = journal.due.get(id) ?? Number.POSITIVE_INFINITY;
       return kind === "call" || kind === "ask" || dueAt < activeAt + LINGER_MS ? LINGER_MS : 0;
     });
     return each.reduce((left, right) => (this.needsAll ? Math.min(left, right) : Math.max(left, right)));

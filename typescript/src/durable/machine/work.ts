@@ -6,7 +6,7 @@ import type * as Api from "../../generated/api.js";
 import { finalFailure } from "../../reports/failures.js";
 import { type Call, MARK, type Origin, type RecordBody, RUN, type StepEnd } from "./calls.js";
 import type { Changes } from "./changes.js";
-import type { Ledger } from "./journal_copy.js";
+import type { JournalCopy } from "./journal_copy.js";
 import type { Policy } from "./policy.js";
 import type { Action, Send } from "./protocol.js";
 import type { Records } from "./records.js";
@@ -71,7 +71,7 @@ export class Work {
 
   constructor(
     private readonly policy: Policy,
-    private readonly ledger: Ledger,
+    private readonly journal: JournalCopy,
     private readonly changes: Changes,
     private readonly records: Records,
     private readonly actions: { push(action: Action): void },
@@ -96,7 +96,7 @@ export class Work {
 
   /** Whether work is under way whose record resets the task's count of failures. */
   get willResetFailures(): boolean {
-    if (this.ledger.hasCancel) return false;
+    if (this.journal.hasCancel) return false;
     return (this.isBusy && this.#hasStarted) || [...this.#queue].some((job) => !this.isObsolete(job));
   }
 
@@ -146,7 +146,7 @@ export class Work {
 
   isObsolete({ call, body }: Job): boolean {
     if (body !== WITHDRAW) return !this.#needsJob(call);
-    return this.ledger.hasClosed(call.key) || Boolean(this.ledger.open.get(call.key.id)?.is_withdrawing);
+    return this.journal.hasClosed(call.key) || Boolean(this.journal.open.get(call.key.id)?.is_withdrawing);
   }
 
   /** Whether this attempt has opened a step that no later attempt could run. */
@@ -167,27 +167,27 @@ export class Work {
     if (this.#newMarkers.length === 0) return this.#newMarkers;
     const isFalse = (job: Job) =>
       job.isInserted ?? (!this.isObsolete(job) && this.changes.isInserted(job.origin.position, true));
-    this.#newMarkers = this.#newMarkers.filter((job) => isFalse(job) && !this.ledger.closed.has(job.call.key.id));
+    this.#newMarkers = this.#newMarkers.filter((job) => isFalse(job) && !this.journal.closed.has(job.call.key.id));
     return this.#newMarkers;
   }
 
   /** A signal that has come makes its timeout needless. */
   #needsJob(call: Call): boolean {
     if (call.isWithdrawn && !this.#needed.has(call)) return false;
-    return call.hasTries ? !this.ledger.hasClosed(call.key) : !call.entry && !this.ledger.has(call.key);
+    return call.hasTries ? !this.journal.hasClosed(call.key) : !call.entry && !this.journal.has(call.key);
   }
 
   /** Whether the work that must come first is done. */
   #isReady({ call, body }: Job): boolean {
     if (body === WITHDRAW) return !this.isBusyWith(call) && !this.#needsJob(call);
-    return !call.spec.child || this.ledger.has(call.spec.child.key);
+    return !call.spec.child || this.journal.has(call.spec.child.key);
   }
 
   /** A cancel does not wait for a step's backoff. */
   #retryAt({ call, hasTries, runsCode }: Job): number | undefined {
     if (!hasTries) return undefined;
-    const isCanceled = this.#isReachedByCancel(call) && (runsCode || this.ledger.isCancelPending);
-    return isCanceled ? undefined : this.ledger.due.get(call.key.id);
+    const isCanceled = this.#isReachedByCancel(call) && (runsCode || this.journal.isCancelPending);
+    return isCanceled ? undefined : this.journal.due.get(call.key.id);
   }
 
   // Starting
@@ -231,23 +231,23 @@ export class Work {
     job.isInterrupted = false;
     if (this.#isReachedByCancel(call)) {
       this.#sendEnd(job, { outcome: "canceled" }, now);
-    } else if ((this.#opensSteps || call.isShielded || this.#runsOnce(call)) && !this.ledger.has(call.key)) {
+    } else if ((this.#opensSteps || call.isShielded || this.#runsOnce(call)) && !this.journal.has(call.key)) {
       this.#send(job, OPEN);
     } else if (this.#runsOnce(call) && job.sent !== OPEN) {
       this.#sendEnd(job, OUTCOME_UNKNOWN, now);
     } else {
       this.hasRun = true;
       this.#running.set(call, job);
-      this.actions.push({ type: "runStep", call, tryNumber: this.ledger.nextTry(call.key) });
+      this.actions.push({ type: "runStep", call, tryNumber: this.journal.nextTry(call.key) });
     }
   }
 
   /** A call that the function has made after it met the cancel is cleanup, unless the cancel is final. */
   #isReachedByCancel(call: Call): boolean {
-    const { ledger } = this;
-    if (call.isShielded || !ledger.hasCancel) return false;
-    const isCleanup = call.origin.seenNumber >= ledger.firstCanceledNumber && !this.policy.cancelIsFinal;
-    return ledger.isCancelPending || !isCleanup;
+    const { journal } = this;
+    if (call.isShielded || !journal.hasCancel) return false;
+    const isCleanup = call.origin.seenNumber >= journal.firstCanceledNumber && !this.policy.cancelIsFinal;
+    return journal.isCancelPending || !isCleanup;
   }
 
   // Ending
@@ -275,7 +275,7 @@ export class Work {
     return withdrawal && !this.isObsolete(withdrawal) ? withdrawal : undefined;
   }
 
-  /** The ledger has the answer to a record. */
+  /** The journal's copy has the answer to a record. */
   accepted(send: Send): void {
     const job = this.#takeRecording(send);
     if (!job) return;
@@ -305,7 +305,7 @@ export class Work {
   }
 
   #sendEnd(job: Job, end: StepEnd, now: number): void {
-    const step = { try_number: this.ledger.nextTry(job.call.key), ran_ms: Math.round(now - job.beganAt), ...end };
+    const step = { try_number: this.journal.nextTry(job.call.key), ran_ms: Math.round(now - job.beganAt), ...end };
     this.#send(job, { step });
   }
 

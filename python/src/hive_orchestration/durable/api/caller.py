@@ -24,7 +24,7 @@ from ..digests import fingerprint
 from ..drivers.blocking import Started, ThreadDriver
 from ..drivers.function_end import FateOf, FunctionEnd
 from ..drivers.places import branch_here, in_scope, in_step
-from ..drivers.replayer import Journal
+from ..drivers.replayer import Replayer
 from ..drivers.restarts import Restart
 from ..drivers.shields import Shield, shield_here
 from ..event_loop.looping import LoopDriver
@@ -45,36 +45,36 @@ _NO_ARGUMENTS = fingerprint((), {})
 class Caller:
     """Chooses the driver of each call: that of the running event loop, or else the calling thread."""
 
-    def __init__(self, journal: Journal, main: asyncio.Task[Any] | None, thread: int, *, is_direct: bool) -> None:
+    def __init__(self, replayer: Replayer, main: asyncio.Task[Any] | None, thread: int, *, is_direct: bool) -> None:
         """``main`` runs an async function, and ``thread`` a plain one. Unless the call ``is_direct``, :meth:`finish`
         or :meth:`finish_async` must follow."""
-        self.journal = journal
+        self.replayer = replayer
         self.main = main
         self.drivers: dict[asyncio.AbstractEventLoop, LoopDriver] = {}
         self.skipped_cleanup = ""
         """Names the first call in an exception handler that the task's cancel has refused, if that is an error."""
         self.worked_after_number = 0
         """The highest number that the function had received when it made a call that needs a record."""
-        self._machine = journal.machine
+        self._machine = replayer.machine
         self._thread = thread or threading.get_ident()
         self._watches_loops = not is_direct
         self._reads: dict[Call, Read] = {}
         self._late_calls: defaultdict[object, int] = defaultdict(int)
         self._calls_in_restart = 0
         self._guards = GuardOrder()
-        journal.before_unwinding(self._prepare_unwinding)
+        replayer.before_unwinding(self._prepare_unwinding)
 
     def driver(self) -> LoopDriver | None:
         """The driver of the running event loop; None where no loop runs. Every journal call begins here."""
-        self.journal.refuse_in_fork()
+        self.replayer.refuse_in_fork()
         loop = running_loop()
         if loop is None:
             return None
         driver = self.drivers.get(loop)
         if driver is None:
             main = self.main if self.main is not None and self.main.get_loop() is loop else None
-            with self.journal.lock:
-                driver = self.drivers[loop] = LoopDriver(self.journal, main, is_direct=not self._watches_loops)
+            with self.replayer.lock:
+                driver = self.drivers[loop] = LoopDriver(self.replayer, main, is_direct=not self._watches_loops)
         return driver
 
     def tell_main_driver(self, action: Callable[[LoopDriver], None]) -> None:
@@ -90,17 +90,17 @@ class Caller:
 
     def fingerprint(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> bytes:
         """Identifies a call's arguments; empty if the journal has no digests."""
-        if not self.journal.policy.has_digests:
+        if not self.replayer.policy.has_digests:
             return b""
-        return self.journal.fingerprint(args, kwargs) if args or kwargs else _NO_ARGUMENTS
+        return self.replayer.fingerprint(args, kwargs) if args or kwargs else _NO_ARGUMENTS
 
     def own_fingerprint(self, *parts: str | int) -> bytes:
         """The same for a call of the runtime itself. All entities make the same few."""
-        return _fingerprint_of_parts(*parts) if self.journal.policy.has_digests else b""
+        return _fingerprint_of_parts(*parts) if self.replayer.policy.has_digests else b""
 
     def begin(self, driver: LoopDriver | None, call: Call, spellings: Iterable[bytes] = ()) -> bool:
         """Finds the call's entry. Returns whether :meth:`give` needs its body. Raises if the call comes too late."""
-        journal, machine = self.journal, self._machine
+        replayer, machine = self.replayer, self._machine
         shield = None
         if machine.shield_count:
             shield = shield_here(machine)
@@ -111,15 +111,15 @@ class Caller:
         if machine.ending is not None and driver is None and not thread and sys.exc_info()[1] is None:
             self._warn_of_missed_suspension()
         try:
-            with journal:
-                if machine.ending or journal.restart or in_step.get() or not machine.policy.allows_calls:
+            with replayer:
+                if machine.ending or replayer.restart or in_step.get() or not machine.policy.allows_calls:
                     self._check_call(named(call.key))
                 needs_body = machine.call(call, shield.id if shield else 0, thread, spellings)
                 if not call.is_endless:
                     self.worked_after_number = call.seen_number
         except CancelReached as refusal:
             self._note_refusal(call, refusal.__context__)
-            if Phase.CLOSING <= machine.phase < Phase.ENDED and journal.policy.owns_work:
+            if Phase.CLOSING <= machine.phase < Phase.ENDED and replayer.policy.owns_work:
                 self._note_late_call(call.key)
             self._raise_cancel(driver)
         if (
@@ -128,10 +128,10 @@ class Caller:
             and self._guards.is_overtaken(call, branch_here())
         ):
             problem = f"ctx.changed has put one branch behind another, which swaps the results of the {named(call.key)}"
-            journal.note(ORDER, f"{problem}; await the guard in every branch")
+            replayer.note(ORDER, f"{problem}; await the guard in every branch")
         if driver is not None and driver.listeners.awaited:
             self._check_order(driver, call)
-        journal.raise_if_over()
+        replayer.raise_if_over()
         return needs_body
 
     def give(
@@ -147,22 +147,22 @@ class Caller:
         """Queues the call's work. Returns a handle, or the result if a plain function ``waits``.
 
         ``runs_here``: the call is a step whose tries run on the waiting thread."""
-        journal, kind = self.journal, call.key.kind
+        replayer, kind = self.replayer, call.key.kind
         read = functools.partial(result_of, call, outcome)
         if (scope := in_scope.get()) is not None:
-            scope.add_call(call, journal.context)
+            scope.add_call(call, replayer.context)
         if driver is None and waits:
-            thread = ThreadDriver(journal)
-            with journal.lock:
+            thread = ThreadDriver(replayer)
+            with replayer.lock:
                 self._machine.submit(call, body, thread.agenda if kind == STEP else None, is_loose=False)
             return thread.result_of(call, read, call if runs_here else None)
-        with journal.lock:
-            if (journal.policy.owns_work or scope is not None) and call.needs_awaiting:
+        with replayer.lock:
+            if (replayer.policy.owns_work or scope is not None) and call.needs_awaiting:
                 self._reads[call] = read
             self._machine.submit(call, body, None if driver is None else driver.agenda)
         if driver is None:
-            journal.start_early()
-            return Started(journal, call, read)
+            replayer.start_early()
+            return Started(replayer, call, read)
         return _pending(driver, call, read, is_question=waits and (call.is_marker or kind in (APPROVAL, TIMEOUT, ASK)))
 
     def wait(self, call: Call, wait: Mapping[str, Any] | None, outcome: Outcome, *, waits: bool) -> Any:
@@ -174,9 +174,9 @@ class Caller:
     def group(self, handles: Sequence[Any], outcome: Callable[[Sequence[Member], Group], Any], *, is_all: bool) -> Any:
         """Waits for all of the handles, or for the first."""
         driver = self.driver()
-        self.journal.check_call("result of another entry")
+        self.replayer.check_call("result of another entry")
         for handle in handles:
-            if not isinstance(handle, Handle) or handle.journal is not self.journal:
+            if not isinstance(handle, Handle) or handle.replayer is not self.replayer:
                 raise InvalidArgumentError(
                     f"must be handles of this task's journal, got {handle!r:.200}",
                     field="handles",
@@ -185,39 +185,39 @@ class Caller:
         members = [handle.as_member() for handle in handles]
         group = Group([member.wait for member in members], is_all=is_all)
         read = functools.partial(outcome, members, group)
-        return ThreadDriver(self.journal).result_of(group, read) if driver is None else _pending(driver, group, read)
+        return ThreadDriver(self.replayer).result_of(group, read) if driver is None else _pending(driver, group, read)
 
     def join_unawaited(self, calls: Sequence[Call]) -> Any:
         """Waits for those that the function has left to themselves, and raises the first failure."""
-        with self.journal as machine:
+        with self.replayer as machine:
             left = [call for call in calls if call in self._reads and machine.waits.is_unawaited(call)]
-        handles = [Started(self.journal, call, self._reads[call]) for call in left]
+        handles = [Started(self.replayer, call, self._reads[call]) for call in left]
         return self.group(handles, functools.partial(all_values, False), is_all=True) if handles else None
 
     def restart(self, report: Mapping[str, Any], payload: Any, *, can_close: bool, is_of_entity: bool) -> NoReturn:
         """See :meth:`Machine.restart`."""
-        journal, driver = self.journal, self.driver()
+        replayer, driver = self.replayer, self.driver()
         shield = shield_here(self._machine)
         agenda = None if driver is None else driver.agenda
         try:
-            with journal as machine:
+            with replayer as machine:
                 self._check_call("restart")
                 machine.restart(
-                    report, shield.id if shield else 0, agenda, time.monotonic(), journal.host, can_close=can_close
+                    report, shield.id if shield else 0, agenda, time.monotonic(), replayer.host, can_close=can_close
                 )
                 self._begin_restart(payload, shield, driver, is_of_entity=is_of_entity)
         except CancelReached:
             self._raise_cancel(driver)
-        self.journal.unwind(Restarted(payload))
+        self.replayer.unwind(Restarted(payload))
 
     def finish(self, failure: BaseException | None, fate_of: FateOf) -> BaseException | None:
         """Deals with the work that a plain function has left behind. ``failure``: what the function has raised.
         Returns the exception that ends it, which can be that of a step that nobody has awaited."""
         if failure is None:
             self._warn_of_missed_suspension()
-        end = FunctionEnd(self.journal, failure, fate_of, self._reads)
+        end = FunctionEnd(self.replayer, failure, fate_of, self._reads)
         try:
-            ThreadDriver(self.journal).finish(end)
+            ThreadDriver(self.replayer).finish(end)
         finally:
             self.close_drivers()
         return end.outcome()
@@ -226,8 +226,8 @@ class Caller:
         """The same for an async function."""
         machine, driver = self._machine, self.driver()
         assert driver is not None
-        end = FunctionEnd(self.journal, failure, fate_of, self._reads)
-        is_canceled = isinstance(failure, asyncio.CancelledError) and machine.ledger.canceled_number > 0
+        end = FunctionEnd(self.replayer, failure, fate_of, self._reads)
+        is_canceled = isinstance(failure, asyncio.CancelledError) and machine.journal.canceled_number > 0
         is_canceled |= machine.policy.cancel_is_final and machine.progress.has_met_cancel
         try:
             await driver.finish(end, is_canceled=is_canceled)
@@ -237,7 +237,7 @@ class Caller:
 
     def close_drivers(self) -> None:
         """The function has finished, so its event loops need no more watching."""
-        with self.journal.lock:
+        with self.replayer.lock:
             if self._watches_loops:  # a context for direct calls goes on
                 self._reads.clear()  # or each call would be left to the garbage collector
             self.main, self._watches_loops = None, False
@@ -254,27 +254,27 @@ class Caller:
     def _begin_restart(
         self, payload: Any, shield: Shield | None, driver: LoopDriver | None, *, is_of_entity: bool
     ) -> None:
-        journal, restart = self.journal, self.journal.restart
-        cleans_up = journal.policy.restart_cleans_up and self._machine.ending is None
+        replayer, restart = self.replayer, self.replayer.restart
+        cleans_up = replayer.policy.restart_cleans_up and self._machine.ending is None
         if restart is None:
             tasks = () if driver is None else (driver.branches.main, *driver.branches.callers)
-            journal.add_restart(Restart(payload, self._thread, tasks, cleans_up=cleans_up, is_of_entity=is_of_entity))
+            replayer.add_restart(Restart(payload, self._thread, tasks, cleans_up=cleans_up, is_of_entity=is_of_entity))
         if not cleans_up:
             if shield is not None:
                 shield.cut()
-            journal.raise_if_over()
+            replayer.raise_if_over()
         elif restart is not None and restart.origin == branch_here():
-            journal.note(USAGE, "the function calls ctx.restart twice; it must not catch Restarted")
+            replayer.note(USAGE, "the function calls ctx.restart twice; it must not catch Restarted")
 
     def _check_call(self, what: str) -> None:
         try:
-            self.journal.check_call(what)
+            self.replayer.check_call(what)
         except Restarted:
             self._calls_in_restart += 1
-            if not self.journal.policy.restart_cleans_up and self._calls_in_restart <= WARNINGS_MAX:
-                self.journal.warn(f"ctx.restart skips the {what}; make that call before the restart, or use @workflow")
+            if not self.replayer.policy.restart_cleans_up and self._calls_in_restart <= WARNINGS_MAX:
+                self.replayer.warn(f"ctx.restart skips the {what}; make that call before the restart, or use @workflow")
             raise
-        restart = self.journal.restart
+        restart = self.replayer.restart
         if restart is not None and restart.is_of_entity and restart.is_cleanup_here(self.main):
             self._object_to_cleanup(what)
 
@@ -284,18 +284,18 @@ class Caller:
             f"the cleanup around ctx.serve calls the {what} at a restart, although the entity lives on;"
             " make that call after ctx.serve, or in an except block that does not catch Restarted"
         )
-        if self.journal.policy.refuses_misuse:
-            self.journal.note(USAGE, message)
-            self.journal.raise_if_over()
+        if self.replayer.policy.refuses_misuse:
+            self.replayer.note(USAGE, message)
+            self.replayer.raise_if_over()
         self._calls_in_restart += 1
         if self._calls_in_restart <= WARNINGS_MAX:
-            self.journal.warn(message)
+            self.replayer.warn(message)
 
     def _warn_of_missed_suspension(self) -> None:
         """Call where a plain function goes on as usual. The future of a thread hands over any exception as a value."""
         ending = self._machine.ending
         if ending is not None and ending.kind == "suspended" and self._machine.matcher.is_threaded:
-            self.journal.warn_once(
+            self.replayer.warn_once(
                 "the function has gone on after one of its threads was suspended, and may have taken that for a"
                 " failure; call result() of each thread's future, or use ctx.start"
             )
@@ -305,33 +305,33 @@ class Caller:
         if call.is_marker or not call.is_own_work or not self._machine.matcher.is_repeated(call):
             return
         if (driver.is_idle or driver.branches.is_caller_unordered()) and driver.listeners.has_twin(call):
-            self.journal.note(
+            self.replayer.note(
                 ORDER,
                 "asyncio.as_completed or work outside steps decides the order of branches, so a replay may swap the"
                 f" results of the {named(call.key)}; give the calls distinct names or arguments",
             )
 
     def _note_refusal(self, call: Call, handled: BaseException | None) -> None:
-        if handled is not None and self.journal.policy.reports_skipped_cleanup and not self.skipped_cleanup:
+        if handled is not None and self.replayer.policy.reports_skipped_cleanup and not self.skipped_cleanup:
             problem = f"the {named(call.key)} has not run, because the task was canceled"
             self.skipped_cleanup = f"{problem}; cleanup needs ctx.undo or ctx.shield"
 
     def _note_late_call(self, key: Key) -> None:
         """Unwinds a branch that keeps swallowing the cancel of the function's end."""
-        if not self._late_calls and not self.journal.is_replaying:
+        if not self._late_calls and not self.replayer.is_replaying:
             advice = "put cleanup inside ctx.shield()"
-            self.journal.warn(f"the function has ended, so the {named(key)} does not start; {advice}")
+            self.replayer.warn(f"the function has ended, so the {named(key)} does not start; {advice}")
         self._late_calls[branch_here()] += 1
         if self._late_calls[branch_here()] >= _LATE_CALLS_MAX:
             raise Suspended from None
 
     def _raise_cancel(self, driver: LoopDriver | None) -> NoReturn:
-        self.journal.raise_if_over()
-        self.journal.log_warnings()
+        self.replayer.raise_if_over()
+        self.replayer.log_warnings()
         raise (TaskStoppedError if driver is None else asyncio.CancelledError) from None
 
 
-def spellings_of(journal: Journal, function: Any, args: Sequence[Any], kwargs: Mapping[str, Any]) -> Iterator[bytes]:
+def spellings_of(replayer: Replayer, function: Any, args: Sequence[Any], kwargs: Mapping[str, Any]) -> Iterator[bytes]:
     """The fingerprints of a call, for each number of arguments that it could pass by position. They differ, although
     the calls mean the same."""
     try:
@@ -341,12 +341,12 @@ def spellings_of(journal: Journal, function: Any, args: Sequence[Any], kwargs: M
     except (TypeError, ValueError):  # it has no signature, or the arguments do not fit
         return
     positional, keywords = list(bound.args), bound.kwargs
-    yield journal.fingerprint(positional, keywords)
+    yield replayer.fingerprint(positional, keywords)
     for parameter in reversed(list(signature.parameters.values())[: len(positional)]):
         if parameter.kind is not Parameter.POSITIONAL_OR_KEYWORD:
             return
         keywords[parameter.name] = positional.pop()
-        yield journal.fingerprint(positional, keywords)
+        yield replayer.fingerprint(positional, keywords)
 
 
 @functools.lru_cache(maxsize=1024, typed=True)

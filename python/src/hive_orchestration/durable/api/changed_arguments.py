@@ -26,7 +26,7 @@ class Argument(NamedTuple):
 
 
 class ChangedArguments:
-    """For one attempt. The caller holds the journal's lock."""
+    """For one attempt. The caller holds the replayer's lock."""
 
     def __init__(self) -> None:
         self._origins: dict[int, object] = {}  # by the argument's latest state

@@ -40,7 +40,7 @@ from ...reports.failures import sendable
 from ...values.losses import check_losses
 from ..digests import encodings, fingerprint_of
 from ..drivers.places import scope_here
-from ..drivers.replayer import Journal
+from ..drivers.replayer import Replayer
 from ..drivers.shields import Shield
 from ..drivers.steps import Body, Step, step_here
 from ..event_loop.pending import Pending
@@ -69,55 +69,55 @@ from .undo import Compensation, Undo, Undos
 _MESSAGE_MAX = 4096
 
 
-class Front:
+class ContextCalls:
     """The journal calls of one attempt. With ``waits``, a call in a plain function blocks; otherwise it gives a
     handle."""
 
     def __init__(
         self,
-        journal: Journal,
+        replayer: Replayer,
         signature: Signature | None = None,
         main: asyncio.Task[Any] | None = None,
         thread: int = 0,
     ) -> None:
         """Only a context for direct calls has no ``signature``. :class:`Caller` describes the other arguments."""
-        self.journal = journal
-        self.caller = Caller(journal, main, thread, is_direct=signature is None)
+        self.replayer = replayer
+        self.caller = Caller(replayer, main, thread, is_direct=signature is None)
         self.runtime = Runtime(self.caller)
         self.undos = Undos(self.caller, self.runtime)
         self._signature = signature
         self._direct = DirectCalls(self.caller)
-        self._options = StepOptions(journal)
+        self._options = StepOptions(replayer)
         self._changed_arguments = ChangedArguments()
         self._answered: set[Key] = set()
         self._has_served = False
 
     def is_in_step(self) -> bool:
         """Whether the body of one of this attempt's steps makes the call."""
-        return step_here(self.journal) is not None
+        return step_here(self.replayer) is not None
 
     def step_key(self) -> str:
         """See :attr:`Context.step_key`."""
-        journal, step = self.journal, step_here(self.journal)
-        if step is None and journal.policy.needs_step_for_key:
+        replayer, step = self.replayer, step_here(self.replayer)
+        if step is None and replayer.policy.needs_step_for_key:
             raise FailedPreconditionError(
                 "ctx.step_key was read outside a step, where there is no key",
                 next_step="read current_context().step_key inside the step's function, instead of passing it in",
             )
         if step is None:
             return ""
-        prefix = journal.key_prefix or f"{journal.context.task_id or 'local'}/{journal.machine.ledger.generation}"
+        prefix = replayer.key_prefix or f"{replayer.context.task_id or 'local'}/{replayer.machine.journal.generation}"
         return f"{prefix}/{step.key.name}#{step.key.ordinal}"
 
     def stop_flag(self) -> Context | None:
         """Inside a step, the context that shows whether this try is to stop."""
-        step = step_here(self.journal)
+        step = step_here(self.replayer)
         return None if step is None else step.stop_flag()
 
     def show_cancel(self) -> None:
         """Passes :meth:`Context.cancel` on to the running steps."""
-        with self.journal.lock:
-            for step in self.journal.running.values():
+        with self.replayer.lock:
+            for step in self.replayer.running.values():
                 if isinstance(step, Step):
                     step.show_cancel()
 
@@ -135,31 +135,31 @@ class Front:
         options = self._options.take(name, function, kwargs)
         hint, raises, tries_max = options.result_type, options.raises, options.retry.get("max_attempts", 0)
         codec = values.codec_of(function) if hint is None else values.codec_for(hint)
-        journal, driver = self.journal, self.caller.driver()
+        replayer, driver = self.replayer, self.caller.driver()
         outcome: Outcome = values.plain_outcome if codec is None else functools.partial(values.step_outcome, codec)
-        if codec is not None and journal.machine.matcher.unasked and journal.policy.checks_renames:
-            outcome = functools.partial(checked_outcome, journal, codec)
-        outcome = stable(journal, codec, outcome)
+        if codec is not None and replayer.machine.matcher.unasked and replayer.policy.checks_renames:
+            outcome = functools.partial(checked_outcome, replayer, codec)
+        outcome = stable(replayer, codec, outcome)
         if raises:
             outcome = functools.partial(typed_outcome, raises, outcome)
         arguments, records_digest, mutable = self._identify(STEP, name, args, kwargs)
         call = Call(STEP, name, arguments, records_digest=records_digest, mismatch=mismatch, tries_max=tries_max)
-        if not self.caller.begin(driver, call, spellings_of(journal, function, args, kwargs)):
+        if not self.caller.begin(driver, call, spellings_of(replayer, function, args, kwargs)):
             return self.caller.give(driver, call, None, outcome, waits=waits)
         is_exposed = driver is not None or not waits
         turns = None if driver is None else driver.turns
         body = Body(
-            journal, call, function, args, kwargs, codec, options, is_exposed, mutable, self._changed_arguments, turns
+            replayer, call, function, args, kwargs, codec, options, is_exposed, mutable, self._changed_arguments, turns
         )
-        journal.add_step(call, body.new_try)
+        replayer.add_step(call, body.new_try)
         return self.caller.give(driver, call, RUN, outcome, waits=waits, runs_here=not options.timeout_seconds)
 
     def undo(self, name: str, function: Callable[..., Any], args: Sequence[Any], kwargs: dict[str, Any]) -> Undo:
         """See :meth:`Context.undo`."""
-        self.journal.require_level("ctx.undo()", "1.3.0")
+        self.replayer.require_level("ctx.undo()", "1.3.0")
         self.caller.driver()  # it must see the tasks that the block starts
         check_name(name)
-        context, keywords = self.journal.context, dict(kwargs)
+        context, keywords = self.replayer.context, dict(kwargs)
         if getattr(function, "__self__", None) is context and function.__name__ in ("send", "ask", "call"):
             call = functools.partial(function, *args, **kwargs)
         else:
@@ -179,9 +179,9 @@ class Front:
 
     def send(self, target: Any, name: str, value: Any = None, *, delay: Duration | None = None, waits: bool) -> Any:
         """See :meth:`Context.send`."""
-        self.journal.require_level("ctx.send()", "1.3.0")
+        self.replayer.require_level("ctx.send()", "1.3.0")
         timing = {} if delay is None else {"delay_ms": _milliseconds(delay, "delay")}
-        if timing.get("delay_ms") and self.journal.policy.is_local:
+        if timing.get("delay_ms") and self.replayer.policy.is_local:
             problem = f"the signal {name!r} has a delay, which needs a node"
             raise FailedPreconditionError(problem, next_step="test this with the fixture hive_server")
         return self._deliver(STEP, Receiver(target), name, value, timing=timing, outcome=sent_outcome, waits=waits)
@@ -197,16 +197,16 @@ class Front:
         waits: bool,
     ) -> Any:
         """See :meth:`Context.ask`."""
-        self.journal.require_level("ctx.ask()", "1.3.0")
+        self.replayer.require_level("ctx.ask()", "1.3.0")
         timing = {} if timeout is None else {"timeout_ms": max(_milliseconds(timeout, "timeout"), 1)}
         codec = values.codec_for(result_type, is_strict=True)
-        outcome = stable(self.journal, codec, functools.partial(reply_outcome, codec))
+        outcome = stable(self.replayer, codec, functools.partial(reply_outcome, codec))
         return self._deliver(ASK, Receiver(target), name, value, timing=timing, outcome=outcome, waits=waits)
 
     def sleep(self, name: str, duration: Duration | datetime, *, waits: bool) -> Any:
         """See :meth:`Context.sleep`."""
         if isinstance(duration, datetime):
-            if self.journal.policy.refuses_misuse and duration.utcoffset() is None:
+            if self.replayer.policy.refuses_misuse and duration.utcoffset() is None:
                 advice = "pass a datetime with tzinfo, such as one from ctx.now()"
                 raise InvalidArgumentError("has no time zone", field="duration", next_step=advice)
             body: dict[str, Any] = {"until_at": _time_text(duration, "duration")}
@@ -235,7 +235,7 @@ class Front:
         waits: bool,
     ) -> Any:
         """See :meth:`Context.signal`."""
-        call, policy = Call(TIMEOUT, name, is_endless=timeout is None), self.journal.policy
+        call, policy = Call(TIMEOUT, name, is_endless=timeout is None), self.replayer.policy
         outcome = self._reader(result_type, None if default is NO_DEFAULT else default)
         if default is NO_DEFAULT and policy.signal_timeout_raises:
             outcome = functools.partial(values.required_signal, outcome, is_bug=policy.signal_timeout_is_bug)
@@ -243,16 +243,16 @@ class Front:
 
     def request(self, name: str, *, timeout: Duration | None = None, result_type: Any = None, waits: bool) -> Any:
         """See :meth:`Context.request`."""
-        self.journal.require_level("ctx.request()")
+        self.replayer.require_level("ctx.request()")
         call = Call(TIMEOUT, name, is_endless=timeout is None)
         outcome = functools.partial(self._receive, call, self._reader(result_type, None))
         return self.caller.wait(call, _timeout_of(timeout), outcome, waits=waits)
 
     def answer(self, request: Key, expects_reply: bool, value: Any, rejection: str | None) -> Any:
         """Replies with ``value``, unless there is a ``rejection``."""
-        caller, journal = self.caller, self.journal
-        journal.refuse_in_fork()
-        journal.check_call("answer of a request")
+        caller, replayer = self.caller, self.replayer
+        replayer.refuse_in_fork()
+        replayer.check_call("answer of a request")
         body: dict[str, Any] = {"request": request.json()}
         if rejection is not None:
             body.update(is_rejected=True, message=sendable(rejection[:_MESSAGE_MAX]))
@@ -261,40 +261,40 @@ class Front:
             self._check_losses(value, f"the reply to {request.name}")
         text = values.reply_json(value) if expects_reply and value is not None else b""
         if request in self._answered:
-            journal.note(USAGE, f"the function answers {described(request)} twice; call reply or reject only once")
-            journal.raise_if_over()
+            replayer.note(USAGE, f"the function answers {described(request)} twice; call reply or reject only once")
+            replayer.raise_if_over()
         if not expects_reply:
             self._answered.add(request)
             return _nothing()
         arguments = caller.own_fingerprint(request.name, request.ordinal, rejection is not None)
         call, driver = Call(STEP, reply_name(request), arguments, mismatch=values.OTHER_ANSWER), caller.driver()
         if caller.begin(driver, call) and text:
-            renew_for_journal(journal.context, text)
+            renew_for_journal(replayer.context, text)
             body["value"] = json.loads(text)
         self._answered.add(request)
         return caller.give(driver, call, {"reply": body}, values.plain_outcome, waits=True)
 
     def publish(self, name: str, value: Any) -> None:
         """See :meth:`Context.publish`."""
-        journal = self.journal
-        journal.require_level("ctx.publish()")
-        if step_here(self.journal) is not None:
+        replayer = self.replayer
+        replayer.require_level("ctx.publish()")
+        if step_here(self.replayer) is not None:
             raise FailedPreconditionError(
                 "ctx.publish was called inside a step, where a replay would not repeat it",
                 next_step="publish the step's result after it has returned, or use ctx.emit",
             )
         check_name(name)
-        if name == "state" and journal.policy.refuses_misuse and type(value) is not values.Encoded:
+        if name == "state" and replayer.policy.refuses_misuse and type(value) is not values.Encoded:
             problem = '"state" is reserved for ctx.serve, because it marks a run as an entity'
             raise InvalidArgumentError(problem, field="name", next_step='publish under another name, such as "status"')
         text = values.json_of(value)
-        with journal as machine:
+        with replayer as machine:
             machine.publish(name, text)
 
     def emit(self, value: Any) -> None:
         """See :meth:`Context.emit`."""
-        self.journal.require_level("ctx.emit()")
-        if (step := step_here(self.journal)) is None:
+        self.replayer.require_level("ctx.emit()")
+        if (step := step_here(self.replayer)) is None:
             raise FailedPreconditionError(
                 "ctx.emit was called outside a step, where each replay would repeat it",
                 next_step="call it in a step's function; a thread of that step needs contextvars.copy_context().run",
@@ -303,18 +303,18 @@ class Front:
 
     def should_restart(self) -> bool:
         """See :attr:`Context.should_restart`."""
-        self.journal.refuse_in_fork()
-        with self.journal as machine:
+        self.replayer.refuse_in_fork()
+        with self.replayer as machine:
             return machine.progress.should_restart()
 
     def call(self, target: Any, args: Sequence[Any], kwargs: dict[str, Any], *, waits: bool) -> Any:
         """See :meth:`Context.call`."""
-        journal, driver = self.journal, self.caller.driver()
+        replayer, driver = self.replayer, self.caller.driver()
         # A cluster that counts the attempts left has no member of release 1.1.0, which would refuse a module.
-        has_modules = bool(journal.context._assignment.get("attempts_left"))
-        kwargs, expects_result = checked_options(target, kwargs) if journal.policy.refuses_misuse else (kwargs, False)
+        has_modules = bool(replayer.context._assignment.get("attempts_left"))
+        kwargs, expects_result = checked_options(target, kwargs) if replayer.policy.refuses_misuse else (kwargs, False)
         child = child_of(target, args, kwargs, has_modules=has_modules)
-        outcome = stable(journal, child.codec, functools.partial(values.call_outcome, child.codec))
+        outcome = stable(replayer, child.codec, functools.partial(values.call_outcome, child.codec))
         if isinstance(target, str):
             self._check_losses(child.arguments, f"the child {target}", "payload")
         if expects_result and target is None:
@@ -322,27 +322,29 @@ class Front:
         arguments, records_digest, _ = self._identify(CALL, child.name, *child.arguments)
         call = Call(CALL, child.name, arguments, is_detached=child.is_detached, records_digest=records_digest)
         body = None
-        if self.caller.begin(driver, call, spellings_of(journal, target, *child.arguments)):
+        if self.caller.begin(driver, call, spellings_of(replayer, target, *child.arguments)):
             try:
-                request = child.call() if journal.policy.has_undo else without_app_fields(child.call())  # an older node
-                body = {"call": _snapshot(request, journal)}
+                request = (
+                    child.call() if replayer.policy.has_undo else without_app_fields(child.call())
+                )  # an older node
+                body = {"call": _snapshot(request, replayer)}
             except Exception:
-                with journal as machine:  # a recorded call needs no encoding, and its files may be long gone
+                with replayer as machine:  # a recorded call needs no encoding, and its files may be long gone
                     machine.match_deferred()
-                    if not machine.ledger.is_recorded(call.key):
+                    if not machine.journal.is_recorded(call.key):
                         raise
-            journal.add_child(call, target)
+            replayer.add_child(call, target)
         return self.caller.give(driver, call, body, outcome, waits=waits)
 
     def send_to_child(self, child: Call, signal: str | None, value: Any) -> Any:
         """``signal()`` of a child's handle, or ``id()`` if ``signal`` is None."""
-        journal, driver = self.journal, self.caller.driver()
-        journal.require_level("id() and signal() of a child's handle")
+        replayer, driver = self.replayer, self.caller.driver()
+        replayer.require_level("id() and signal() of a child's handle")
         body: dict[str, Any] = {}
         if signal is not None:
             check_name(signal)
             self._check_losses(value, f"the message {signal}")
-            body = _snapshot({"signal": signal, "value": value}, journal)
+            body = _snapshot({"signal": signal, "value": value}, replayer)
         name = derived_name(child.key.name, ".id" if signal is None else f".signal:{signal}")
         outcome = functools.partial(values.send_outcome, signal is None)
         call = Call(STEP, name, self.caller.fingerprint((child.digest, signal, value), {}), child=child)
@@ -363,17 +365,17 @@ class Front:
 
     def changed(self, name: str) -> Any:
         """See :meth:`Context.changed`."""
-        driver, scope = self.caller.driver(), scope_here(self.journal.context)
+        driver, scope = self.caller.driver(), scope_here(self.replayer.context)
         call = Call(STEP, name, is_marker=True, message=scope and scope.message)
         self.caller.begin(driver, call)
         return self.caller.give(driver, call, MARK, values.plain_outcome, waits=True)
 
     def shield(self) -> Shield:
         """See :meth:`Context.shield`."""
-        self.journal.require_level("ctx.shield()")
+        self.replayer.require_level("ctx.shield()")
         driver = self.caller.driver()
-        with self.journal as machine:
-            return Shield(machine, None if driver is None else driver.branches.held_cancels, self.journal.note)
+        with self.replayer as machine:
+            return Shield(machine, None if driver is None else driver.branches.held_cancels, self.replayer.note)
 
     def all(self, handles: Sequence[Any], *, return_exceptions: bool) -> Any:
         """See :meth:`Context.all`."""
@@ -389,7 +391,7 @@ class Front:
         driver = self.caller.driver()
         if driver is not None and not all(isinstance(handle, Pending) for handle in handles):
             futures = list(map(groups.future_of, handles))
-            race = groups.Race(futures, cancels_members=self.journal.policy.owns_work)
+            race = groups.Race(futures, cancels_members=self.replayer.policy.owns_work)
             cancel_losing_batches(race, handles, futures)
             return race
         return self.caller.group(handles, winner_of, is_all=False)
@@ -403,14 +405,14 @@ class Front:
 
     def batch(self, name: str, **options: Any) -> Any:
         """See :meth:`Context.batch`."""
-        self.journal.require_level("ctx.batch()")
-        self.journal.refuse_in_fork()
+        self.replayer.require_level("ctx.batch()")
+        self.replayer.refuse_in_fork()
         return batch(self.runtime, name, **options)
 
     def serve(self, state: Any, handlers: Mapping[str, Callable[..., Any]], **options: Any) -> Any:
         """See :meth:`Context.serve`."""
-        self.journal.require_level("ctx.serve()")
-        self.journal.refuse_in_fork()
+        self.replayer.require_level("ctx.serve()")
+        self.replayer.refuse_in_fork()
         self.undos.refuse_serving()
         is_first, self._has_served = not self._has_served, True
         declared = self._signature or (self._direct.signature if self._direct.count == 1 else None)
@@ -426,16 +428,16 @@ class Front:
 
     def cause_of_stall(self) -> str:
         """Why an async function may be stuck, or an empty text. For any thread."""
-        with self.journal.lock:
+        with self.replayer.lock:
             causes = [driver.branches.cause_of_stall() for driver in self.caller.drivers.values()]
-        if causes and self.journal.machine.progress.has_met_cancel:
+        if causes and self.replayer.machine.progress.has_met_cancel:
             causes.append("the task was canceled, and the function may wait for a branch that the cancel has ended")
-        if self.journal.machine.ledger.is_cancel_pending:
+        if self.replayer.machine.journal.is_cancel_pending:
             causes.append("the task's cancel reaches it only at a journal call, so wait with ctx.signal or in a step")
         return next(filter(None, causes), "")
 
     def _check_losses(self, value: Any, subject: str, field: str = "value") -> None:
-        check_losses(value, subject, field, is_error=self.journal.policy.refuses_misuse)
+        check_losses(value, subject, field, is_error=self.replayer.policy.refuses_misuse)
 
     def _record_value(self, method: str, name: str, fields: Mapping[str, Any], outcome: Outcome) -> Any:
         """A step without an effect needs no body, and only one record."""
@@ -458,33 +460,33 @@ class Front:
         outcome: Outcome,
         waits: bool,
     ) -> Any:
-        journal, driver = self.journal, self.caller.driver()
+        replayer, driver = self.replayer, self.caller.driver()
         check_name(name)
         self._check_losses(value, f"the message {name}")
-        is_own = receiver.address.get("task_id") == journal.context.task_id  # a rerun has another id
+        is_own = receiver.address.get("task_id") == replayer.context.task_id  # a rerun has another id
         arguments = self.caller.fingerprint((None if is_own else receiver.address, value), {})
         call = Call(kind, name if kind == ASK else derived_name("send:", name), arguments)
         body = None
         if self.caller.begin(driver, call):
-            body = {"deliver": _snapshot({**receiver.record(name, value), **timing}, journal)}
-            journal.add_child(call, receiver.deliver_locally)
+            body = {"deliver": _snapshot({**receiver.record(name, value), **timing}, replayer)}
+            replayer.add_child(call, receiver.deliver_locally)
         return self.caller.give(driver, call, body, outcome, waits=waits)
 
     def _reader(self, result_type: Any, default: Any) -> Outcome:
         def note_misfit(signal: Key) -> None:
-            with self.journal as machine:
+            with self.replayer as machine:
                 machine.signals.note_misfit(signal)
 
-        journal = self.journal
-        outcome = values.signal_reader(result_type, default, note_misfit, is_strict=journal.policy.checks_signals)
+        replayer = self.replayer
+        outcome = values.signal_reader(result_type, default, note_misfit, is_strict=replayer.policy.checks_signals)
         codec = None if result_type is values.UNCHECKED else values.codec_for(result_type, is_strict=True)
-        return stable(journal, codec, outcome)
+        return stable(replayer, codec, outcome)
 
     def _receive(self, call: Call, decode: Outcome, entry: Entry) -> Request | None:
         if entry.key.kind != SIGNAL:
             return None
         request = Request(self.answer, entry, decode(entry))
-        with self.journal as machine:
+        with self.replayer as machine:
             machine.took_request(call)
         return request
 
@@ -499,21 +501,21 @@ class Front:
                 payload = signature.payload_of((payload,), {})
             elif isinstance(payload, Mapping):
                 payload = signature.payload_of((), payload)
-            if self.journal.policy.refuses_misuse:
-                _check_restart(signature, self.journal.context.payload, payload)
+            if self.replayer.policy.refuses_misuse:
+                _check_restart(signature, self.replayer.context.payload, payload)
         body: dict[str, Any] = {"content_type": "application/json"}
         _put_payload(body, payload)
-        return _snapshot(body, self.journal)
+        return _snapshot(body, self.replayer)
 
     def _identify(
         self, kind: str, name: str, args: Sequence[Any], kwargs: Mapping[str, Any]
     ) -> tuple[bytes, bool, Sequence[Argument]]:
         """The fingerprint of the user's arguments, whether to record it, and those to watch for changes by a step."""
-        if not self.journal.policy.follows_changed_arguments or not (args or kwargs):
+        if not self.replayer.policy.follows_changed_arguments or not (args or kwargs):
             return self.caller.fingerprint(args, kwargs), True, ()
         texts = encodings(args, kwargs)
         arguments = fingerprint_of(texts, kwargs)
-        with self.journal.lock:
+        with self.replayer.lock:
             return arguments, *self._changed_arguments.note_call((kind, str(name)), arguments, args, kwargs, texts)
 
 
@@ -549,13 +551,13 @@ def _nothing() -> Any:
     return done
 
 
-def _snapshot(body: Mapping[str, Any], journal: Journal | None = None) -> dict[str, Any]:
+def _snapshot(body: Mapping[str, Any], replayer: Replayer | None = None) -> dict[str, Any]:
     """A copy that the function cannot change before it is sent. Raises InvalidArgumentError unless it is JSON.
 
     With a ``journal``, the files that it names are renewed.
     """
     text = encode(body)
-    if journal is not None:
-        renew_for_journal(journal.context, text)
+    if replayer is not None:
+        renew_for_journal(replayer.context, text)
     copy: dict[str, Any] = json.loads(text)
     return copy

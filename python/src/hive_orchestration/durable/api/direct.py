@@ -27,7 +27,7 @@ class DirectCalls:
         self._enter(workflow)
         result = failure = None
         try:
-            with FunctionCode(self._caller.journal.context, workflow.durable):
+            with FunctionCode(self._caller.replayer.context, workflow.durable):
                 result = function()
         except BaseException as raised:
             failure = raised
@@ -43,7 +43,7 @@ class DirectCalls:
         self._enter(workflow)
         result = failure = None
         try:
-            with FunctionCode(self._caller.journal.context, workflow.durable):
+            with FunctionCode(self._caller.replayer.context, workflow.durable):
                 result = await function()
         except BaseException as raised:
             failure = raised
@@ -57,19 +57,19 @@ class DirectCalls:
     def _enter(self, workflow: Any) -> None:
         if not self.count:
             rules = Rules.local(workflow, f"local-{uuid.uuid4().hex}/0")
-            self._caller.journal.reopen(rules)
+            self._caller.replayer.reopen(rules)
             self.signature = workflow.signature
         self.count += 1
 
     def _outcome(self, result: Any, failure: BaseException | None) -> Any:
-        self._caller.journal.raise_if_over()
+        self._caller.replayer.raise_if_over()
         return _give(result, failure)
 
     def _leave(self) -> None:
         self.count -= 1
         if not self.count:
             self._caller.close_drivers()
-            self._caller.journal.reopen(Rules())
+            self._caller.replayer.reopen(Rules())
 
 
 def _final(_: BaseException) -> Fate:

@@ -7,7 +7,7 @@ from typing import Any, Callable, NamedTuple
 
 from ...errors import InvalidArgumentError
 from ...messages.entries import APPROVAL, CALL, CANCELED
-from ..drivers.replayer import Journal
+from ..drivers.replayer import Replayer
 from ..drivers.shields import shields_here
 from ..machine.calls import Call, CancelReached, Group, Wait
 from ..machine.findings import CONDITION
@@ -30,7 +30,7 @@ class Handle:
 
     __slots__ = ()  # a __dict__ of this class would clash with that of asyncio.Future
 
-    journal: Journal
+    replayer: Replayer
     wait: Wait
     read: Read
     _has_raced_approval = False
@@ -38,8 +38,8 @@ class Handle:
     def __bool__(self) -> bool:
         if self._has_raced_approval:
             problem = "the winner of ctx.first is used as a condition, so it is true even without an approval"
-            self.journal.note(CONDITION, f"{problem}; test its result()")
-            self.journal.raise_if_over()
+            self.replayer.note(CONDITION, f"{problem}; test its result()")
+            self.replayer.raise_if_over()
         return True
 
     def id(self) -> Any:
@@ -60,14 +60,14 @@ class Handle:
 
     def withdraw(self) -> None:
         """Cancels the calls, except those whose shield the caller is outside of."""
-        with self.journal as machine:
+        with self.replayer as machine:
             machine.cancel(self.wait, shields_here(machine))
 
     def _send(self, method: str, signal: str | None, value: Any) -> Any:
         if not isinstance(self.wait, Call) or self.wait.key.kind != CALL:
             raise InvalidArgumentError(f"must be the handle of a child to have {method}()", field="handle")
-        front: Any = self.journal.context._front()
-        return front.send_to_child(self.wait, signal, value)
+        calls: Any = self.replayer.context._calls()
+        return calls.send_to_child(self.wait, signal, value)
 
 
 def all_values(return_exceptions: bool, members: Sequence[Member], _: Group) -> list[Any]:
@@ -92,7 +92,7 @@ def winner_of(members: Sequence[Member], race: Group) -> Handle:
     if isinstance(winner, Call) and winner.entry is not None and winner.entry.outcome == CANCELED:
         raise CancelReached
     handle = next(member.handle for member in members if member.wait is winner)
-    if handle.journal.policy.refuses_misuse and any(call.key.kind == APPROVAL for call in race.calls()):
+    if handle.replayer.policy.refuses_misuse and any(call.key.kind == APPROVAL for call in race.calls()):
         handle._has_raced_approval = True  # type: ignore[misc]  # every subclass has a __dict__
     handle.resolve()
     return handle

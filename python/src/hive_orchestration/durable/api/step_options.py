@@ -14,7 +14,7 @@ from ...messages.exchange import milliseconds
 from ...messages.specs import _retry
 from ...values.hints import signature_of
 from ..drivers.places import Scope, scope_here
-from ..drivers.replayer import Journal
+from ..drivers.replayer import Replayer
 from ..results.typed_errors import Classes, classes_of
 
 _RETRY_OPTIONS = ("max_attempts", "backoff", "backoff_multiplier", "backoff_max", "backoff_jitter")
@@ -40,8 +40,8 @@ class Options(NamedTuple):
 class StepOptions:
     """For one attempt."""
 
-    def __init__(self, journal: Journal) -> None:
-        self._journal = journal
+    def __init__(self, replayer: Replayer) -> None:
+        self._replayer = replayer
         self._passed_on: set[str] = set()
         self._usual: Options | None = None  # of a step without keywords, outside all scopes
 
@@ -54,8 +54,8 @@ class StepOptions:
                 field="function",
                 next_step="pass the function and its arguments, as in ctx.step(name, function, argument)",
             )
-        scope = scope_here(self._journal.context)
-        if kwargs or scope is not None or not self._journal.policy.has_node:  # direct calls bring their own rules
+        scope = scope_here(self._replayer.context)
+        if kwargs or scope is not None or not self._replayer.policy.has_node:  # direct calls bring their own rules
             return self._take_all(name, function, kwargs, scope)
         if self._usual is None:
             self._usual = self._take_all(name, function, kwargs, None)
@@ -64,7 +64,7 @@ class StepOptions:
     def _take_all(
         self, name: str, function: Callable[..., Any], kwargs: dict[str, Any], scope: Scope | None
     ) -> Options:
-        policy = self._journal.policy
+        policy = self._replayer.policy
         persists = scope is not None and scope.persists and policy.has_undo
         retry = self._take_retry(name, function, kwargs) if kwargs else {}
         if policy.step_attempts:
@@ -76,24 +76,24 @@ class StepOptions:
         )
 
     def _take_retry(self, name: str, function: Callable[..., Any], kwargs: dict[str, Any]) -> dict[str, int]:
-        journal = self._journal
+        replayer = self._replayer
         given = {option: kwargs.pop(option) for option in _RETRY_OPTIONS if option in kwargs}
-        if journal.policy.refuses_misuse:
+        if replayer.policy.refuses_misuse:
             check_options(given)
-        for option in () if journal.is_replaying else given:
+        for option in () if replayer.is_replaying else given:
             if _declares(function, option) and option not in getattr(function, "keywords", ()):
                 problem = f"{option} is an option of the step {name!r}, so its function does not get it"
-                journal.warn_once(f"{problem}; to pass it, use functools.partial")
+                replayer.warn_once(f"{problem}; to pass it, use functools.partial")
         return _retry(*(given.get(option, 0) for option in _RETRY_OPTIONS))
 
     def _inherited_retry(self, *, persists: bool) -> dict[str, int]:
         """The function's declared policy. The task's sender or queue can lower its attempts."""
-        journal = self._journal
-        retry = dict(journal.declared_retry)
-        sent = journal.context._assignment["spec"].get("retry", {})
+        replayer = self._replayer
+        retry = dict(replayer.declared_retry)
+        sent = replayer.context._assignment["spec"].get("retry", {})
         chosen = retry.pop("max_attempts", 0), 0 if sent.get("has_default_attempts") else sent.get("max_attempts")
-        if not (persists and journal.policy.has_node):  # local tries have no pause, and must end
-            retry["max_attempts"] = min(filter(None, chosen), default=journal.policy.step_attempts)
+        if not (persists and replayer.policy.has_node):  # local tries have no pause, and must end
+            retry["max_attempts"] = min(filter(None, chosen), default=replayer.policy.step_attempts)
         return retry
 
     def _take_timeout(self, name: str, function: Callable[..., Any], kwargs: dict[str, Any]) -> float:
@@ -108,20 +108,20 @@ class StepOptions:
         """The classes of ``raises``."""
         if (raises := self._take("raises", name, function, kwargs)) is None:
             return ()
-        self._journal.require_level("raises=")
+        self._replayer.require_level("raises=")
         return classes_of(raises)
 
     def _take(self, option: str, name: str, function: Callable[..., Any], kwargs: dict[str, Any]) -> Any:
-        journal = self._journal
+        replayer = self._replayer
         if _declares(function, option):
             return None
-        if journal.policy.reserves_step_options or not _may_take_any(function):
+        if replayer.policy.reserves_step_options or not _may_take_any(function):
             return kwargs.pop(option)
-        if option not in self._passed_on and not journal.is_replaying:
+        if option not in self._passed_on and not replayer.is_replaying:
             self._passed_on.add(option)
             effect, purpose = _PASSED_ON[option]
             problem = f"{option} {effect} the step {name!r}, because it goes to the function"
-            journal.warn(f"{problem}; {purpose}, use @workflow or an undecorated function without **kwargs")
+            replayer.warn(f"{problem}; {purpose}, use @workflow or an undecorated function without **kwargs")
         return None
 
 

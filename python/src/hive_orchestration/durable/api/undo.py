@@ -65,7 +65,7 @@ class Undos:
     """The undo blocks of one attempt."""
 
     def __init__(self, caller: Caller, runtime: Runtime) -> None:
-        self.journal = caller.journal
+        self.replayer = caller.replayer
         self.has_begun = False
         """An undo has begun, so a retry would build on effects that are gone."""
         self._runtime = runtime
@@ -76,7 +76,7 @@ class Undos:
         """Ends the attempt if any branch is inside a block."""
         for undo, _ in list(self._open.values()):
             problem = f"ctx.restart was called inside ctx.undo({undo.name!r}), which could then never run"
-            self.journal.note(USAGE, f"{problem}; restart after the block")
+            self.replayer.note(USAGE, f"{problem}; restart after the block")
 
     def refuse_serving(self) -> None:
         """Ends the attempt if the calling code is inside a block."""
@@ -85,18 +85,18 @@ class Undos:
             if block := self._open.get(scope):
                 problem = f"ctx.serve is inside ctx.undo({block[0].name!r}), which cannot outlast the entity's restarts"
                 self._runtime.expect_requests()
-                self.journal.note(USAGE, f"{problem}; end the block before ctx.serve, or move it into a handler")
+                self.replayer.note(USAGE, f"{problem}; end the block before ctx.serve, or move it into a handler")
 
     def enter(self, undo: Compensation) -> Scope:
         """The calling code enters a block."""
         name = undo.name
-        if not self.journal.policy.owns_work and self._runtime.main_task not in (None, branch_here()):
-            self.journal.note(
+        if not self.replayer.policy.owns_work and self._runtime.main_task not in (None, branch_here()):
+            self.replayer.note(
                 USAGE, f"ctx.undo({name!r}) in a branch needs a workflow, whose end waits for its branches"
             )
-        self.journal.check_call(f"undo {name!r}")
-        scope = Scope(self.journal.context, is_undoable=True)
-        with self.journal as machine:
+        self.replayer.check_call(f"undo {name!r}")
+        scope = Scope(self.replayer.context, is_undoable=True)
+        with self.replayer as machine:
             latest = itertools.islice(reversed(self._open.values()), _COMPARED_MAX)
             if any(earlier.has_become(undo) for earlier, _ in latest):
                 problem = (
@@ -121,23 +121,23 @@ class Undos:
                 yield from self._undo_if_due(scope, late)
                 raise
         finally:
-            with self.journal.lock:
+            with self.replayer.lock:
                 del self._open[scope]
 
     def _undo_if_due(self, scope: Scope, failure: BaseException) -> Script:
-        journal, runtime = self.journal, self._runtime
+        replayer, runtime = self.replayer, self._runtime
         undo, after_number = self._open[scope]
         if not self._is_due(undo.name, scope, failure):
             return
         self.has_begun = True
-        with journal.context._front().shield():
+        with replayer.context._calls().shield():
             yield from runtime.stop(scope)
             if unfinished := [call for call in scope.calls if call.is_own_work and not call.number]:
                 yield runtime.all(unfinished)
             if undo.has_other_arguments():
                 problem = f"the block has changed the arguments of the undo {undo.name!r}, which gets their new values"
-                journal.note(MUTATED, f"{problem}; pass a copy, or enter one block for each item")
-            in_scope.set(Scope(journal.context, persists=journal.policy.undo_persists, undo_after=after_number))
+                replayer.note(MUTATED, f"{problem}; pass a copy, or enter one block for each item")
+            in_scope.set(Scope(replayer.context, persists=replayer.policy.undo_persists, undo_after=after_number))
             try:
                 call = undo.call()
             finally:
@@ -147,18 +147,18 @@ class Undos:
     def _raise_swallowed_cancel(self, scope: Scope) -> None:
         """A block that has caught a cancel from outside was cut short, and must not count as done."""
         is_cut = any(call.entry and call.entry.outcome == WITHDRAWN for call in scope.canceled_from_outside)
-        if self.journal.policy.cancel_is_final and self.journal.machine.progress.has_met_cancel:
+        if self.replayer.policy.cancel_is_final and self.replayer.machine.progress.has_met_cancel:
             is_cut |= any(call.entry and call.entry.outcome == CANCELED for call in scope.calls)
         if is_cut:
             raise TaskStoppedError if running_loop() is None else asyncio.CancelledError
 
     def _is_due(self, name: str, scope: Scope, failure: BaseException) -> bool:
-        journal = self.journal
-        if journal.machine.phase > Phase.CLOSING or isinstance(failure, Suspended):
+        replayer = self.replayer
+        if replayer.machine.phase > Phase.CLOSING or isinstance(failure, Suspended):
             return False
-        if not is_bug(failure, journal.foreseen) or any(one.expects(failure) for one in scope.outwards()):
+        if not is_bug(failure, replayer.foreseen) or any(one.expects(failure) for one in scope.outwards()):
             return True
-        journal.warn_once(
+        replayer.warn_once(
             f"the undo {name!r} does not run, even after a cancel, because {text_of(failure)!r:.200} counts as a bug;"
             " fix the code, or raise TaskError for an expected failure"
         )
@@ -191,7 +191,7 @@ class Undo:
             await run_script(self._leave(failure))
 
     def __del__(self) -> None:
-        if self._scope is None and self._undos.journal.machine.phase is Phase.RUNNING:
+        if self._scope is None and self._undos.replayer.machine.phase is Phase.RUNNING:
             self._refuse("has no block; write it as a with or async with statement around the steps to undo")
 
     def _enter(self) -> None:
@@ -201,11 +201,11 @@ class Undo:
 
     def _needs_leaving(self) -> bool:
         """After the attempt, the garbage collector may close the function in any thread and context."""
-        return not self._undos.journal.is_stopped
+        return not self._undos.replayer.is_stopped
 
     def _leave(self, failure: BaseException | None) -> Script:
         assert self._scope is not None
         return self._undos.leave(self._scope, failure)
 
     def _refuse(self, problem: str) -> None:
-        self._undos.journal.note(USAGE, f"ctx.undo({self._compensation.name!r}) {problem}")
+        self._undos.replayer.note(USAGE, f"ctx.undo({self._compensation.name!r}) {problem}")

@@ -8,7 +8,7 @@ from typing import Any
 from ...authoring.durable_options import DurableOptions
 from ...context import Context
 from ...context.creates import create_check
-from ..drivers.replayer import Journal
+from ..drivers.replayer import Replayer
 from ..machine.findings import UNWOUND, USAGE, Finding
 from ..rules import local_policy
 
@@ -36,24 +36,24 @@ class FunctionCode:
         is_bug = bool(repeat) and local_policy(self._options).needs_step_for_creates
         if not is_bug and self._context._durable is None:
             return
-        front: Any = self._context._front()
-        if front.is_in_step():
+        calls: Any = self._context._calls()
+        if calls.is_in_step():
             return
-        journal, mistake = front.journal, f"{act} outside a step, so each replay would {repeat}"
+        replayer, mistake = calls.replayer, f"{act} outside a step, so each replay would {repeat}"
         if is_bug:
-            journal.note(USAGE, f"the workflow {mistake}")
-        if _has_passed_unwinding(journal) and not is_bug and not self._context._is_forked():
-            journal.warn_once(f"the function {act} after its suspension or restart, {_UNWINDING_ADVICE}")
-        if is_bug or UNWOUND in journal.policy.bugs:
-            journal.raise_if_over()
+            replayer.note(USAGE, f"the workflow {mistake}")
+        if _has_passed_unwinding(replayer) and not is_bug and not self._context._is_forked():
+            replayer.warn_once(f"the function {act} after its suspension or restart, {_UNWINDING_ADVICE}")
+        if is_bug or UNWOUND in replayer.policy.bugs:
+            replayer.raise_if_over()
         if repeat:
-            with journal as machine:
+            with replayer as machine:
                 machine.found(Finding(f"the function {mistake}", is_bug=False, kind=USAGE))
-            journal.log_warnings()
+            replayer.log_warnings()
 
 
-def _has_passed_unwinding(journal: Journal) -> bool:
+def _has_passed_unwinding(replayer: Replayer) -> bool:
     """Whether the calling code goes on as usual, although the function is being unwound. Stopping that code could
     leave the run waiting for ever, because another thread's wait may depend on it."""
-    is_unwinding = journal.machine.ending is not None or journal.restart is not None
-    return is_unwinding and not journal.is_stopped and sys.exc_info()[1] is None
+    is_unwinding = replayer.machine.ending is not None or replayer.restart is not None
+    return is_unwinding and not replayer.is_stopped and sys.exc_info()[1] is None

@@ -62,11 +62,11 @@ class _Patience:
 
 
 class OutsideWork:
-    """Watches one function on one event loop. The caller holds the journal's lock."""
+    """Watches one function on one event loop. The caller holds the replayer's lock."""
 
     def __init__(self, listeners: Listeners, activity: Activity) -> None:
         self._listeners = listeners
-        self._machine = listeners.journal.machine
+        self._machine = listeners.replayer.machine
         self._activity = activity
         policy = self._machine.policy
         self._known = _Patience(policy, "ctx.sleep")
@@ -101,7 +101,7 @@ class OutsideWork:
         ``delays_calls``: the function's calls cannot proceed meanwhile, so they would miss a deadline of its own."""
         timers = self._timers()
         kinds = self._kinds(timers)
-        if not delays_calls and (self._machine.ledger.is_cancel_pending or self._machine.is_withholding):
+        if not delays_calls and (self._machine.journal.is_cancel_pending or self._machine.is_withholding):
             kinds.discard(OutsideWait.UNKNOWN)  # the next attempt follows at once, and can wait for it
         known = self._hold_for_known(kinds - {OutsideWait.UNKNOWN}, timers, delays_calls=delays_calls)
         if OutsideWait.UNKNOWN not in kinds or self._call_count != self._machine.matcher.call_count:
@@ -183,7 +183,7 @@ class OutsideWork:
         this sees a timer that was already due in the first attempt, or whose bug a replay has passed."""
         if not self._has_warned_of_race and (finding := self._forbidden_timer(due_after=-math.inf)):
             self._has_warned_of_race = True
-            self._listeners.journal.note(RACE, finding.message)
+            self._listeners.replayer.note(RACE, finding.message)
 
     def _check_timers(self) -> Objection | None:
         """A timer that is due is as good as over."""

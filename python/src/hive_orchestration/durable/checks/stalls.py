@@ -68,8 +68,8 @@ class Stalls:
                 self._look_at(*runs.pop())
 
     def _look_at(self, run: Any, watched: _Watched) -> None:
-        journal = None if run._durable is None else run._durable.journal
-        machine = None if journal is None else journal.machine
+        replayer = None if run._durable is None else run._durable.replayer
+        machine = None if replayer is None else replayer.machine
         progress = None if machine is None else (machine.matcher.call_count, machine.active_at)
         if progress != watched.progress or (machine is not None and (machine.waits.roots or machine.ending)):
             watched.progress, watched.since = progress, time.monotonic()
@@ -80,17 +80,17 @@ class Stalls:
             return
         watched.has_warned = True
         limit = STRICT_WAIT_SECONDS if is_bug else WAIT_SECONDS
-        cause = "" if journal is None else run._durable.cause_of_stall()
+        cause = "" if replayer is None else run._durable.cause_of_stall()
         message = f"the function has neither made nor awaited a journal call for {limit:g} s: {cause or _ADVICE}"
-        if journal is None and not is_bug:  # a journal would change how the task is canceled
+        if replayer is None and not is_bug:  # a journal would change how the task is canceled
             in_background("hive-stalls", lambda: run.log(f"hive: {message}", "stderr"))
         elif run in self._runs:
-            front = run._front()
-            with front.journal as machine:
+            calls = run._calls()
+            with calls.replayer as machine:
                 machine.found(Finding(message, is_bug, STALL))
-            in_background("hive-stalls", front.journal.log_warnings)
+            in_background("hive-stalls", calls.replayer.log_warnings)
             if is_bug:
-                front.caller.tell_main_driver(lambda driver: driver.wake())  # even if it has made no call
+                calls.caller.tell_main_driver(lambda driver: driver.wake())  # even if it has made no call
 
 
 stalls = Stalls()

@@ -34,7 +34,7 @@ _is_warning = contextvars.ContextVar("hive_warning", default=False)
 
 
 class Try(Protocol):
-    """One try of a step, as the journal needs it."""
+    """One try of a step, as the replayer needs it."""
 
     def launch(self) -> None:
         """Begins to run it elsewhere. The caller holds the lock."""
@@ -50,7 +50,7 @@ Chore = Union[Try, Send, None]
 """What a thread does next for its own step. That is faster than handing it to another thread, and waiting."""
 
 
-class Journal:
+class Replayer:
     """Shared by all threads and event loops of one attempt.
 
     ``with journal as machine:`` takes the lock, and afterwards carries out the machine's actions. ``lock`` alone is
@@ -122,7 +122,7 @@ class Journal:
         """Raises if the attempt is over, or a restart unwinds the caller. Ends the attempt if a step makes the call."""
         step: Any = in_step.get()
         with self.lock:
-            if getattr(step, "journal", None) is self:
+            if getattr(step, "replayer", None) is self:
                 problem = f"the step {str(step.key)!r} calls the {what}, but a step cannot use the journal"
                 advice = "; nest one undo block for each step, or use ctx.undo(name, ctx.call, workflow)"
                 self.note(USAGE, problem if step.call.undo_after is None else problem + advice)
@@ -323,22 +323,22 @@ class Journal:
     def _answered(self, send: Send, item: Item, own: Call | None = None) -> Chore:
         with self.lock:
             self.machine.answered(send, item, time.monotonic())
-            if "status" not in item and send.call is not None and self.machine.ledger.has_closed(send.call.key):
+            if "status" not in item and send.call is not None and self.machine.journal.has_closed(send.call.key):
                 self._steps.pop(send.call, None)  # frees its arguments
             return self.perform(own)
 
     def _poll_while_waiting(self) -> None:
         query = {"wait_ms": 1000, "only_closed": True}
-        ledger = self.machine.ledger
+        journal = self.machine.journal
         while True:
             try:
-                page = self.link.read({"after": ledger.known_number, **query})
+                page = self.link.read({"after": journal.known_number, **query})
             except HiveError:  # the suspension, or the next record, finds out what is wrong
                 page = {}
             with self as machine:
-                known_number = ledger.known_number
+                known_number = journal.known_number
                 machine.heard(page, time.monotonic())
-                if ledger.known_number > known_number or machine.phase > Phase.CLOSING or not machine.waits.roots:
+                if journal.known_number > known_number or machine.phase > Phase.CLOSING or not machine.waits.roots:
                     self._is_polling = False
                     return
             if not page.get("entries"):  # otherwise it has only seen this attempt's own record

@@ -24,7 +24,7 @@ _in_cleanup: contextvars.ContextVar[object] = contextvars.ContextVar("hive_resta
 
 
 class Restart:
-    """Needs the journal's lock. Unless it ``cleans_up``, it skips all further calls, except in shields that other
+    """Needs the replayer's lock. Unless it ``cleans_up``, it skips all further calls, except in shields that other
     branches have entered.
 
     Otherwise it lets cleanup run, as a ``return`` does. Nobody may be awaiting the branch that restarts. So when that

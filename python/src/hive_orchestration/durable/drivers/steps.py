@@ -40,7 +40,7 @@ from ..results.renames import remark_on
 from ..results.typed_errors import error_fields
 from ..results.values import encoded
 from .places import in_step, step_jobs
-from .replayer import Chore, Journal
+from .replayer import Chore, Replayer
 from .streaming import TryOutput
 
 _ABANDON_SECONDS = 5.0  # how long a body may ignore its timeout or its handle's cancel
@@ -52,7 +52,7 @@ _STOPPED: Mapping[str, Any] = {"outcome": CANCELED}
 class Body:
     """What all tries of a step share. Make it where the step is called."""
 
-    journal: Journal
+    replayer: Replayer
     call: Call
     function: Callable[..., Any]
     args: Sequence[Any]
@@ -73,7 +73,7 @@ class Body:
         self.activate_locale = framework.installed.capture_locale() if framework.installed else None
         self.variables = contextvars.copy_context()
         if current not in self.variables:  # a direct call has not made its context the current one
-            self.variables.run(current.set, self.journal.context)
+            self.variables.run(current.set, self.replayer.context)
 
     def new_try(self, number: int) -> Step:
         """The try with this number, which has not begun."""
@@ -81,7 +81,7 @@ class Body:
 
     def _arguments(self) -> Any:
         arguments = self.args, self.kwargs
-        return copied(arguments, {}) if self.has_objects and self.journal.policy.copies_arguments else arguments
+        return copied(arguments, {}) if self.has_objects and self.replayer.policy.copies_arguments else arguments
 
     def bound(self) -> Callable[[], Any]:
         """The function with the arguments of one try."""
@@ -90,7 +90,10 @@ class Body:
 
     def has_other_arguments(self) -> bool:
         """Whether they have changed since the call, as far as a digest shows. A try's own copies do not count."""
-        return self.has_objects and self.call.fingerprint not in (b"", self.journal.fingerprint(self.args, self.kwargs))
+        return self.has_objects and self.call.fingerprint not in (
+            b"",
+            self.replayer.fingerprint(self.args, self.kwargs),
+        )
 
     def call_on_own_thread(self) -> Any:
         """Calls the function with its caller's locale, and with connections of its own."""
@@ -99,10 +102,10 @@ class Body:
         return call_in_scope(self.bound())
 
 
-def step_here(journal: Journal) -> Step | None:
+def step_here(replayer: Replayer) -> Step | None:
     """The try whose body makes this call, if it belongs to ``journal``."""
     step = in_step.get()
-    return step if isinstance(step, Step) and step.journal is journal else None
+    return step if isinstance(step, Step) and step.replayer is replayer else None
 
 
 class _Stage(enum.Enum):
@@ -124,7 +127,7 @@ class _Stop(enum.Enum):
 
 
 class Step:
-    """One try of a plain function's step. Its state needs the journal's lock."""
+    """One try of a plain function's step. Its state needs the replayer's lock."""
 
     _stage = _Stage.RUNNING
     _reasons: frozenset[_Stop] = frozenset()  # empty unless it was asked to stop
@@ -136,7 +139,7 @@ class Step:
     _output: TryOutput | None = None
 
     def __init__(self, step: Body, number: int) -> None:
-        self.journal = step.journal
+        self.replayer = step.replayer
         self.call = step.call
         self.key = step.call.key
         self._step = step
@@ -145,7 +148,7 @@ class Step:
     def launch(self) -> None:
         """See :class:`Try`."""
         self._has_own_thread = True
-        in_background("hive-step", lambda: self.journal.carry_out(self, self.call))
+        in_background("hive-step", lambda: self.replayer.carry_out(self, self.call))
 
     def run(self) -> Chore:
         """See :class:`Try`."""
@@ -165,11 +168,11 @@ class Step:
 
     def emit(self, value: bytes) -> None:
         """Appends a value's JSON to the stream. A try that is over gets an exception instead. Takes the lock."""
-        journal = self.journal
+        replayer = self.replayer
         if self._output is not None:
             self._output.wait_for_room()
-        with journal.lock:
-            if _Stop.TIMED_OUT in self._reasons or _Stop.ABANDONED in self._reasons or journal.is_stopped:
+        with replayer.lock:
+            if _Stop.TIMED_OUT in self._reasons or _Stop.ABANDONED in self._reasons or replayer.is_stopped:
                 if self._stage is _Stage.RUNNING:
                     self._stage = _Stage.CUT_OFF
                 self.stop_flag().raise_if_canceled()
@@ -185,19 +188,19 @@ class Step:
                     " or shares with other code, so the value may belong to another run",
                     next_step="call current_context() in the step's own code, and pass that context to the task",
                 )
-            output = self._output = self._output or TryOutput(journal, self.key, self._number)
+            output = self._output = self._output or TryOutput(replayer, self.key, self._number)
             must_send = output.add(value)
         if must_send:
             output.send()
 
     def stop_flag(self) -> Context:
         """What ``ctx.is_canceled`` and ``ctx.canceled`` show inside the body. Takes the lock."""
-        journal = self.journal
-        with journal.lock:
+        replayer = self.replayer
+        with replayer.lock:
             if self._stop is None:
                 self._stop = Context()
-                is_canceled_by_hand = journal.context._is_canceled and not any(
-                    map(_is_canceled, journal.running.values())
+                is_canceled_by_hand = replayer.context._is_canceled and not any(
+                    map(_is_canceled, replayer.running.values())
                 )
                 if self._reasons or (is_canceled_by_hand and not self.call.shield):
                     self._stop.cancel()
@@ -207,8 +210,8 @@ class Step:
         """Whether a plain body runs on unaware after it was abandoned, or its attempt was stopped. Takes the lock.
 
         Until then, its result is recorded even after a cancel or its own timeout. An async body gets CancelledError."""
-        with self.journal.lock:
-            is_over = _Stop.ABANDONED in self._reasons or (self._is_canceled and self.journal.is_stopped)
+        with self.replayer.lock:
+            is_over = _Stop.ABANDONED in self._reasons or (self._is_canceled and self.replayer.is_stopped)
             return is_over and not self._is_async and not self.stop_flag()._has_seen_stop()
 
     def show_cancel(self) -> None:
@@ -228,7 +231,7 @@ class Step:
         was_asked = bool(self._reasons)
         self._reasons |= {reason}
         if reason is _Stop.CANCELED:
-            self.journal.context._set_canceled()  # threads that the body has started see only this
+            self.replayer.context._set_canceled()  # threads that the body has started see only this
         if was_asked:
             return
         if self._stop is not None:
@@ -253,7 +256,7 @@ class Step:
             self._alarm = None
 
     def _time_out(self) -> None:
-        with self.journal.lock:
+        with self.replayer.lock:
             if not self._has_ended:
                 self._set_alarm(_ABANDON_SECONDS, self._abandon)
                 self._ask_to_stop(_Stop.TIMED_OUT)
@@ -261,9 +264,9 @@ class Step:
     def _abandon(self) -> None:
         if self._step.options.is_undoable:
             problem = f"the step {self.key} has not stopped, and the run waits for it, so that no undo overtakes it"
-            self.journal.warn_once(f"{problem}; give its blocking calls timeouts of their own")
+            self.replayer.warn_once(f"{problem}; give its blocking calls timeouts of their own")
             return
-        with self.journal.lock:
+        with self.replayer.lock:
             self._ask_to_stop(_Stop.ABANDONED)
         cause = "cancel" if self.call.is_withdrawn else "timeout"
         message = f"the step {self.key} has ignored its {cause} for {_ABANDON_SECONDS:g} s, and its result is dropped"
@@ -299,15 +302,15 @@ class Step:
 
     def _begin(self, *, blocks: bool) -> bool:
         """Whether the body is still to run. A restart lets the steps run that were called before it."""
-        journal, step = self.journal, self._step
-        with journal.lock:
+        replayer, step = self.replayer, self._step
+        with replayer.lock:
             if self._reasons:
                 return False
             if step.is_exposed and step.has_objects:
                 self._check_arguments()
             if blocks and framework.installed is not None:
                 self._check_no_transaction(framework.installed)
-            if journal.machine.ending is not None and journal.machine.ending.kind != "restarted":
+            if replayer.machine.ending is not None and replayer.machine.ending.kind != "restarted":
                 return False
             if step.mutable:
                 step.changed_arguments.note_start(step.mutable)
@@ -321,12 +324,12 @@ class Step:
         self._step.is_exposed = False
         if self._step.has_other_arguments():
             message = f"the arguments of the step {self.key} were modified between its call and its start; pass a copy"
-            self.journal.note(MODIFIED, message)
+            self.replayer.note(MODIFIED, message)
 
     def _check_no_transaction(self, installed: framework.Framework) -> None:
         """A local run is exempt, because it can share the transaction of a test."""
-        if self.journal.policy.has_node and (databases := installed.open_transactions()):
-            self.journal.note(
+        if self.replayer.policy.has_node and (databases := installed.open_transactions()):
+            self.replayer.note(
                 USAGE,
                 f"the step {self.key} is called inside a transaction on the database {min(databases)!r}, whose rollback"
                 " would undo a recorded step; open the transaction inside the step's function",
@@ -339,10 +342,10 @@ class Step:
             return _STOPPED
         if self.call.undo_after is not None:  # nobody gets the value, so it need not be JSON
             return {"outcome": COMPLETED}
-        policy, codec = self.journal.policy, self._step.codec
+        policy, codec = self.replayer.policy, self._step.codec
         if not policy.follows_changed_arguments and self._step.has_other_arguments():
             problem = f"an argument has changed during the step {self.key.name!r}, but a replay skips that step"
-            self.journal.note(MUTATED, f"{problem}; return the new value instead")
+            self.replayer.note(MUTATED, f"{problem}; return the new value instead")
         try:
             rebuild = None if codec is None else codec.received
             if codec is not None and policy.refuses_misuse:
@@ -362,15 +365,15 @@ class Step:
 
     def _keeps_value(self) -> bool:
         """A body that has not noticed its stop or its timeout has done all its work. Any other may not have."""
-        journal = self.journal
+        replayer = self.replayer
         if self._was_interrupted or self.has_seen_stop():
-            if journal.policy.drops_stopped_values:
+            if replayer.policy.drops_stopped_values:
                 return False
             problem = "was stopped, but has returned a value, which counts as its result; raise if that is incomplete"
-            journal.warn_once(f"the step {self.key.name!r} {problem}")
+            replayer.warn_once(f"the step {self.key.name!r} {problem}")
         elif 0 < self._due_at < time.monotonic():
             problem = "has overrun its step_timeout without noticing, and its result counts"
-            journal.note(STRAY, f"the step {self.key.name!r} {problem}; give its blocking calls timeouts of their own")
+            replayer.note(STRAY, f"the step {self.key.name!r} {problem}; give its blocking calls timeouts of their own")
         return True
 
     def has_seen_stop(self) -> bool:
@@ -379,7 +382,7 @@ class Step:
             return False
         if self._stop is not None and self._stop._has_seen_stop():
             return True
-        return self._is_canceled and self.journal.context._has_seen_stop()
+        return self._is_canceled and self.replayer.context._has_seen_stop()
 
     def _failed(self, failure: BaseException) -> Mapping[str, Any]:
         """The end of a try that has raised. Does not raise, because the step would stay open."""
@@ -396,21 +399,21 @@ class Step:
             }
 
     def _end_by(self, failure: BaseException) -> Mapping[str, Any]:
-        journal, context = self.journal, self.journal.context
+        replayer, context = self.replayer, self.replayer.context
         if not self._reasons and is_outer_timeout(failure):
-            journal.refuse_timeout()
-        if type(failure) is TypeError and journal.policy.refuses_misuse:
+            replayer.refuse_timeout()
+        if type(failure) is TypeError and replayer.policy.refuses_misuse:
             self._check_signature()
-        if self._reasons or journal.machine.ending is not None:
+        if self._reasons or replayer.machine.ending is not None:
             return _STOPPED
-        if isinstance(failure, KeyboardInterrupt) and not journal.policy.has_node:
-            journal.end_by(failure)
+        if isinstance(failure, KeyboardInterrupt) and not replayer.policy.has_node:
+            replayer.end_by(failure)
             return _STOPPED
         text = traceback_of(failure)
         context.log(f"hive: a try of the step {self.key} failed\n{text}", "stderr")
         is_retryable = None if isinstance(failure, TaskError) else context._is_retryable(failure)
         if self._step.options.persists:  # only a deliberate error ends it
-            is_retryable = not isinstance(failure, journal.foreseen)
+            is_retryable = not isinstance(failure, replayer.foreseen)
         report = failure_report(failure, text, is_retryable)
         report.pop("hold_limits_ms", None)
         if self._step.options.persists and not report["is_retryable"]:
@@ -426,7 +429,7 @@ class Step:
         """No retry can help a call that does not fit its function."""
         if why := misfit_of(self._step.function, self._step.args, self._step.kwargs):
             advice = "; for a time limit, pass step_timeout" if "timeout" in self._step.kwargs else ""
-            self.journal.note(USAGE, f"the step {self.key} cannot call its function: {why}{advice}")
+            self.replayer.note(USAGE, f"the step {self.key} cannot call its function: {why}{advice}")
 
     def _retry_fields(self) -> Mapping[str, Any]:
         fields = {"retry": self._step.options.retry, "is_persistent": self._step.options.persists}
@@ -434,27 +437,27 @@ class Step:
 
     def _end(self, end: Mapping[str, Any], *, blocks: bool, warning: str = "") -> Chore:
         """Ends the try, only once. With ``blocks``, the caller sends its record."""
-        journal, step = self.journal, self._step
+        replayer, step = self.replayer, self._step
         states = states_of(step.mutable) if step.mutable else None
-        with journal.lock:
+        with replayer.lock:
             if states:
                 step.changed_arguments.note_end(step.mutable, states)
             if self._has_ended:  # it was abandoned, or has ended just before that
                 return None
             self._stage = _Stage.ENDED
             self._clear_alarm()
-            journal.remove_try(self.call)
-            is_over = journal.machine.ending is not None
-            if self._is_canceled and not is_over and not any(map(_is_canceled, journal.running.values())):
-                journal.context._forget_cancel()  # so that the steps that undo things can run
+            replayer.remove_try(self.call)
+            is_over = replayer.machine.ending is not None
+            if self._is_canceled and not is_over and not any(map(_is_canceled, replayer.running.values())):
+                replayer.context._forget_cancel()  # so that the steps that undo things can run
             if is_over and end["outcome"] != COMPLETED:  # the machine will not record it
                 if self._output is not None:
                     self._output.drop_unsent()
-                journal.machine.step_ended(self.call, CANCELED, b"", time.monotonic())
-                return journal.perform()
+                replayer.machine.step_ended(self.call, CANCELED, b"", time.monotonic())
+                return replayer.perform()
         if warning:
-            journal.warn(warning)
-            journal.log_warnings()
+            replayer.warn(warning)
+            replayer.log_warnings()
         if self._output is not None and self._output.is_sending and not blocks:
             variables = contextvars.copy_context()
             in_background("hive-step", lambda: variables.run(self._report, end, blocks=False))
@@ -475,23 +478,23 @@ class Step:
             outcome, details = self._encode(_final(f"the result cannot be serialized as JSON: {failure}{hint}"))
         except Exception as failure:  # such as the upload of a file in the result
             outcome, details = self._encode(self._failed(failure))
-        with self.journal.lock:
-            self.journal.machine.step_ended(self.call, outcome, details, time.monotonic())
-            return self.journal.perform(self.call if blocks else None)
+        with self.replayer.lock:
+            self.replayer.machine.step_ended(self.call, outcome, details, time.monotonic())
+            return self.replayer.perform(self.call if blocks else None)
 
     def _encode(self, end: Mapping[str, Any]) -> tuple[str, bytes]:
         """The outcome, and the JSON of the other fields. This uploads and renews the files in a result."""
         has_timed_out = end is _STOPPED and _Stop.TIMED_OUT in self._reasons
         if has_timed_out and not (self._is_canceled or self.call.is_withdrawn):
             message = f"StepTimeout: the try did not end within {self._step.options.timeout_seconds:g} s"
-            self.journal.context.log(f"hive: a try of the step {self.key} failed\n{message}", "stderr")
+            self.replayer.context.log(f"hive: a try of the step {self.key} failed\n{message}", "stderr")
             error = {"type": "StepTimeout"}
             end = {"outcome": FAILED, "message": message, "error": error, "is_retryable": True, **self._retry_fields()}
         fields = dict(end)
         outcome = fields.pop("outcome")
         details = to_json(fields) if fields else b""
         if "value" in fields:
-            renew_for_journal(self.journal.context, details)
+            renew_for_journal(self.replayer.context, details)
         return outcome, details
 
 
@@ -539,7 +542,7 @@ class LoopStep(Step):
                 value = await (value if framework.installed is None else await_in_scope(value))
         except BaseException as failure:
             with suppress(asyncio.CancelledError):  # the loop is closing
-                while jobs and self._reasons and self._step.options.is_undoable and not self.journal.is_stopped:
+                while jobs and self._reasons and self._step.options.is_undoable and not self.replayer.is_stopped:
                     await asyncio.sleep(_JOB_POLL_SECONDS)
             warning = f"the step {self.key} was stopped, but its thread job runs on, and may still have its effect"
             self._end(self._failed(failure), blocks=False, warning=warning if jobs and self._reasons else "")

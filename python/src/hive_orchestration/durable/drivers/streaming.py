@@ -10,7 +10,7 @@ from ...errors import FailedPreconditionError, InvalidArgumentError
 from ...messages.entries import Key
 from ...reports.encoding import to_json
 from ..links.link import Answer
-from .replayer import Journal
+from .replayer import Replayer
 
 _VALUE_BYTES_MAX = 64 * 1024
 _GENERATION_BYTES_MAX = 64 * 1024 * 1024
@@ -23,18 +23,18 @@ _LOOK_SECONDS = 0.1
 
 
 class TryOutput:
-    """One report travels at a time, so that a repeated one cannot leave a gap. Methods take the journal's lock."""
+    """One report travels at a time, so that a repeated one cannot leave a gap. Methods take the replayer's lock."""
 
-    def __init__(self, journal: Journal, step: Key, try_number: int) -> None:
+    def __init__(self, replayer: Replayer, step: Key, try_number: int) -> None:
         self.refusal: dict[str, Any] | None = None
         """The ``message`` and ``is_retryable`` of the try's failure, once the node has refused values."""
-        self._journal = journal
+        self._replayer = replayer
         self._head = b'{%b,"emit":{"step":%b,"try_number":%d' % (
-            journal.name.encode(),
+            replayer.name.encode(),
             to_json(step.json()),
             try_number,
         )
-        self._changed = threading.Condition(journal.lock)
+        self._changed = threading.Condition(replayer.lock)
         self._unsent: deque[bytes] = deque()
         self._unsent_bytes = self._sent_count = 0
         self.is_sending = False
@@ -42,7 +42,7 @@ class TryOutput:
 
     def add(self, value: bytes) -> bool:
         """Queues a value's JSON. Returns whether the caller must now call :meth:`send`, without the lock."""
-        journal, size = self._journal, _ITEM_BYTES + len(value)
+        replayer, size = self._replayer, _ITEM_BYTES + len(value)
         if len(value) > _VALUE_BYTES_MAX:
             raise InvalidArgumentError(
                 f"must be at most 64 KiB as JSON, got {len(value):,} bytes", field="value", next_step="emit it in parts"
@@ -50,12 +50,12 @@ class TryOutput:
         with self._changed:
             if self.refusal is not None:
                 raise FailedPreconditionError(self.refusal["message"])
-            if journal.stream_bytes + size > _GENERATION_BYTES_MAX:
+            if replayer.stream_bytes + size > _GENERATION_BYTES_MAX:
                 raise FailedPreconditionError(
                     "the stream has reached its limit of 64 MiB",
                     next_step="emit fewer and larger values, or call ctx.restart earlier",
                 )
-            journal.add_stream_bytes(size)
+            replayer.add_stream_bytes(size)
             self._unsent.append(value)
             self._unsent_bytes += _ITEM_BYTES + len(value)
             was_sending, self.is_sending = self.is_sending, True
@@ -64,7 +64,7 @@ class TryOutput:
     def send(self) -> None:
         """Sends the queued values, and goes on with later ones as the answers come."""
         while report := self._next_report():
-            asked = self._journal.link.ask_soon(report)
+            asked = self._replayer.link.ask_soon(report)
             if not asked.done():
                 asked.add_done_callback(self._go_on)
                 return
@@ -73,7 +73,7 @@ class TryOutput:
     def wait_for_room(self) -> None:
         """Blocks a step that emits faster than its values travel."""
         with self._changed:
-            while self._unsent_bytes > _UNSENT_BYTES_MAX and not self._journal.is_stopped:
+            while self._unsent_bytes > _UNSENT_BYTES_MAX and not self._replayer.is_stopped:
                 self._changed.wait(_LOOK_SECONDS)
 
     def wait_until_sent(self) -> None:

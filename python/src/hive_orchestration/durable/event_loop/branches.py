@@ -10,7 +10,7 @@ from ...base.interpreter import gathered_by, is_in_unordered_join, unhandled_err
 from ...reports.failures import traceback_of
 from ..checks.bugs import is_mistake, text_of
 from ..drivers.places import note_task
-from ..drivers.replayer import Journal
+from ..drivers.replayer import Replayer
 from ..drivers.shields import HeldCancels, shield_here
 from ..machine.findings import USAGE, Finding
 from ..outcomes import Suspended
@@ -24,7 +24,7 @@ class Branches:
     """For one event loop. Until the function's end, it reads errors without retrieving them."""
 
     def __init__(
-        self, journal: Journal, activity: Activity, main: asyncio.Task[Any] | None, wake: Callable[[], None]
+        self, replayer: Replayer, activity: Activity, main: asyncio.Task[Any] | None, wake: Callable[[], None]
     ) -> None:
         self.main = main
         """The task that runs the function, while the function has not ended."""
@@ -32,7 +32,7 @@ class Branches:
         """The other tasks that have used the journal, with whether somebody was seen to await each."""
         self.held_cancels = HeldCancels(wake)
         self.errors_before_cancel: list[BaseException] = []
-        self._journal = journal
+        self._replayer = replayer
         self._activity = activity
         self._own_task = main
         self._logged: set[object] = set()
@@ -42,8 +42,8 @@ class Branches:
         task = asyncio.current_task()
         if task is not self.main and task is not None:
             self.callers[task] = self.callers.get(task) or is_awaited(task)
-            note_task(task, self._journal.context)
-            if (shield := shield_here(self._journal.machine)) is not None:
+            note_task(task, self._replayer.context)
+            if (shield := shield_here(self._replayer.machine)) is not None:
                 self.held_cancels.adopt(task, shield)
         return task
 
@@ -97,26 +97,26 @@ class Branches:
 
     def review_errors(self) -> None:
         """Call whenever the code is at rest. Ends the attempt if a branch's signal must be rejected."""
-        machine = self._journal.machine
+        machine = self._replayer.machine
         if self.main is None or not machine.policy.owns_work:
             return
         if machine.progress.position == machine.changes.suspended_position and not machine.progress.has_begun_work:
             self._logged.update(self._unawaited())  # by the last suspension
         if machine.signals.has_had_misfit and (error := next(filter(misfit_signal, self._unawaited().values()), None)):
-            self._journal.end_by(error)
+            self._replayer.end_by(error)
 
     def report_errors(self) -> list[Finding]:
         """Call before a suspension. Logs new errors. A mistake is a bug, unless the function could go on at once,
         or a cancel must get to its cleanup."""
-        journal, bugs = self._journal, []
-        must_go_on = journal.machine.is_withholding or journal.machine.ledger.has_cancel
+        replayer, bugs = self._replayer, []
+        must_go_on = replayer.machine.is_withholding or replayer.machine.journal.has_cancel
         for task, error in self._unawaited().items():
             if task not in self._logged:
                 self._logged.add(task)
-                journal.warn(f"{_TEXT} an error\n{traceback_of(error)}")
-            if is_mistake(error, journal.foreseen) and not must_go_on:
+                replayer.warn(f"{_TEXT} an error\n{traceback_of(error)}")
+            if is_mistake(error, replayer.foreseen) and not must_go_on:
                 message = f"{_TEXT} {text_of(error)}; if that is expected, catch it inside the branch"
-                bugs.append(journal.policy.finding(USAGE, message))
+                bugs.append(replayer.policy.finding(USAGE, message))
         return bugs
 
     def has_errors(self) -> bool:

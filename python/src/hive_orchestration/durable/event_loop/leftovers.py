@@ -30,12 +30,12 @@ _ROUNDS_MAX = 100  # a branch can answer each cancel by starting another branch
 
 
 class Leftovers:
-    """Call the methods when the code is at rest, so that every replay does the same. They need the journal's lock."""
+    """Call the methods when the code is at rest, so that every replay does the same. They need the replayer's lock."""
 
     def __init__(self, listeners: Listeners, turns: Turns) -> None:
         self._turns = turns
         self._listeners = listeners
-        self._journal = listeners.journal
+        self._replayer = listeners.replayer
         self._waiters = {task: waiter_of(task) for task in listeners.branches.unfinished()}
         inner = set(self._waiters.values())
         self._outermost = [task for task in self._waiters if task not in inner and self._is_exposed(task)]
@@ -50,8 +50,8 @@ class Leftovers:
             call = waiter.wait if isinstance(waiter, Pending) else None
             if not isinstance(call, Call) or call.key.kind != STEP or call.shield:
                 continue
-            if not self._journal.machine.waits.is_unawaited(call):
-                self._journal.warn(f"the function has ended, so its branch is canceled at {described(call.key)}")
+            if not self._replayer.machine.waits.is_unawaited(call):
+                self._replayer.warn(f"the function has ended, so its branch is canceled at {described(call.key)}")
                 return
 
     def cancel_all(self) -> bool:
@@ -60,7 +60,7 @@ class Leftovers:
         for pending in self._listeners.unshielded():
             if pending not in awaited and pending.listener not in self._waiters:  # the function has left its gather
                 self._listeners.remove(pending)
-        futures, closing = self._listeners.unshielded(), self._journal.machine.closing
+        futures, closing = self._listeners.unshielded(), self._replayer.machine.closing
         assert closing is not None
         has_woken = self._cancel(futures, self._waiters)
         observed = (call for pending in futures if pending.is_observed for call in pending.wait.calls())
@@ -71,8 +71,8 @@ class Leftovers:
 
     def observed_steps(self) -> list[Call]:
         """Those that are unfinished, and still have time."""
-        ledger = self._journal.machine.ledger
-        return [call for call in self._observed if not (call.is_withdrawn or ledger.has_closed(call.key))]
+        journal = self._replayer.machine.journal
+        return [call for call in self._observed if not (call.is_withdrawn or journal.has_closed(call.key))]
 
     def cancel_late(self) -> bool:
         """The same for what the branches have begun to await since."""
@@ -87,9 +87,9 @@ class Leftovers:
         return [error for error in errors if error is not None and not isinstance(error, Suspended)]
 
     def _cancel_observed(self) -> None:
-        with self._journal as machine:
+        with self._replayer as machine:
             for call in self.observed_steps() if machine.ending is None else ():
-                self._journal.warn(f"the function has ended, so {described(call.key)} is canceled; await its task")
+                self._replayer.warn(f"the function has ended, so {described(call.key)} is canceled; await its task")
                 machine.cancel(call)
 
     def _cancel(self, futures: list[Pending], tasks: Iterable[asyncio.Task[Any]]) -> bool:
@@ -111,7 +111,7 @@ class Leftovers:
         variables = variables_of(task)
         if variables is None or variables.get(in_step) is not None:
             return False
-        return variables.run(shield_here, self._journal.machine) is None
+        return variables.run(shield_here, self._replayer.machine) is None
 
 
 def _passes_outcome(waiter: object, branches: Container[object]) -> bool:

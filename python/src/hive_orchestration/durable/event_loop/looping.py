@@ -11,7 +11,7 @@ from ...base.interpreter import has_cancel_due
 from ...context import current
 from ..checks.outside import OutsideWork
 from ..drivers.function_end import FunctionEnd
-from ..drivers.replayer import Journal
+from ..drivers.replayer import Replayer
 from ..machine.calls import Wait
 from ..machine.protocol import (
     AnnounceCancel,
@@ -46,22 +46,22 @@ class _Kept(BaseException):
 class LoopDriver:
     """Drives one machine on the running event loop. Only ``wake`` and ``close`` may be called from other threads."""
 
-    def __init__(self, journal: Journal, main: asyncio.Task[Any] | None, *, is_direct: bool) -> None:
-        """``main``: the task that runs the function, if it is on this loop. Needs the journal's lock.
+    def __init__(self, replayer: Replayer, main: asyncio.Task[Any] | None, *, is_direct: bool) -> None:
+        """``main``: the task that runs the function, if it is on this loop. Needs the replayer's lock.
 
         In a direct call, the function's timers and tasks cannot be told from its caller's, so none are watched."""
         loop = asyncio.get_running_loop()
-        owner = current.get(None) if main is None else journal.context
+        owner = current.get(None) if main is None else replayer.context
         self._activity = Activity(loop, owner) if is_direct else watch(owner, has_begun=True)
         self.turns = turns_of(loop)
-        self.branches = Branches(journal, self._activity, main, self.wake)
-        self.listeners = Listeners(journal, self.branches, self.wake)
+        self.branches = Branches(replayer, self._activity, main, self.wake)
+        self.listeners = Listeners(replayer, self.branches, self.wake)
         self.agenda = self.listeners.agenda
         self.is_idle = False
         """The function is at rest, and has got no result since. Only outside work can make its code run now."""
-        self._journal = journal
-        self._machine = journal.machine
-        self._host = Host(journal.host.is_draining, journal.host.is_full, self._objection, self._can_keep)
+        self._replayer = replayer
+        self._machine = replayer.machine
+        self._host = Host(replayer.host.is_draining, replayer.host.is_full, self._objection, self._can_keep)
         self._is_direct = is_direct
         self._outside_work: OutsideWork | None = None
         self.unwinding = Unwinding(self.listeners, self._activity, self.turns)
@@ -75,7 +75,7 @@ class LoopDriver:
         self._leftovers: Leftovers | None = None
         self._dropped_errors: list[BaseException] = []
         self._finished = loop.create_future()
-        journal.subscribe(self.wake)
+        replayer.subscribe(self.wake)
 
     @property
     def _outside(self) -> OutsideWork | None:
@@ -105,14 +105,14 @@ class LoopDriver:
             return False
         if asyncio.current_task(self.turns.loop) is not branches.main or has_cancel_due(branches.main):
             return False
-        with self._journal.lock:
+        with self._replayer.lock:
             return self._machine.deliver_at_once(wait, time.monotonic())
 
     async def wait_or_pause(self, pending: Pending, pause: Pause, on_pause: Callable[[], None]) -> Any:
         """The result of ``pending``, which may come in a later attempt. Calls ``on_pause`` as each attempt ends."""
         if not can_pause_here():
             return await pending
-        with self._journal.lock:
+        with self._replayer.lock:
             self._machine.offer_pause(pause)
         while True:
             try:
@@ -123,7 +123,7 @@ class LoopDriver:
             finally:
                 self._is_paused = False
                 self.wake()
-            self._journal.raise_if_over()
+            self._replayer.raise_if_over()
             if self.deliver_at_once(pending.wait):
                 return pending.read()
             pending = Pending(self.listeners, pending.wait, pending.read)
@@ -135,14 +135,14 @@ class LoopDriver:
         other tasks may first complete their cleanup."""
         self.branches.note_end()
         self._end, self._awaits_cleanup = end, is_canceled
-        if (restart := self._journal.restart) and restart.cleans_up and end.failure is None:
+        if (restart := self._replayer.restart) and restart.cleans_up and end.failure is None:
             self._awaits_cleanup |= restart.origin is not asyncio.current_task()
         holds_cancel = self.branches.held_cancels.take()  # no call is left for it to reach
         self.wake()
         try:
             await self._finished
         finally:
-            with self._journal as machine:
+            with self._replayer as machine:
                 machine.conclude(has_failed=True)  # in case the attempt has ended first, or this task is canceled
             self._look_again_after(None)
             self.unwinding.close()
@@ -151,10 +151,10 @@ class LoopDriver:
             raise asyncio.CancelledError
 
     def close(self) -> None:
-        """The function has finished. Only futures that are still awaited need the driver. Needs the journal's lock."""
+        """The function has finished. Only futures that are still awaited need the driver. Needs the replayer's lock."""
         self._activity.release()
         if not self.listeners.awaited or self._is_direct:
-            self._journal.unsubscribe(self.wake)
+            self._replayer.unsubscribe(self.wake)
 
     def _objection(self, decision: Decision) -> Objection | None:
         if self._outside_work is None and self.listeners.is_only_wait():
@@ -162,13 +162,13 @@ class LoopDriver:
         if decision is Decision.SUSPEND and self._leftovers and self._leftovers.observed_steps():
             return Objection(OBSERVED_STEP_SECONDS)  # each replay would give them their time anew
         objection = None if self._outside is None else self._outside.objection(decision)
-        if decision is not Decision.SUSPEND or self.branches.main is None or not self._journal.policy.owns_work:
+        if decision is not Decision.SUSPEND or self.branches.main is None or not self._replayer.policy.owns_work:
             return objection
         seconds, findings = objection or Objection()
         return objection if seconds else Objection(0.0, [*findings, *self.branches.report_errors()])
 
     def _can_keep(self) -> bool:
-        if self._is_direct or self.branches.main is None or not self._journal.host.can_keep():
+        if self._is_direct or self.branches.main is None or not self._replayer.host.can_keep():
             return False
         if self.branches.is_alone():
             return True
@@ -180,7 +180,7 @@ class LoopDriver:
         self._is_scheduled, self._at_once_count = False, 0
         if self._is_paused:
             return
-        journal, machine = self._journal, self._machine
+        replayer, machine = self._replayer, self._machine
         if machine.ending is None and not self.turns.is_at_rest(self._activity, self._rounds):
             self._rounds += 1
             self.wake()
@@ -190,19 +190,19 @@ class LoopDriver:
             self.listeners.end_spreading()
         if self._reviews:
             self._reviews = [review for review in self._reviews if review()]
-        with journal.lock:
+        with replayer.lock:
             if self._activity.tasks or self.branches.callers:
                 self.branches.review_errors()
             if not self._moves_branches():
-                self._follow(journal.at_rest(self.agenda, self._host))
-        if journal.warnings:
-            journal.log_warnings()
+                self._follow(replayer.at_rest(self.agenda, self._host))
+        if replayer.warnings:
+            replayer.log_warnings()
         if machine.ending is not None and not self._is_paused:
             self.unwinding.for_ending()
 
     def _moves_branches(self) -> bool:
         """Does what asyncio's tasks need before the next result. If this returns True, the driver is woken again."""
-        machine, restart, held_cancels = self._machine, self._journal.restart, self.branches.held_cancels
+        machine, restart, held_cancels = self._machine, self._replayer.restart, self.branches.held_cancels
         has_duties = held_cancels.released or restart or self._end or machine.matcher.unasked
         if not has_duties or machine.phase > Phase.CLOSING or machine.is_passing_guard(self.agenda):
             return False
@@ -216,7 +216,7 @@ class LoopDriver:
 
     def _follow(self, verdict: Verdict) -> None:
         if self._machine.actions:
-            self._journal.perform()
+            self._replayer.perform()
         if type(verdict) is Deliver:
             if self._activity.timers and self._outside is not None and self.listeners.awaited:
                 self._outside.note_result()
@@ -274,7 +274,7 @@ class LoopDriver:
 
     def _begin_closing(self, end: FunctionEnd) -> bool:
         """Returns whether that may have woken a branch."""
-        branches, owns_work = self.branches, self._journal.policy.owns_work
+        branches, owns_work = self.branches, self._replayer.policy.owns_work
         self._awaits_cleanup &= not owns_work
         if has_branches := bool(branches.others()):
             self._dropped_errors = branches.dropped_errors()
@@ -295,12 +295,12 @@ class LoopDriver:
         if errors := [*self.branches.take_errors(), *(leftovers.errors() if leftovers else ())]:
             end.add_branch_errors(errors, self._dropped_errors)
         end.conclude()
-        self._follow(self._journal.at_rest(self.agenda, self._host))
+        self._follow(self._replayer.at_rest(self.agenda, self._host))
 
     def _waits_for_outside_work(self) -> bool:
         """Also true if that work has ended the attempt."""
         seconds, findings = (self._outside and self._outside.hold()) or Objection()
-        with self._journal as machine:
+        with self._replayer as machine:
             for finding in findings:
                 machine.found(finding)
         if seconds:

@@ -15,7 +15,7 @@ from ...base.interpreter import callbacks_of, calling_module, on_ensure_future, 
 from ...messages.entries import SIGNAL
 from ..api.handles import Handle, Member, Read
 from ..drivers.places import Scope, in_scope, in_step
-from ..drivers.replayer import Journal
+from ..drivers.replayer import Replayer
 from ..drivers.restarts import NEEDS_SHIELD
 from ..drivers.shields import Shield, shield_here
 from ..machine.calls import Call, CancelReached, Group, Wait
@@ -42,8 +42,8 @@ _is_done = asyncio.Future.done
 class Listeners:
     """The futures that a function is awaiting on one event loop."""
 
-    def __init__(self, journal: Journal, branches: Branches, wake: Callable[[], None]) -> None:
-        self.journal = journal
+    def __init__(self, replayer: Replayer, branches: Branches, wake: Callable[[], None]) -> None:
+        self.replayer = replayer
         self.branches = branches
         self.agenda = Agenda(announces_cancel=True)
         self.awaited: dict[Wait, Pending] = {}
@@ -58,7 +58,7 @@ class Listeners:
         """The function awaits ``pending``."""
         if pending.watched in self.awaited:
             return
-        journal, machine = self.journal, self.journal.machine
+        replayer, machine = self.replayer, self.replayer.machine
         self.awaited[pending.watched] = pending
         pending.shield = shield_here(machine) if machine.shield_count else None
         pending.listener = self.branches.note_caller() or pending.listener
@@ -66,11 +66,11 @@ class Listeners:
             self._late.append(pending)
         if self.branches.callers:
             self._check_losers(pending)
-        with journal.lock:
-            if journal.restart is not None:
-                journal.restart.note_caller()
-                if machine.waits.is_barred(pending.watched) and journal.restart.is_cleanup_here(self.branches.main):
-                    journal.note(USAGE, NEEDS_SHIELD)
+        with replayer.lock:
+            if replayer.restart is not None:
+                replayer.restart.note_caller()
+                if machine.waits.is_barred(pending.watched) and replayer.restart.is_cleanup_here(self.branches.main):
+                    replayer.note(USAGE, NEEDS_SHIELD)
             machine.waits.watch(pending.watched, self.agenda, is_background=pending.is_background)
         self._wake()
 
@@ -78,8 +78,8 @@ class Listeners:
         """Ends :meth:`add`. Returns whether the function was awaiting ``pending``."""
         if self.awaited.pop(pending.watched, None) is None:
             return False
-        with self.journal.lock:
-            self.journal.machine.waits.unwatch(pending.watched, self.agenda)
+        with self.replayer.lock:
+            self.replayer.machine.waits.unwatch(pending.watched, self.agenda)
         return True
 
     def deliver(self, waits: Iterable[Wait]) -> None:
@@ -97,10 +97,10 @@ class Listeners:
         for other in itertools.islice(reversed(self.awaited.values()), _COMPARED_MAX):
             if other.listener is not new.listener and self.branches.has_lost_race(other.listener):
                 for name in names & _awaited_signals(other):
-                    self.journal.note(LOST_SIGNAL, _LOSER.format("still waits for", name))
+                    self.replayer.note(LOST_SIGNAL, _LOSER.format("still waits for", name))
         for name in names & self._unread.keys():
             if self._unread.pop(name).done():  # otherwise it is acting on the signal
-                self.journal.note(LOST_SIGNAL, _LOSER.format("has taken", name))
+                self.replayer.note(LOST_SIGNAL, _LOSER.format("has taken", name))
 
     def _note_loser(self, pending: Pending) -> None:
         """The function may still read the task, or race it again. An ``await`` of an ended task does not show."""
@@ -203,7 +203,7 @@ class Pending(Handle, SlowToCancel):
     def __init__(self, listeners: Listeners, wait: Wait, read: Read, *, is_question: bool = False) -> None:
         """``is_question``: it stands for an approval, a signal or a guard, whose answer the function may test."""
         super().__init__()
-        self.journal = listeners.journal
+        self.replayer = listeners.replayer
         self.wait = wait
         self.read = read
         self.watched = wait
@@ -214,20 +214,20 @@ class Pending(Handle, SlowToCancel):
 
     def __bool__(self) -> bool:
         """Like any future it is true, so ``if ctx.approval(...)`` without ``await`` would approve everything."""
-        journal, machine, call = self.journal, self.journal.machine, self.wait
+        replayer, machine, call = self.replayer, self.replayer.machine, self.wait
         if self._is_question and isinstance(call, Call) and machine.phase <= Phase.CLOSING:
             self._is_question = False
             if not call.number and call not in machine.waits.ever_watched:
                 what = f"ctx.changed({call.key.name!r})" if call.is_marker else described(call.key)
                 message = f"{what} is used as a condition without await, so it is always true"
-                journal.note(CONDITION, f"{message}; await it, or compare the handle with None")
-                journal.raise_if_over()
+                replayer.note(CONDITION, f"{message}; await it, or compare the handle with None")
+                replayer.raise_if_over()
         return super().__bool__()
 
     def __str__(self) -> str:
         if self._needs_await:
-            self.journal.note(USAGE, f"{self._needs_await} is used as text without await")
-            self.journal.raise_if_over()
+            self.replayer.note(USAGE, f"{self._needs_await} is used as text without await")
+            self.replayer.raise_if_over()
         return repr(self)
 
     def refuse_as_text(self, call: str) -> None:
@@ -245,11 +245,11 @@ class Pending(Handle, SlowToCancel):
     def done(self) -> bool:
         """In a workflow, a call that nobody awaits is done once the function has received a later result. A replay
         then gives the same answer."""
-        if _is_done(self) or not self.journal.policy.peeks or in_step.get() is not None:
+        if _is_done(self) or not self.replayer.policy.peeks or in_step.get() is not None:
             return _is_done(self)
         # asyncio.wait asks too, and must not take a signal that has lost its race.
         if not calling_module().startswith("asyncio."):
-            with self.journal as machine:
+            with self.replayer as machine:
                 if not machine.waits.is_watched(self.watched) and machine.waits.peek(self.watched):
                     self.resolve()
         return _is_done(self)
@@ -278,7 +278,7 @@ class Pending(Handle, SlowToCancel):
             self._scope.note_cancel(self.wait.calls(), in_scope.get())
         if self._listeners.is_spreading_cancel:
             return False  # asyncio then cancels the waiting task when the entry has closed
-        with self.journal as machine:
+        with self.replayer as machine:
             if not machine.policy.owns_work or machine.phase > Phase.CLOSING:
                 self._listeners.remove(self)
                 return super().cancel(msg)
@@ -296,7 +296,7 @@ class Pending(Handle, SlowToCancel):
         self._is_cut_short = True
         if self._scope is not None:
             self._scope.note_cancel(self.wait.calls(), None)
-        with self.journal as machine:
+        with self.replayer as machine:
             assert machine.closing is not None
             ending = machine.closing.cut_short(self.wait)
             if self._is_open_race() or (len(ending) < len(list(self.wait.calls())) and not self.watched.number):
@@ -360,7 +360,7 @@ class PendingCall(Pending):
         return next(_Future.__await__(self))
 
     def throw(self, failure: Any, *_: Any) -> Any:
-        if not self._has_task and self.journal.policy.owns_work:  # its task was canceled before it began
+        if not self._has_task and self.replayer.policy.owns_work:  # its task was canceled before it began
             self.cancel()
         raise prefer_suspension(failure, [self])
 
@@ -369,7 +369,7 @@ class PendingCall(Pending):
 
     def as_task(self, **options: Any) -> asyncio.Future[Any]:
         """For ``create_task``. A real task would go on waiting for a signal after it has lost a race, and take it."""
-        if self._has_task or not (self.journal.policy.keeps_lost_signals and _awaited_signals(self)):
+        if self._has_task or not (self.replayer.policy.keeps_lost_signals and _awaited_signals(self)):
             return asyncio.Task(self, loop=self.get_loop(), **options)  # type: ignore[arg-type]
         self.set_name(options.get("name") or "")
         self._become_future()

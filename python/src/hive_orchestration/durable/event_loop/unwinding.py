@@ -23,7 +23,7 @@ class Unwinding:
 
     def __init__(self, listeners: Listeners, activity: Activity, turns: Turns) -> None:
         self._listeners = listeners
-        self._journal = listeners.journal
+        self._replayer = listeners.replayer
         self._branches = listeners.branches
         self._turns = turns
         self._timer: asyncio.TimerHandle | None = None
@@ -49,12 +49,12 @@ class Unwinding:
         for pending in list(self._listeners.awaited.values()):
             if self._joins is None and self._listeners.is_only_wait():  # no join can see it
                 self._joins = self._new_joins()
-                pending.reject(self._journal.unwinding())
+                pending.reject(self._replayer.unwinding())
                 break
             self.prepare()
             if self._joins is not None:
                 self._joins.follow_call(pending)
-            pending.reject(self._journal.unwinding())
+            pending.reject(self._replayer.unwinding())
         self._cancel_main_soon()
 
     def for_restart(self, restart: Restart, *, ends_listeners: bool) -> bool:
@@ -88,7 +88,7 @@ class Unwinding:
             self._timer.cancel()
 
     def _new_joins(self) -> Joins:
-        joins = Joins(self._branches.unfinished(), raises=self._journal.policy.joins_raise)
+        joins = Joins(self._branches.unfinished(), raises=self._replayer.policy.joins_raise)
         self._activity.report_tasks(joins.follow_new)
         return joins
 
@@ -98,7 +98,7 @@ class Unwinding:
         While a restarting branch can go on, they only take no signal. Their cancel could otherwise reach the function
         through a ``gather``, ahead of the restart."""
         awaited = self._listeners.awaited
-        barred = [pending for wait, pending in awaited.items() if self._journal.machine.waits.is_barred(wait)]
+        barred = [pending for wait, pending in awaited.items() if self._replayer.machine.waits.is_barred(wait)]
         is_stuck = len(barred) == len(awaited)
         if not (is_stuck or restart.is_spreading or self._branches.main in (None, restart.origin)):
             return False

@@ -12,7 +12,7 @@ from ..extension import Call, Runtime, Scope, Script, described, in_scope, is_bu
 
 
 class HandlerWork:
-    """It goes by the results that the function has received, and not by the ledger, so a replay finds the same."""
+    """It goes by the results that the function has received, and not by the journal, so a replay finds the same."""
 
     def __init__(self, runtime: Runtime) -> None:
         self.awaited: list[Call] = []

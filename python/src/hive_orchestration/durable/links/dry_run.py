@@ -14,11 +14,11 @@ from ...authoring.tasks import TaskFunction
 from ...context import Context
 from ...messages.entries import Key
 from ...reports.failures import text_of
-from ..api.context_calls import Front
+from ..api.context_calls import ContextCalls
 from ..checks.bugs import is_bug
 from ..checks.creates import FunctionCode
 from ..drivers.places import in_step
-from ..drivers.replayer import Journal
+from ..drivers.replayer import Replayer
 from ..machine.findings import EXCEPTION, LOST_SIGNAL, ORDER, RACE, SHIELD, STRAY, THREADS, Finding
 from ..machine.protocol import OWN_END, Fate
 from ..rules import Rules
@@ -53,9 +53,9 @@ class DryRun:
 class _SilentContext(Context):
     __slots__ = ()
 
-    def attach(self, front: Front) -> Front:
-        self._durable = front
-        return front
+    def attach(self, calls: ContextCalls) -> ContextCalls:
+        self._durable = calls
+        return calls
 
     def log(self, text: str, stream: str = "stdout") -> None:
         """A replay logs nothing."""
@@ -96,20 +96,20 @@ def dry_run(
     page = assignment.get("journal", {})
     context = _SilentContext({"spec": {}, **assignment})
     rules = Rules.of(assignment, function, dry=True, test_replay=is_test)
-    journal = Journal(context, _DryLink(page), {**page, "last_number": 0}, rules)
+    replayer = Replayer(context, _DryLink(page), {**page, "last_number": 0}, rules)
     variables = contextvars.copy_context()
     attempt: Future[tuple[Any, BaseException | None]] = Future()
 
     def run() -> None:
         try:
-            attempt.set_result(variables.run(_attempt, function, context, journal, arguments))
+            attempt.set_result(variables.run(_attempt, function, context, replayer, arguments))
         except BaseException as failure:
             attempt.set_result((None, failure))
 
     in_background("hive-replay", run)  # this thread may be running an event loop
     result, failure = attempt.result()
-    kind, body, *_ = journal.machine.ending or OWN_END
-    findings = [one for one in journal.machine.findings if one.is_bug or one.kind not in _UNRELATED_WARNINGS]
+    kind, body, *_ = replayer.machine.ending or OWN_END
+    findings = [one for one in replayer.machine.findings if one.is_bug or one.kind not in _UNRELATED_WARNINGS]
     if kind != OWN_END.kind:
         result = failure = None
     elif failure is not None and is_bug(failure, function.no_retry_on):
@@ -122,13 +122,13 @@ def dry_run(
         result,
         failure,
         following,
-        tuple(journal.machine.changes.passed_by()),
-        journal.machine.matcher.is_threaded,
+        tuple(replayer.machine.changes.passed_by()),
+        replayer.machine.matcher.is_threaded,
     )
 
 
 def _attempt(
-    function: TaskFunction[Any, Any, Any], context: _SilentContext, journal: Journal, arguments: Arguments | None
+    function: TaskFunction[Any, Any, Any], context: _SilentContext, replayer: Replayer, arguments: Arguments | None
 ) -> tuple[Any, BaseException | None]:
     in_step.set(None)
 
@@ -145,24 +145,24 @@ def _attempt(
         if is_bug(failure, function.no_retry_on):
             return Fate.PARKED
         # Only a final failure lets unfinished branches ask for their recorded cleanup.
-        has_cleanup = any(entry.fields.get("is_shielded") for entry in journal.machine.matcher.unasked.values())
+        has_cleanup = any(entry.fields.get("is_shielded") for entry in replayer.machine.matcher.unasked.values())
         return Fate.FINAL if has_cleanup else Fate.RETRIED
 
     async def call_async() -> tuple[Any, BaseException | None]:
-        front = context.attach(Front(journal, function.signature, asyncio.current_task()))
-        front.caller.driver()  # it must see all that the function starts
+        calls = context.attach(ContextCalls(replayer, function.signature, asyncio.current_task()))
+        calls.caller.driver()  # it must see all that the function starts
         try:
             result = await call()
         except BaseException as failure:
-            return None, await front.caller.finish_async(failure, fate_of)
-        return result, await front.caller.finish_async(None, fate_of)
+            return None, await calls.caller.finish_async(failure, fate_of)
+        return result, await calls.caller.finish_async(None, fate_of)
 
     with context, FunctionCode(context, function.durable):
         if function.is_async:
             return asyncio.run(call_async())
-        front = context.attach(Front(journal, function.signature))
+        calls = context.attach(ContextCalls(replayer, function.signature))
         try:
             result = call()
         except BaseException as failure:
-            return None, front.caller.finish(failure, fate_of)
-        return result, front.caller.finish(None, fate_of)
+            return None, calls.caller.finish(failure, fate_of)
+        return result, calls.caller.finish(None, fate_of)

@@ -10,7 +10,7 @@ from typing import Any
 from ...messages.entries import COMPLETED, SIGNAL, Entry, Key
 from .calls import Call
 from .findings import LOST_TIMER, MARKER, PROMPT, UNASKED, UNCHANGED_ADVICE, USAGE, WITHDRAWAL, Finding, described
-from .journal_copy import Ledger
+from .journal_copy import JournalCopy
 from .policy import HasPolicy
 
 _NAMES_TOLD = 20
@@ -20,7 +20,9 @@ _STRICT_ADVICE = f"restore the code, or guard the change with ctx.changed; {UNCH
 class Changes:
     """Its answers hold only when the code is at rest."""
 
-    def __init__(self, ledger: Ledger, unasked: Mapping[Key, Entry], page: Mapping[str, Any], owner: HasPolicy) -> None:
+    def __init__(
+        self, journal: JournalCopy, unasked: Mapping[Key, Entry], page: Mapping[str, Any], owner: HasPolicy
+    ) -> None:
         self.is_judged = False
         """The code has been compared with the journal, which happens once, before its first new work."""
         self.has_lost_call = False
@@ -29,7 +31,7 @@ class Changes:
         self._markers: list[Key] = []  # those that were started, and may not have closed
         self._answers: dict[tuple[str, object], bool] = {}  # of guards, by name and message
         self._ignores_copies = False
-        self._ledger = ledger
+        self._journal = journal
         self._unasked = unasked
         self._owner = owner
         self.suspended_position: int = page.get("suspended_position", -1)
@@ -55,7 +57,7 @@ class Changes:
 
     def note_guard(self, guard: Call) -> None:
         """The function has called a guard, whose answer may be recorded."""
-        if (entry := self._ledger.closed.get(guard.key)) is not None and entry.outcome == COMPLETED:
+        if (entry := self._journal.closed.get(guard.key)) is not None and entry.outcome == COMPLETED:
             self._answers[guard.key.name, guard.message] = bool(entry.fields.get("value"))
 
     def answer(self, guard: Call, *, is_inserted: bool) -> bool:
@@ -71,7 +73,7 @@ class Changes:
 
     def awaits_markers(self, starting: Iterable[Key]) -> bool:
         """Whether these markers or earlier ones have yet to close. The judgment must wait for their branches."""
-        self._markers = [key for key in (*self._markers, *starting) if key not in self._ledger.closed]
+        self._markers = [key for key in (*self._markers, *starting) if key not in self._journal.closed]
         return bool(self._markers)
 
     def note_lost_timer(self) -> None:
@@ -97,7 +99,7 @@ class Changes:
     def note_repeatable(self, key: Key | None = None) -> None:
         """The function asks for an approval, or for a step about a child. A rerun may have left that entry out, and
         kept later ones. The code reaches those only after new work, if at all, so they are no divergence."""
-        entry = None if key is None else self._ledger.closed.get(key)
+        entry = None if key is None else self._journal.closed.get(key)
         if self._owner.policy.has_digests and (entry is None or not entry.fields.get("is_copied")):
             self._ignores_copies = True
 
@@ -147,13 +149,13 @@ class Changes:
         )
         has_gone_on = entry.number <= max(self.suspended_position, self._lost_after_number)
         finding = self._owner.policy.finding(WITHDRAWAL, f"{message}; cancel this run, and rerun it")
-        if finding.is_bug and not (has_gone_on or is_threaded or self._ledger.has_cancel):
+        if finding.is_bug and not (has_gone_on or is_threaded or self._journal.has_cancel):
             return finding
         return Finding(message, is_bug=False, kind=WITHDRAWAL) if is_first else None
 
     def judge_prompt(self, key: Key, prompt: str) -> Finding | None:
         """What is wrong with taking the answer of this approval. A cancel must still get to its cleanup."""
-        entry = self._ledger.closed.get(key) or self._ledger.open.get(key)
+        entry = self._journal.closed.get(key) or self._journal.open.get(key)
         if entry is None or entry.outcome not in ("", COMPLETED) or (asked := entry.fields.get("prompt", "")) == prompt:
             return None
         finding = self._owner.policy.finding(
@@ -161,7 +163,7 @@ class Changes:
             f"{described(key)} was asked as {asked!r:.400}, but the code now asks {prompt!r:.400}; restore the prompt,"
             " or ask again under another name behind ctx.changed",
         )
-        return finding._replace(is_bug=False) if self._ledger.has_cancel else finding
+        return finding._replace(is_bug=False) if self._journal.has_cancel else finding
 
     def _skipped_undo(self) -> Finding | None:
         """Code that goes on without a recorded undo would build on effects that are gone."""
@@ -184,5 +186,5 @@ class Changes:
         """If so, a step of the marker's new branch may have been running."""
         if marker.number > self._lost_after_number:
             return False
-        entries = (*self._ledger.closed.values(), *self._ledger.open.values())
+        entries = (*self._journal.closed.values(), *self._journal.open.values())
         return not any(entry.key.kind != SIGNAL and entry.position >= marker.number for entry in entries)

@@ -13,7 +13,7 @@ from .calls import Call, CancelReached, Group, Wait
 from .changes import Changes
 from .closing import Closing
 from .findings import THREADS, USAGE, WITHDRAWAL, Finding, described, kind_text, named
-from .journal_copy import Ledger
+from .journal_copy import JournalCopy
 from .matching import Matcher
 from .memos import Memos
 from .policy import Policy
@@ -75,24 +75,24 @@ class Machine:
         self.findings: list[Finding] = []
         self.active_at = now
 
-        self.ledger = Ledger(page, now)
-        self.matcher = Matcher(self.ledger, self, self.found)
-        self.changes = Changes(self.ledger, self.matcher.unasked, page, self)
-        self.progress = Progress(self.ledger, self.matcher.unasked, page.get("first_new_number", 0))
-        self.signals = Signals(self.ledger.closed)
-        self.waits = Waits(self.ledger.closed, self.signals, self.progress, self.actions)
+        self.journal = JournalCopy(page, now)
+        self.matcher = Matcher(self.journal, self, self.found)
+        self.changes = Changes(self.journal, self.matcher.unasked, page, self)
+        self.progress = Progress(self.journal, self.matcher.unasked, page.get("first_new_number", 0))
+        self.signals = Signals(self.journal.closed)
+        self.waits = Waits(self.journal.closed, self.signals, self.progress, self.actions)
         self.published = Published()
-        self._records = Records(self.ledger, self.signals, self.actions)
-        self.memos = Memos(self.ledger, self._records)
-        self._threads = ThreadOrder(self.ledger.known_number, lambda message: self.note(THREADS, message))
-        self.work = Work(self, self.ledger, self.changes, self._records, self.actions)
+        self._records = Records(self.journal, self.signals, self.actions)
+        self.memos = Memos(self.journal, self._records)
+        self._threads = ThreadOrder(self.journal.known_number, lambda message: self.note(THREADS, message))
+        self.work = Work(self, self.journal, self.changes, self._records, self.actions)
 
         self.shield_count = 0
         self._has_requests = False
         self.is_withholding = False
         """A result or a step is kept for the next attempt, so a suspension ends at once."""
-        self._horizon = self.ledger.known_number if policy.replays_always else math.inf
-        self._first_known_number, self._turn_began_at = self.ledger.known_number, now
+        self._horizon = self.journal.known_number if policy.replays_always else math.inf
+        self._first_known_number, self._turn_began_at = self.journal.known_number, now
         self._loose: list[Call] = []  # the calls that the function's end may have to await or cancel
         self._refused_calls = 0
         self._pause: Pause | None = None
@@ -132,7 +132,7 @@ class Machine:
             self.changes.note_repeatable(call.key)
         if key.kind == APPROVAL and (finding := self.changes.judge_prompt(call.key, call.prompt)):
             self.found(finding)
-        return not self.ledger.is_recorded(call.key)
+        return not self.journal.is_recorded(call.key)
 
     def submit(
         self,
@@ -186,7 +186,7 @@ class Machine:
         """An entity has finished a message. If its turn is over, all further results are for the next attempt."""
         if self.progress.position <= self._first_known_number:  # a replay does not count
             self._turn_began_at = now
-        elif now - self._turn_began_at >= TURN_SECONDS and not (self.work.running or self.ledger.has_cancel):
+        elif now - self._turn_began_at >= TURN_SECONDS and not (self.work.running or self.journal.has_cancel):
             self._turn_began_at = now
             if self.policy.keeps_entities and self.policy.has_node and is_full():
                 self._horizon = _TURN_OVER
@@ -273,7 +273,7 @@ class Machine:
             self.actions.append(Warn(item["warning"]))
         if update is not None:
             self.published.confirm(update)
-        self._heed(self.ledger.add_answer(item.get("journal", {}), now, is_quiet=is_quiet))
+        self._heed(self.journal.add_answer(item.get("journal", {}), now, is_quiet=is_quiet))
         has_restarted = self.ending is not None and self.ending.kind == "restarted"  # no replay would run the step
         has_opened_step = self.work.accepted(send.id, now, may_run=self.phase < Phase.PARKING or has_restarted)
         if not has_opened_step or self.matcher.has_waits:  # code that waits beside a step must now watch the node
@@ -281,7 +281,7 @@ class Machine:
 
     def heard(self, page: Mapping[str, Any], now: float) -> None:
         """Takes news that no record has asked for: a JournalPage, which may only say that a cancel is pending."""
-        self._heed(self.ledger.add_page(page, now))
+        self._heed(self.journal.add_page(page, now))
         self.actions.append(WAKE)
 
     def found(self, finding: Finding) -> None:
@@ -326,7 +326,11 @@ class Machine:
 
     def can_resume(self, page: Mapping[str, Any]) -> bool:
         """After :class:`Keep`: whether the function can go on with this page of the very next attempt."""
-        if self.ledger.has_cancel or page.get("is_cancel_pending") or page["cached_number"] > self.ledger.known_number:
+        if (
+            self.journal.has_cancel
+            or page.get("is_cancel_pending")
+            or page["cached_number"] > self.journal.known_number
+        ):
             return False
         outcomes = {Key.of(entry["key"]): entry.get("outcome") for entry in page.get("entries", ())}
         has_records = all(outcomes.get(Key.of(send.record["key"])) == COMPLETED for send in self.last_records)
@@ -339,12 +343,12 @@ class Machine:
         self.phase, self.ending, self.is_resumed = Phase.RUNNING, None, True
         self.findings, self.last_records, self.active_at = [], [], now
         self.is_memory_short = is_memory_short
-        self.ledger.begin_attempt()
+        self.journal.begin_attempt()
         self.changes.note_suspension(page.get("suspended_position", -1))
         self.published.confirm_last()
         self.heard(page, now)
         self.is_withholding, self._horizon = False, math.inf
-        self._first_known_number, self._turn_began_at = self.ledger.known_number, now
+        self._first_known_number, self._turn_began_at = self.journal.known_number, now
 
     # ---- what happens next
 
@@ -368,7 +372,7 @@ class Machine:
         """The function's only branch is about to wait. Delivers the result if :meth:`at_rest` would do just that, with
         no question to the driver, and returns whether it has."""
         waits, matcher = self.waits, self.matcher
-        if self.phase is not Phase.RUNNING or waits.roots or self.ledger.has_cancel:
+        if self.phase is not Phase.RUNNING or waits.roots or self.journal.has_cancel:
             return False
         if matcher.deferred or matcher.is_threaded or self.work.new_markers:
             return False
@@ -387,8 +391,8 @@ class Machine:
         """Starts the work of a plain function that goes on without waiting, unless the replay may still object. A
         recorded result may yet make the function cancel a step that is open."""
         progress = self.progress
-        has_results_ahead = not progress.has_begun_work and progress.seen_number < self.ledger.known_number
-        if not (progress.has_entries_ahead or (has_results_ahead and self.ledger.open and self.policy.owns_work)):
+        has_results_ahead = not progress.has_begun_work and progress.seen_number < self.journal.known_number
+        if not (progress.has_entries_ahead or (has_results_ahead and self.journal.open and self.policy.owns_work)):
             self._start_work(None, now, host)
 
     def match_deferred(self) -> None:
@@ -491,7 +495,7 @@ class Machine:
     def _due_jobs(self, agenda: Agenda | None, now: float, host: Host) -> list[Job]:
         """A worker that wants to stop leaves new steps to the next attempt."""
         due = self.work.due(agenda, now)
-        if not host.is_draining() or self.phase > Phase.CLOSING or self.ledger.is_cancel_pending:
+        if not host.is_draining() or self.phase > Phase.CLOSING or self.journal.is_cancel_pending:
             return due
         brief = [job for job in due if job.call.key.kind != STEP or job.call.is_marker or job.call.is_withdrawn]
         self.is_withholding |= len(brief) < len(due)
@@ -505,7 +509,7 @@ class Machine:
             return markers
         if len(markers) < len(due) and (divergence := self.changes.judge(is_threaded=self.matcher.is_threaded)):
             finding, passed_by = divergence
-            self._records.tell({"known_number": self.ledger.known_number, "passed_by": passed_by})
+            self._records.tell({"known_number": self.journal.known_number, "passed_by": passed_by})
             self.found(finding)
         return due
 
@@ -552,7 +556,7 @@ class Machine:
         if self.is_withholding:
             suspension, left = Suspension(), 0.0
         else:
-            suspension = Suspension.of(self.waits, self.ledger, list(self.work.queue))
+            suspension = Suspension.of(self.waits, self.journal, list(self.work.queue))
             left = self.active_at + self._patience(suspension, host) - now
         if left <= 0 and (pause := self._put_off(Decision.SUSPEND, host)):
             left = pause.seconds or 0.0
@@ -582,7 +586,7 @@ class Machine:
         if pause.request is not None and records:  # the request wakes the function if the node refuses its reply
             suspension = Suspension([*map(self.signals.next, pause.names), pause.request])
         else:
-            suspension = Suspension() if self.is_withholding else Suspension.of(self.waits, self.ledger, ())
+            suspension = Suspension() if self.is_withholding else Suspension.of(self.waits, self.journal, ())
         self._suspend(suspension)
         self.last_records = records
         for send in records:
@@ -594,38 +598,38 @@ class Machine:
         if self.phase is not Phase.RUNNING or wait not in self.waits.roots or len(self.waits.roots) > 1:
             return False
         has_work = self.work.running or self.work.queue
-        return not (has_work or self.matcher.unasked or self.matcher.is_threaded or self.ledger.has_cancel)
+        return not (has_work or self.matcher.unasked or self.matcher.is_threaded or self.journal.has_cancel)
 
     def _records_of_reply(self, pause: Pause) -> list[Send]:
         """The unsent records, if the suspension can go with them. A refusal leads to a replay, which must then wait for
         the answers to learn of it."""
         if pause.request is None or not (self.is_resumed and self.policy.suspends_with_reply):
             return []
-        if any(self.signals.next(name) in self.ledger.closed for name in pause.names):
+        if any(self.signals.next(name) in self.journal.closed for name in pause.names):
             return []
         records = [action for action in self.actions if type(action) is Send and action.call is not None]
         return records if len(records) == _RECORDS_OF_REPLY else []
 
     def _patience(self, suspension: Suspension, host: Host) -> float:
-        if self.ledger.is_cancel_pending:
+        if self.journal.is_cancel_pending:
             return 0.0
         if self.matcher.is_threaded:  # another thread may be between two steps
             return LINGER_SECONDS
         if not (self.policy.has_node and self.policy.lingers):
             return 0.0
-        seconds = suspension.patience(self.ledger, self.active_at, has_requests=self._has_requests)
+        seconds = suspension.patience(self.journal, self.active_at, has_requests=self._has_requests)
         return 0.0 if not seconds or host.is_full() or host.is_draining() else seconds
 
     # ---- news and cancels
 
     def _heed(self, closed: list[Key]) -> None:
-        """The ledger has changed, and these entries have closed."""
-        ledger = self.ledger
-        if ledger.has_cancel and ledger.take_cancel():
+        """The journal's copy has changed, and these entries have closed."""
+        journal = self.journal
+        if journal.has_cancel and journal.take_cancel():
             self.work.interrupt(spares_shields=True)
         for key in closed:
             self.waits.review(key)
-        if ledger.last_number > ledger.known_number and self.phase <= Phase.CLOSING:
+        if journal.last_number > journal.known_number and self.phase <= Phase.CLOSING:
             self._records.catch_up()
 
     def _heed_refusal(self, send: Send, item: Mapping[str, Any], update: Update | None, now: float) -> None:
@@ -666,7 +670,7 @@ class Machine:
 
     def _withdraw_timeout(self, call: Call) -> None:
         """The wait has got its request. A loop would pile up open timeouts, which every waking has to carry."""
-        if not call.is_withdrawn and (call.key in self.ledger.open or self.work.is_recording(call)):
+        if not call.is_withdrawn and (call.key in self.journal.open or self.work.is_recording(call)):
             call.withdraw(call.position)
             timeout = Call(call.key.kind, call.key.name)
             timeout.place(call.shield, call.position, call.seen_number)
@@ -687,30 +691,30 @@ class Machine:
             return
         drops_children = closing.returns_uncanceled and not self.policy.awaits_children
         for call in filter(self.waits.is_unawaited, calls if drops_children else ()):
-            entry = self.ledger.closed.get(call.key)
+            entry = self.journal.closed.get(call.key)
             is_lost = entry.outcome == FAILED if entry else not call.shield
             if call.key.kind == CALL and not call.is_detached and is_lost:
                 problem = f"{described(call.key)} {'has failed' if entry else 'is canceled'}"
                 advice = "the function has returned without awaiting it; await it, or pass detach=True"
                 self.actions.append(Warn(f"{problem}: {advice}"))
                 break
-        duties = closing.take_over(calls, self.waits.is_unawaited, self.ledger.closed)
+        duties = closing.take_over(calls, self.waits.is_unawaited, self.journal.closed)
         if duties.members:
             self.waits.watch(duties, closing.agenda)
 
     def _warn_of_losses(self, *, has_failed: bool) -> None:
         """Names the cancel or the signals that the function has returned without."""
-        if self.ledger.canceled_number:
+        if self.journal.canceled_number:
             self.actions.append(Warn(_MISSED_CANCEL))
         elif not has_failed and self.restart_report is None and any(self.signals.untaken()):
-            dropped = self.signals.dropped(has_restarted=self.ledger.generation > 0)
+            dropped = self.signals.dropped(has_restarted=self.journal.generation > 0)
             if names := ", ".join(f"{name} ({count})" for name, count in sorted(dropped.items())):
                 message = f"the function has returned, so its untaken signals are dropped: {names:.1000}"
                 self.actions.append(Warn(message))
 
     def _finish(self) -> End:
-        is_canceled = self.policy.cancel_is_final and self.ledger.canceled_number > 0
-        if self.changes.has_lost_call and WITHDRAWAL in self.policy.bugs and self.ledger.is_cancel_pending:
+        is_canceled = self.policy.cancel_is_final and self.journal.canceled_number > 0
+        if self.changes.has_lost_call and WITHDRAWAL in self.policy.bugs and self.journal.is_cancel_pending:
             self.end("canceled", {})  # only the cancel has let the function skip that call
         elif self.restart_report is not None and not is_canceled:
             self.end("restarted", self.restart_report)

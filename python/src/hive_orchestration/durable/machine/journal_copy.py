@@ -8,7 +8,7 @@ from typing import Any
 from ...messages.entries import CANCELED, FIRST_CANCEL, STEP, Entry, Key
 
 
-class Ledger:
+class JournalCopy:
     """The entries that the node has told of.
 
     ``closed`` has no holes up to ``known_number``. An entry that arrives ahead of others is held back, or the function

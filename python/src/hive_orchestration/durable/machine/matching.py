@@ -9,7 +9,7 @@ from ...messages.entries import SIGNAL, STEP, Entry, Key, check_name
 from ..digests import digest
 from .calls import Call
 from .findings import AMBIGUOUS, ARGUMENTS, SWAPPED, UNCHANGED_ADVICE, Finding, described
-from .journal_copy import Ledger
+from .journal_copy import JournalCopy
 from .policy import HasPolicy
 
 _MISMATCH = f"was recorded with other arguments; {UNCHANGED_ADVICE}"
@@ -52,7 +52,7 @@ class Matcher:
     still claim the entry at its count. :meth:`decide` settles it once the code has come to rest.
     """
 
-    def __init__(self, ledger: Ledger, owner: HasPolicy, note: Callable[[Finding], None]) -> None:
+    def __init__(self, journal: JournalCopy, owner: HasPolicy, note: Callable[[Finding], None]) -> None:
         self.unasked: dict[Key, Entry] = {}
         """The entries that earlier attempts have asked for, and this one has not."""
         self.deferred: list[Call] = []
@@ -66,7 +66,7 @@ class Matcher:
         self._names: dict[tuple[str, str], _Namesakes] = {}
         self._mismatched: set[Key] = set()
         self._told: set[tuple[str, str, str]] = set()
-        for key, entry in sorted([*ledger.closed.items(), *ledger.open.items()], key=lambda item: item[0].ordinal):
+        for key, entry in sorted([*journal.closed.items(), *journal.open.items()], key=lambda item: item[0].ordinal):
             if key.kind != SIGNAL and not entry.is_memo:
                 self._add(key, entry)
 

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from ...messages.entries import COMPLETED, STEP, Key, derived_name
-from .journal_copy import Ledger
+from .journal_copy import JournalCopy
 from .records import Records
 
 _ENTRY_BYTES_MAX = 256 * 1024
@@ -18,12 +18,12 @@ class Memos:
     """A memo is a JSON object that only gains fields. Its entries are markers that are never matched or delivered, so
     they move no position."""
 
-    def __init__(self, ledger: Ledger, records: Records) -> None:
+    def __init__(self, journal: JournalCopy, records: Records) -> None:
         self.unsent: dict[str, dict[str, Any]] = {}
         self._records = records
         self._fields: dict[str, dict[str, Any]] = {}
         self._counts: defaultdict[str, int] = defaultdict(int)
-        for key, entry in ledger.closed.items():
+        for key, entry in journal.closed.items():
             if entry.is_memo:
                 self._fields.setdefault(key.name, {}).update(entry.fields.get("value") or {})
                 self._counts[key.name] = max(self._counts[key.name], key.ordinal)

@@ -7,7 +7,7 @@ import math
 from collections.abc import Sized
 
 from ...messages.entries import CANCELED, WITHDRAWN, Entry
-from .journal_copy import Ledger
+from .journal_copy import JournalCopy
 
 _RESTART_RESULTS = 1000
 _RESTART_BYTES = 8 * 1024 * 1024
@@ -24,7 +24,7 @@ def _json_size(value: object) -> int:
 class Progress:
     """Follows from the results that the function has received."""
 
-    def __init__(self, ledger: Ledger, unasked: Sized, first_new_number: int) -> None:
+    def __init__(self, journal: JournalCopy, unasked: Sized, first_new_number: int) -> None:
         self.seen_number = 0
         self.position = 0
         """The highest number received, ignoring inserted entries."""
@@ -35,7 +35,7 @@ class Progress:
         self.has_begun_work = False
         self.has_met_cancel = False
         self.last_withdrawn: Entry | None = None
-        self._ledger = ledger
+        self._journal = journal
         self._ahead = unasked  # the entries that the replay is expected to ask for
         self._first_new_number = first_new_number  # 0 once the replay has passed the last suspension
         self._results: set[int] = set()
@@ -92,5 +92,5 @@ class Progress:
 
     def seen_by_call(self) -> int:
         """The ``seen_number`` of a new entry. Results from inside a shield do not carry the function past a cancel."""
-        is_cancel_ahead = self.passed_number < self._ledger.first_canceled_number <= self.seen_number
+        is_cancel_ahead = self.passed_number < self._journal.first_canceled_number <= self.seen_number
         return self.passed_number if is_cancel_ahead else self.seen_number

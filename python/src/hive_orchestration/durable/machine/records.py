@@ -9,7 +9,7 @@ from typing import Any, Optional
 
 from ...messages.entries import SIGNAL, Key
 from .calls import Call
-from .journal_copy import Ledger
+from .journal_copy import JournalCopy
 from .protocol import Action, Send
 from .published import Update
 from .signals import Signals
@@ -21,9 +21,9 @@ Unanswered = tuple[bool, Optional[Update]]
 class Records:
     """At most one record on its way asks for news, or a thousand answers would each list the others."""
 
-    def __init__(self, ledger: Ledger, signals: Signals, actions: deque[Action]) -> None:
+    def __init__(self, journal: JournalCopy, signals: Signals, actions: deque[Action]) -> None:
         self.unanswered: dict[int, Unanswered] = {}
-        self._ledger = ledger
+        self._journal = journal
         self._signals = signals
         self._actions = actions
         self._ids = itertools.count(1)
@@ -38,7 +38,7 @@ class Records:
         if is_quiet:
             record["is_quiet"] = True
         else:
-            record["known_number"] = self._ledger.known_number
+            record["known_number"] = self._journal.known_number
             self._expects_news = True
         note = self._note_of_signals() if self._signals.taken and (call or update) else None
         if update is not None:

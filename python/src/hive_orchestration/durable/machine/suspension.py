@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 from ...messages.entries import ASK, CALL, SIGNAL, TIMEOUT, Key
-from .journal_copy import Ledger
+from .journal_copy import JournalCopy
 from .progress import Progress
 from .waits import Waits
 
@@ -25,20 +25,20 @@ class Suspension(NamedTuple):
     needs_all: bool = False
 
     @classmethod
-    def of(cls, waits: Waits, ledger: Ledger, retries: Sequence[Key]) -> Suspension:
+    def of(cls, waits: Waits, journal: JournalCopy, retries: Sequence[Key]) -> Suspension:
         """A signal's timeout counts only if it was recorded."""
         keys, needs_all = waits.awaited(retries)
-        return cls([key for key in keys if key.kind != TIMEOUT or ledger.is_recorded(key)], needs_all)
+        return cls([key for key in keys if key.kind != TIMEOUT or journal.is_recorded(key)], needs_all)
 
-    def patience(self, ledger: Ledger, active_at: float, *, has_requests: bool) -> float:
+    def patience(self, journal: JournalCopy, active_at: float, *, has_requests: bool) -> float:
         """The seconds after ``active_at`` for which waiting in place is worth a slot."""
 
         def patience_for(key: Key) -> float:
             if key.kind == SIGNAL:
                 # The longer the journal, the more a request would be delayed by a replay.
-                entries = min(ledger.known_number, _ENTRIES_MAX) if has_requests else 0
+                entries = min(journal.known_number, _ENTRIES_MAX) if has_requests else 0
                 return SIGNAL_LINGER_SECONDS + entries * _SECONDS_PER_ENTRY
-            ends_soon = key.kind in (CALL, ASK) or ledger.due.get(key, math.inf) < active_at + LINGER_SECONDS
+            ends_soon = key.kind in (CALL, ASK) or journal.due.get(key, math.inf) < active_at + LINGER_SECONDS
             return LINGER_SECONDS if ends_soon else 0.0
 
         return (min if self.needs_all else max)(map(patience_for, self.keys), default=0.0)

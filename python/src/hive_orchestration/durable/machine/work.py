@@ -13,7 +13,7 @@ from typing import Any
 from ...messages.entries import CANCELED, COMPLETED, FAILED, STEP, Key
 from .calls import Call
 from .changes import Changes
-from .journal_copy import Ledger
+from .journal_copy import JournalCopy
 from .policy import HasPolicy
 from .protocol import Action, RunStep, StopStep
 from .published import Update
@@ -56,14 +56,16 @@ class Job:
 class Work:
     """The jobs of one attempt. The machine decides when they start."""
 
-    def __init__(self, owner: HasPolicy, ledger: Ledger, changes: Changes, records: Records, actions: deque[Action]):
+    def __init__(
+        self, owner: HasPolicy, journal: JournalCopy, changes: Changes, records: Records, actions: deque[Action]
+    ):
         self.queue: dict[Key, Job] = {}
         self.running: dict[Call, Job] = {}
         self.new_markers: list[Job] = []
         """The queued or unanswered markers that may be false."""
         self._has_started = False
         self._owner = owner
-        self._ledger = ledger
+        self._journal = journal
         self._changes = changes
         self._records = records
         self._actions = actions
@@ -79,7 +81,7 @@ class Work:
     @property
     def will_reset_failures(self) -> bool:
         """Whether work is under way whose record resets the task's count of failures."""
-        if not self._owner.policy.has_node or self._ledger.has_cancel:
+        if not self._owner.policy.has_node or self._journal.has_cancel:
             return False
         return (self.is_busy and self._has_started) or not all(map(self._is_obsolete, self.queue.values()))
 
@@ -90,7 +92,7 @@ class Work:
         call = job.call
         if call.is_deferred:
             self._deferred[call] = job
-        elif not self._ledger.is_recorded(call.key):
+        elif not self._journal.is_recorded(call.key):
             self.queue[call.key] = job
             if call.is_marker and self._owner.policy.has_digests:
                 self.new_markers.append(job)
@@ -107,27 +109,27 @@ class Work:
         key = call.key
         if call in self.running:
             self._actions.append(StopStep(call, is_withdrawal=True))
-        elif key.kind != STEP and not call.is_deferred and key not in self._ledger.closed:
-            entry = self._ledger.open.get(key)
+        elif key.kind != STEP and not call.is_deferred and key not in self._journal.closed:
+            entry = self._journal.open.get(key)
             if entry is None or not entry.fields.get("is_withdrawing"):
                 self.queue[key] = Job(call, _WITHDRAW, None, is_quiet=True)
 
     def due(self, agenda: Agenda | None, now: float) -> list[Job]:
         """The jobs that could start now. A cancel does not wait for a step's backoff."""
-        ledger, due = self._ledger, []
+        journal, due = self._journal, []
         for key, job in list(self.queue.items()):
             call = job.call
             if self._is_obsolete(job):
                 del self.queue[key]
             elif job.agenda in (None, agenda) and (
-                ledger.due.get(key, now) <= now or call.is_withdrawn or (ledger.is_cancel_pending and not call.shield)
+                journal.due.get(key, now) <= now or call.is_withdrawn or (journal.is_cancel_pending and not call.shield)
             ):
                 due.append(job)
         return due
 
     def _is_obsolete(self, job: Job) -> bool:
         """Whether the call has ended without the job, as when a signal makes its timeout needless."""
-        return job.call.number > 0 or self._ledger.has_closed(job.call.key)
+        return job.call.number > 0 or self._journal.has_closed(job.call.key)
 
     def is_recording(self, call: Call) -> bool:
         """Whether a record about the call is on its way."""
@@ -136,17 +138,17 @@ class Work:
     def has_shared_retries(self) -> bool:
         """Whether an open step is queued that any agenda may start."""
         return any(
-            job.agenda is None and job.body is RUN and key in self._ledger.open for key, job in self.queue.items()
+            job.agenda is None and job.body is RUN and key in self._journal.open for key, job in self.queue.items()
         )
 
     def seconds_to_retries(self, now: float) -> list[float]:
         """How long each queued step that is not due has to wait."""
-        due = self._ledger.due
+        due = self._journal.due
         return [due[key] - now for key in self.queue if due.get(key, now) > now]
 
     def false_markers(self, agenda: Agenda | None) -> list[Job]:
         """The new markers that are false and have not closed. Nothing on their agenda may overtake them."""
-        unclosed = (job for job in self.new_markers if job.call.key not in self._ledger.closed)
+        unclosed = (job for job in self.new_markers if job.call.key not in self._journal.closed)
         self.new_markers = [
             job for job in unclosed if job.is_inserted or self._changes.is_inserted(job.call.position, is_marker=True)
         ]
@@ -168,7 +170,7 @@ class Work:
             return True
         policy = self._owner.policy
         must_open = policy.opens_steps or self._opens_all_steps or job.call.shield > 0 or self._runs_once(job.call)
-        return must_open and policy.has_node and job.call.key not in self._ledger.open
+        return must_open and policy.has_node and job.call.key not in self._journal.open
 
     def _runs_once(self, call: Call) -> bool:
         return call.tries_max == 1 and self._owner.policy.runs_single_once
@@ -192,22 +194,22 @@ class Work:
 
     def _begin_try(self, job: Job, now: float, update: Update | None = None) -> None:
         call, job.began_at = job.call, now
-        if call.is_withdrawn or (self._ledger.has_cancel and self._is_reached_by_cancel(call)):
+        if call.is_withdrawn or (self._journal.has_cancel and self._is_reached_by_cancel(call)):
             self._send(job, self._end_of_try(job, CANCELED, now), update)
         elif self.records_at_start(job):
             self._send(job, _OPEN, update)
-        elif job.sent is not _OPEN and call.key in self._ledger.open and self._runs_once(call):
+        elif job.sent is not _OPEN and call.key in self._journal.open and self._runs_once(call):
             self._fail(job, _OUTCOME_UNKNOWN, now)
         else:
             self.running[call] = job
-            self._actions.append(RunStep(call, self._ledger.next_try(call.key)))
+            self._actions.append(RunStep(call, self._journal.next_try(call.key)))
 
     def _is_reached_by_cancel(self, call: Call) -> bool:
         """A call that the function has made after it met the cancel is cleanup, unless the cancel is final."""
         if call.shield:
             return False
-        is_cleanup = call.seen_number >= self._ledger.first_canceled_number and not self._owner.policy.cancel_is_final
-        return self._ledger.is_cancel_pending or not is_cleanup
+        is_cleanup = call.seen_number >= self._journal.first_canceled_number and not self._owner.policy.cancel_is_final
+        return self._journal.is_cancel_pending or not is_cleanup
 
     # ---- ending
 
@@ -228,14 +230,14 @@ class Work:
         del self.running[call]
 
     def accepted(self, send_id: int, now: float, *, may_run: bool) -> bool:
-        """The ledger has the answer to a record. Returns whether that has opened a step, which now goes on."""
+        """The journal's copy has the answer to a record. Returns whether that has opened a step, which now goes on."""
         job = self._recording.pop(send_id, None)
-        if job is None or job.call.key.kind != STEP or self._ledger.has_closed(job.call.key):
+        if job is None or job.call.key.kind != STEP or self._journal.has_closed(job.call.key):
             return False
         if job.sent is _OPEN and may_run:
             self._begin_try(job, now)
             return True
-        if job.call.key in self._ledger.open:
+        if job.call.key in self._journal.open:
             self.queue[job.call.key] = Job(job.call, job.body, job.agenda, is_quiet=job.is_quiet)
         return False
 
@@ -256,7 +258,7 @@ class Work:
         if outcome == CANCELED and job.call.is_withdrawn:
             return _WITHDRAW
         ran_ms = int((now - job.began_at) * 1000)
-        return {"step": {"outcome": outcome, "try_number": self._ledger.next_try(job.call.key), "ran_ms": ran_ms}}
+        return {"step": {"outcome": outcome, "try_number": self._journal.next_try(job.call.key), "ran_ms": ran_ms}}
 
     def _send(self, job: Job, body: Mapping[str, Any], update: Update | None, details: bytes = b"") -> None:
         call, job.sent = job.call, body

@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 from ...messages.entries import Entry
 from ...values.class_fields import given_fields, is_root_model, names_by_key
 from ...values.codec import Codec
-from ..drivers.replayer import Journal
+from ..drivers.replayer import Replayer
 from ..machine.findings import RESULT, described
 from .values import step_outcome
 
@@ -34,7 +34,7 @@ def remark_on(data: Any, codec: Codec) -> Mapping[str, str]:
     return {} if loss is None else {"message": f"{loss.kind.__name__} ignores some fields of this result"}
 
 
-def checked_outcome(journal: Journal, codec: Codec, entry: Entry) -> Any:
+def checked_outcome(replayer: Replayer, codec: Codec, entry: Entry) -> Any:
     """A recorded step's value. Raises StepFailed, or unwinds the function if a renamed field is a bug."""
     value = step_outcome(codec, entry)
     losses = () if entry.fields.get("message") else _losses(entry.fields.get("value"), value)
@@ -44,8 +44,8 @@ def checked_outcome(journal: Journal, codec: Codec, entry: Entry) -> Any:
             f" {loss.kind.__name__} ignores, while {', '.join(loss.defaulted):.200} would get a default; keep the old"
             ' field until these runs have ended, or use on_change="fail" to accept the default'
         )
-        journal.note(RESULT, message)
-        journal.raise_if_over()
+        replayer.note(RESULT, message)
+        replayer.raise_if_over()
     return value
 
 

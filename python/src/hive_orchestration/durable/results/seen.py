@@ -10,50 +10,50 @@ from ...messages.entries import ASK, COMPLETED, SIGNAL, Entry
 from ...reports.failures import sendable
 from ...values.codec import Codec
 from ...values.defaults import REPLAY_ADVICE, with_first_defaults
-from ..drivers.replayer import Journal
+from ..drivers.replayer import Replayer
 from ..machine.findings import USAGE, described
 from .values import Outcome, as_misfit
 
 _MESSAGE_MAX = 1000
 
 
-def stable(journal: Journal, codec: Codec | None, outcome: Outcome) -> Outcome:
+def stable(replayer: Replayer, codec: Codec | None, outcome: Outcome) -> Outcome:
     """``outcome``, which decodes with ``codec``. It unwinds the function if it cannot give the same value again."""
-    if codec is None or not journal.policy.keeps_values:
+    if codec is None or not replayer.policy.keeps_values:
         return outcome
-    return functools.partial(_stable_outcome, journal, codec, outcome)
+    return functools.partial(_stable_outcome, replayer, codec, outcome)
 
 
-def _stable_outcome(journal: Journal, codec: Codec, outcome: Outcome, entry: Entry) -> Any:
+def _stable_outcome(replayer: Replayer, codec: Codec, outcome: Outcome, entry: Entry) -> Any:
     if entry.outcome != COMPLETED:
         return outcome(entry)
 
     def rebuild(data: Any) -> Any:
         value = outcome(entry if data is None else Entry({**entry.fields, "value": data}))
-        if value is data and data is not None and journal.policy.keeps_types:
+        if value is data and data is not None and replayer.policy.keeps_types:
             codec.check(data)  # a result that does not fit has stayed plain JSON
         return value
 
-    remember = functools.partial(journal.remember, str(entry.number))
+    remember = functools.partial(replayer.remember, str(entry.number))
     # The function can catch the refusal of a message. Refusals are recorded, so a run that has passed a message
     # without one has accepted it.
     refusal = remember({}).get("refusal")
-    if refusal and entry.key.kind == SIGNAL and _has_passed(journal):  # a reply must still reach a corrected type
+    if refusal and entry.key.kind == SIGNAL and _has_passed(replayer):  # a reply must still reach a corrected type
         raise as_misfit(entry.key, InvalidArgumentError(**refusal))
     try:
         return with_first_defaults(entry.fields.get("value"), rebuild, remember)
     except InvalidArgumentError as failure:
-        was_accepted = not refusal and journal.policy.keeps_types and _has_passed(journal)
+        was_accepted = not refusal and replayer.policy.keeps_types and _has_passed(replayer)
         if entry.key.kind in (SIGNAL, ASK) and not was_accepted:
             remember({"refusal": {"message": sendable(failure.message[:_MESSAGE_MAX]), "field": failure.field}})
             raise
         why = f"{failure.field}: {failure.message}; {failure.next_step or REPLAY_ADVICE}"
-        journal.note(USAGE, f"{described(entry.key)} has a value that this code cannot rebuild: {why}")
-        journal.raise_if_over()
+        replayer.note(USAGE, f"{described(entry.key)} has a value that this code cannot rebuild: {why}")
+        replayer.raise_if_over()
         raise
 
 
-def _has_passed(journal: Journal) -> bool:
+def _has_passed(replayer: Replayer) -> bool:
     """Whether an earlier attempt has gone on from here."""
-    with journal as machine:
+    with replayer as machine:
         return machine.changes.is_inserted(machine.progress.position, is_marker=False)
