@@ -98,7 +98,7 @@ export class Runtime {
 
   /** False in tests and dry runs, whose replays are not worth avoiding. */
   get areReplaysCostly(): boolean {
-    return this.#machine.policy.avoidsReplays;
+    return this.#machine.policy.hasNode && !this.#machine.policy.replaysAlways;
   }
 
   // The function. A replay sees the same.
@@ -239,7 +239,7 @@ export class Runtime {
 
   /** Whether the function belongs to an app. */
   get hasEdition(): boolean {
-    return this.#machine.policy.refusesMisuse;
+    return this.#machine.policy.hasEdition;
   }
 
   /** Whether the run is pinned to a version that waits for its last runs to leave. */
@@ -289,6 +289,6 @@ export class Runtime {
 
   /** Warns of the run's state, also in a replay. A dry run judges only the code, so it ignores this. */
   warn(message: string): void {
-    if (this.#machine.policy.warnsOfState) this.#replayer.link.warn(message);
+    if (this.#machine.policy.startsWork) this.#replayer.link.warn(message);
   }
 }

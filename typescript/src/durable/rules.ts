@@ -24,7 +24,7 @@ export function requireUndoLevel(policy: Policy, what: string): void {
 /** The length of a journal wait, which may have been computed from a deadline that has passed. */
 export function waitMs(policy: Policy, duration: Duration | undefined, field: string, least = 0): number | undefined {
   if (duration === undefined) return undefined;
-  return Math.max(milliseconds(policy.allowsOverdue ? atLeastZero(duration) : duration, field), least);
+  return Math.max(milliseconds(policy.hasEdition ? atLeastZero(duration) : duration, field), least);
 }
 
 /** Where an attempt runs: on a worker, which may replay always, in a direct call, or in a dry run. */

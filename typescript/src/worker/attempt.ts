@@ -270,9 +270,10 @@ export class Attempt implements Link {
       const stall = stallOf(this, idleMs, this.#machine?.progress.hasMetCancel ?? false);
       if (!stall) return;
       this.#hasStalled = true;
-      if (this.policy.bugs.includes("stall")) this.replayer.bug(stall);
+      const isFatal = this.policy.bugs.includes("stall");
+      if (isFatal) this.replayer.bug(stall);
       else this.warn(stall);
-      if (this.policy.abandonsStalls) this.abandon();
+      if (isFatal || !this.policy.startsWork) this.abandon();
     } else if (now - this.#invokedAt >= PROBE_MS && !this.isFunction) {
       services.functionTypes.notePlain(task.type);
       this.#activity?.unfollow();
@@ -536,7 +537,7 @@ export class Attempt implements Link {
 
   /** Whether a durable function has let its cancel pass. `Promise.any` wraps it. */
   #isCancel(error: unknown): boolean {
-    const isWrapped = error instanceof AggregateError && this.policy.refusesMisuse && !isBug(error, undefined);
+    const isWrapped = error instanceof AggregateError && this.policy.hasEdition && !isBug(error, undefined);
     const parts: unknown[] = isWrapped ? error.errors : [error];
     return parts.some((part) => part instanceof TaskStoppedError) && (this.#machine?.journal.canceledNumber ?? 0) > 0;
   }
@@ -561,7 +562,7 @@ export class Attempt implements Link {
     // An entity restarts with the input as it was, even if the function changes it.
     this.payload = { stored: isFollowed ? copyOf(stored) : stored, parsed: input, schema: task.config.input };
     if (isDurable) void this.replayer; // it silences the log from the first line on
-    if (isDurable && this.policy.followsJoins) followJoins(this.replayer);
+    if (isDurable && this.policy.hasEdition) followJoins(this.replayer);
     this.#invokedAt = performance.now();
     // The function's scope must also cover the wait for a journal call that it returns.
     return isFollowed ? this.activity.root.run(async () => handler(input, context)) : handler(input, context);

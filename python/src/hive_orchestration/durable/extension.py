@@ -160,7 +160,7 @@ class Runtime:
     @property
     def has_edition(self) -> bool:
         """Whether the function belongs to an app."""
-        return self._replayer.policy.refuses_misuse
+        return self._replayer.policy.has_edition
 
     @property
     def journal_level(self) -> int:

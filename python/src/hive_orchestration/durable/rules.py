@@ -45,13 +45,8 @@ class Rules(NamedTuple):
     @classmethod
     def local(cls, function: TaskFunction[Any, Any, Any], key_prefix: str = "") -> Rules:
         """The rules without a node."""
-        return cls(local_policy(function.durable), key_prefix, function.no_retry_on, function._declared.retry)
-
-
-@functools.cache
-def local_policy(options: DurableOptions) -> Policy:
-    """What a function's options mean by themselves."""
-    return _policy_of(options, structured=options.structured, local=True)
+        policy = _policy_of(function.durable, structured=function.durable.structured, local=True)
+        return cls(policy, key_prefix, function.no_retry_on, function._declared.retry)
 
 
 @functools.cache

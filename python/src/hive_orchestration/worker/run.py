@@ -510,7 +510,7 @@ class Run(Context):
         tasks = self._activity.tasks if has_only_returned and self._activity is not None else ()
         if any(unhandled_error_of(task) is not None for task in tasks):
             self._calls()
-        elif not all(task.done() for task in tasks) and self.policy().owns_work:
+        elif not all(task.done() for task in tasks) and self.policy().is_structured:
             self.log("hive: the function has ended, so its unfinished branches can record no calls; await them", "stderr")
         stalls.forget(self)
         if (calls := self._durable) is None:
@@ -567,7 +567,7 @@ class Run(Context):
         else:
             report, rejected = self.failed(failure), misfit_signal(failure)
             if report.kind != "parked":
-                is_nearest = replayer.policy.blames_nearest_failure
+                is_nearest = replayer.policy.is_structured
                 number = nearest_failed_number(failure) if is_nearest else failed_number(failure, with_causes=True)
         replayer.stop()  # for threads and tasks that the function has left behind
         with replayer as machine:
@@ -581,7 +581,7 @@ class Run(Context):
             return self._bad_result(
                 "the function returned a coroutine: declare it as async def, or await what it calls"
             )
-        if type(value) is Approval and self.policy().refuses_misuse and self.function.signature.result_codec is None:
+        if type(value) is Approval and self.policy().has_edition and self.function.signature.result_codec is None:
             return self._bad_result("an Approval would arrive as a dict, which is always true: return its .approved")
         try:
             if value is None:
@@ -790,7 +790,7 @@ def _has_ended_by_cancel(replayer: Replayer, failure: Optional[BaseException]) -
     """False if the cleanup has failed. The node still ends a structured task as canceled, but with that message."""
     if not replayer.machine.journal.canceled_number:
         return False
-    if replayer.policy.cancel_is_final:
+    if replayer.policy.is_structured:
         return failure is None or _is_stop(failure)
     return isinstance(failure, STOPS)
 

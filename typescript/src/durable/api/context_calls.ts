@@ -113,7 +113,7 @@ export function beginRestart(source: CallSource, input: unknown, how: { isOfEnti
   const replayer = source.useReplayer();
   const report = { restarted: { payload: value, content_type: contentType } };
   replayer.scopeFor("restart");
-  if (source.policy.refusesMisuse) checkNextInput(source.payload, input);
+  if (source.policy.hasEdition) checkNextInput(source.payload, input);
   source.undos.checkRestart();
   replayer.races.check("restart");
   return replayer.restart.begin(report, how) ?? Pending.never(replayer);
@@ -141,7 +141,7 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
 
   /** @hidden */
   get [EDITION](): boolean {
-    return this.#source.policy.refusesMisuse;
+    return this.#source.policy.hasEdition;
   }
 
   get #replayer(): Replayer {
@@ -157,7 +157,7 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
     const reader = currentScope()?.step;
     if (reader && activity.isFollowed && activity.owner.isDurable) this.#source.replayer.steps.checkKeyRead(reader);
     const key = stepTry?.stepKey;
-    if (key || !policy.needsStepForKey) return key ?? "";
+    if (key || !policy.isWorkflow) return key ?? "";
     const advice = "read it inside the step's function, as in ctx.step(name, () => pay(ctx.stepKey))";
     throw new HiveError("failed_precondition", `ctx.stepKey has no value outside a step; ${advice}`);
   }
@@ -249,8 +249,8 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
   /** Waits for a duration or until a time, without holding a slot. In an app, a negative duration is due at once. */
   sleep(name: string, time: Time | Date): Promise<void> {
     const { policy } = this.#source;
-    if (policy.refusesMisuse) requireUnit(time, "time");
-    if (time === undefined && policy.needsSleepTime)
+    if (policy.hasEdition) requireUnit(time, "time");
+    if (time === undefined && policy.isWorkflow)
       throw invalid("time", "must be a duration or a Date, got undefined");
     const isDate = time instanceof Date;
     const wait = isDate ? { until_at: options.timeText(time, "time") } : { duration_ms: waitMs(policy, time, "time") };
@@ -299,9 +299,9 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
     how: { schema?: Schema<unknown, Value>; timeout?: Time },
   ): Promise<Value | TimedOut>;
   signal(name: string, how: SignalOptions = {}): Promise<unknown> {
-    const { signalTimeoutRaises, predatesEdition } = this.#source.policy;
+    const { hasEdition, predatesEdition } = this.#source.policy;
     const { schema, timeout, default: fallback } = how;
-    const throws = signalTimeoutRaises && !("default" in how);
+    const throws = hasEdition && !("default" in how);
     const outcome = (entry: Entry) => {
       if (entry.key.kind !== "signal") return throws ? this.#giveUp(entry, new SignalTimeoutError(name)) : fallback;
       const value = signalOutcome(entry, schema, this.#replayer.seen);
@@ -360,7 +360,7 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
     }
     checkName(name);
     // The node knows an entity by this name. Only ctx.serve can pass a Raw.
-    if (name === "state" && policy.refusesMisuse && !(value instanceof Raw)) {
+    if (name === "state" && policy.hasEdition && !(value instanceof Raw)) {
       throw invalid("name", '"state" is reserved for ctx.serve', 'publish under another name, such as "status"');
     }
     const text = stringify(value, "value");
@@ -397,7 +397,7 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
     name: string,
     how: { prompt?: string; by?: readonly string[]; timeout?: Time; allowRejection?: boolean } = {},
   ): Promise<Approval> {
-    const { prompt, by, timeout, allowRejection = !this.#source.policy.refusesMisuse } = how;
+    const { prompt, by, timeout, allowRejection = !this.#source.policy.hasEdition } = how;
     const duration_ms = waitMs(this.#source.policy, timeout, "timeout", 1);
     const wait = { prompt, approvers: by?.slice(), duration_ms };
     const call = this.#wait("approval", name, wait, prompt ?? "");
@@ -440,7 +440,7 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
     const [call] = args;
     if (typeof call === "function") return startBranch(this.#replayer, call as () => unknown);
     if (!(call instanceof Promise)) return new Started(call instanceof Pending ? call : this.#call(args));
-    if (this.#source.policy.followsJoins) this.#source.replayer.strays.noteStart(call, undefined);
+    if (this.#source.policy.hasEdition) this.#source.replayer.strays.noteStart(call, undefined);
     return startPromise(this.#source.activity, call);
   }
 
@@ -528,7 +528,7 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
     });
     const firstEnd = unscoped(() => Promise.race(ends));
     const decide = (outcome: () => unknown) => {
-      if (replayer.link.policy.followsJoins) for (const branch of branches) replayer.races.noteLoser(branch);
+      if (replayer.link.policy.hasEdition) for (const branch of branches) replayer.races.noteLoser(branch);
       if (!replayer.machine.progress.hasMetCancel) for (const member of list) batches.get(member as object)?.cancel();
       return outcome();
     };
@@ -562,7 +562,7 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
   }
 
   #call([target, second, how]: ChildArguments): Promise<unknown> {
-    const child = childOf(target, second, how, this.#source.policy.refusesMisuse);
+    const child = childOf(target, second, how, this.#source.policy.hasEdition);
     const { name, call, args, outcome, output, task } = child;
     const { link, seen, machine } = this.#replayer;
     if (task?.handler) link.noteChild?.(task);

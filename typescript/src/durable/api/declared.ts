@@ -5,7 +5,7 @@ import type { Link } from "../links/link.js";
 
 /** The most attempts that the task may use, whatever its sender has chosen. */
 export function attemptsCeiling({ task, policy }: Link): number {
-  return (policy.heedsDeclared && task.options.maxAttempts) || Number.POSITIVE_INFINITY;
+  return (policy.hasEdition && task.options.maxAttempts) || Number.POSITIVE_INFINITY;
 }
 
 function inheritedTries(link: Link): number {
@@ -17,7 +17,7 @@ function inheritedTries(link: Link): number {
 
 /** The policy to send with a step's failures. The node takes the missing fields from the task. */
 export function stepRetry(link: Link, own: Api.RetryPolicy | undefined, isPersistent: boolean): typeof own {
-  if (!link.policy.heedsDeclared) return own;
+  if (!link.policy.hasEdition) return own;
   const [declared] = splitRetry(link.task.options);
   const stated = Object.entries(own ?? {}).filter(([, value]) => value !== undefined);
   return { ...declared, max_attempts: isPersistent ? undefined : inheritedTries(link), ...Object.fromEntries(stated) };

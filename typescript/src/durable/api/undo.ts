@@ -117,7 +117,7 @@ export class Undos {
 
   async #run(block: Block, code: () => unknown, undo: () => unknown): Promise<unknown> {
     const { machine, link } = this.replayer;
-    const traits = { undoAfter: machine.progress.seenNumber, persists: link.policy.undoPersists };
+    const traits = { undoAfter: machine.progress.seenNumber, persists: link.policy.hasEdition };
     const isCleanup = machine.progress.hasMetCancel;
     const around = block.outer.branches.flatMap((branch) => this.#open.get(branch) ?? []);
     for (const { inner } of around) inner.add(block);

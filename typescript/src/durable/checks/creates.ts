@@ -18,7 +18,7 @@ export function judgeCreate(verb: keyof typeof CONSEQUENCES, subject: string): v
   if (!scope || scope.step) return;
   const { activity } = scope;
   const { owner } = activity;
-  const isRefused = owner.policy.needsStepForCreates;
+  const isRefused = owner.policy.isWorkflow;
   if (!isRefused && !owner.isDurable) return;
   // A scope can outlive its attempt in a shared socket or timer. But a workflow that catches the refusal also runs on.
   if (!activity.isFollowed && !(isRefused && subjects.has(activity))) return;

@@ -7,6 +7,7 @@ import type { Finding, FindingKind } from "../machine/findings.js";
 import { findingOf } from "../machine/policy.js";
 import type { Decision, Objection, RivalTimers } from "../machine/protocol.js";
 import type { Job } from "./outside_waits.js";
+import { outsideMsOf } from "./stalls.js";
 
 const LOOK_MS = 5;
 const UNKNOWN_WAIT_MS = 5000;
@@ -132,7 +133,7 @@ export class OutsideWork {
   }
 
   #waitsForKnown(jobs: readonly Job[], isBrief: boolean): boolean {
-    const { outsideMs } = this.link.policy;
+    const outsideMs = outsideMsOf(this.link.policy);
     const beganAt = this.#known.wait(outsideMs);
     if (beganAt === undefined) return false;
     return jobs.some((job) => endsBefore(job, beganAt + (isBrief ? PAUSE_MS_MAX : outsideMs)));
@@ -141,7 +142,7 @@ export class OutsideWork {
   /** The work may not lead to the missing call, so the wait is short. Timers are left to the check for lost races. */
   #waitsForOrder(): boolean {
     const { activity, policy } = this.link;
-    const hasUnknown = policy.awaitsUnknownWork && activity.outsideWaits.unknown().length > 0;
+    const hasUnknown = !policy.isLocal && activity.outsideWaits.unknown().length > 0;
     if (!hasUnknown && activity.outsideWaits.pending().every((job) => job.dueAt)) return false;
     return this.#order.wait(policy.allowsDeadlines ? PAUSE_MS_MAX : UNKNOWN_WAIT_MS) !== undefined;
   }
@@ -155,9 +156,9 @@ export class OutsideWork {
   /** The function may not be waiting for such work at all, so the wait is short. */
   #objectionOfUnknown(decision: Decision, isBrief: boolean): Objection {
     const { activity, policy } = this.link;
-    const [job] = policy.awaitsUnknownWork ? activity.outsideWaits.unknown() : [];
+    const [job] = policy.isLocal ? [] : activity.outsideWaits.unknown();
     if (!job) return {};
-    const waits = decision !== "suspend" || policy.suspensionAwaitsUnknown || this.#expectsProgress();
+    const waits = decision !== "suspend" || policy.hasEdition || this.#expectsProgress();
     if (waits && this.#unknown.wait(isBrief ? PAUSE_MS_MAX : UNKNOWN_WAIT_MS) !== undefined) return { ms: LOOK_MS };
     if (!this.#isFirst("unknown")) return {};
     const problem = `${job.what} outside steps is still open, and the function goes on without it`;

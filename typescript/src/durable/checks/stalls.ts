@@ -1,6 +1,10 @@
 // Describes a durable function that neither makes nor awaits a journal call for long, as when it waits for a lock.
 import { failureOf } from "../../reports/failures.js";
 import type { Link } from "../links/link.js";
+import type { Policy } from "../machine/policy.js";
+
+/** How long outside work may take. */
+export const outsideMsOf = (policy: Policy): number => (policy.waitsLonger ? 60_000 : 10_000);
 
 function causeOfStall({ activity }: Link, isCanceled: boolean): string {
   const advice = "if the function awaits a promise that a branch resolves, race it with that branch's result";
@@ -14,7 +18,7 @@ function causeOfStall({ activity }: Link, isCanceled: boolean): string {
 
 /** What to say of a function that has neither made nor awaited a journal call for so long, if that is too long. */
 export function stallOf(link: Link, idleMs: number, isCanceled: boolean): string | undefined {
-  const ms = link.policy.outsideMs;
+  const ms = outsideMsOf(link.policy);
   if (idleMs < ms) return undefined;
   const cause = causeOfStall(link, isCanceled);
   return `the function has neither made nor awaited a journal call for ${ms / 1000} s; ${cause}`;

@@ -33,7 +33,7 @@ export class FunctionEnd {
   /** Call this at each rest. Returns true if it has ended the function, because a branch's signal must be rejected. */
   raiseMisfit(): boolean {
     const { link, machine } = this;
-    if (!link.policy.ownsWork || machine.closing || machine.ending) return false;
+    if (!link.policy.isStructured || machine.closing || machine.ending) return false;
     for (const [promise, error] of link.activity.unhandled) {
       if (machine.progress.position <= machine.changes.suspendedPosition) this.#logged.add(promise);
       if (!misfitSignal(error)) continue;
@@ -94,7 +94,7 @@ export class FunctionEnd {
     const { closing, policy } = this.machine;
     const [failed] = closing?.failedWork() ?? [];
     if (failed) this.thrown ??= { error: errorOfEntry(failed) };
-    if (policy.ownsWork && closing?.exit.fate !== "retried") this.#logHiddenErrors();
+    if (policy.isStructured && closing?.exit.fate !== "retried") this.#logHiddenErrors();
     return failed !== undefined;
   }
 

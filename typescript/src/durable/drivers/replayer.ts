@@ -1,7 +1,6 @@
 // Connects the machine of one attempt with the function's promises, the event loop and a link.
 import { setTimeout as sleep } from "node:timers/promises";
 import { HiveError, TaskStoppedError } from "../../base/errors.js";
-import { isWorkflow } from "../../base/target.js";
 import type { Answer } from "../../reports/advice.js";
 import { finalFailure } from "../../reports/failures.js";
 import type { Body } from "../../reports/reporter.js";
@@ -88,8 +87,8 @@ export class Replayer {
 
   /** The scope of the running code. A step's body must not use the journal, because a replay would skip that call. */
   scopeFor(what: string): Scope {
-    const { activity, policy, task } = this.link;
-    if (policy.refusesMisuse && !isWorkflow(task)) {
+    const { activity, policy } = this.link;
+    if (!policy.allowsCalls) {
       this.refuse(`the task calls ${what}, but only a workflow can use the journal; declare it with app.workflow`);
     }
     const { scope } = activity;
@@ -195,7 +194,7 @@ export class Replayer {
     const { policy, published } = this.machine;
     const hasNoCall = this.callCount === 0; // so only its abort signal can tell the function
     this.heard({ last_number: lastNumber, is_cancel_pending: true });
-    if (hasNoCall && (policy.cancelIsFinal || published.isUsed)) this.link.interrupt();
+    if (hasNoCall && (policy.isStructured || published.isUsed)) this.link.interrupt();
   }
 
   /** The attempt is over for the node, or for the worker. */
@@ -322,7 +321,7 @@ export class Replayer {
   #checkReturn(): void {
     const { policy, closing, journal } = this.machine;
     const hasReturned = closing?.exit.fate === "returned" && !journal.hasCancel && !this.functionEnd.branchExit();
-    if (!policy.followsJoins || !hasReturned) return;
+    if (!policy.hasEdition || !hasReturned) return;
     this.races.check("return");
     const finding = this.strays.judge(this.machine, this.races.losers);
     if (finding) this.tell((machine) => machine.found(finding));

@@ -47,7 +47,7 @@ export class Restart {
    */
   begin(report: Body, { isOfEntity }: { isOfEntity: boolean }): Promise<never> | undefined {
     this.replayer.tell((machine) => machine.restart(report));
-    if (!this.replayer.machine.policy.restartCleansUp) return undefined;
+    if (!this.replayer.machine.policy.isStructured) return undefined;
     const isRepeated = this.report !== undefined;
     this.report = report;
     this.#isOfEntity = isOfEntity;
@@ -71,8 +71,8 @@ export class Restart {
     const problem = `the cleanup around ctx.serve calls ${title} at a restart, although the entity lives on`;
     const message = `${problem}; make that call after ctx.serve, or in a catch block unless the error is Restarting`;
     const { policy } = this.replayer.machine;
-    if (policy.refusesMisuse) this.replayer.bug(message);
-    else if (policy.warnsOfState) this.replayer.link.warn(message);
+    if (policy.hasEdition) this.replayer.bug(message);
+    else if (policy.startsWork) this.replayer.link.warn(message);
   }
 
   /** Restarts before the function's end. The function is canceled like a branch. */

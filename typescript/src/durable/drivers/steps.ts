@@ -254,13 +254,13 @@ export class Steps {
 
   /** The cleanup is over, so a plain task's cancel now reaches whatever its earlier steps have left running. */
   close(): void {
-    if (!this.#stopReason || this.link.policy.ownsWork) return;
+    if (!this.#stopReason || this.link.policy.isStructured) return;
     for (const one of this.listening) if (!one.call.isShielded) one.interrupt(this.#stopReason);
   }
 
   /** Whether this value of a body that has noticed its stop is no result. */
   #mayBePartial(value: unknown): boolean {
-    return value === undefined || this.link.policy.dropsStoppedValues;
+    return value === undefined || this.link.policy.hasEdition;
   }
 
   /** A try that was asked to stop has returned a value. A body that has not read its signal has done all its work. */

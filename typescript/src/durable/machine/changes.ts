@@ -89,7 +89,7 @@ export class Changes {
   }
 
   #keepAnswer({ key, message }: Call, answer: boolean): void {
-    if (!this.policy.keepsGuardAnswers) return;
+    if (!this.policy.hasEdition) return;
     this.#answers.set(message, (this.#answers.get(message) ?? new Map()).set(key.name, answer));
   }
 
@@ -143,7 +143,7 @@ export class Changes {
     if (guard) return this.#blameGuard(message, guard);
     // A timer that is still pending has not beaten a signal, because the function is suspended before it fires.
     if (timers !== "none" && this.#mayFollowRace(timers === "fired")) return this.#blameTimer(message);
-    return changeFinding(policy, "unasked", policy.checksEnd ? `${message}; ${ADVICE}` : message);
+    return changeFinding(policy, "unasked", policy.isStrict ? `${message}; ${ADVICE}` : message);
   }
 
   /** The function awaits a call that only an earlier attempt has canceled. Making it again could repeat its effects. */

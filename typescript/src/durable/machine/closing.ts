@@ -126,7 +126,7 @@ export class Closing {
     const { policy, progress } = this.machine;
     const isCanceled = this.exit.fate === "canceled";
     // A cancel that the function has not met may have come during the unwinding, which a replay must repeat.
-    const unwinds = policy.ownsWork && (isCanceled ? !progress.hasMetCancel : this.exit.act);
+    const unwinds = policy.isStructured && (isCanceled ? !progress.hasMetCancel : this.exit.act);
     // Promise.all passes a cancel on as soon as one branch has ended, so the others may first finish their cleanup.
     if (!unwinds) return isCanceled;
     this.leftovers = new Leftovers(this.machine);
@@ -139,7 +139,7 @@ export class Closing {
     const { policy, matcher } = this.machine;
     const calls = matcher.calls.slice(this.#searched);
     this.#searched = matcher.calls.length;
-    if (policy.ownsWork) {
+    if (policy.isStructured) {
       this.skipCalls();
       if (!this.leftovers && this.exit.fate !== "retried") this.#takeOverSteps(calls);
       if (policy.ownsChildren && this.exit.act) this.#takeOverChildren(calls);
@@ -172,7 +172,7 @@ export class Closing {
     const { policy, journal, signals } = this.machine;
     if (this.exit.fate === "retried") return;
     for (const loss of signals.lossesOfBatches()) this.#warn(loss);
-    if (!policy.ownsWork || !this.#returnsUncanceled) return;
+    if (!policy.isStructured || !this.#returnsUncanceled) return;
     if (journal.canceledNumber > 0) {
       this.#warn(MISSED_CANCEL);
     } else if (!this.exit.hasThrown && !this.isImposed) {
@@ -196,7 +196,7 @@ export class Closing {
     const { journal, waits, policy } = this.machine;
     const hasReturned = this.exit.fate === "returned";
     for (const call of calls) {
-      if (!call.needsJoin || (call.key.kind !== "step" && !policy.awaitsChildren)) continue;
+      if (!call.needsJoin || (call.key.kind !== "step" && !policy.hasEdition)) continue;
       if (hasReturned && !waits.wasWatched(call)) {
         this.#unawaited.add(call);
         this.#duties.push(call);

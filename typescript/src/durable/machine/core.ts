@@ -208,7 +208,7 @@ export class Machine {
   /** The function asks for a restart. Unless it may clean up, it ends where it stands. */
   restart(report: Body): void {
     this.#pause?.disturb();
-    if (!this.policy.restartCleansUp) {
+    if (!this.policy.isStructured) {
       this.#endInPlace(restartExit(report));
       return;
     }
@@ -229,7 +229,7 @@ export class Machine {
     if (this.closing) return;
     this.closing = new Closing(this, exit);
     this.#enter(Phase.EXITED);
-    if (!this.policy.ownsWork) this.beginClosing(host); // its branches cannot change its end
+    if (!this.policy.isStructured) this.beginClosing(host); // its branches cannot change its end
   }
 
   /** The function's other branches are at rest. Does nothing outside EXITED. */
@@ -398,12 +398,12 @@ export class Machine {
 
   /** Whether the task ends as canceled, whatever its function returns. */
   get isCanceledForGood(): boolean {
-    return this.policy.cancelIsFinal && this.journal.canceledNumber > 0;
+    return this.policy.isStructured && this.journal.canceledNumber > 0;
   }
 
   /** Takes the place of the report `canceled`, so that the node lists the run among its failures. */
   get failedCleanup(): Body | undefined {
-    const message = this.policy.reportsSkippedCleanup && this.#refusals.skippedCleanup;
+    const message = this.policy.hasEdition && this.#refusals.skippedCleanup;
     return message ? { failed: { ...finalFailure(message), error: { type: "SkippedCleanup" } } } : undefined;
   }
 
@@ -435,7 +435,7 @@ export class Machine {
 
   #matchDeferred(now: number, host: Host): Verdict | undefined {
     if (!this.matcher.hasDeferred) return undefined;
-    const earlier = (this.policy.deliversBeforeMatching && this.#deliver(now, host)) || this.#putOff("match", host);
+    const earlier = (this.policy.isStrict && this.#deliver(now, host)) || this.#putOff("match", host);
     if (earlier) return earlier;
     for (const [call, interimKey] of this.matcher.decide()) {
       this.waits.review(interimKey.id);
@@ -448,7 +448,7 @@ export class Machine {
   /** Delivers results until one reaches the function. The members of a group do not. */
   #deliver(now: number, host: Host): Deliver | Idle | undefined {
     // A running step prevents a suspension, and the function may need a new result to cancel that step.
-    const horizon = this.policy.ownsWork && this.work.isRunning ? Number.POSITIVE_INFINITY : this.#horizon;
+    const horizon = this.policy.isStructured && this.work.isRunning ? Number.POSITIVE_INFINITY : this.#horizon;
     for (let number = this.#nextNumber(); number; number = this.#nextNumber()) {
       if (number > horizon && !this.waits.isGuardNext) {
         this.#isWithholding = true;
@@ -565,11 +565,11 @@ export class Machine {
     if (suspendsAt > now) return this.#idle(Math.min(suspendsAt, this.work.nextRetryAt) - now, true);
     const pause = this.#phase < Phase.CLOSING && this.#putOff("suspend", host);
     if (pause) return this.#idle(pause.ms, !this.#isWithholding);
-    const mistake = this.policy.ownsWork && !this.closing && host.reportBranchErrors();
+    const mistake = this.policy.isStructured && !this.closing && host.reportBranchErrors();
     // A withheld result may still lead to a handler, and a cancel must get to its cleanup.
     if (mistake && !this.#isWithholding && !this.journal.hasCancel) {
       this.found(misuse(mistake));
-    } else if (this.policy.suspends) {
+    } else if (!this.policy.isLocal) {
       this.#suspend(suspension);
     } else {
       this.#sendPublished();
@@ -683,7 +683,7 @@ export class Machine {
   }
 
   #takeBranchError(closing: Closing, host: Host): void {
-    const exit = this.policy.ownsWork && closing.exit.fate === "returned" && host.branchExit();
+    const exit = this.policy.isStructured && closing.exit.fate === "returned" && host.branchExit();
     if (exit) {
       closing.fail(exit);
       this.actions.push(TAKE_BRANCH_ERROR);
@@ -714,7 +714,7 @@ export class Machine {
     const pause = this.openShields > 0 && this.#putOff("close", host);
     if (pause) return pause;
     if (this.#phase === Phase.CLOSING) {
-      const hasRestartedInPlace = closing.isImposed && !this.policy.restartCleansUp;
+      const hasRestartedInPlace = closing.isImposed && !this.policy.isStructured;
       if (!hasRestartedInPlace) return { type: "settled" };
       this.conclude(false, host);
     }
@@ -725,7 +725,7 @@ export class Machine {
 
   /** How the code ends the run, if it may do that only after it has asked for all entries. */
   #prematureAct({ exit }: Closing): string | undefined {
-    const isChecked = this.policy.checksEnd || this.changes.skippedUndo;
+    const isChecked = this.policy.isStrict || this.changes.skippedUndo;
     return isChecked && this.matcher.unaskedWork.size > 0 ? exit.act : undefined;
   }
 

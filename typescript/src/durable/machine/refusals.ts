@@ -23,7 +23,7 @@ interface Parts {
 
 function warningOf(call: Call, cause: DropCause, policy: Policy): string {
   if (cause === "restart") return `the wait for ${call.title} was canceled by the function; ${SIGNAL_ADVICE}`;
-  const means = policy.refusesMisuse ? "ctx.undo or ctx.shield" : "ctx.shield";
+  const means = policy.hasEdition ? "ctx.undo or ctx.shield" : "ctx.shield";
   return `${call.title} does not start, because ${WHY[cause]}; cleanup needs ${means}`;
 }
 
@@ -45,7 +45,7 @@ export class Refusals {
     const isExposed = shield === 0;
     const canceledBranch = branches.find((branch) => branch.refuses(shield));
     if (isExposed && closing && !closing.takesCalls) this.#skip(call, closing);
-    else if (isExposed && policy.cancelIsFinal && progress.hasMetCancel) this.#drop(call, "cancel");
+    else if (isExposed && policy.isStructured && progress.hasMetCancel) this.#drop(call, "cancel");
     else if (isExposed && closing?.leftovers) this.#drop(call, "end");
     else if (canceledBranch) this.#drop(call, "branch", canceledBranch);
     else if (isExposed && phase === Phase.RESTARTING && call.isSignal) this.#drop(call, "restart");
@@ -54,7 +54,7 @@ export class Refusals {
   }
 
   #skip(call: Call, closing: Closing): void {
-    if (this.machine.policy.restartCleansUp || !closing.isImposed || this.#count("skip") > 1) return;
+    if (this.machine.policy.isStructured || !closing.isImposed || this.#count("skip") > 1) return;
     const message = `${call.title} is skipped, because it comes after ctx.restart`;
     this.machine.found(findingOf(this.machine.policy, "skipped", message));
   }

@@ -155,7 +155,7 @@ export class Work {
   }
 
   #runsOnce(call: Call): boolean {
-    return this.policy.runsSingleOnce && Boolean(call.spec.isSingle);
+    return this.policy.hasEdition && Boolean(call.spec.isSingle);
   }
 
   isBusyWith(call: Call): boolean {
@@ -246,7 +246,7 @@ export class Work {
   #isReachedByCancel(call: Call): boolean {
     const { journal } = this;
     if (call.isShielded || !journal.hasCancel) return false;
-    const isCleanup = call.origin.seenNumber >= journal.firstCanceledNumber && !this.policy.cancelIsFinal;
+    const isCleanup = call.origin.seenNumber >= journal.firstCanceledNumber && !this.policy.isStructured;
     return journal.isCancelPending || !isCleanup;
   }
 

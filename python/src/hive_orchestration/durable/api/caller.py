@@ -119,7 +119,7 @@ class Caller:
                     self.worked_after_number = call.seen_number
         except CancelReached as refusal:
             self._note_refusal(call, refusal.__context__)
-            if Phase.CLOSING <= machine.phase < Phase.ENDED and replayer.policy.owns_work:
+            if Phase.CLOSING <= machine.phase < Phase.ENDED and replayer.policy.is_structured:
                 self._note_late_call(call.key)
             self._raise_cancel(driver)
         if (
@@ -157,7 +157,7 @@ class Caller:
                 self._machine.submit(call, body, thread.agenda if kind == STEP else None, is_loose=False)
             return thread.result_of(call, read, call if runs_here else None)
         with replayer.lock:
-            if (replayer.policy.owns_work or scope is not None) and call.needs_awaiting:
+            if (replayer.policy.is_structured or scope is not None) and call.needs_awaiting:
                 self._reads[call] = read
             self._machine.submit(call, body, None if driver is None else driver.agenda)
         if driver is None:
@@ -228,7 +228,7 @@ class Caller:
         assert driver is not None
         end = FunctionEnd(self.replayer, failure, fate_of, self._reads)
         is_canceled = isinstance(failure, asyncio.CancelledError) and machine.journal.canceled_number > 0
-        is_canceled |= machine.policy.cancel_is_final and machine.progress.has_met_cancel
+        is_canceled |= machine.policy.is_structured and machine.progress.has_met_cancel
         try:
             await driver.finish(end, is_canceled=is_canceled)
         finally:
@@ -255,7 +255,7 @@ class Caller:
         self, payload: Any, shield: Shield | None, driver: LoopDriver | None, *, is_of_entity: bool
     ) -> None:
         replayer, restart = self.replayer, self.replayer.restart
-        cleans_up = replayer.policy.restart_cleans_up and self._machine.ending is None
+        cleans_up = replayer.policy.is_structured and self._machine.ending is None
         if restart is None:
             tasks = () if driver is None else (driver.branches.main, *driver.branches.callers)
             replayer.add_restart(Restart(payload, self._thread, tasks, cleans_up=cleans_up, is_of_entity=is_of_entity))
@@ -271,7 +271,7 @@ class Caller:
             self.replayer.check_call(what)
         except Restarted:
             self._calls_in_restart += 1
-            if not self.replayer.policy.restart_cleans_up and self._calls_in_restart <= WARNINGS_MAX:
+            if not self.replayer.policy.is_structured and self._calls_in_restart <= WARNINGS_MAX:
                 self.replayer.warn(f"ctx.restart skips the {what}; make that call before the restart, or use @workflow")
             raise
         restart = self.replayer.restart
@@ -284,7 +284,7 @@ class Caller:
             f"the cleanup around ctx.serve calls the {what} at a restart, although the entity lives on;"
             " make that call after ctx.serve, or in an except block that does not catch Restarted"
         )
-        if self.replayer.policy.refuses_misuse:
+        if self.replayer.policy.has_edition:
             self.replayer.note(USAGE, message)
             self.replayer.raise_if_over()
         self._calls_in_restart += 1
@@ -312,7 +312,7 @@ class Caller:
             )
 
     def _note_refusal(self, call: Call, handled: BaseException | None) -> None:
-        if handled is not None and self.replayer.policy.reports_skipped_cleanup and not self.skipped_cleanup:
+        if handled is not None and self.replayer.policy.has_edition and not self.skipped_cleanup:
             problem = f"the {named(call.key)} has not run, because the task was canceled"
             self.skipped_cleanup = f"{problem}; cleanup needs ctx.undo or ctx.shield"
 

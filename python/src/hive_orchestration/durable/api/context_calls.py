@@ -99,7 +99,7 @@ class ContextCalls:
     def step_key(self) -> str:
         """See :attr:`Context.step_key`."""
         replayer, step = self.replayer, step_here(self.replayer)
-        if step is None and replayer.policy.needs_step_for_key:
+        if step is None and replayer.policy.is_workflow:
             raise FailedPreconditionError(
                 "ctx.step_key was read outside a step, where there is no key",
                 next_step="read current_context().step_key inside the step's function, instead of passing it in",
@@ -137,7 +137,7 @@ class ContextCalls:
         codec = values.codec_of(function) if hint is None else values.codec_for(hint)
         replayer, driver = self.replayer, self.caller.driver()
         outcome: Outcome = values.plain_outcome if codec is None else functools.partial(values.step_outcome, codec)
-        if codec is not None and replayer.machine.matcher.unasked and replayer.policy.checks_renames:
+        if codec is not None and replayer.machine.matcher.unasked and replayer.policy.is_structured:
             outcome = functools.partial(checked_outcome, replayer, codec)
         outcome = stable(replayer, codec, outcome)
         if raises:
@@ -206,7 +206,7 @@ class ContextCalls:
     def sleep(self, name: str, duration: Duration | datetime, *, waits: bool) -> Any:
         """See :meth:`Context.sleep`."""
         if isinstance(duration, datetime):
-            if self.replayer.policy.refuses_misuse and duration.utcoffset() is None:
+            if self.replayer.policy.has_edition and duration.utcoffset() is None:
                 advice = "pass a datetime with tzinfo, such as one from ctx.now()"
                 raise InvalidArgumentError("has no time zone", field="duration", next_step=advice)
             body: dict[str, Any] = {"until_at": _time_text(duration, "duration")}
@@ -237,8 +237,8 @@ class ContextCalls:
         """See :meth:`Context.signal`."""
         call, policy = Call(TIMEOUT, name, is_endless=timeout is None), self.replayer.policy
         outcome = self._reader(result_type, None if default is NO_DEFAULT else default)
-        if default is NO_DEFAULT and policy.signal_timeout_raises:
-            outcome = functools.partial(values.required_signal, outcome, is_bug=policy.signal_timeout_is_bug)
+        if default is NO_DEFAULT and policy.has_edition:
+            outcome = functools.partial(values.required_signal, outcome, is_bug=policy.predates_edition)
         return self.caller.wait(call, _timeout_of(timeout), outcome, waits=waits)
 
     def request(self, name: str, *, timeout: Duration | None = None, result_type: Any = None, waits: bool) -> Any:
@@ -284,7 +284,7 @@ class ContextCalls:
                 next_step="publish the step's result after it has returned, or use ctx.emit",
             )
         check_name(name)
-        if name == "state" and replayer.policy.refuses_misuse and type(value) is not values.Encoded:
+        if name == "state" and replayer.policy.has_edition and type(value) is not values.Encoded:
             problem = '"state" is reserved for ctx.serve, because it marks a run as an entity'
             raise InvalidArgumentError(problem, field="name", next_step='publish under another name, such as "status"')
         text = values.json_of(value)
@@ -312,7 +312,7 @@ class ContextCalls:
         replayer, driver = self.replayer, self.caller.driver()
         # A cluster that counts the attempts left has no member of release 1.1.0, which would refuse a module.
         has_modules = bool(replayer.context._assignment.get("attempts_left"))
-        kwargs, expects_result = checked_options(target, kwargs) if replayer.policy.refuses_misuse else (kwargs, False)
+        kwargs, expects_result = checked_options(target, kwargs) if replayer.policy.has_edition else (kwargs, False)
         child = child_of(target, args, kwargs, has_modules=has_modules)
         outcome = stable(replayer, child.codec, functools.partial(values.call_outcome, child.codec))
         if isinstance(target, str):
@@ -391,7 +391,7 @@ class ContextCalls:
         driver = self.caller.driver()
         if driver is not None and not all(isinstance(handle, Pending) for handle in handles):
             futures = list(map(groups.future_of, handles))
-            race = groups.Race(futures, cancels_members=self.replayer.policy.owns_work)
+            race = groups.Race(futures, cancels_members=self.replayer.policy.is_structured)
             cancel_losing_batches(race, handles, futures)
             return race
         return self.caller.group(handles, winner_of, is_all=False)
@@ -437,7 +437,7 @@ class ContextCalls:
         return next(filter(None, causes), "")
 
     def _check_losses(self, value: Any, subject: str, field: str = "value") -> None:
-        check_losses(value, subject, field, is_error=self.replayer.policy.refuses_misuse)
+        check_losses(value, subject, field, is_error=self.replayer.policy.has_edition)
 
     def _record_value(self, method: str, name: str, fields: Mapping[str, Any], outcome: Outcome) -> Any:
         """A step without an effect needs no body, and only one record."""
@@ -478,7 +478,7 @@ class ContextCalls:
                 machine.signals.note_misfit(signal)
 
         replayer = self.replayer
-        outcome = values.signal_reader(result_type, default, note_misfit, is_strict=replayer.policy.checks_signals)
+        outcome = values.signal_reader(result_type, default, note_misfit, is_strict=replayer.policy.is_workflow)
         codec = None if result_type is values.UNCHECKED else values.codec_for(result_type, is_strict=True)
         return stable(replayer, codec, outcome)
 
@@ -501,7 +501,7 @@ class ContextCalls:
                 payload = signature.payload_of((payload,), {})
             elif isinstance(payload, Mapping):
                 payload = signature.payload_of((), payload)
-            if self.replayer.policy.refuses_misuse:
+            if self.replayer.policy.has_edition:
                 _check_restart(signature, self.replayer.context.payload, payload)
         body: dict[str, Any] = {"content_type": "application/json"}
         _put_payload(body, payload)

@@ -92,7 +92,7 @@ def winner_of(members: Sequence[Member], race: Group) -> Handle:
     if isinstance(winner, Call) and winner.entry is not None and winner.entry.outcome == CANCELED:
         raise CancelReached
     handle = next(member.handle for member in members if member.wait is winner)
-    if handle.replayer.policy.refuses_misuse and any(call.key.kind == APPROVAL for call in race.calls()):
+    if handle.replayer.policy.has_edition and any(call.key.kind == APPROVAL for call in race.calls()):
         handle._has_raced_approval = True  # type: ignore[misc]  # every subclass has a __dict__
     handle.resolve()
     return handle

@@ -78,7 +78,7 @@ class StepOptions:
     def _take_retry(self, name: str, function: Callable[..., Any], kwargs: dict[str, Any]) -> dict[str, int]:
         replayer = self._replayer
         given = {option: kwargs.pop(option) for option in _RETRY_OPTIONS if option in kwargs}
-        if replayer.policy.refuses_misuse:
+        if replayer.policy.has_edition:
             check_options(given)
         for option in () if replayer.is_replaying else given:
             if _declares(function, option) and option not in getattr(function, "keywords", ()):
@@ -115,7 +115,7 @@ class StepOptions:
         replayer = self._replayer
         if _declares(function, option):
             return None
-        if replayer.policy.reserves_step_options or not _may_take_any(function):
+        if replayer.policy.acts_as_workflow or not _may_take_any(function):
             return kwargs.pop(option)
         if option not in self._passed_on and not replayer.is_replaying:
             self._passed_on.add(option)

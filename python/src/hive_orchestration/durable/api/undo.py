@@ -90,7 +90,7 @@ class Undos:
     def enter(self, undo: Compensation) -> Scope:
         """The calling code enters a block."""
         name = undo.name
-        if not self.replayer.policy.owns_work and self._runtime.main_task not in (None, branch_here()):
+        if not self.replayer.policy.is_structured and self._runtime.main_task not in (None, branch_here()):
             self.replayer.note(
                 USAGE, f"ctx.undo({name!r}) in a branch needs a workflow, whose end waits for its branches"
             )
@@ -137,7 +137,7 @@ class Undos:
             if undo.has_other_arguments():
                 problem = f"the block has changed the arguments of the undo {undo.name!r}, which gets their new values"
                 replayer.note(MUTATED, f"{problem}; pass a copy, or enter one block for each item")
-            in_scope.set(Scope(replayer.context, persists=replayer.policy.undo_persists, undo_after=after_number))
+            in_scope.set(Scope(replayer.context, persists=replayer.policy.has_edition, undo_after=after_number))
             try:
                 call = undo.call()
             finally:
@@ -147,7 +147,7 @@ class Undos:
     def _raise_swallowed_cancel(self, scope: Scope) -> None:
         """A block that has caught a cancel from outside was cut short, and must not count as done."""
         is_cut = any(call.entry and call.entry.outcome == WITHDRAWN for call in scope.canceled_from_outside)
-        if self.replayer.policy.cancel_is_final and self.replayer.machine.progress.has_met_cancel:
+        if self.replayer.policy.is_structured and self.replayer.machine.progress.has_met_cancel:
             is_cut |= any(call.entry and call.entry.outcome == CANCELED for call in scope.calls)
         if is_cut:
             raise TaskStoppedError if running_loop() is None else asyncio.CancelledError

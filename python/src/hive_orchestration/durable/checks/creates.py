@@ -10,7 +10,6 @@ from ...context import Context
 from ...context.creates import create_check
 from ..drivers.replayer import Replayer
 from ..machine.findings import UNWOUND, USAGE, Finding
-from ..rules import local_policy
 
 _UNWINDING_ADVICE = "which it may have taken for a failure; move the call into ctx.step"
 
@@ -33,7 +32,7 @@ class FunctionCode:
         create_check.set(self._outer)  # a token would fail if the garbage collector closes a coroutine
 
     def _check(self, act: str, repeat: str) -> None:
-        is_bug = bool(repeat) and local_policy(self._options).needs_step_for_creates
+        is_bug = bool(repeat) and self._options.is_workflow
         if not is_bug and self._context._durable is None:
             return
         calls: Any = self._context._calls()

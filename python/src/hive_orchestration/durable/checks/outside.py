@@ -73,7 +73,8 @@ class OutsideWork:
         self._unknown = _Patience(policy, "an asyncio.Event between branches")
         self._tolerated_timers = _Patience(policy, "ctx.sleep")
         self._order = _Patience(policy, "distinct names for the calls of each branch")
-        self._enforces_timers = is_standard_loop() or not policy.spares_other_loops
+        # On other loops, release 1.2.0 saw only a sleep that held up a decision, so its programs can have timers there.
+        self._enforces_timers = is_standard_loop() or policy.has_edition
         self._has_told_of_timer = self._has_warned_of_race = False
         self._call_count = 0
         self._held_after = 0  # the last result before the one that is held back
@@ -111,7 +112,7 @@ class OutsideWork:
             return known
         # The future may be idle for good, but a timer or a recorded call that is still missing suggests otherwise.
         machine = self._machine
-        waits = delays_calls or machine.policy.suspension_awaits_unknown or timers or machine.matcher.unasked
+        waits = delays_calls or machine.policy.has_edition or timers or machine.matcher.unasked
         unknown = self._unknown.objection(OutsideWait.UNKNOWN.value, UNKNOWN_WAIT_SECONDS if waits else 0.0)
         return (
             Objection(unknown.seconds, [*known.findings, *unknown.findings]) if known and unknown else known or unknown
@@ -196,12 +197,12 @@ class OutsideWork:
     def _forbidden_timer(self, due_after: float) -> Finding | None:
         """Finds a timer that a function must not have while it awaits a journal call."""
         policy = self._machine.policy
-        if self._has_told_of_timer or (policy.is_local and not policy.forbids_timers):
+        if self._has_told_of_timer or (policy.is_local and not policy.is_strict):
             return None
         timeouts = self._activity.pending_timers() if self._activity.has_set_timeout else ()
         if any(timer.when > due_after and is_timeout(timer.callback) for timer in timeouts):
             return policy.finding(USAGE, f"the function uses an asyncio timeout outside a step, {TIMEOUT_ADVICE}")
-        if policy.forbids_timers and any(timer.when > due_after for timer in self._timers()):
+        if policy.is_strict and any(timer.when > due_after for timer in self._timers()):
             problem = "a timer, such as asyncio.sleep, is pending outside steps during a journal call"
             return policy.finding(OUTSIDE, f"{problem}, {TIMEOUT_ADVICE}")
         return None

@@ -48,7 +48,7 @@ class FunctionEnd:
         for error in {id(error): error for error in errors}.values():
             is_wanted = failed_number(error, with_causes=False) not in unwanted and id(error) not in dropped_ids
             is_excused = id(error) in early_ids and self._fate_of(error) is Fate.PARKED
-            if self.failure is None and self._replayer.policy.owns_work and is_wanted and not is_excused:
+            if self.failure is None and self._replayer.policy.is_structured and is_wanted and not is_excused:
                 self.failure = error
             else:
                 self._replayer.warn(f"nobody has handled the error of a branch: {text_of(error)}")
@@ -83,7 +83,7 @@ class FunctionEnd:
         """The exception to report, once all work has ended."""
         replayer, withdrawn = self._replayer, self._last_withdrawn
         is_canceled = isinstance(self.failure, asyncio.CancelledError) and replayer.machine.journal.canceled_number
-        if is_canceled and replayer.policy.cancel_is_final and not replayer.machine.shield_count:
+        if is_canceled and replayer.policy.is_structured and not replayer.machine.shield_count:
             replayer.warn(
                 "the run is canceled without any cleanup step; if it needs one, use ctx.undo, because an async function"
                 " gets a cancel as CancelledError, and not as TaskStoppedError"

@@ -370,7 +370,7 @@ class Replayer:
 
     def refuse_timeout(self) -> bool:
         """An exception has interrupted a blocking call. Returns whether that counts as a timeout, and is a bug."""
-        if is_bug := self.policy.forbids_timers and has_blocking_timeouts():
+        if is_bug := self.policy.is_strict and has_blocking_timeouts():
             self.note(USAGE, f"{BLOCKING_TIMEOUT} has interrupted a journal call, {TIMEOUT_ADVICE}")
         return is_bug
 

@@ -81,7 +81,7 @@ class Body:
 
     def _arguments(self) -> Any:
         arguments = self.args, self.kwargs
-        return copied(arguments, {}) if self.has_objects and self.replayer.policy.copies_arguments else arguments
+        return copied(arguments, {}) if self.has_objects and self.replayer.policy.has_edition else arguments
 
     def bound(self) -> Callable[[], Any]:
         """The function with the arguments of one try."""
@@ -348,18 +348,16 @@ class Step:
             self.replayer.note(MUTATED, f"{problem}; return the new value instead")
         try:
             rebuild = None if codec is None else codec.received
-            if codec is not None and policy.refuses_misuse:
+            if codec is not None and policy.has_edition:
                 check_zones(value, "result", rebuild)
             if isinstance(value, (dict, list, tuple)):
-                check_keys(
-                    value, "result", f"the step {self.key.name}", is_error=policy.refuses_misuse, rebuild=rebuild
-                )
+                check_keys(value, "result", f"the step {self.key.name}", is_error=policy.has_edition, rebuild=rebuild)
             end = {"outcome": COMPLETED, **encoded(value, codec)}
         except InvalidArgumentError as failure:
             return _final(f"the result does not fit its annotation: {failure}")
         except Exception as failure:  # such as the upload of a file
             return self._failed(failure)
-        if codec is not None and policy.checks_renames:
+        if codec is not None and policy.is_structured:
             end.update(remark_on(end.get("value"), codec))
         return end
 
@@ -367,7 +365,7 @@ class Step:
         """A body that has not noticed its stop or its timeout has done all its work. Any other may not have."""
         replayer = self.replayer
         if self._was_interrupted or self.has_seen_stop():
-            if replayer.policy.drops_stopped_values:
+            if replayer.policy.has_edition:
                 return False
             problem = "was stopped, but has returned a value, which counts as its result; raise if that is incomplete"
             replayer.warn_once(f"the step {self.key.name!r} {problem}")
@@ -402,7 +400,7 @@ class Step:
         replayer, context = self.replayer, self.replayer.context
         if not self._reasons and is_outer_timeout(failure):
             replayer.refuse_timeout()
-        if type(failure) is TypeError and replayer.policy.refuses_misuse:
+        if type(failure) is TypeError and replayer.policy.has_edition:
             self._check_signature()
         if self._reasons or replayer.machine.ending is not None:
             return _STOPPED

@@ -98,7 +98,7 @@ class Branches:
     def review_errors(self) -> None:
         """Call whenever the code is at rest. Ends the attempt if a branch's signal must be rejected."""
         machine = self._replayer.machine
-        if self.main is None or not machine.policy.owns_work:
+        if self.main is None or not machine.policy.is_structured:
             return
         if machine.progress.position == machine.changes.suspended_position and not machine.progress.has_begun_work:
             self._logged.update(self._unawaited())  # by the last suspension

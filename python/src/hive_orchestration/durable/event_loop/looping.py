@@ -162,7 +162,7 @@ class LoopDriver:
         if decision is Decision.SUSPEND and self._leftovers and self._leftovers.observed_steps():
             return Objection(OBSERVED_STEP_SECONDS)  # each replay would give them their time anew
         objection = None if self._outside is None else self._outside.objection(decision)
-        if decision is not Decision.SUSPEND or self.branches.main is None or not self._replayer.policy.owns_work:
+        if decision is not Decision.SUSPEND or self.branches.main is None or not self._replayer.policy.is_structured:
             return objection
         seconds, findings = objection or Objection()
         return objection if seconds else Objection(0.0, [*findings, *self.branches.report_errors()])
@@ -268,20 +268,20 @@ class LoopDriver:
         machine = self._machine
         if not machine.matcher.unasked:
             return False
-        if machine.policy.checks_end:
+        if machine.policy.is_strict:
             return end.failure is None and bool(machine.changes.passed_by())
         return bool(machine.matcher.deferred)
 
     def _begin_closing(self, end: FunctionEnd) -> bool:
         """Returns whether that may have woken a branch."""
-        branches, owns_work = self.branches, self._replayer.policy.owns_work
-        self._awaits_cleanup &= not owns_work
+        branches, is_structured = self.branches, self._replayer.policy.is_structured
+        self._awaits_cleanup &= not is_structured
         if has_branches := bool(branches.others()):
             self._dropped_errors = branches.dropped_errors()
             end.add_branch_errors(branches.take_errors(), self._dropped_errors, branches.errors_before_cancel)
         end.begin(self.agenda, has_branches=has_branches)
         is_final = self._machine.phase is Phase.CLOSING and end.fate is not Fate.RETRIED
-        if not (owns_work and is_final and has_branches and branches.unfinished()):
+        if not (is_structured and is_final and has_branches and branches.unfinished()):
             return False
         self._leftovers = Leftovers(self.listeners, self.turns)
         if end.failure is None:

@@ -245,7 +245,7 @@ class Pending(Handle, SlowToCancel):
     def done(self) -> bool:
         """In a workflow, a call that nobody awaits is done once the function has received a later result. A replay
         then gives the same answer."""
-        if _is_done(self) or not self.replayer.policy.peeks or in_step.get() is not None:
+        if _is_done(self) or not self.replayer.policy.acts_as_workflow or in_step.get() is not None:
             return _is_done(self)
         # asyncio.wait asks too, and must not take a signal that has lost its race.
         if not calling_module().startswith("asyncio."):
@@ -279,7 +279,7 @@ class Pending(Handle, SlowToCancel):
         if self._listeners.is_spreading_cancel:
             return False  # asyncio then cancels the waiting task when the entry has closed
         with self.replayer as machine:
-            if not machine.policy.owns_work or machine.phase > Phase.CLOSING:
+            if not machine.policy.is_structured or machine.phase > Phase.CLOSING:
                 self._listeners.remove(self)
                 return super().cancel(msg)
             if self._is_cut_short:
@@ -360,7 +360,7 @@ class PendingCall(Pending):
         return next(_Future.__await__(self))
 
     def throw(self, failure: Any, *_: Any) -> Any:
-        if not self._has_task and self.replayer.policy.owns_work:  # its task was canceled before it began
+        if not self._has_task and self.replayer.policy.is_structured:  # its task was canceled before it began
             self.cancel()
         raise prefer_suspension(failure, [self])
 
@@ -369,7 +369,7 @@ class PendingCall(Pending):
 
     def as_task(self, **options: Any) -> asyncio.Future[Any]:
         """For ``create_task``. A real task would go on waiting for a signal after it has lost a race, and take it."""
-        if self._has_task or not (self.replayer.policy.keeps_lost_signals and _awaited_signals(self)):
+        if self._has_task or not (self.replayer.policy.has_edition and _awaited_signals(self)):
             return asyncio.Task(self, loop=self.get_loop(), **options)  # type: ignore[arg-type]
         self.set_name(options.get("name") or "")
         self._become_future()

@@ -88,7 +88,7 @@ class Unwinding:
             self._timer.cancel()
 
     def _new_joins(self) -> Joins:
-        joins = Joins(self._branches.unfinished(), raises=self._replayer.policy.joins_raise)
+        joins = Joins(self._branches.unfinished(), raises=self._replayer.policy.has_edition)
         self._activity.report_tasks(joins.follow_new)
         return joins
 

@@ -61,8 +61,8 @@ class Changes:
             self._answers[guard.key.name, guard.message] = bool(entry.fields.get("value"))
 
     def answer(self, guard: Call, *, is_inserted: bool) -> bool:
-        """Decides the value of a new marker."""
-        if not self._owner.policy.keeps_guard_answers:
+        """Decides the value of a new marker. Under the edition, one name has one answer in a journal or a message."""
+        if not self._owner.policy.has_edition:
             return not is_inserted
         return self._answers.setdefault((guard.key.name, guard.message), not is_inserted)
 
@@ -133,7 +133,7 @@ class Changes:
         if self._has_lost_timer:
             message += "; a journal call races a timer, which a replay cannot repeat, so use ctx.sleep instead"
             return self._owner.policy.finding(LOST_TIMER, message), names
-        if self._owner.policy.checks_end:
+        if self._owner.policy.is_strict:
             message += f"; {_STRICT_ADVICE}"
         return self._owner.policy.finding(UNASKED, message), names
 
@@ -177,7 +177,7 @@ class Changes:
         """What is wrong with a return, a restart or a final failure now."""
         if finding := self._skipped_undo():
             return finding
-        if not self._unasked or not self._owner.policy.checks_end or not (names := self.passed_by()):
+        if not self._unasked or not self._owner.policy.is_strict or not (names := self.passed_by()):
             return None
         message = f"the code has changed: it {act}, but has not asked for {', '.join(names)}; {_STRICT_ADVICE}"
         return Finding(message, is_bug=True, kind=UNASKED)

@@ -30,11 +30,11 @@ class Closing:
     def take_over(self, calls: Iterable[Call], is_unawaited: Callable[[Call], bool], closed: Container[Key]) -> Group:
         """Cancels those of the unfinished calls that must not go on. Returns all that the end must wait for."""
         policy, duties = self._policy, []
-        cancels_work = policy.owns_work and self._fate is not Fate.RETRIED
+        cancels_work = policy.is_structured and self._fate is not Fate.RETRIED
         for call in calls:
             is_step = call.key.kind == STEP
-            is_kept = call.needs_awaiting if policy.awaits_children else is_step
-            if policy.owns_work and self._fate is Fate.RETURNED and is_kept and is_unawaited(call):
+            is_kept = call.needs_awaiting if policy.has_edition else is_step
+            if policy.is_structured and self._fate is Fate.RETURNED and is_kept and is_unawaited(call):
                 self._unawaited[call] = None
                 duties.append(call)
             elif call.shield:

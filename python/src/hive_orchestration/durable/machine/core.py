@@ -114,7 +114,7 @@ class Machine:
         is_own_name = self.matcher.claim_name(key, thread)
         if not shield and (self.phase >= Phase.CLOSING or progress.has_met_cancel):
             self._admit(named(key))
-        if not is_own_name and not (call.is_marker and self.policy.keeps_guard_answers):
+        if not is_own_name and not (call.is_marker and self.policy.has_edition):
             name = f"{kind_text(key.kind)} name {key.name!r}"
             self.note(USAGE, f"two threads use the {name}, so a replay could swap their results")
         if self.ending is not None:
@@ -123,7 +123,7 @@ class Machine:
             self.signals.note_misfit(None)
         # In a replay, one thread can meet the cancel before another has reached the wait at which it was canceled.
         lags_behind = call.is_signal and self.signals.note_wait(call) and self.matcher.is_threaded
-        passed_number = 0 if self.policy.cancel_is_final or lags_behind else progress.passed_number
+        passed_number = 0 if self.policy.is_structured or lags_behind else progress.passed_number
         call.place(shield, progress.position, progress.seen_by_call(), passed_number)
         self.matcher.match(call, spellings)
         if call.is_marker:
@@ -147,7 +147,7 @@ class Machine:
 
         ``body``: the fields of its record, ``RUN`` or ``MARK``. ``is_quiet``: the answer need not bring news.
         ``is_loose``: the function can end without having awaited the call."""
-        if is_loose and (call.shield or self.policy.owns_work):
+        if is_loose and (call.shield or self.policy.is_structured):
             self._loose.append(call)
         if body is not None:
             self.work.add(Job(call, body, agenda, is_quiet=is_quiet or call.key.kind != STEP))
@@ -200,13 +200,13 @@ class Machine:
         if not shield:
             self._admit("restart")
         policy = self.policy
-        if not (can_close and (policy.closes_for_restart or self.shield_count)):
+        if not (can_close and (policy.is_structured or policy.is_strict or self.shield_count)):
             self.work.forget_markers()
             self._start_work(agenda, now, host)  # such as a detached child
             self.end("restarted", report)
         elif self.restart_report is None:
             self.restart_report = report
-            self.waits.bar_signals(is_barred=policy.restart_cleans_up)
+            self.waits.bar_signals(is_barred=policy.is_structured)
             self._enter(Phase.RESTARTING)
         self.actions.append(WAKE)
 
@@ -222,7 +222,7 @@ class Machine:
             return
         if self.matcher.is_threaded and fate is not Fate.RETRIED:
             self._threads.note_end([*self.changes.passed_by(), *self.signals.unasked_names()])
-        if failed_number and self.policy.checks_end:
+        if failed_number and self.policy.is_strict:
             self.matcher.excuse_branches(min(failed_number, self.progress.position))
         self._enter(Phase.CLOSING)
         self._take_over_loose_calls(self.closing)
@@ -233,7 +233,12 @@ class Machine:
         ``act``: how the code itself ends the run, such as ``returns``; empty if it does not."""
         if act and (finding := self.changes.before_end(act)):
             self.found(finding)
-        if self.phase is Phase.CLOSING and self.policy.owns_work and self.closing and self.closing.returns_uncanceled:
+        if (
+            self.phase is Phase.CLOSING
+            and self.policy.is_structured
+            and self.closing
+            and self.closing.returns_uncanceled
+        ):
             self._warn_of_losses(has_failed=has_failed)
         if has_failed:
             self.restart_report = None
@@ -392,7 +397,7 @@ class Machine:
         recorded result may yet make the function cancel a step that is open."""
         progress = self.progress
         has_results_ahead = not progress.has_begun_work and progress.seen_number < self.journal.known_number
-        if not (progress.has_entries_ahead or (has_results_ahead and self.journal.open and self.policy.owns_work)):
+        if not (progress.has_entries_ahead or (has_results_ahead and self.journal.open and self.policy.is_structured)):
             self._start_work(None, now, host)
 
     def match_deferred(self) -> None:
@@ -420,7 +425,7 @@ class Machine:
         if matcher.deferred:
             if matcher.unasked and (pause := self._put_off(Decision.MATCH, host)):
                 return pause
-            if not (self.policy.delivers_before_matching and waits.next_number(agenda)):
+            if not (self.policy.is_strict and waits.next_number(agenda)):
                 self.match_deferred()
         if self.closing and self.closing.agenda is agenda:
             self._take_over_loose_calls(self.closing)
@@ -428,7 +433,7 @@ class Machine:
                 return Settled()
         if agenda.ready and self.ending is None and (number := waits.next_number(agenda)):
             # A running step prevents a suspension, and the function may need this result to cancel that step.
-            if number <= self._horizon or (self.work.running and self.policy.owns_work):
+            if number <= self._horizon or (self.work.running and self.policy.is_structured):
                 return self._deliver(agenda, number, now, host)
             self.is_withholding = True
         return self._put_off_work(host)
@@ -603,7 +608,7 @@ class Machine:
     def _records_of_reply(self, pause: Pause) -> list[Send]:
         """The unsent records, if the suspension can go with them. A refusal leads to a replay, which must then wait for
         the answers to learn of it."""
-        if pause.request is None or not (self.is_resumed and self.policy.suspends_with_reply):
+        if pause.request is None or not self.is_resumed or self.policy.predates_edition:
             return []
         if any(self.signals.next(name) in self.journal.closed for name in pause.names):
             return []
@@ -648,9 +653,9 @@ class Machine:
 
     def _admit(self, what: str) -> None:
         """Raises CancelReached if unshielded code may start nothing more."""
-        if self.phase >= Phase.CLOSING and (self.policy.owns_work or self.shield_count):
+        if self.phase >= Phase.CLOSING and (self.policy.is_structured or self.shield_count):
             raise CancelReached
-        if self.policy.cancel_is_final and self.progress.has_met_cancel:
+        if self.policy.is_structured and self.progress.has_met_cancel:
             self._refused_calls += 1
             if self._refused_calls == 1 and not self.progress.is_replaying:
                 advice = "put cleanup inside ctx.shield()"
@@ -689,7 +694,7 @@ class Machine:
         calls, self._loose = [call for call in self._loose if not call.number], []
         if not calls:
             return
-        drops_children = closing.returns_uncanceled and not self.policy.awaits_children
+        drops_children = closing.returns_uncanceled and not self.policy.has_edition
         for call in filter(self.waits.is_unawaited, calls if drops_children else ()):
             entry = self.journal.closed.get(call.key)
             is_lost = entry.outcome == FAILED if entry else not call.shield
@@ -713,7 +718,7 @@ class Machine:
                 self.actions.append(Warn(message))
 
     def _finish(self) -> End:
-        is_canceled = self.policy.cancel_is_final and self.journal.canceled_number > 0
+        is_canceled = self.policy.is_structured and self.journal.canceled_number > 0
         if self.changes.has_lost_call and WITHDRAWAL in self.policy.bugs and self.journal.is_cancel_pending:
             self.end("canceled", {})  # only the cancel has let the function skip that call
         elif self.restart_report is not None and not is_canceled:

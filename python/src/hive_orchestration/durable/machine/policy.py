@@ -5,123 +5,55 @@ from __future__ import annotations
 import functools
 from typing import Any, NamedTuple, Protocol
 
-from .findings import (
-    AMBIGUOUS,
-    ARGUMENTS,
-    CONDITION,
-    LOST_SIGNAL,
-    LOST_TIMER,
-    MARKER,
-    MODIFIED,
-    ORDER,
-    OUTSIDE,
-    PROMPT,
-    RACE,
-    RESULT,
-    SHIELD,
-    STALL,
-    SWAPPED,
-    UNASKED,
-    UNWOUND,
-    USAGE,
-    WITHDRAWAL,
-    Finding,
-)
+from . import findings as kinds
+from .findings import Finding
 
 
 class Policy(NamedTuple):
-    """How one attempt behaves. The defaults are those of a plain task on a worker."""
+    """How one attempt behaves. The defaults are those of a plain task on a worker.
 
-    bugs: frozenset[str] = frozenset({USAGE})
+    All behaviors that depend on the same rows share one field. docs/internals/workflow-runtime.md lists them."""
+
+    bugs: frozenset[str] = frozenset({kinds.USAGE})
     """The kinds of finding that end the attempt. The others are warnings."""
     parks: bool = False
     """A bug parks the task instead of failing it."""
 
-    has_digests: bool = True
-    """Entries have digests and positions. Otherwise calls are matched by their count."""
-    delivers_before_matching: bool = False
-    """Recorded results go before deferred calls are matched, so that all other calls claim their entries first."""
-    checks_end: bool = False
-    """A return, a restart or a final failure is a bug while entries are unasked."""
-    checks_renames: bool = False
-    """Recorded results are checked for renamed fields."""
-    follows_changed_arguments: bool = True
-    """Calls that differ only by what a step did to an argument are matched by their count."""
-    matches_keywords: bool = False
-    """A call finds its entry whether an argument was passed by position or by keyword."""
-    keeps_guard_answers: bool = False
-    """All guards of one name have one answer in a journal, or in one message of an entity."""
-    opens_steps: bool = False
-    """Each step has an entry before its body runs, so that changed code cannot overlook a lost one."""
-
-    cancel_is_final: bool = False
-    """After the task's cancel only shielded calls start, and the run ends as canceled."""
-    owns_work: bool = False
-    """A canceled future withdraws its call. The function's end awaits or cancels its steps and branches, and takes
-    over their errors."""
-    owns_children: bool = False
-    """Such an end also cancels and awaits the children, which would outlast the run's limits."""
-    awaits_children: bool = False
-    """A return awaits the children that nobody has awaited, as it does such steps."""
-    restart_cleans_up: bool = False
-    """Calls go on during a restart, but only shielded waits take signals."""
-    closes_for_restart: bool = False
-    """A restart waits for the function's end, even if the function has no shield."""
-    blames_nearest_failure: bool = False
-    """A manual retry repeats the entry that has failed last, and not those that the function was handling then."""
-
-    waits_longer: bool = False
-    """Outside work gets the longer of the two time limits."""
-    forbids_timers: bool = False
-    """No timer outside steps may be pending during a journal call. Otherwise that holds only for asyncio's timeouts."""
-    allows_deadlines: bool = True
-    """A timer outside steps may be a deadline, so new calls do not wait for it."""
-    spares_other_loops: bool = True
-    """On a loop other than asyncio's own, a timer outside steps only gets a short wait and a warning. Release 1.2.0 saw
-    no timers there, except a sleep that held up a decision, so its programs can have them."""
-    suspension_awaits_unknown: bool = False
-    """A suspension waits briefly for any unknown future, even if nothing shows that it will ever be set."""
-    checks_signals: bool = False
-    """A signal must fit its ``result_type``."""
-    needs_step_for_key: bool = False
-    """Reading ``ctx.step_key`` outside a step is an error."""
-    needs_step_for_creates: bool = False
-    """A create or a send outside a step, without an idempotency key, is a bug."""
-    peeks: bool = False
-    """``done()`` of a call that nobody awaits looks at the journal."""
-    reserves_step_options: bool = False
-    """``step_timeout`` and ``raises`` never go to a step's ``**kwargs``."""
-    joins_raise: bool = False
-    """``gather`` and ``asyncio.wait`` raise a suspension. Otherwise they return, and reading it raises it."""
-    drops_stopped_values: bool = False
-    """A step that has noticed a stop counts as stopped even if it returns a value, which may be incomplete."""
+    is_workflow: bool = False
+    """The code is a workflow's, so a create or a read of ``ctx.step_key`` outside a step is a mistake."""
+    is_structured: bool = False
+    """The function owns its calls and branches, the task's cancel is final, and a restart lets cleanup run."""
+    is_strict: bool = False
+    """Every recorded entry must be asked for, and no timer outside steps may be pending during a journal call."""
+    has_edition: bool = False
+    """The function belongs to an app, so the rules that all editions share apply."""
+    predates_edition: bool = False
+    """The journal began outside an app, so its code may have gone on where an app's calls raise."""
 
     allows_calls: bool = True
-    """Otherwise any journal call is a bug."""
-    refuses_misuse: bool = False
-    """A value that would not mean what it says is an error, such as a time without a zone."""
-    signal_timeout_raises: bool = False
-    """A wait for a signal raises at its timeout, unless it has a default."""
-    signal_timeout_is_bug: bool = False
-    """That error is no expected failure, because the run began with code that may have gone on after the timeout."""
-    keeps_lost_signals: bool = False
-    """A wait for a signal that is passed to ``create_task`` still takes one only while it is awaited."""
+    """The function may use its journal. Otherwise any journal call is a bug."""
+    acts_as_workflow: bool = False
+    """``done()`` of an unawaited call looks at the journal, and a step's options never go to its ``**kwargs``."""
+    has_digests: bool = True
+    """Entries have digests and positions. Otherwise calls are matched by their count."""
+    follows_changed_arguments: bool = True
+    """Calls that differ only by what a step did to an argument are matched by their count."""
+    opens_steps: bool = False
+    """Each step has an entry before its body runs, so that changed code cannot overlook a lost one."""
+    owns_children: bool = False
+    """A structured function's end also cancels and awaits the children, which would outlast the run's limits."""
+    waits_longer: bool = False
+    """Outside work gets the longer of the two time limits."""
+    allows_deadlines: bool = True
+    """A timer outside steps may be a deadline, so new calls do not wait for it."""
     keeps_values: bool = False
     """The defaults that a decoded value or a digest has used are recorded, and replays use those."""
-    keeps_types: bool = False
-    """It is a bug if a type refuses a recorded result, or a message that it has accepted before."""
-    copies_arguments: bool = False
-    """Each try of a step gets its own copies of plain lists and dicts."""
     step_attempts: int = 0
     """The tries of a step if nobody has chosen a number; 0: the node decides."""
-    reports_skipped_cleanup: bool = False
-    """A call in an exception handler that the task's cancel refuses counts as a failed cleanup."""
-    runs_single_once: bool = False
-    """A step with one try fails instead of running if an earlier attempt has left it open."""
-    undo_persists: bool = False
-    """An undo step has no limit on its tries, unless it sets one itself."""
 
     has_node: bool = True
+    is_local: bool = False
+    """Work really runs, but without a node."""
     has_level: bool = True
     """The node takes shields, withdrawals, sends and parking."""
     has_undo: bool = True
@@ -130,19 +62,12 @@ class Policy(NamedTuple):
     """A function that only waits may keep its slot for a moment."""
     keeps_entities: bool = False
     """An entity may stay in memory while it is suspended between two messages."""
-    suspends_with_reply: bool = True
-    """The node ignores an awaited request that has its reply."""
     replays_always: bool = False
     """New results are withheld, so that only a replay receives them."""
     starts_work: bool = True
-    """Otherwise new work ends the attempt."""
+    """New work starts. Otherwise it ends the attempt, as in a dry run."""
     answers_last_guards: bool = True
-    """Otherwise a new guard beyond the last entry counts as new work."""
-
-    @property
-    def is_local(self) -> bool:
-        """Whether work really runs, but without a node."""
-        return self.starts_work and not self.has_node
+    """A dry run answers a new guard beyond the last entry. Otherwise that counts as new work."""
 
     def finding(self, kind: str, message: str) -> Finding:
         """A bug or a warning, as this policy has it."""
@@ -155,81 +80,53 @@ class HasPolicy(Protocol):
     policy: Policy
 
 
-_CHANGES = {UNASKED, MARKER, SWAPPED, AMBIGUOUS, LOST_TIMER}
-
 # What each trait changes. A later row overrides an earlier one, except that bugs add up.
 _ROWS: dict[str, dict[str, Any]] = {
     "test_replay": {"answers_last_guards": False},
     "edition": {
-        "bugs": {LOST_SIGNAL, ORDER, PROMPT, RACE, SHIELD, UNWOUND, WITHDRAWAL},
+        "bugs": kinds.EDITION_BUGS,
         "allows_calls": False,
-        "awaits_children": True,
-        "copies_arguments": True,
-        "drops_stopped_values": True,
-        "joins_raise": True,
+        "has_edition": True,
         "keeps_entities": True,
-        "keeps_guard_answers": True,
-        "keeps_lost_signals": True,
-        "keeps_types": True,
         "keeps_values": True,
-        "matches_keywords": True,
-        "refuses_misuse": True,
-        "reports_skipped_cleanup": True,
-        "runs_single_once": True,
-        "signal_timeout_raises": True,
-        "spares_other_loops": False,
         "step_attempts": 10,
-        "suspension_awaits_unknown": True,
-        "undo_persists": True,
     },
     "workflow": {
-        "bugs": {CONDITION, LOST_TIMER},
+        "bugs": {kinds.CONDITION, kinds.LOST_TIMER},
+        "acts_as_workflow": True,
         "allows_calls": True,
         "allows_deadlines": False,
         "answers_last_guards": True,
-        "checks_signals": True,
-        "needs_step_for_creates": True,
-        "needs_step_for_key": True,
-        "peeks": True,
-        "reserves_step_options": True,
+        "is_workflow": True,
     },
     "structured": {
-        "bugs": {LOST_TIMER},
+        "bugs": {kinds.LOST_TIMER},
+        "acts_as_workflow": True,
         "allows_deadlines": False,
-        "blames_nearest_failure": True,
-        "cancel_is_final": True,
-        "checks_renames": True,
-        "closes_for_restart": True,
         "follows_changed_arguments": False,
+        "is_structured": True,
         "opens_steps": True,
-        "owns_work": True,
-        "peeks": True,
-        "reserves_step_options": True,
-        "restart_cleans_up": True,
     },
     "warn": {},
-    "fail": {"bugs": _CHANGES, "allows_deadlines": False},
+    "fail": {"bugs": kinds.CHANGES, "allows_deadlines": False},
     "strict": {
-        "bugs": {*_CHANGES, ARGUMENTS, MODIFIED, OUTSIDE, RESULT, STALL},
+        "bugs": {*kinds.CHANGES, kinds.ARGUMENTS, kinds.MODIFIED, kinds.OUTSIDE, kinds.RESULT, kinds.STALL},
         "allows_deadlines": False,
-        "checks_end": True,
-        "closes_for_restart": True,
-        "delivers_before_matching": True,
         "follows_changed_arguments": False,
-        "forbids_timers": True,
+        "is_strict": True,
         "opens_steps": True,
         "waits_longer": True,
     },
-    "app_workflow": {"bugs": {STALL}, "waits_longer": True},
+    "app_workflow": {"bugs": {kinds.STALL}, "waits_longer": True},
     "parks": {"parks": True},
     "limits": {"lingers": False},
     "kept_limits": {"lingers": False, "owns_children": True},
     "replay_always": {"keeps_entities": False, "lingers": False, "replays_always": True},
-    "unguarded": {"keeps_types": False, "signal_timeout_is_bug": True, "suspends_with_reply": False},
+    "unguarded": {"predates_edition": True},
     "old_journal": {"has_digests": False, "keeps_values": False, "follows_changed_arguments": False},
     "level_21": {"has_undo": False},
     "old_node": {"has_level": False, "has_undo": False, "opens_steps": False, "parks": False},
-    "local": {"has_node": False, "parks": False},
+    "local": {"has_node": False, "is_local": True, "parks": False},
     "dry": {"has_level": True, "has_undo": True, "has_node": False, "parks": False, "starts_work": False},
 }
 

@@ -173,7 +173,8 @@ class Work:
         return must_open and policy.has_node and job.call.key not in self._journal.open
 
     def _runs_once(self, call: Call) -> bool:
-        return call.tries_max == 1 and self._owner.policy.runs_single_once
+        """Whether the step fails instead of running if an earlier attempt has left it open."""
+        return call.tries_max == 1 and self._owner.policy.has_edition
 
     def start(self, job: Job, now: float, update: Update | None) -> None:
         """Takes a job off the queue. ``update`` goes with its first record."""
@@ -208,7 +209,7 @@ class Work:
         """A call that the function has made after it met the cancel is cleanup, unless the cancel is final."""
         if call.shield:
             return False
-        is_cleanup = call.seen_number >= self._journal.first_canceled_number and not self._owner.policy.cancel_is_final
+        is_cleanup = call.seen_number >= self._journal.first_canceled_number and not self._owner.policy.is_structured
         return self._journal.is_cancel_pending or not is_cleanup
 
     # ---- ending

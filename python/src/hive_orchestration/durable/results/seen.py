@@ -30,7 +30,7 @@ def _stable_outcome(replayer: Replayer, codec: Codec, outcome: Outcome, entry: E
 
     def rebuild(data: Any) -> Any:
         value = outcome(entry if data is None else Entry({**entry.fields, "value": data}))
-        if value is data and data is not None and replayer.policy.keeps_types:
+        if value is data and data is not None and not replayer.policy.predates_edition:
             codec.check(data)  # a result that does not fit has stayed plain JSON
         return value
 
@@ -43,7 +43,7 @@ def _stable_outcome(replayer: Replayer, codec: Codec, outcome: Outcome, entry: E
     try:
         return with_first_defaults(entry.fields.get("value"), rebuild, remember)
     except InvalidArgumentError as failure:
-        was_accepted = not refusal and replayer.policy.keeps_types and _has_passed(replayer)
+        was_accepted = not refusal and not replayer.policy.predates_edition and _has_passed(replayer)
         if entry.key.kind in (SIGNAL, ASK) and not was_accepted:
             remember({"refusal": {"message": sendable(failure.message[:_MESSAGE_MAX]), "field": failure.field}})
             raise
