@@ -1,4 +1,4 @@
-"""The order in which a journal carries out the machine's actions."""
+"""The order in which a replayer carries out the machine's actions."""
 
 from types import SimpleNamespace
 

@@ -1,4 +1,4 @@
-"""Entities, batches and adapters reach the runtime only through its stated interface."""
+"""Entities, batches and adapters reach the runtime only through its stated interface, as drivers do the machine."""
 
 import ast
 from importlib.util import resolve_name
@@ -21,3 +21,8 @@ def test_an_extension_imports_only_the_stated_names_of_the_runtime(folder):
                     used.update((module, alias.name) for alias in node.names)
     assert used
     assert used <= {(extension.__name__, name) for name in extension.__all__}
+
+
+def test_only_the_machine_uses_its_parts():
+    files = Path(extension.__file__).parents[1].rglob("*.py")
+    assert [path.name for path in files if "machine._" in path.read_text("utf-8")] == []

@@ -16,7 +16,17 @@ from hive_orchestration.durable import machine as package
 from hive_orchestration.durable.machine.calls import Call, CancelReached, Group
 from hive_orchestration.durable.machine.core import Machine
 from hive_orchestration.durable.machine.policy import policy_of
-from hive_orchestration.durable.machine.protocol import Deliver, End, Fate, RunStep, Send, Settled, StopStep, Wake
+from hive_orchestration.durable.machine.protocol import (
+    Deliver,
+    End,
+    Fate,
+    Phase,
+    RunStep,
+    Send,
+    Settled,
+    StopStep,
+    Wake,
+)
 from hive_orchestration.durable.machine.waits import Agenda
 from hive_orchestration.durable.machine.work import MARK, RUN
 from hive_orchestration.messages.entries import Key
@@ -83,7 +93,7 @@ class Attempt:
     def resume(self, code):
         if (wait := next(code, None)) is not None:
             self.waiting[wait] = code
-            self.machine.waits.watch(wait, self.agenda)
+            self.machine.watch(wait, self.agenda)
 
     def perform(self):
         while self.machine.actions:
@@ -104,7 +114,7 @@ class Attempt:
             self.is_woken |= isinstance(action, Wake)
 
     def rest(self):
-        if not (self.waiting or self.machine.closing or self.machine.ending):
+        if not (self.waiting or self.machine.phase >= Phase.CLOSING):
             self.machine.function_ended(Fate.RETURNED, self.agenda)
         verdict = self.machine.at_rest(self.agenda, 0.0, ModelHost())
         self.is_woken, self.has_ended = isinstance(verdict, (Deliver, Settled)), isinstance(verdict, End)

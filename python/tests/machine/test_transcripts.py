@@ -120,11 +120,11 @@ class Conversation:
 
     def on_watch(self, *handles):
         for handle in handles:
-            self.machine.waits.watch(self.handles[handle], self.agenda)
+            self.machine.watch(self.handles[handle], self.agenda)
 
     def on_unwatch(self, *handles):
         for handle in handles:
-            self.machine.waits.unwatch(self.handles[handle], self.agenda)
+            self.machine.unwatch(self.handles[handle], self.agenda)
 
     def on_cancel(self, handle, shield=0):
         self.machine.cancel(self.handles[handle], [int(shield)])

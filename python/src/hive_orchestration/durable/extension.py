@@ -30,6 +30,7 @@ from .machine.calls import Call
 from .machine.findings import described
 from .machine.protocol import Pause, Phase
 from .machine.signals import Claim
+from .machine.state import MachineState
 from .outcomes import Approval, DivergedError, Request, Suspended, entry_of
 from .results.values import (
     OTHER_ANSWER,
@@ -87,31 +88,27 @@ class Runtime:
 
     def __init__(self, caller: Caller) -> None:
         self.context = caller.replayer.context
-        self.generation = caller.replayer.machine.journal.generation
+        self.machine: MachineState = caller.replayer.machine
+        """For the questions that need no lock. The others are methods of this class."""
         self._caller = caller
         self._replayer = caller.replayer
-        self._machine = caller.replayer.machine
 
     # ---- the journal; it can be ahead of what the function has received, so a replay may see more
-
-    def closed_entry(self, key: Key) -> Entry | None:
-        """The entry, if it has closed."""
-        return self._machine.journal.closed.get(key)
 
     def closed_entries(self) -> list[Entry]:
         """In the order in which they became known."""
         with self._replayer as machine:
-            return list(machine.journal.closed.values())
+            return list(machine.closed.values())
 
     def open_keys(self, *, with_queued: bool = False) -> list[Key]:
         """``with_queued``: also the calls whose work has not started."""
         with self._replayer as machine:
-            return [*machine.journal.open, *(machine.work.queue if with_queued else ())]
+            return machine.open_keys(with_queued=with_queued)
 
     def unasked_entries(self) -> list[Entry]:
         """The entries of earlier attempts that the function has not asked for."""
         with self._replayer as machine:
-            return list(machine.matcher.unasked.values())
+            return list(machine.unasked.values())
 
     def has_called_since(self, number: int) -> bool:
         """Whether the function has made a call after it received the result with this number."""
@@ -126,19 +123,10 @@ class Runtime:
         data, remember = entry.fields.get("value"), functools.partial(self.remember, str(entry.number))
         return with_first_defaults(data, rebuild, remember) if self._replayer.policy.keeps_values else rebuild(data)
 
-    def is_unasked(self, key: Key) -> bool:
-        """Whether the entry is one of those."""
-        return key in self._machine.matcher.unasked
-
     def allow_unasked_copies(self) -> None:
         """The entries that a rerun has copied may stay unasked, as they may after a new approval."""
         with self._replayer as machine:
-            machine.changes.note_repeatable()
-
-    @property
-    def known_number(self) -> int:
-        """The number of the last closed entry."""
-        return self._machine.journal.known_number
+            machine.note_repeatable()
 
     @property
     def stream_bytes(self) -> int:
@@ -148,7 +136,7 @@ class Runtime:
     def room_to_publish(self, name: str) -> int:
         """How many bytes of JSON this name's value may have."""
         with self._replayer as machine:
-            return machine.published.room_for(name)
+            return machine.room_to_publish(name)
 
     # ---- the attempt
 
@@ -178,50 +166,14 @@ class Runtime:
         return bool(self.context._assignment.get("item_count") or self.context._assignment.get("inputs"))
 
     @property
-    def call_count(self) -> int:
-        """How many journal calls the function has made."""
-        return self._machine.matcher.call_count
-
-    @property
     def is_replaying(self) -> bool:
         """Whether the code that runs now has run before."""
         return self._replayer.is_replaying
 
     @property
-    def has_entries_ahead(self) -> bool:
-        """Whether the function is expected to ask for more recorded entries."""
-        return self._machine.progress.has_entries_ahead
-
-    @property
-    def has_seen_all(self) -> bool:
-        """Whether this is a real attempt, and nothing is kept for a replay."""
-        return self._replayer.policy.starts_work and not (self._machine.is_withholding or self.has_entries_ahead)
-
-    @property
-    def is_alone(self) -> bool:
-        """Whether no other code of the function is waiting or running."""
-        machine = self._machine
-        return not (machine.waits.roots or machine.work.running or machine.matcher.is_threaded)
-
-    @property
     def are_replays_costly(self) -> bool:
         """False in the modes for tests."""
         return self._replayer.policy.has_node and not self._replayer.policy.replays_always
-
-    @property
-    def is_resumed(self) -> bool:
-        """Whether the function was kept in memory from an earlier attempt."""
-        return self._machine.is_resumed
-
-    @property
-    def is_memory_short(self) -> bool:
-        """Whether the function was kept by a worker that will soon have to drop entities."""
-        return self._machine.is_memory_short
-
-    @property
-    def will_be_repeated(self) -> bool:
-        """Whether the attempt has ended without a restart, so that what the function does now has no effect."""
-        return self._machine.ending is not None and self._machine.ending.kind != "restarted"
 
     def has_step_seen_stop(self) -> bool:
         """Whether the calling step was asked to stop, and its code has noticed."""
@@ -248,12 +200,12 @@ class Runtime:
     def next_signal(self, name: str) -> Entry | None:
         """The signal that the next wait for this name takes, if it has arrived."""
         with self._replayer as machine:
-            return machine.journal.closed.get(machine.signals.next(name))
+            return machine.next_signal(name)
 
     def untaken_signals(self) -> list[Entry]:
         """The signals that have arrived, and were not delivered."""
         with self._replayer as machine:
-            return list(machine.signals.untaken())
+            return list(machine.untaken_signals())
 
     def expect_requests(self) -> None:
         """A bug then parks the run even if it has recorded nothing, so that it keeps its key."""
@@ -263,20 +215,20 @@ class Runtime:
     def claim(self, signal: Handle, claim: Claim) -> None:
         """The signal that this wait takes stays untaken for the node, until :meth:`keep` or :meth:`give_back`."""
         with self._replayer as machine:
-            machine.signals.claim(next(signal.wait.calls()), claim)
+            machine.claim(next(signal.wait.calls()), claim)
 
     def keep(self, claim: Claim, needless: Handle | None) -> None:
         """Takes the claim's signals for good, and withdraws a ``needless`` wait. Raises if the attempt is over."""
         with self._replayer as machine:
             self._replayer.raise_if_over()
-            machine.signals.keep(claim)
+            machine.keep(claim)
             if needless is not None:
                 needless.withdraw()
 
     def give_back(self, claim: Claim) -> None:
         """The next waits for this name get the claim's signals again."""
         with self._replayer as machine:
-            machine.waits.give_back(claim)
+            machine.give_back(claim)
 
     # ---- calls
 
@@ -331,7 +283,7 @@ class Runtime:
     ) -> Any:
         """Wraps what a journal call has ``given``, so that an async function can stay in memory if it is suspended
         there. It then gets a call of ``on_pause`` instead of Suspended. See :class:`Pause` for the other arguments."""
-        if not self._machine.policy.keeps_entities or (driver := self._caller.driver()) is None:
+        if not self.machine.policy.keeps_entities or (driver := self._caller.driver()) is None:
             return given
         return driver.wait_or_pause(given, Pause(given.wait, request, names), on_pause)
 
@@ -348,14 +300,6 @@ class Runtime:
         entry = next(handle.wait.calls()).entry
         assert entry is not None
         return entry
-
-    def is_watched(self, call: Call) -> bool:
-        """Whether the function is waiting for the call."""
-        return self._machine.waits.is_watched(call)
-
-    def was_watched(self, call: Call) -> bool:
-        """Whether it has ever waited for this unfinished call."""
-        return call in self._machine.waits.ever_watched
 
     def withdraw(self, handle: Handle) -> None:
         """Cancels a wait. In an async function that is not structured, the handle's ``cancel`` would leave it open."""
@@ -394,7 +338,7 @@ class Runtime:
         """Whether the CancelledError that ends a scope comes from work that it has canceled itself, and is not meant
         for the code around it. Call in the scope's task."""
         driver = self._caller.driver()
-        if driver is None or self._machine.phase is not Phase.RUNNING or self._machine.progress.has_met_cancel:
+        if driver is None or self.machine.phase is not Phase.RUNNING or self.machine.has_met_cancel:
             return False
         if (count := cancel_count()) is None:
             canceler = driver.listeners.last_canceler

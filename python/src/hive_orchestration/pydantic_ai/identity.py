@@ -161,7 +161,7 @@ def _runs() -> _Runs:
     runtime = current_runtime()  # unlike the context, it can be a weak key
     if runtime not in _runs_by_attempt:
         # A direct call has no task id, but its history can be passed to another direct call.
-        _runs_by_attempt[runtime] = _Runs(f"{context.task_id or uuid.uuid4()}/{runtime.generation}/")
+        _runs_by_attempt[runtime] = _Runs(f"{context.task_id or uuid.uuid4()}/{runtime.machine.generation}/")
     return _runs_by_attempt[runtime]
 
 

@@ -311,7 +311,7 @@ class Run(Context):
 
     def _attempts_left_by_node(self) -> int:
         """How many more attempts may fail, as the node last said. 0 if a node is older than 1.2.0."""
-        told = self._durable.replayer.machine.journal.attempts_left if self._durable is not None else 0
+        told = self._durable.replayer.attempts_left if self._durable is not None else 0
         return int(told or self._assignment.get("attempts_left", 0))
 
     def _attempts_left(self) -> int:
@@ -334,7 +334,7 @@ class Run(Context):
         most = self._max_attempts()
         if self._durable is not None:
             with self._durable.replayer as machine:
-                if machine.work.will_reset_failures:
+                if machine.will_reset_failures():
                     return most
         if told := self._attempts_left_by_node():
             return told
@@ -541,7 +541,7 @@ class Run(Context):
         """What the node will do with the task after this exception."""
         if self._is_parking(failure):
             return Fate.PARKED
-        if replayer.machine.journal.canceled_number or (isinstance(failure, STOPS) and replayer.machine.progress.last_withdrawn):
+        if replayer.machine.is_canceled or (isinstance(failure, STOPS) and replayer.machine.last_withdrawn):
             return Fate.FINAL
         is_retried = self._failure_body(failure, "")["is_retryable"] and self._attempts_left() > 1
         return Fate.RETRIED if is_retried and not self._forbids_retry() else Fate.FINAL
@@ -788,7 +788,7 @@ class Run(Context):
 
 def _has_ended_by_cancel(replayer: Replayer, failure: Optional[BaseException]) -> bool:
     """False if the cleanup has failed. The node still ends a structured task as canceled, but with that message."""
-    if not replayer.machine.journal.canceled_number:
+    if not replayer.machine.is_canceled:
         return False
     if replayer.policy.is_structured:
         return failure is None or _is_stop(failure)

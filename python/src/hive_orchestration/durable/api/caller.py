@@ -190,7 +190,7 @@ class Caller:
     def join_unawaited(self, calls: Sequence[Call]) -> Any:
         """Waits for those that the function has left to themselves, and raises the first failure."""
         with self.replayer as machine:
-            left = [call for call in calls if call in self._reads and machine.waits.is_unawaited(call)]
+            left = [call for call in calls if call in self._reads and machine.is_unawaited(call)]
         handles = [Started(self.replayer, call, self._reads[call]) for call in left]
         return self.group(handles, functools.partial(all_values, False), is_all=True) if handles else None
 
@@ -227,10 +227,9 @@ class Caller:
         machine, driver = self._machine, self.driver()
         assert driver is not None
         end = FunctionEnd(self.replayer, failure, fate_of, self._reads)
-        is_canceled = isinstance(failure, asyncio.CancelledError) and machine.journal.canceled_number > 0
-        is_canceled |= machine.policy.is_structured and machine.progress.has_met_cancel
+        is_canceled = isinstance(failure, asyncio.CancelledError) and machine.is_canceled
         try:
-            await driver.finish(end, is_canceled=is_canceled)
+            await driver.finish(end, is_canceled=is_canceled or machine.has_met_final_cancel)
         finally:
             self.close_drivers()
         return end.outcome()
@@ -294,7 +293,7 @@ class Caller:
     def _warn_of_missed_suspension(self) -> None:
         """Call where a plain function goes on as usual. The future of a thread hands over any exception as a value."""
         ending = self._machine.ending
-        if ending is not None and ending.kind == "suspended" and self._machine.matcher.is_threaded:
+        if ending is not None and ending.kind == "suspended" and self._machine.is_threaded:
             self.replayer.warn_once(
                 "the function has gone on after one of its threads was suspended, and may have taken that for a"
                 " failure; call result() of each thread's future, or use ctx.start"
@@ -302,7 +301,7 @@ class Caller:
 
     def _check_order(self, driver: LoopDriver, call: Call) -> None:
         """Equal calls are told apart only by their order."""
-        if call.is_marker or not call.is_own_work or not self._machine.matcher.is_repeated(call):
+        if call.is_marker or not call.is_own_work or not self._machine.is_repeated(call):
             return
         if (driver.is_idle or driver.branches.is_caller_unordered()) and driver.listeners.has_twin(call):
             self.replayer.note(

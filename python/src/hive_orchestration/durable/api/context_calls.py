@@ -106,7 +106,7 @@ class ContextCalls:
             )
         if step is None:
             return ""
-        prefix = replayer.key_prefix or f"{replayer.context.task_id or 'local'}/{replayer.machine.journal.generation}"
+        prefix = replayer.key_prefix or f"{replayer.context.task_id or 'local'}/{replayer.machine.generation}"
         return f"{prefix}/{step.key.name}#{step.key.ordinal}"
 
     def stop_flag(self) -> Context | None:
@@ -137,7 +137,7 @@ class ContextCalls:
         codec = values.codec_of(function) if hint is None else values.codec_for(hint)
         replayer, driver = self.replayer, self.caller.driver()
         outcome: Outcome = values.plain_outcome if codec is None else functools.partial(values.step_outcome, codec)
-        if codec is not None and replayer.machine.matcher.unasked and replayer.policy.is_structured:
+        if codec is not None and replayer.machine.unasked and replayer.policy.is_structured:
             outcome = functools.partial(checked_outcome, replayer, codec)
         outcome = stable(replayer, codec, outcome)
         if raises:
@@ -305,7 +305,7 @@ class ContextCalls:
         """See :attr:`Context.should_restart`."""
         self.replayer.refuse_in_fork()
         with self.replayer as machine:
-            return machine.progress.should_restart()
+            return machine.should_restart()
 
     def call(self, target: Any, args: Sequence[Any], kwargs: dict[str, Any], *, waits: bool) -> Any:
         """See :meth:`Context.call`."""
@@ -330,8 +330,7 @@ class ContextCalls:
                 body = {"call": _snapshot(request, replayer)}
             except Exception:
                 with replayer as machine:  # a recorded call needs no encoding, and its files may be long gone
-                    machine.match_deferred()
-                    if not machine.journal.is_recorded(call.key):
+                    if machine.match_now(call):
                         raise
             replayer.add_child(call, target)
         return self.caller.give(driver, call, body, outcome, waits=waits)
@@ -430,9 +429,9 @@ class ContextCalls:
         """Why an async function may be stuck, or an empty text. For any thread."""
         with self.replayer.lock:
             causes = [driver.branches.cause_of_stall() for driver in self.caller.drivers.values()]
-        if causes and self.replayer.machine.progress.has_met_cancel:
+        if causes and self.replayer.machine.has_met_cancel:
             causes.append("the task was canceled, and the function may wait for a branch that the cancel has ended")
-        if self.replayer.machine.journal.is_cancel_pending:
+        if self.replayer.machine.is_cancel_pending:
             causes.append("the task's cancel reaches it only at a journal call, so wait with ctx.signal or in a step")
         return next(filter(None, causes), "")
 
@@ -475,7 +474,7 @@ class ContextCalls:
     def _reader(self, result_type: Any, default: Any) -> Outcome:
         def note_misfit(signal: Key) -> None:
             with self.replayer as machine:
-                machine.signals.note_misfit(signal)
+                machine.note_misfit(signal)
 
         replayer = self.replayer
         outcome = values.signal_reader(result_type, default, note_misfit, is_strict=replayer.policy.is_workflow)

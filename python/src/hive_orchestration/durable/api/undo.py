@@ -103,7 +103,7 @@ class Undos:
                     f"the functions of ctx.undo({name!r}) share a loop's variable, so all would undo its last value"
                 )
                 machine.note(USAGE, f"{problem}; pass it as an argument, as in ctx.undo(name, function, item)")
-            self._open[scope] = undo, machine.progress.seen_number
+            self._open[scope] = undo, machine.seen_number
         in_scope.set(scope)
         return scope
 
@@ -147,7 +147,7 @@ class Undos:
     def _raise_swallowed_cancel(self, scope: Scope) -> None:
         """A block that has caught a cancel from outside was cut short, and must not count as done."""
         is_cut = any(call.entry and call.entry.outcome == WITHDRAWN for call in scope.canceled_from_outside)
-        if self.replayer.policy.is_structured and self.replayer.machine.progress.has_met_cancel:
+        if self.replayer.machine.has_met_final_cancel:
             is_cut |= any(call.entry and call.entry.outcome == CANCELED for call in scope.calls)
         if is_cut:
             raise TaskStoppedError if running_loop() is None else asyncio.CancelledError

@@ -102,17 +102,17 @@ class OutsideWork:
         ``delays_calls``: the function's calls cannot proceed meanwhile, so they would miss a deadline of its own."""
         timers = self._timers()
         kinds = self._kinds(timers)
-        if not delays_calls and (self._machine.journal.is_cancel_pending or self._machine.is_withholding):
+        if not delays_calls and (self._machine.is_cancel_pending or self._machine.is_withholding):
             kinds.discard(OutsideWait.UNKNOWN)  # the next attempt follows at once, and can wait for it
         known = self._hold_for_known(kinds - {OutsideWait.UNKNOWN}, timers, delays_calls=delays_calls)
-        if OutsideWait.UNKNOWN not in kinds or self._call_count != self._machine.matcher.call_count:
+        if OutsideWait.UNKNOWN not in kinds or self._call_count != self._machine.call_count:
             self._unknown.reset()
-            self._call_count = self._machine.matcher.call_count
+            self._call_count = self._machine.call_count
         if OutsideWait.UNKNOWN not in kinds or (known and known.seconds):
             return known
         # The future may be idle for good, but a timer or a recorded call that is still missing suggests otherwise.
         machine = self._machine
-        waits = delays_calls or machine.policy.has_edition or timers or machine.matcher.unasked
+        waits = delays_calls or machine.policy.has_edition or timers or machine.unasked
         unknown = self._unknown.objection(OutsideWait.UNKNOWN.value, UNKNOWN_WAIT_SECONDS if waits else 0.0)
         return (
             Objection(unknown.seconds, [*known.findings, *unknown.findings]) if known and unknown else known or unknown
@@ -134,8 +134,8 @@ class OutsideWork:
         due_soon = [timer for timer in timers if timer.when < until]
         if not all(map(_is_pause, due_soon)) or not (due_soon or self._kinds(timers)):
             return None
-        if self._held_after != self._machine.progress.seen_number:
-            self._held_after = self._machine.progress.seen_number
+        if self._held_after != self._machine.seen_number:
+            self._held_after = self._machine.seen_number
             self._order.reset()
         return self._order.objection("work", _ORDER_WAIT_SECONDS)
 
@@ -170,7 +170,7 @@ class OutsideWork:
         now = asyncio.get_running_loop().time()
         for timer, task in self._racers:
             if timer.when > now and (timer.handle.cancelled() or (task is not None and not callbacks_of(task))):
-                self._machine.changes.note_lost_timer()
+                self._machine.note_lost_timer()
         self._racers = []
         if self._races_to_skip:
             self._races_to_skip -= 1

@@ -70,8 +70,8 @@ class Stalls:
     def _look_at(self, run: Any, watched: _Watched) -> None:
         replayer = None if run._durable is None else run._durable.replayer
         machine = None if replayer is None else replayer.machine
-        progress = None if machine is None else (machine.matcher.call_count, machine.active_at)
-        if progress != watched.progress or (machine is not None and (machine.waits.roots or machine.ending)):
+        progress = None if machine is None else (machine.call_count, machine.active_at)
+        if progress != watched.progress or (machine is not None and (machine.is_waiting or machine.ending)):
             watched.progress, watched.since = progress, time.monotonic()
             return
         seconds = time.monotonic() - watched.since

@@ -99,7 +99,7 @@ class ThreadDriver:
         replayer = self._replayer
         with replayer.lock:
             replayer.subscribe(self._wake)
-            replayer.machine.waits.watch(wait, self.agenda)
+            replayer.machine.watch(wait, self.agenda)
             self._needs_stand_in = own is not None
         try:
             while not wait.number:
@@ -113,7 +113,7 @@ class ThreadDriver:
             with replayer.lock:
                 replayer.unsubscribe(self._wake)
                 if self.agenda.watched:
-                    replayer.machine.waits.unwatch(wait, self.agenda)
+                    replayer.machine.unwatch(wait, self.agenda)
                 if self._stand_in is not None:
                     self._stand_in._wake()
 
@@ -122,10 +122,9 @@ class ThreadDriver:
         replayer, machine = self._replayer, self._replayer.machine
         if machine.ending or replayer.restart:
             replayer.raise_if_over()
-            if replayer.restart is not None and machine.waits.is_barred(wait):
+            if replayer.restart is not None and machine.is_barred(wait):
                 self._end_barred_wait(replayer.restart)
-        if len(machine.work.queue) > 1:
-            self._start_stand_in()
+        self._start_stand_in(own_jobs=1)
         self._is_woken = False
         verdict = replayer.at_rest(self.agenda, replayer.host)
         chore = replayer.perform(own) if machine.actions else None
@@ -147,12 +146,11 @@ class ThreadDriver:
         self._is_woken = True
         if self._changed is not None:
             self._changed.notify()
-        if self._replayer.machine.work.queue:
-            self._start_stand_in()
+        self._start_stand_in(own_jobs=0)
 
-    def _start_stand_in(self) -> None:
+    def _start_stand_in(self, own_jobs: int) -> None:
         """Only a started step that waits for its next try is worth a thread."""
-        if self._needs_stand_in and self._replayer.machine.work.has_shared_retries():
+        if self._needs_stand_in and self._replayer.machine.has_shared_retries(own_jobs):
             self._needs_stand_in = False
             stand_in = self._stand_in = ThreadDriver(self._replayer)
             in_background("hive-retries", lambda: stand_in._start_retries(self.agenda))
@@ -166,7 +164,7 @@ class ThreadDriver:
                 self._is_woken, now = False, time.monotonic()
                 machine.start_early(now, replayer.host)
                 replayer.perform()
-                self._sleep(min(machine.work.seconds_to_retries(now), default=None))
+                self._sleep(machine.seconds_to_retry(now))
             replayer.unsubscribe(self._wake)
 
     def _end_barred_wait(self, restart: Restart) -> NoReturn:

@@ -35,15 +35,14 @@ class FunctionEnd:
         self._replayer = replayer
         self._fate_of = fate_of
         self._reads = reads
-        self._last_withdrawn = replayer.machine.progress.last_withdrawn  # the end withdraws more
+        self._last_withdrawn = replayer.machine.last_withdrawn  # the end withdraws more
 
     def add_branch_errors(
         self, errors: Iterable[BaseException], dropped: Iterable[object], before_cancel: Iterable[object] = ()
     ) -> None:
         """These exceptions have ended branches of the function, and nobody has handled them. The function has no more
         use for the ``dropped`` ones. A bug from before the task's cancel does not park it again."""
-        closing = self._replayer.machine.closing
-        unwanted = closing.unwanted_numbers() if closing else set()
+        unwanted = self._replayer.machine.unwanted_numbers()
         dropped_ids, early_ids = set(map(id, dropped)), set(map(id, before_cancel))
         for error in {id(error): error for error in errors}.values():
             is_wanted = failed_number(error, with_causes=False) not in unwanted and id(error) not in dropped_ids
@@ -59,11 +58,11 @@ class FunctionEnd:
         self.fate = Fate.RETURNED if failure is None else self._fate_of(failure)
         with replayer as machine:
             is_cut = replayer.restart is not None and replayer.restart.has_cut_cleanup(failure)
-            if is_cut and not machine.journal.canceled_number:
+            if is_cut and not machine.is_canceled:
                 replayer.note(USAGE, NEEDS_SHIELD)
                 return
             number = 0
-            if failure is not None and (has_branches or machine.matcher.is_threaded):
+            if failure is not None and (has_branches or machine.is_threaded):
                 number = failed_number(failure, with_causes=False)
             if failure is not None and self.fate is Fate.PARKED and replayer.running:
                 replayer.warn(f"the run is parked when its running steps have ended, because of {text_of(failure)}")
@@ -72,17 +71,17 @@ class FunctionEnd:
     def conclude(self) -> None:
         """Call when nothing is left to wait for."""
         with self._replayer as machine:
-            if self.failure is None and machine.closing and (step := machine.closing.failed_step()):
+            if self.failure is None and (step := machine.failed_step()):
                 try:
                     self._reads[step]()
                 except Exception as failure:
                     self.failure = failure
-            machine.conclude(self._act() if machine.matcher.unasked else "", has_failed=self.failure is not None)
+            machine.conclude(self._act() if machine.unasked else "", has_failed=self.failure is not None)
 
     def outcome(self) -> BaseException | None:
         """The exception to report, once all work has ended."""
         replayer, withdrawn = self._replayer, self._last_withdrawn
-        is_canceled = isinstance(self.failure, asyncio.CancelledError) and replayer.machine.journal.canceled_number
+        is_canceled = isinstance(self.failure, asyncio.CancelledError) and replayer.machine.is_canceled
         if is_canceled and replayer.policy.is_structured and not replayer.machine.shield_count:
             replayer.warn(
                 "the run is canceled without any cleanup step; if it needs one, use ctx.undo, because an async function"
@@ -90,7 +89,7 @@ class FunctionEnd:
             )
         replayer.log_warnings()
         failure = self.failure if replayer.failure is None else replayer.failure
-        if isinstance(failure, asyncio.CancelledError) and withdrawn and not replayer.machine.journal.canceled_number:
+        if isinstance(failure, asyncio.CancelledError) and withdrawn and not replayer.machine.is_canceled:
             return withdrawal(withdrawn).with_traceback(failure.__traceback__)
         return failure
 
@@ -107,4 +106,4 @@ class FunctionEnd:
             return not failure.is_retryable or is_final
         if failed_number(failure, with_causes=False):
             return True
-        return self._replayer.policy.parks and not self._replayer.machine.journal.canceled_number and is_final
+        return self._replayer.policy.parks and not self._replayer.machine.is_canceled and is_final

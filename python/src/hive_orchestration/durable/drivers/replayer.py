@@ -75,6 +75,8 @@ class Replayer:
         """That of the machine. Needs no lock."""
         self.name = name_of({"task_id": context.task_id, "attempt": context.attempt})
         self.stream_bytes = int(page.get("stream_bytes", 0))
+        self.attempts_left = 0
+        """How many more attempts may fail, as the node has last said; 0 if it has not."""
         self.running: dict[Call, Try] = {}
         self.warnings: list[str] = []
         self.restart: Restart | None = None
@@ -215,7 +217,7 @@ class Replayer:
         if not self.policy.keeps_values:
             return fields
         with self as machine:
-            return machine.memos.add(subject, fields)
+            return machine.remember(subject, fields)
 
     def fingerprint(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> bytes:
         """Identifies a call's arguments in this run."""
@@ -322,23 +324,23 @@ class Replayer:
 
     def _answered(self, send: Send, item: Item, own: Call | None = None) -> Chore:
         with self.lock:
+            self.attempts_left = item.get("journal", {}).get("attempts_left") or self.attempts_left
             self.machine.answered(send, item, time.monotonic())
-            if "status" not in item and send.call is not None and self.machine.journal.has_closed(send.call.key):
+            if "status" not in item and send.call is not None and self.machine.has_closed(send.call.key):
                 self._steps.pop(send.call, None)  # frees its arguments
             return self.perform(own)
 
     def _poll_while_waiting(self) -> None:
         query = {"wait_ms": 1000, "only_closed": True}
-        journal = self.machine.journal
         while True:
             try:
-                page = self.link.read({"after": journal.known_number, **query})
+                page = self.link.read({"after": self.machine.known_number, **query})
             except HiveError:  # the suspension, or the next record, finds out what is wrong
                 page = {}
             with self as machine:
-                known_number = journal.known_number
+                known_number = machine.known_number
                 machine.heard(page, time.monotonic())
-                if journal.known_number > known_number or machine.phase > Phase.CLOSING or not machine.waits.roots:
+                if machine.known_number > known_number or machine.phase > Phase.CLOSING or not machine.is_waiting:
                     self._is_polling = False
                     return
             if not page.get("entries"):  # otherwise it has only seen this attempt's own record
@@ -356,7 +358,7 @@ class Replayer:
     @property
     def is_replaying(self) -> bool:
         """Whether the code that runs now has run before, so that its log is dropped. Needs no lock."""
-        return self.machine.progress.is_replaying and not _is_warning.get()
+        return self.machine.is_replaying and not _is_warning.get()
 
     @property
     def is_stopped(self) -> bool:
@@ -421,7 +423,7 @@ class Replayer:
     def resume(self, name: str, link: Link, page: Mapping[str, Any], *, is_memory_short: bool) -> None:
         """The function of a kept entity goes on, in the attempt with this name."""
         with self as machine:
-            self.name, self.link = name, link
+            self.name, self.link, self.attempts_left = name, link, 0
             self._warned.clear()
             machine.resume(page, time.monotonic(), is_memory_short=is_memory_short)
 

@@ -100,21 +100,20 @@ class Branches:
         machine = self._replayer.machine
         if self.main is None or not machine.policy.is_structured:
             return
-        if machine.progress.position == machine.changes.suspended_position and not machine.progress.has_begun_work:
+        if machine.is_at_last_suspension:
             self._logged.update(self._unawaited())  # by the last suspension
-        if machine.signals.has_had_misfit and (error := next(filter(misfit_signal, self._unawaited().values()), None)):
+        if machine.has_had_misfit and (error := next(filter(misfit_signal, self._unawaited().values()), None)):
             self._replayer.end_by(error)
 
     def report_errors(self) -> list[Finding]:
         """Call before a suspension. Logs new errors. A mistake is a bug, unless the function could go on at once,
         or a cancel must get to its cleanup."""
         replayer, bugs = self._replayer, []
-        must_go_on = replayer.machine.is_withholding or replayer.machine.journal.has_cancel
         for task, error in self._unawaited().items():
             if task not in self._logged:
                 self._logged.add(task)
                 replayer.warn(f"{_TEXT} an error\n{traceback_of(error)}")
-            if is_mistake(error, replayer.foreseen) and not must_go_on:
+            if is_mistake(error, replayer.foreseen) and not replayer.machine.must_go_on:
                 message = f"{_TEXT} {text_of(error)}; if that is expected, catch it inside the branch"
                 bugs.append(replayer.policy.finding(USAGE, message))
         return bugs

@@ -50,7 +50,7 @@ class Leftovers:
             call = waiter.wait if isinstance(waiter, Pending) else None
             if not isinstance(call, Call) or call.key.kind != STEP or call.shield:
                 continue
-            if not self._replayer.machine.waits.is_unawaited(call):
+            if not self._replayer.machine.is_unawaited(call):
                 self._replayer.warn(f"the function has ended, so its branch is canceled at {described(call.key)}")
                 return
 
@@ -60,19 +60,18 @@ class Leftovers:
         for pending in self._listeners.unshielded():
             if pending not in awaited and pending.listener not in self._waiters:  # the function has left its gather
                 self._listeners.remove(pending)
-        futures, closing = self._listeners.unshielded(), self._replayer.machine.closing
-        assert closing is not None
+        futures = self._listeners.unshielded()
         has_woken = self._cancel(futures, self._waiters)
         observed = (call for pending in futures if pending.is_observed for call in pending.wait.calls())
-        self._observed = [call for call in observed if closing.excuse(call)]
+        self._observed = list(filter(self._replayer.machine.excuse, observed))
         if self._observed:
             self._turns.call_later(OBSERVED_STEP_SECONDS, self._cancel_observed)
         return has_woken
 
     def observed_steps(self) -> list[Call]:
         """Those that are unfinished, and still have time."""
-        journal = self._replayer.machine.journal
-        return [call for call in self._observed if not (call.is_withdrawn or journal.has_closed(call.key))]
+        machine = self._replayer.machine
+        return [call for call in self._observed if not (call.is_withdrawn or machine.has_closed(call.key))]
 
     def cancel_late(self) -> bool:
         """The same for what the branches have begun to await since."""

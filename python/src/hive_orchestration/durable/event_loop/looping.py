@@ -203,14 +203,14 @@ class LoopDriver:
     def _moves_branches(self) -> bool:
         """Does what asyncio's tasks need before the next result. If this returns True, the driver is woken again."""
         machine, restart, held_cancels = self._machine, self._replayer.restart, self.branches.held_cancels
-        has_duties = held_cancels.released or restart or self._end or machine.matcher.unasked
+        has_duties = held_cancels.released or restart or self._end or machine.unasked
         if not has_duties or machine.phase > Phase.CLOSING or machine.is_passing_guard(self.agenda):
             return False
         ends_listeners = self._end is None or self._awaits_cleanup  # otherwise the function's end cancels them
         if held_cancels.deliver() or (restart and self.unwinding.for_restart(restart, ends_listeners=ends_listeners)):
             self.wake()
             return True
-        if machine.matcher.unasked and not self.branches.is_alone() and self._outside is not None:
+        if machine.unasked and not self.branches.is_alone() and self._outside is not None:
             self._outside.watch_races()
         return self._end is not None and self._close(self._end)
 
@@ -251,7 +251,8 @@ class LoopDriver:
     def _close(self, end: FunctionEnd) -> bool:
         """Advances the function's end. Returns True if branches or outside work must run first."""
         is_closing = self._machine.phase is Phase.CLOSING
-        if not is_closing and self._may_ask_for_more(end) and self._waits_for_outside_work():
+        needs_calls = not is_closing and self._machine.awaits_more_calls(has_failed=end.failure is not None)
+        if needs_calls and self._waits_for_outside_work():
             return True
         if self._awaits_cleanup and self.listeners.awaited:
             return False
@@ -262,15 +263,6 @@ class LoopDriver:
         if has_woken:
             self.wake()
         return bool(has_woken)
-
-    def _may_ask_for_more(self, end: FunctionEnd) -> bool:
-        """Whether it matters to the end that a branch could still ask for recorded entries."""
-        machine = self._machine
-        if not machine.matcher.unasked:
-            return False
-        if machine.policy.is_strict:
-            return end.failure is None and bool(machine.changes.passed_by())
-        return bool(machine.matcher.deferred)
 
     def _begin_closing(self, end: FunctionEnd) -> bool:
         """Returns whether that may have woken a branch."""

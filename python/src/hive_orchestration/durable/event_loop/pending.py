@@ -69,9 +69,9 @@ class Listeners:
         with replayer.lock:
             if replayer.restart is not None:
                 replayer.restart.note_caller()
-                if machine.waits.is_barred(pending.watched) and replayer.restart.is_cleanup_here(self.branches.main):
+                if machine.is_barred(pending.watched) and replayer.restart.is_cleanup_here(self.branches.main):
                     replayer.note(USAGE, NEEDS_SHIELD)
-            machine.waits.watch(pending.watched, self.agenda, is_background=pending.is_background)
+            machine.watch(pending.watched, self.agenda, is_background=pending.is_background)
         self._wake()
 
     def remove(self, pending: Pending) -> bool:
@@ -79,7 +79,7 @@ class Listeners:
         if self.awaited.pop(pending.watched, None) is None:
             return False
         with self.replayer.lock:
-            self.replayer.machine.waits.unwatch(pending.watched, self.agenda)
+            self.replayer.machine.unwatch(pending.watched, self.agenda)
         return True
 
     def deliver(self, waits: Iterable[Wait]) -> None:
@@ -217,7 +217,7 @@ class Pending(Handle, SlowToCancel):
         replayer, machine, call = self.replayer, self.replayer.machine, self.wait
         if self._is_question and isinstance(call, Call) and machine.phase <= Phase.CLOSING:
             self._is_question = False
-            if not call.number and call not in machine.waits.ever_watched:
+            if not call.number and not machine.was_watched(call):
                 what = f"ctx.changed({call.key.name!r})" if call.is_marker else described(call.key)
                 message = f"{what} is used as a condition without await, so it is always true"
                 replayer.note(CONDITION, f"{message}; await it, or compare the handle with None")
@@ -250,7 +250,7 @@ class Pending(Handle, SlowToCancel):
         # asyncio.wait asks too, and must not take a signal that has lost its race.
         if not calling_module().startswith("asyncio."):
             with self.replayer as machine:
-                if not machine.waits.is_watched(self.watched) and machine.waits.peek(self.watched):
+                if machine.peek(self.watched):
                     self.resolve()
         return _is_done(self)
 
@@ -297,8 +297,7 @@ class Pending(Handle, SlowToCancel):
         if self._scope is not None:
             self._scope.note_cancel(self.wait.calls(), None)
         with self.replayer as machine:
-            assert machine.closing is not None
-            ending = machine.closing.cut_short(self.wait)
+            ending = machine.cut_short(self.wait)
             if self._is_open_race() or (len(ending) < len(list(self.wait.calls())) and not self.watched.number):
                 self._cancel_after(ending)
 

@@ -98,7 +98,7 @@ class Unwinding:
         While a restarting branch can go on, they only take no signal. Their cancel could otherwise reach the function
         through a ``gather``, ahead of the restart."""
         awaited = self._listeners.awaited
-        barred = [pending for wait, pending in awaited.items() if self._replayer.machine.waits.is_barred(wait)]
+        barred = [pending for wait, pending in awaited.items() if self._replayer.machine.is_barred(wait)]
         is_stuck = len(barred) == len(awaited)
         if not (is_stuck or restart.is_spreading or self._branches.main in (None, restart.origin)):
             return False

@@ -130,7 +130,7 @@ class _Batch:
     def _give_back(self) -> None:
         claim = self._claim
         self._runtime.give_back(claim)
-        if claim.stranded and not self._runtime.will_be_repeated:
+        if claim.stranded and not self._runtime.machine.will_be_repeated:
             why = f"the batch {self._name!r} was cut short after another wait had taken a later signal"
             self._ctx.log(f"hive: {why}, so its signals are dropped: {claim.stranded}", "stderr")
 

@@ -123,12 +123,12 @@ class _Entity:
     def check_hand_over(self) -> None:
         """Raises InvalidArgumentError if the function has not passed on the state in its payload."""
         ctx = self._ctx
-        has_placeholders = not self._runtime.generation and self._runtime.has_inputs
+        has_placeholders = not self._runtime.machine.generation and self._runtime.has_inputs
         saved = payload.get(PARAMETER) if isinstance(payload := ctx.payload, dict) else None
         try:
             if saved and not has_placeholders:
                 self._state.check_has(saved)
-            elif saved in ({}, []) and self._runtime.generation:
+            elif saved in ({}, []) and self._runtime.machine.generation:
                 self._state.check_is_empty()
         except InvalidArgumentError:
             self._runtime.expect_requests()
@@ -150,7 +150,7 @@ class _Entity:
 
     def _warn_of_unhandled(self) -> None:
         """Call as the attempt ends, when other branches have taken their signals."""
-        if not self._runtime.has_seen_all or not (untaken := self._runtime.untaken_signals()):
+        if not self._runtime.machine.has_seen_all or not (untaken := self._runtime.untaken_signals()):
             return
         names = (entry.key.name for entry in untaken)
         counts = Counter(name for name in names if name not in self._handlers)

@@ -40,7 +40,7 @@ def can_be_retried(failure: BaseException, runtime: Runtime) -> bool:
 
 def drop_name(runtime: Runtime, request: Request) -> str:
     """The name of the signal by which an operator lets the entity drop this message."""
-    return f"ctx.drop:{runtime.generation}.{entry_of(request).number}"
+    return f"ctx.drop:{runtime.machine.generation}.{entry_of(request).number}"
 
 
 def kept_signal(

@@ -35,7 +35,7 @@ class EntityRecords:
     def next_names(self, names: Collection[str]) -> Collection[str]:
         """Those that the next message can have. A replay keeps the recorded order, or a new handler would put the
         messages that have waited for it into the past."""
-        while self._ahead and not self._runtime.is_unasked(self._ahead[0]):
+        while self._ahead and self._ahead[0] not in self._runtime.machine.unasked:
             self._ahead.popleft()
         if not self._ahead:
             return names
@@ -97,7 +97,7 @@ class EntityRecords:
         self._runtime.as_first_seen(saved, rebuild)
 
     def _saved(self, name: str) -> Entry | None:
-        entry = self._runtime.closed_entry(Key(STEP, name, 1))
+        entry = self._runtime.machine.closed.get(Key(STEP, name, 1))
         return entry if entry is not None and entry.outcome == COMPLETED else None
 
     def _queue(self, name: str, *, is_quiet: bool, is_rejection: bool, dropped: str = "") -> None:

@@ -39,8 +39,8 @@ class EntityRestarts:
         self._names = names
         self._messages_max = restart_every or math.inf
         self._messages = self._replayed_messages = 0
-        self._first_known_number = runtime.known_number
-        self._is_first_call = runtime.call_count == 0
+        self._first_known_number = runtime.machine.known_number
+        self._is_first_call = runtime.machine.call_count == 0
         self._stream_bytes = runtime.stream_bytes
 
     def is_due(self, request: Request, *, was_replayed: bool, is_new: bool) -> Script:
@@ -49,14 +49,14 @@ class EntityRestarts:
         self._messages += 1
         self._replayed_messages += was_replayed
         decision = Key(SLEEP, suffixed_name(request.name, f".restart:{entry_of(request).key.ordinal}"), 1)
-        is_recorded = runtime.is_unasked(decision)
+        is_recorded = decision in runtime.machine.unasked
         is_long = runtime.context.should_restart
         if is_long and not (is_recorded or work.has_branches or work.unawaited):
             return True
         is_late = runtime.has_edition and self._replayed_messages >= self._messages_max  # each turn may have a backlog
         is_owed = (is_long or is_late) and (is_new or self._next_number() > self._first_known_number)
         is_due = is_recorded or (
-            not runtime.has_entries_ahead
+            not runtime.machine.has_entries_ahead
             and (is_owed or self._has_served_enough() or self._has_emitted_enough() or self._is_cold())
             and (self._has_work_ended() or self._is_overdue())
         )
@@ -77,11 +77,11 @@ class EntityRestarts:
         that records that decision. Otherwise it is empty."""
         runtime, name = self._runtime, f"drain.restart:{self._messages}"
         is_due = runtime.is_version_draining and self._next_number() == math.inf
-        return name if is_due or runtime.is_unasked(Key(SLEEP, name, 1)) else ""
+        return name if is_due or Key(SLEEP, name, 1) in runtime.machine.unasked else ""
 
     def _has_work_ended(self) -> bool:
         return not self._work.has_branches and all(
-            self._runtime.closed_entry(call.key) for call in self._work.unawaited
+            self._runtime.machine.closed.get(call.key) for call in self._work.unawaited
         )
 
     def _is_overdue(self) -> bool:
@@ -103,8 +103,8 @@ class EntityRestarts:
     def _is_worth_restarting(self, messages: int) -> bool:
         """An entity that is suspended between its messages replays all earlier ones for each, or keeps them in memory.
         That soon costs more than a restart, unless the restart would repeat a call or drop a stream."""
-        kept_messages = _KEPT_MESSAGES_MIN if self._runtime.is_memory_short else _KEPT_MESSAGES_MAX
-        is_large = self._runtime.is_resumed and messages >= kept_messages
+        kept_messages = _KEPT_MESSAGES_MIN if self._runtime.machine.is_memory_short else _KEPT_MESSAGES_MAX
+        is_large = self._runtime.machine.is_resumed and messages >= kept_messages
         is_costly = is_large or self._replayed_messages >= _REPLAYED_MESSAGES_MAX
         return is_costly and self._is_first_call and not self._runtime.stream_bytes
 
@@ -116,7 +116,7 @@ class EntityRestarts:
         if not runtime.are_replays_costly or self._next_number() < math.inf:
             return False
         has_work = any(key.kind != SIGNAL and key[:2] != (SLEEP, IDLE) for key in runtime.open_keys(with_queued=True))
-        return runtime.is_alone and not has_work
+        return runtime.machine.is_alone and not has_work
 
     def _next_number(self) -> float:
         """The journal number of the next message; infinity if none is waiting."""

@@ -41,7 +41,7 @@ class HandlerWork:
             for task in scope.tasks:
                 self._excuse(task)
             scope.forget_ended()
-            awaited = dict.fromkeys(filter(self._runtime.is_watched, scope.calls if is_async else ()))
+            awaited = dict.fromkeys(filter(self._runtime.machine.is_watched, scope.calls if is_async else ()))
             unawaited = [call for call in scope.calls if call not in awaited and self._runs_on(call)]
             self.awaited += awaited
             self.unawaited += unawaited
@@ -84,12 +84,12 @@ class HandlerWork:
         """A step that has lost a race does not count, because the handler has had no more use for it."""
         if call.is_withdrawn or call.is_detached or call.is_marker:
             return False
-        if call.key.kind == STEP and not self._runtime.was_watched(call):
+        if call.key.kind == STEP and not self._runtime.machine.was_watched(call):
             self._forgotten[call] = None
         return call.key.kind == CALL or call in self._forgotten
 
     def _is_running(self, call: Call) -> bool:
-        return self._runtime.closed_entry(call.key) is None and not call.is_endless
+        return self._runtime.machine.closed.get(call.key) is None and not call.is_endless
 
     def _excuse(self, task: Any) -> None:
         """A bug stays unhandled, and so parks the run."""
@@ -123,12 +123,12 @@ class MessageShield:
 
     def stop_work(self) -> Script:
         """Cancels what the handlers have left running. It has inherited the shield, and would hold up the run's end."""
-        if self._shield is not None and not self._runtime.will_be_repeated:
+        if self._shield is not None and not self._runtime.machine.will_be_repeated:
             self._scope.forget_ended()
             with self._shield:
                 yield from self._runtime.stop(self._scope)
 
     def abandon_work(self) -> None:
         """Leaves the handlers' branches for an operator's retry, which the node would refuse after their cleanup."""
-        if not self._runtime.will_be_repeated:
+        if not self._runtime.machine.will_be_repeated:
             self._runtime.abandon(self._scope)

@@ -122,8 +122,8 @@ def dry_run(
         result,
         failure,
         following,
-        tuple(replayer.machine.changes.passed_by()),
-        replayer.machine.matcher.is_threaded,
+        tuple(replayer.machine.passed_by()),
+        replayer.machine.is_threaded,
     )
 
 
@@ -145,7 +145,7 @@ def _attempt(
         if is_bug(failure, function.no_retry_on):
             return Fate.PARKED
         # Only a final failure lets unfinished branches ask for their recorded cleanup.
-        has_cleanup = any(entry.fields.get("is_shielded") for entry in replayer.machine.matcher.unasked.values())
+        has_cleanup = any(entry.fields.get("is_shielded") for entry in replayer.machine.unasked.values())
         return Fate.FINAL if has_cleanup else Fate.RETRIED
 
     async def call_async() -> tuple[Any, BaseException | None]:

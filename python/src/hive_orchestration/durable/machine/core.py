@@ -3,24 +3,18 @@
 from __future__ import annotations
 
 import math
-from collections import deque
 from collections.abc import Container, Iterable, Mapping
 from typing import Any, Callable
 
 from ...messages.entries import APPROVAL, CALL, CANCELED, COMPLETED, FAILED, STEP, WITHDRAWN, Key
 from ...reports.advice import FAIL_STEP, STOP_ATTEMPT
 from .calls import Call, CancelReached, Group, Wait
-from .changes import Changes
 from .closing import Closing
 from .findings import THREADS, USAGE, WITHDRAWAL, Finding, described, kind_text, named
-from .journal_copy import JournalCopy
-from .matching import Matcher
 from .memos import Memos
 from .policy import Policy
-from .progress import Progress
 from .protocol import (
     WAKE,
-    Action,
     Decision,
     End,
     Ending,
@@ -36,13 +30,12 @@ from .protocol import (
     Verdict,
     Warn,
 )
-from .published import Published, Update
-from .records import Records
-from .signals import Signals
+from .published import Update
+from .state import MachineState
 from .suspension import LINGER_SECONDS, SIGNAL_LINGER_SECONDS, Suspension
 from .threads import ThreadOrder
-from .waits import Agenda, Waits
-from .work import Job, Work
+from .waits import Agenda
+from .work import Job
 
 WARNINGS_MAX = 20
 TURN_SECONDS = 1.0
@@ -56,52 +49,32 @@ _MISSED_CANCEL = (
 _UNTIL_WOKEN = Idle()
 
 
-class Machine:
+class Machine(MachineState):
     """A driver tells it what the function, the steps and the node have done, and then carries out :attr:`actions`.
     Whenever the function's code cannot go on, the driver asks :meth:`at_rest` what happens next.
 
     ``now`` is in seconds, on any clock that never goes back. Calls must not overlap."""
 
     def __init__(self, page: Mapping[str, Any], policy: Policy, now: float) -> None:
-        self.policy = policy
-        self.phase = Phase.RUNNING
-        self.restart_report: Mapping[str, Any] | None = None
-        """Set from RESTARTING on, unless a failure has taken the restart's place."""
-        self.closing: Closing | None = None
-        """Set from CLOSING on."""
-        self.ending: Ending | None = None
-        """Set exactly in ENDED."""
-        self.actions: deque[Action] = deque()
+        super().__init__(page, policy, now, self.found)
         self.findings: list[Finding] = []
-        self.active_at = now
-
-        self.journal = JournalCopy(page, now)
-        self.matcher = Matcher(self.journal, self, self.found)
-        self.changes = Changes(self.journal, self.matcher.unasked, page, self)
-        self.progress = Progress(self.journal, self.matcher.unasked, page.get("first_new_number", 0))
-        self.signals = Signals(self.journal.closed)
-        self.waits = Waits(self.journal.closed, self.signals, self.progress, self.actions)
-        self.published = Published()
-        self._records = Records(self.journal, self.signals, self.actions)
-        self.memos = Memos(self.journal, self._records)
-        self._threads = ThreadOrder(self.journal.known_number, lambda message: self.note(THREADS, message))
-        self.work = Work(self, self.journal, self.changes, self._records, self.actions)
-
+        self._memos = Memos(self._journal, self._records)
+        self._threads = ThreadOrder(self._journal.known_number, lambda message: self.note(THREADS, message))
         self.shield_count = 0
         self._has_requests = False
-        self.is_withholding = False
-        """A result or a step is kept for the next attempt, so a suspension ends at once."""
-        self._horizon = self.journal.known_number if policy.replays_always else math.inf
-        self._first_known_number, self._turn_began_at = self.journal.known_number, now
+        self._horizon = self._journal.known_number if policy.replays_always else math.inf
+        self._first_known_number, self._turn_began_at = self._journal.known_number, now
         self._loose: list[Call] = []  # the calls that the function's end may have to await or cancel
         self._refused_calls = 0
         self._pause: Pause | None = None
         self.last_records: list[Send] = []
         """To be sent right before the suspension. Their answers do not matter."""
-        self.is_resumed = False
-        """The function was kept from an earlier attempt."""
-        self.is_memory_short = False
-        """It was kept by a worker that will soon have to drop entities."""
+
+        # Each of these inputs concerns only one part, which describes it.
+        self.watch, self.unwatch, self.give_back = self._waits.watch, self._waits.unwatch, self._waits.give_back
+        self.claim, self.keep, self.note_misfit = self._signals.claim, self._signals.keep, self._signals.note_misfit
+        self.note_lost_timer, self.note_repeatable = self._changes.note_lost_timer, self._changes.note_repeatable
+        self.remember = self._memos.add
 
     # ---- what the function does
 
@@ -110,8 +83,8 @@ class Machine:
 
         ``thread``: 0 for the function's own. Raises CancelReached if the call comes too late, or InvalidArgumentError
         for a bad name. ``spellings``: see :meth:`Matcher.match`."""
-        progress, key = self.progress, call.key
-        is_own_name = self.matcher.claim_name(key, thread)
+        progress, key = self._progress, call.key
+        is_own_name = self._matcher.claim_name(key, thread)
         if not shield and (self.phase >= Phase.CLOSING or progress.has_met_cancel):
             self._admit(named(key))
         if not is_own_name and not (call.is_marker and self.policy.has_edition):
@@ -119,20 +92,20 @@ class Machine:
             self.note(USAGE, f"two threads use the {name}, so a replay could swap their results")
         if self.ending is not None:
             return False
-        if self.signals.misfit is not None:
-            self.signals.note_misfit(None)
+        if self._signals.misfit is not None:
+            self._signals.note_misfit(None)
         # In a replay, one thread can meet the cancel before another has reached the wait at which it was canceled.
-        lags_behind = call.is_signal and self.signals.note_wait(call) and self.matcher.is_threaded
+        lags_behind = call.is_signal and self._signals.note_wait(call) and self._matcher.is_threaded
         passed_number = 0 if self.policy.is_structured or lags_behind else progress.passed_number
         call.place(shield, progress.position, progress.seen_by_call(), passed_number)
-        self.matcher.match(call, spellings)
+        self._matcher.match(call, spellings)
         if call.is_marker:
-            self.changes.note_guard(call)
+            self._changes.note_guard(call)
         if key.kind == APPROVAL or call.child is not None:
-            self.changes.note_repeatable(call.key)
-        if key.kind == APPROVAL and (finding := self.changes.judge_prompt(call.key, call.prompt)):
+            self._changes.note_repeatable(call.key)
+        if key.kind == APPROVAL and (finding := self._changes.judge_prompt(call.key, call.prompt)):
             self.found(finding)
-        return not self.journal.is_recorded(call.key)
+        return not self._journal.is_recorded(call.key)
 
     def submit(
         self,
@@ -150,7 +123,7 @@ class Machine:
         if is_loose and (call.shield or self.policy.is_structured):
             self._loose.append(call)
         if body is not None:
-            self.work.add(Job(call, body, agenda, is_quiet=is_quiet or call.key.kind != STEP))
+            self._work.add(Job(call, body, agenda, is_quiet=is_quiet or call.key.kind != STEP))
 
     def cancel(self, wait: Wait, shields: Container[int] = ()) -> None:
         """Code inside ``shields`` withdraws these calls, except those in another shield. An entry closes when its work
@@ -158,6 +131,19 @@ class Machine:
         for call in wait.calls():
             if not call.is_marker and (not call.shield or call.shield in shields):
                 self._withdraw(call)
+
+    def peek(self, wait: Wait) -> bool:
+        """Delivers an unwatched result if the function has received a later one. Returns whether it has."""
+        return not self._waits.is_watched(wait) and self._waits.peek(wait)
+
+    def cut_short(self, wait: Wait) -> list[Call]:
+        """See :meth:`Closing.cut_short`."""
+        assert self._closing is not None
+        return self._closing.cut_short(wait)
+
+    def excuse(self, call: Call) -> bool:
+        """See :meth:`Closing.excuse`."""
+        return self._closing is not None and self._closing.excuse(call)
 
     def new_shield(self) -> int:
         """The id for one ``ctx.shield()``."""
@@ -167,14 +153,14 @@ class Machine:
     def publish(self, name: str, text: bytes) -> None:
         """Takes a value's JSON, to be sent at the next rest. Raises InvalidArgumentError beyond the limits."""
         if self.phase <= Phase.CLOSING:  # a suspension runs the finally blocks too
-            self.published.set(name, text)
-            if self.waits.roots:
+            self._published.set(name, text)
+            if self._waits.roots:
                 self.actions.append(WAKE)
 
     def took_request(self, call: Call | None = None) -> None:
         """The function serves requests, and ``call`` has taken one. The node must learn of that before its effects."""
         self._has_requests = True
-        self.work.open_all_steps()
+        self._work.open_all_steps()
         if call is not None:
             self._withdraw_timeout(call)
 
@@ -184,9 +170,9 @@ class Machine:
 
     def offer_slot(self, now: float, is_full: Callable[[], bool]) -> None:
         """An entity has finished a message. If its turn is over, all further results are for the next attempt."""
-        if self.progress.position <= self._first_known_number:  # a replay does not count
+        if self._progress.position <= self._first_known_number:  # a replay does not count
             self._turn_began_at = now
-        elif now - self._turn_began_at >= TURN_SECONDS and not (self.work.running or self.journal.has_cancel):
+        elif now - self._turn_began_at >= TURN_SECONDS and not (self._work.running or self._journal.has_cancel):
             self._turn_began_at = now
             if self.policy.keeps_entities and self.policy.has_node and is_full():
                 self._horizon = _TURN_OVER
@@ -201,12 +187,12 @@ class Machine:
             self._admit("restart")
         policy = self.policy
         if not (can_close and (policy.is_structured or policy.is_strict or self.shield_count)):
-            self.work.forget_markers()
+            self._work.forget_markers()
             self._start_work(agenda, now, host)  # such as a detached child
             self.end("restarted", report)
         elif self.restart_report is None:
             self.restart_report = report
-            self.waits.bar_signals(is_barred=policy.is_structured)
+            self._waits.bar_signals(is_barred=policy.is_structured)
             self._enter(Phase.RESTARTING)
         self.actions.append(WAKE)
 
@@ -215,29 +201,29 @@ class Machine:
 
         ``failed_number``: the entry whose failure has ended a function that has other branches."""
         assert self.phase < Phase.CLOSING
-        self.closing = Closing(self.policy, fate, agenda, self._withdraw, has_met_cancel=self.progress.has_met_cancel)
+        self._closing = Closing(self.policy, fate, agenda, self._withdraw, has_met_cancel=self._progress.has_met_cancel)
         if fate is Fate.PARKED:
             self.restart_report = None
             self._enter(Phase.PARKING)
             return
-        if self.matcher.is_threaded and fate is not Fate.RETRIED:
-            self._threads.note_end([*self.changes.passed_by(), *self.signals.unasked_names()])
+        if self._matcher.is_threaded and fate is not Fate.RETRIED:
+            self._threads.note_end([*self._changes.passed_by(), *self._signals.unasked_names()])
         if failed_number and self.policy.is_strict:
-            self.matcher.excuse_branches(min(failed_number, self.progress.position))
+            self._matcher.excuse_branches(min(failed_number, self._progress.position))
         self._enter(Phase.CLOSING)
-        self._take_over_loose_calls(self.closing)
+        self._take_over_loose_calls(self._closing)
 
     def conclude(self, act: str = "", *, has_failed: bool) -> None:
         """Ends the closing: after :class:`Settled`, or when the driver cannot wait any longer.
 
         ``act``: how the code itself ends the run, such as ``returns``; empty if it does not."""
-        if act and (finding := self.changes.before_end(act)):
+        if act and (finding := self._changes.before_end(act)):
             self.found(finding)
         if (
             self.phase is Phase.CLOSING
             and self.policy.is_structured
-            and self.closing
-            and self.closing.returns_uncanceled
+            and self._closing
+            and self._closing.returns_uncanceled
         ):
             self._warn_of_losses(has_failed=has_failed)
         if has_failed:
@@ -249,8 +235,8 @@ class Machine:
         """Without a node, several functions can use one journal in turn. The next one begins, unless it has ended."""
         assert not self.policy.has_node
         self.policy = policy
-        self.restart_report = self.closing = None
-        self.waits.bar_signals(is_barred=False)
+        self.restart_report = self._closing = None
+        self._waits.bar_signals(is_barred=False)
         if self.ending is None:
             self.phase = Phase.RUNNING
 
@@ -261,9 +247,9 @@ class Machine:
 
         A completed step is always recorded, because its effect has happened."""
         if self.ending is None or outcome == COMPLETED:
-            self.work.record_try(call, outcome, details, now)
+            self._work.record_try(call, outcome, details, now)
         else:
-            self.work.drop_try(call)
+            self._work.drop_try(call)
             self.actions.append(WAKE)
 
     def answered(self, send: Send, item: Mapping[str, Any], now: float) -> None:
@@ -277,16 +263,16 @@ class Machine:
         if "warning" in item:
             self.actions.append(Warn(item["warning"]))
         if update is not None:
-            self.published.confirm(update)
-        self._heed(self.journal.add_answer(item.get("journal", {}), now, is_quiet=is_quiet))
+            self._published.confirm(update)
+        self._heed(self._journal.add_answer(item.get("journal", {}), now, is_quiet=is_quiet))
         has_restarted = self.ending is not None and self.ending.kind == "restarted"  # no replay would run the step
-        has_opened_step = self.work.accepted(send.id, now, may_run=self.phase < Phase.PARKING or has_restarted)
-        if not has_opened_step or self.matcher.has_waits:  # code that waits beside a step must now watch the node
+        has_opened_step = self._work.accepted(send.id, now, may_run=self.phase < Phase.PARKING or has_restarted)
+        if not has_opened_step or self._matcher.has_waits:  # code that waits beside a step must now watch the node
             self.actions.append(WAKE)
 
     def heard(self, page: Mapping[str, Any], now: float) -> None:
         """Takes news that no record has asked for: a JournalPage, which may only say that a cancel is pending."""
-        self._heed(self.journal.add_page(page, now))
+        self._heed(self._journal.add_page(page, now))
         self.actions.append(WAKE)
 
     def found(self, finding: Finding) -> None:
@@ -312,19 +298,19 @@ class Machine:
             self.actions.append(WAKE)
         if kind == "stopped":
             self.ending = self.ending._replace(is_stopped=True)
-            self.work.interrupt(spares_shields=False)
+            self._work.interrupt(spares_shields=False)
 
     def last_note(self, kind: str, failed_number: int = 0, rejected: Key | None = None) -> Mapping[str, Any] | None:
         """The JournalNote for the attempt's last report, which has this ``kind``. ``rejected``: a signal that has
         caused the failure."""
-        policy, has_begun_work = self.policy, self.progress.has_begun_work
+        policy, has_begun_work = self.policy, self._progress.has_begun_work
         # The node fails a run that has recorded nothing, instead of parking it. An entity would then give up its key.
         if kind == "parked" and self._has_requests and not has_begun_work:
             self._records.tell({"is_quiet": True})
         if kind not in ("failed", "parked") or not policy.has_level:
             rejected = None
         # Code that has left the recorded path has wrong values.
-        has_diverged = self.matcher.unasked and self.ending is not None and self.ending.kind == "parked"
+        has_diverged = self._matcher.unasked and self.ending is not None and self.ending.kind == "parked"
         update = None if has_diverged or kind == "returned" else self._take_update(is_last=True)
         has_used_keys = policy.has_digests and has_begun_work
         return self._records.last_note(failed_number, rejected, update, has_used_keys=has_used_keys)
@@ -332,9 +318,9 @@ class Machine:
     def can_resume(self, page: Mapping[str, Any]) -> bool:
         """After :class:`Keep`: whether the function can go on with this page of the very next attempt."""
         if (
-            self.journal.has_cancel
+            self._journal.has_cancel
             or page.get("is_cancel_pending")
-            or page["cached_number"] > self.journal.known_number
+            or page["cached_number"] > self._journal.known_number
         ):
             return False
         outcomes = {Key.of(entry["key"]): entry.get("outcome") for entry in page.get("entries", ())}
@@ -348,12 +334,11 @@ class Machine:
         self.phase, self.ending, self.is_resumed = Phase.RUNNING, None, True
         self.findings, self.last_records, self.active_at = [], [], now
         self.is_memory_short = is_memory_short
-        self.journal.begin_attempt()
-        self.changes.note_suspension(page.get("suspended_position", -1))
-        self.published.confirm_last()
+        self._changes.note_suspension(page.get("suspended_position", -1))
+        self._published.confirm_last()
         self.heard(page, now)
         self.is_withholding, self._horizon = False, math.inf
-        self._first_known_number, self._turn_began_at = self.journal.known_number, now
+        self._first_known_number, self._turn_began_at = self._journal.known_number, now
 
     # ---- what happens next
 
@@ -367,25 +352,25 @@ class Machine:
         self._start_work(agenda, now, host)
         if self._pause is not None and (keep := self._suspend_at(self._pause, now, host)):
             return keep
-        if self.work.is_busy:
+        if self._work.is_busy:
             return self._wait_in_place(now)
         if self.phase > Phase.CLOSING:
             return self._finish()
-        return self._linger_or_suspend(now, host) if self.waits.roots else self._wait_in_place(now)
+        return self._linger_or_suspend(now, host) if self._waits.roots else self._wait_in_place(now)
 
     def deliver_at_once(self, wait: Wait, now: float) -> bool:
         """The function's only branch is about to wait. Delivers the result if :meth:`at_rest` would do just that, with
         no question to the driver, and returns whether it has."""
-        waits, matcher = self.waits, self.matcher
-        if self.phase is not Phase.RUNNING or waits.roots or self.journal.has_cancel:
+        waits, matcher = self._waits, self._matcher
+        if self.phase is not Phase.RUNNING or waits.roots or self._journal.has_cancel:
             return False
-        if matcher.deferred or matcher.is_threaded or self.work.new_markers:
+        if matcher.deferred or matcher.is_threaded or self._work.new_markers:
             return False
         first = waits.first_result(wait.members if isinstance(wait, Group) and not wait.is_all else (wait,))
         if first is None:
             return False
         call, entry = first
-        is_early = self.progress.has_entries_ahead and self.changes.is_overtaking(entry.number)
+        is_early = self._progress.has_entries_ahead and self._changes.is_overtaking(entry.number)
         if is_early or entry.outcome == WITHDRAWN or entry.number > self._horizon:
             return False
         self.active_at = now
@@ -395,28 +380,26 @@ class Machine:
     def start_early(self, now: float, host: Host) -> None:
         """Starts the work of a plain function that goes on without waiting, unless the replay may still object. A
         recorded result may yet make the function cancel a step that is open."""
-        progress = self.progress
-        has_results_ahead = not progress.has_begun_work and progress.seen_number < self.journal.known_number
-        if not (progress.has_entries_ahead or (has_results_ahead and self.journal.open and self.policy.is_structured)):
+        progress = self._progress
+        has_results_ahead = not progress.has_begun_work and progress.seen_number < self._journal.known_number
+        if not (progress.has_entries_ahead or (has_results_ahead and self._journal.open and self.policy.is_structured)):
             self._start_work(None, now, host)
 
-    def match_deferred(self) -> None:
-        """Chooses the entries of the deferred calls now. :meth:`at_rest` does that when it must."""
-        for call, interim_key in self.matcher.decide():
-            self.waits.review(interim_key)
-            self.work.note_matched(call)
-            self.actions.append(WAKE)
+    def match_now(self, call: Call) -> bool:
+        """Chooses the entries of the deferred calls before the rest. Returns whether ``call`` still needs its body."""
+        self._match_deferred()
+        return not self._journal.is_recorded(call.key)
 
     def is_passing_guard(self, agenda: Agenda) -> bool:
         """Whether a false guard holds up a branch. The code that wrote the journal was not at rest here."""
-        return bool(self.work.new_markers and self.work.false_markers(agenda)) or self.waits.is_guard_next(agenda)
+        return bool(self._work.new_markers and self._work.false_markers(agenda)) or self._waits.is_guard_next(agenda)
 
     # ---- delivering
 
     def _before_work(self, agenda: Agenda, now: float, host: Host) -> Verdict | None:
         """Everything that goes before new work, in order. Returns None if nothing is left."""
-        waits, matcher = self.waits, self.matcher
-        if self.work.new_markers and (markers := self.work.false_markers(agenda)):
+        waits, matcher = self._waits, self._matcher
+        if self._work.new_markers and (markers := self._work.false_markers(agenda)):
             may_become_true = matcher.unasked and not all(marker.is_inserted for marker in markers)
             return self._put_off(Decision.GUARD, host) if may_become_true else None
         if agenda.ready and waits.is_guard_next(agenda):
@@ -426,37 +409,43 @@ class Machine:
             if matcher.unasked and (pause := self._put_off(Decision.MATCH, host)):
                 return pause
             if not (self.policy.is_strict and waits.next_number(agenda)):
-                self.match_deferred()
-        if self.closing and self.closing.agenda is agenda:
-            self._take_over_loose_calls(self.closing)
+                self._match_deferred()
+        if self._closing and self._closing.agenda is agenda:
+            self._take_over_loose_calls(self._closing)
             if self.phase is Phase.CLOSING and not agenda.watched:
                 return Settled()
         if agenda.ready and self.ending is None and (number := waits.next_number(agenda)):
             # A running step prevents a suspension, and the function may need this result to cancel that step.
-            if number <= self._horizon or (self.work.running and self.policy.is_structured):
+            if number <= self._horizon or (self._work.running and self.policy.is_structured):
                 return self._deliver(agenda, number, now, host)
             self.is_withholding = True
         return self._put_off_work(host)
 
+    def _match_deferred(self) -> None:
+        for call, interim_key in self._matcher.decide():
+            self._waits.review(interim_key)
+            self._work.note_matched(call)
+            self.actions.append(WAKE)
+
     def _deliver(self, agenda: Agenda, number: int, now: float, host: Host) -> Verdict | None:
-        stale = self.waits.stale_withdrawal(agenda, number) if self.phase < Phase.CLOSING else None
-        is_early = stale or (self.progress.has_entries_ahead and self.changes.is_overtaking(number))
+        stale = self._waits.stale_withdrawal(agenda, number) if self.phase < Phase.CLOSING else None
+        is_early = stale or (self._progress.has_entries_ahead and self._changes.is_overtaking(number))
         if is_early and (pause := self._put_off(Decision.DELIVER, host)):
             return pause
-        if stale and (finding := self.changes.judge_withdrawal(stale, is_threaded=self.matcher.is_threaded)):
+        if stale and (finding := self._changes.judge_withdrawal(stale, is_threaded=self._matcher.is_threaded)):
             self.found(finding)
             if finding.is_bug:
                 return None
         self.active_at = now
-        if self.matcher.is_threaded and isinstance(call := agenda.ready[0][2], Call) and not call.number:
-            self._threads.note_result(self.matcher.thread_of(call), number, self.progress.seen_number)
-        return self.waits.deliver(agenda)
+        if self._matcher.is_threaded and isinstance(call := agenda.ready[0][2], Call) and not call.number:
+            self._threads.note_result(self._matcher.thread_of(call), number, self._progress.seen_number)
+        return self._waits.deliver(agenda)
 
     def _put_off_work(self, host: Host) -> Idle | None:
         if pause := self._put_off(Decision.PROCEED, host):
             return pause
-        queued = self.work.queue.values()
-        if self.matcher.unasked and any(job.call.is_marker or not self.changes.is_judged for job in queued):
+        queued = self._work.queue.values()
+        if self._matcher.unasked and any(job.call.is_marker or not self._changes.is_judged for job in queued):
             return self._put_off(Decision.JUDGE, host)
         return None
 
@@ -470,16 +459,16 @@ class Machine:
     # ---- starting work
 
     def _start_work(self, agenda: Agenda | None, now: float, host: Host) -> None:
-        work = self.work
+        work = self._work
         markers = work.false_markers(agenda) if work.new_markers and self.phase <= Phase.CLOSING else None
-        if self.matcher.deferred and not markers:
-            self.match_deferred()
-        if self.memos.unsent and not self.matcher.deferred:
+        if self._matcher.deferred and not markers:
+            self._match_deferred()
+        if self._memos.unsent and not self._matcher.deferred:
             self._send_memos()
         if not work.queue or self.phase >= Phase.PARKING:
             return
         jobs = [job for job in markers if job.call.key in work.queue] if markers else self._due_jobs(agenda, now, host)
-        if self.matcher.unasked and not self.changes.is_judged:
+        if self._matcher.unasked and not self._changes.is_judged:
             jobs = self._judge(jobs)
         if not self.policy.starts_work:
             jobs = self._end_dry_run(jobs)
@@ -487,20 +476,20 @@ class Machine:
             return
         if len(jobs) > 1 and self.policy.has_digests:  # or a lost attempt could leave an entry that makes a guard false
             jobs.sort(key=lambda job: not job.call.is_marker)
-        update = self._send_published(jobs[0]) if self.published.is_used else None
+        update = self._send_published(jobs[0]) if self._published.is_used else None
         for job in jobs:
             work.start(job, now, update)
-            self.progress.note_start(is_marker=job.call.is_marker, is_inserted=job.is_inserted)
+            self._progress.note_start(is_marker=job.call.is_marker, is_inserted=job.is_inserted)
             update = None
 
     def _send_memos(self) -> None:
         if self.policy.starts_work and self.phase <= Phase.CLOSING:
-            self.memos.send()
+            self._memos.send()
 
     def _due_jobs(self, agenda: Agenda | None, now: float, host: Host) -> list[Job]:
         """A worker that wants to stop leaves new steps to the next attempt."""
-        due = self.work.due(agenda, now)
-        if not host.is_draining() or self.phase > Phase.CLOSING or self.journal.is_cancel_pending:
+        due = self._work.due(agenda, now)
+        if not host.is_draining() or self.phase > Phase.CLOSING or self._journal.is_cancel_pending:
             return due
         brief = [job for job in due if job.call.key.kind != STEP or job.call.is_marker or job.call.is_withdrawn]
         self.is_withholding |= len(brief) < len(due)
@@ -509,18 +498,18 @@ class Machine:
     def _judge(self, due: list[Job]) -> list[Job]:
         """What may start while entries are unasked. The branch behind a marker may still ask for them."""
         markers = [job for job in due if job.call.is_marker]
-        can_go_on = self.policy.has_digests and self.waits.roots and self.phase <= Phase.CLOSING
-        if can_go_on and (self.changes.awaits_markers(job.call.key for job in markers) or self.is_withholding):
+        can_go_on = self.policy.has_digests and self._waits.roots and self.phase <= Phase.CLOSING
+        if can_go_on and (self._changes.awaits_markers(job.call.key for job in markers) or self.is_withholding):
             return markers
-        if len(markers) < len(due) and (divergence := self.changes.judge(is_threaded=self.matcher.is_threaded)):
+        if len(markers) < len(due) and (divergence := self._changes.judge(is_threaded=self._matcher.is_threaded)):
             finding, passed_by = divergence
-            self._records.tell({"known_number": self.journal.known_number, "passed_by": passed_by})
+            self._records.tell({"known_number": self._journal.known_number, "passed_by": passed_by})
             self.found(finding)
         return due
 
     def _end_dry_run(self, jobs: list[Job]) -> list[Job]:
         """Ends the attempt at new work. Returns the jobs if they are only markers."""
-        answers_guards = self.policy.answers_last_guards or self.matcher.unasked
+        answers_guards = self.policy.answers_last_guards or self._matcher.unasked
         unknown = [job.call.key.json() for job in jobs if not (job.call.is_marker and answers_guards)]
         if unknown and self.phase <= Phase.CLOSING:
             self.end("suspended", {"awaited": unknown})
@@ -531,29 +520,29 @@ class Machine:
         about to start, and nothing can overtake that."""
         if self.ending is not None or (update := self._take_update(is_last=False)) is None:
             return None
-        if job is not None and self.work.records_at_start(job) and not self.matcher.is_threaded:
+        if job is not None and self._work.records_at_start(job) and not self._matcher.is_threaded:
             return update
         self._records.send({}, None, update, is_quiet=True)
         return None
 
     def _take_update(self, *, is_last: bool) -> Update | None:
-        if not self.published.is_used or not self.policy.starts_work:
+        if not self._published.is_used or not self.policy.starts_work:
             return None
-        position = self.progress.position if self.policy.has_digests else self.progress.seen_number
-        is_behind = self.changes.is_inserted(position + 1, is_marker=True)
-        return self.published.take(position, may_be_ignored=is_behind, is_last=is_last)
+        position = self._progress.position if self.policy.has_digests else self._progress.seen_number
+        is_behind = self._changes.is_inserted(position + 1, is_marker=True)
+        return self._published.take(position, may_be_ignored=is_behind, is_last=is_last)
 
     # ---- waiting
 
     def _wait_in_place(self, now: float) -> Idle:
         """Work is under way, or the function waits for something other than its journal."""
-        work, roots = self.work, self.waits.roots
-        if self.published.is_used and roots:
+        work, roots = self._work, self._waits.roots
+        if self._published.is_used and roots:
             self._send_published()
-        polls = bool(self.matcher.has_waits and work.running) and any(map(_needs_news, roots))
+        polls = bool(self._matcher.has_waits and work.running) and any(map(_needs_news, roots))
         if not (polls or work.queue) or self.ending is not None:
             return _UNTIL_WOKEN
-        return Idle(min(work.seconds_to_retries(now), default=None), polls)
+        return Idle(self.seconds_to_retry(now), polls)
 
     def _linger_or_suspend(self, now: float, host: Host) -> Verdict:
         """The function only waits for entries that others close."""
@@ -561,7 +550,7 @@ class Machine:
         if self.is_withholding:
             suspension, left = Suspension(), 0.0
         else:
-            suspension = Suspension.of(self.waits, self.journal, list(self.work.queue))
+            suspension = Suspension.of(self._waits, self._journal, list(self._work.queue))
             left = self.active_at + self._patience(suspension, host) - now
         if left <= 0 and (pause := self._put_off(Decision.SUSPEND, host)):
             left = pause.seconds or 0.0
@@ -569,14 +558,14 @@ class Machine:
             self._send_published()
             if self._has_requests:
                 left = min(left, SIGNAL_LINGER_SECONDS)
-            return Idle(min([left, *self.work.seconds_to_retries(now)]), polls=True)
+            return Idle(min([left, *self._work.seconds_to_retries(now)]), polls=True)
         if self.ending is None and policy.is_local:
             return Stuck(suspension.keys)
         self._suspend(suspension)
         return End()
 
     def _suspend(self, suspension: Suspension) -> None:
-        report = suspension.report(self.waits, self.progress, has_digests=self.policy.has_digests)
+        report = suspension.report(self._waits, self._progress, has_digests=self.policy.has_digests)
         if self.is_withholding and self._horizon == _TURN_OVER:
             report["seen_number"] -= 1  # a replay must end at the last result, because the next message may be older
         self.end("suspended", report)
@@ -589,9 +578,9 @@ class Machine:
         if len(records) < len(self._records.unanswered) or host.is_draining() or not host.can_keep():
             return None
         if pause.request is not None and records:  # the request wakes the function if the node refuses its reply
-            suspension = Suspension([*map(self.signals.next, pause.names), pause.request])
+            suspension = Suspension([*map(self._signals.next, pause.names), pause.request])
         else:
-            suspension = Suspension() if self.is_withholding else Suspension.of(self.waits, self.journal, ())
+            suspension = Suspension() if self.is_withholding else Suspension.of(self._waits, self._journal, ())
         self._suspend(suspension)
         self.last_records = records
         for send in records:
@@ -600,46 +589,46 @@ class Machine:
         return Keep(pause.wait)
 
     def _waits_only_for(self, wait: Wait) -> bool:
-        if self.phase is not Phase.RUNNING or wait not in self.waits.roots or len(self.waits.roots) > 1:
+        if self.phase is not Phase.RUNNING or wait not in self._waits.roots or len(self._waits.roots) > 1:
             return False
-        has_work = self.work.running or self.work.queue
-        return not (has_work or self.matcher.unasked or self.matcher.is_threaded or self.journal.has_cancel)
+        has_work = self._work.running or self._work.queue
+        return not (has_work or self._matcher.unasked or self._matcher.is_threaded or self._journal.has_cancel)
 
     def _records_of_reply(self, pause: Pause) -> list[Send]:
         """The unsent records, if the suspension can go with them. A refusal leads to a replay, which must then wait for
         the answers to learn of it."""
         if pause.request is None or not self.is_resumed or self.policy.predates_edition:
             return []
-        if any(self.signals.next(name) in self.journal.closed for name in pause.names):
+        if any(self._signals.next(name) in self._journal.closed for name in pause.names):
             return []
         records = [action for action in self.actions if type(action) is Send and action.call is not None]
         return records if len(records) == _RECORDS_OF_REPLY else []
 
     def _patience(self, suspension: Suspension, host: Host) -> float:
-        if self.journal.is_cancel_pending:
+        if self._journal.is_cancel_pending:
             return 0.0
-        if self.matcher.is_threaded:  # another thread may be between two steps
+        if self._matcher.is_threaded:  # another thread may be between two steps
             return LINGER_SECONDS
         if not (self.policy.has_node and self.policy.lingers):
             return 0.0
-        seconds = suspension.patience(self.journal, self.active_at, has_requests=self._has_requests)
+        seconds = suspension.patience(self._journal, self.active_at, has_requests=self._has_requests)
         return 0.0 if not seconds or host.is_full() or host.is_draining() else seconds
 
     # ---- news and cancels
 
     def _heed(self, closed: list[Key]) -> None:
         """The journal's copy has changed, and these entries have closed."""
-        journal = self.journal
+        journal = self._journal
         if journal.has_cancel and journal.take_cancel():
-            self.work.interrupt(spares_shields=True)
+            self._work.interrupt(spares_shields=True)
         for key in closed:
-            self.waits.review(key)
+            self._waits.review(key)
         if journal.last_number > journal.known_number and self.phase <= Phase.CLOSING:
             self._records.catch_up()
 
     def _heed_refusal(self, send: Send, item: Mapping[str, Any], update: Update | None, now: float) -> None:
         advice = item["advice"]
-        if self.work.refused(send.id, now, advice.get("message", "") if advice["action"] == FAIL_STEP else None):
+        if self._work.refused(send.id, now, advice.get("message", "") if advice["action"] == FAIL_STEP else None):
             return
         if advice["action"] == STOP_ATTEMPT:
             self.end("stopped", {})
@@ -648,16 +637,16 @@ class Machine:
             message = f"the node refused {what}: {item['status'].get('message', '')}"
             self.end("failed", {"message": message, "is_retryable": bool(advice.get("is_retryable"))})
             if update is not None:
-                self.published.give_up()
+                self._published.give_up()
         self.actions.append(WAKE)
 
     def _admit(self, what: str) -> None:
         """Raises CancelReached if unshielded code may start nothing more."""
         if self.phase >= Phase.CLOSING and (self.policy.is_structured or self.shield_count):
             raise CancelReached
-        if self.policy.is_structured and self.progress.has_met_cancel:
+        if self.has_met_final_cancel:
             self._refused_calls += 1
-            if self._refused_calls == 1 and not self.progress.is_replaying:
+            if self._refused_calls == 1 and not self._progress.is_replaying:
                 advice = "put cleanup inside ctx.shield()"
                 self.actions.append(Warn(f"the task is canceled, so the {what} does not start; {advice}"))
             elif self._refused_calls >= _REFUSED_CALLS_MAX:
@@ -667,15 +656,15 @@ class Machine:
     def _withdraw(self, call: Call) -> None:
         if call.is_withdrawn or call.number:
             return
-        call.withdraw(self.progress.position)
+        call.withdraw(self._progress.position)
         if call.is_signal:
-            self.waits.note_withdrawn(call)
-        self.work.withdraw(call)
+            self._waits.note_withdrawn(call)
+        self._work.withdraw(call)
         self.actions.append(WAKE)
 
     def _withdraw_timeout(self, call: Call) -> None:
         """The wait has got its request. A loop would pile up open timeouts, which every waking has to carry."""
-        if not call.is_withdrawn and (call.key in self.journal.open or self.work.is_recording(call)):
+        if not call.is_withdrawn and (call.key in self._journal.open or self._work.is_recording(call)):
             call.withdraw(call.position)
             timeout = Call(call.key.kind, call.key.name)
             timeout.place(call.shield, call.position, call.seen_number)
@@ -687,41 +676,40 @@ class Machine:
     def _enter(self, phase: Phase) -> None:
         self.phase = max(self.phase, phase)
         if phase > Phase.CLOSING:
-            self.progress.end_replay()
+            self._progress.end_replay()
 
     def _take_over_loose_calls(self, closing: Closing) -> None:
-        self.match_deferred()
+        self._match_deferred()
         calls, self._loose = [call for call in self._loose if not call.number], []
         if not calls:
             return
         drops_children = closing.returns_uncanceled and not self.policy.has_edition
-        for call in filter(self.waits.is_unawaited, calls if drops_children else ()):
-            entry = self.journal.closed.get(call.key)
+        for call in filter(self._waits.is_unawaited, calls if drops_children else ()):
+            entry = self._journal.closed.get(call.key)
             is_lost = entry.outcome == FAILED if entry else not call.shield
             if call.key.kind == CALL and not call.is_detached and is_lost:
                 problem = f"{described(call.key)} {'has failed' if entry else 'is canceled'}"
                 advice = "the function has returned without awaiting it; await it, or pass detach=True"
                 self.actions.append(Warn(f"{problem}: {advice}"))
                 break
-        duties = closing.take_over(calls, self.waits.is_unawaited, self.journal.closed)
+        duties = closing.take_over(calls, self._waits.is_unawaited, self._journal.closed)
         if duties.members:
-            self.waits.watch(duties, closing.agenda)
+            self._waits.watch(duties, closing.agenda)
 
     def _warn_of_losses(self, *, has_failed: bool) -> None:
         """Names the cancel or the signals that the function has returned without."""
-        if self.journal.canceled_number:
+        if self.is_canceled:
             self.actions.append(Warn(_MISSED_CANCEL))
-        elif not has_failed and self.restart_report is None and any(self.signals.untaken()):
-            dropped = self.signals.dropped(has_restarted=self.journal.generation > 0)
+        elif not has_failed and self.restart_report is None and any(self._signals.untaken()):
+            dropped = self._signals.dropped(has_restarted=self._journal.generation > 0)
             if names := ", ".join(f"{name} ({count})" for name, count in sorted(dropped.items())):
                 message = f"the function has returned, so its untaken signals are dropped: {names:.1000}"
                 self.actions.append(Warn(message))
 
     def _finish(self) -> End:
-        is_canceled = self.policy.is_structured and self.journal.canceled_number > 0
-        if self.changes.has_lost_call and WITHDRAWAL in self.policy.bugs and self.journal.is_cancel_pending:
+        if self._changes.has_lost_call and WITHDRAWAL in self.policy.bugs and self._journal.is_cancel_pending:
             self.end("canceled", {})  # only the cancel has let the function skip that call
-        elif self.restart_report is not None and not is_canceled:
+        elif self.restart_report is not None and not (self.policy.is_structured and self.is_canceled):
             self.end("restarted", self.restart_report)
         return End()
 

@@ -27,8 +27,6 @@ class JournalCopy:
         self.first_canceled_number = 0
         self.has_cancel = False
         """A cancel is pending, or has closed an entry."""
-        self.attempts_left = 0
-        """How many more attempts may fail, as the node has last said; 0 if it has not."""
         self._early: dict[Key, Entry] = {}
         self._pending_since = -1
         if page:
@@ -59,10 +57,6 @@ class JournalCopy:
         self._is_cancel_taken = self.canceled_number > 0
         return is_new or self.is_cancel_pending
 
-    def begin_attempt(self) -> None:
-        """A new assignment says how many attempts are left."""
-        self.attempts_left = 0
-
     def add_page(self, page: Mapping[str, Any], now: float) -> list[Key]:
         """Takes in a JournalPage that continues from ``known_number`` or earlier. Returns the newly closed keys."""
         entries = [Entry(fields) for fields in page.get("entries", ())]
@@ -71,7 +65,6 @@ class JournalCopy:
 
     def add_answer(self, answer: Mapping[str, Any], now: float, *, is_quiet: bool) -> list[Key]:
         """The same for a JournalAnswer."""
-        self.attempts_left = answer.get("attempts_left") or self.attempts_left
         entries = list(map(Entry, answer.get("closed", ())))
         if "entry" in answer:
             entries.append(Entry(answer["entry"]))

@@ -78,7 +78,6 @@ class Work:
         """Whether a step is running, or a record is unanswered."""
         return bool(self._records.unanswered or self.running)
 
-    @property
     def will_reset_failures(self) -> bool:
         """Whether work is under way whose record resets the task's count of failures."""
         if not self._owner.policy.has_node or self._journal.has_cancel:
@@ -135,9 +134,9 @@ class Work:
         """Whether a record about the call is on its way."""
         return any(job.call is call for job in self._recording.values())
 
-    def has_shared_retries(self) -> bool:
-        """Whether an open step is queued that any agenda may start."""
-        return any(
+    def has_shared_retries(self, own_jobs: int) -> bool:
+        """Whether an open step is queued that any agenda may start, and the queue has more jobs than ``own_jobs``."""
+        return len(self.queue) > own_jobs and any(
             job.agenda is None and job.body is RUN and key in self._journal.open for key, job in self.queue.items()
         )
 

@@ -56,4 +56,4 @@ def _stable_outcome(replayer: Replayer, codec: Codec, outcome: Outcome, entry: E
 def _has_passed(replayer: Replayer) -> bool:
     """Whether an earlier attempt has gone on from here."""
     with replayer as machine:
-        return machine.changes.is_inserted(machine.progress.position, is_marker=False)
+        return machine.has_gone_further

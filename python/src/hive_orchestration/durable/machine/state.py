@@ -1,0 +1,203 @@
+"""The parts of a machine, and the questions that drivers and extensions may ask of it."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Mapping
+from typing import Any, Callable
+
+from ...messages.entries import Entry, Key
+from .calls import Call
+from .changes import Changes
+from .closing import Closing
+from .findings import Finding
+from .journal_copy import JournalCopy
+from .matching import Matcher
+from .policy import Policy
+from .progress import Progress
+from .protocol import Action, Ending, Phase
+from .published import Published
+from .records import Records
+from .signals import Signals
+from .waits import Waits
+from .work import Work
+
+
+class MachineState:
+    """Only :class:`Machine` uses the parts, and no question changes anything."""
+
+    def __init__(self, page: Mapping[str, Any], policy: Policy, now: float, found: Callable[[Finding], None]) -> None:
+        self.policy = policy
+        self.phase = Phase.RUNNING
+        self.restart_report: Mapping[str, Any] | None = None
+        """Set from RESTARTING on, unless a failure has taken the restart's place."""
+        self.ending: Ending | None = None
+        """Set exactly in ENDED."""
+        self.actions: deque[Action] = deque()
+        self.active_at = now
+        self.is_withholding = False
+        """A result or a step is kept for the next attempt, so a suspension ends at once."""
+        self.is_resumed = False
+        """The function was kept in memory from an earlier attempt."""
+        self.is_memory_short = False
+        """The function was kept by a worker that will soon have to drop entities."""
+
+        journal = self._journal = JournalCopy(page, now)
+        matcher = self._matcher = Matcher(journal, self, found)
+        self._changes = Changes(journal, matcher.unasked, page, self)
+        self._progress = Progress(journal, matcher.unasked, page.get("first_new_number", 0))
+        self._signals = Signals(journal.closed)
+        waits = self._waits = Waits(journal.closed, self._signals, self._progress, self.actions)
+        self._published = Published()
+        self._records = Records(journal, self._signals, self.actions)
+        self._work = Work(self, journal, self._changes, self._records, self.actions)
+        self._closing: Closing | None = None  # set from CLOSING on
+
+        self.generation = journal.generation
+        self.closed: Mapping[Key, Entry] = journal.closed
+        """The closed entries. They can be ahead of what the function has received, so a replay may see more."""
+        self.unasked: Mapping[Key, Entry] = matcher.unasked
+        # Each of these questions concerns only one part, which describes it.
+        self.has_closed, self.passed_by = journal.has_closed, self._changes.passed_by
+        self.is_watched, self.is_unawaited, self.is_barred = waits.is_watched, waits.is_unawaited, waits.is_barred
+        self.is_repeated, self.should_restart = matcher.is_repeated, self._progress.should_restart
+        self.untaken_signals, self.room_to_publish = self._signals.untaken, self._published.room_for
+        self.has_shared_retries, self.will_reset_failures = (
+            self._work.has_shared_retries,
+            self._work.will_reset_failures,
+        )
+
+    # ---- the journal
+
+    @property
+    def known_number(self) -> int:
+        """The number of the last closed entry."""
+        return self._journal.known_number
+
+    def open_keys(self, *, with_queued: bool) -> list[Key]:
+        """The keys of the open entries. ``with_queued``: also those of the calls whose work has not started."""
+        return [*self._journal.open, *(self._work.queue if with_queued else ())]
+
+    def next_signal(self, name: str) -> Entry | None:
+        """The signal that the next wait for this name takes, if it has arrived."""
+        return self.closed.get(self._signals.next(name))
+
+    def seconds_to_retry(self, now: float) -> float | None:
+        """How long until the next queued step is due; None if no step has to wait."""
+        return min(self._work.seconds_to_retries(now), default=None)
+
+    # ---- the function
+
+    @property
+    def call_count(self) -> int:
+        """How many journal calls the function has made."""
+        return self._matcher.call_count
+
+    @property
+    def seen_number(self) -> int:
+        """The highest number of a result that the function has received."""
+        return self._progress.seen_number
+
+    @property
+    def is_threaded(self) -> bool:
+        """Whether a call has come from another thread than the function's own."""
+        return self._matcher.is_threaded
+
+    @property
+    def is_waiting(self) -> bool:
+        """Whether any code of the function awaits a journal call."""
+        return bool(self._waits.roots)
+
+    @property
+    def is_alone(self) -> bool:
+        """Whether no other code of the function is waiting or running."""
+        return not (self._waits.roots or self._work.running or self._matcher.is_threaded)
+
+    @property
+    def has_had_misfit(self) -> bool:
+        """Whether a signal has not fitted its type in this attempt."""
+        return self._signals.has_had_misfit
+
+    def was_watched(self, call: Call) -> bool:
+        """Whether the function has ever waited for this unfinished call."""
+        return call in self._waits.ever_watched
+
+    # ---- the replay
+
+    @property
+    def is_replaying(self) -> bool:
+        """Whether the code that runs now has run before."""
+        return self._progress.is_replaying
+
+    @property
+    def has_entries_ahead(self) -> bool:
+        """Whether the function is expected to ask for more recorded entries."""
+        return self._progress.has_entries_ahead
+
+    @property
+    def has_seen_all(self) -> bool:
+        """Whether this is a real attempt, and nothing is kept for a replay."""
+        return self.policy.starts_work and not (self.is_withholding or self.has_entries_ahead)
+
+    @property
+    def has_gone_further(self) -> bool:
+        """Whether an earlier attempt has gone on from where the function stands."""
+        return self._changes.is_inserted(self._progress.position, is_marker=False)
+
+    @property
+    def is_at_last_suspension(self) -> bool:
+        """Whether the replay stands where the function was last suspended."""
+        return self._progress.position == self._changes.suspended_position and not self._progress.has_begun_work
+
+    # ---- cancels
+
+    @property
+    def is_canceled(self) -> bool:
+        """Whether the task's cancel has closed an entry. The function may not have received that entry."""
+        return self._journal.canceled_number > 0
+
+    @property
+    def is_cancel_pending(self) -> bool:
+        """Whether the task was canceled, and no entry says so yet."""
+        return self._journal.is_cancel_pending
+
+    @property
+    def has_met_cancel(self) -> bool:
+        """Whether the function has received the task's cancel."""
+        return self._progress.has_met_cancel
+
+    @property
+    def has_met_final_cancel(self) -> bool:
+        """Whether the function has received a cancel after which only shielded calls start."""
+        return self._progress.has_met_cancel and self.policy.is_structured
+
+    @property
+    def last_withdrawn(self) -> Entry | None:
+        """The latest result that the function has received of a call that it had canceled."""
+        return self._progress.last_withdrawn
+
+    # ---- the end
+
+    @property
+    def must_go_on(self) -> bool:
+        """Whether a result is withheld, or a cancel has yet to reach its cleanup, so the run must not be parked."""
+        return self.is_withholding or self._journal.has_cancel
+
+    @property
+    def will_be_repeated(self) -> bool:
+        """Whether the attempt has ended without a restart, so that what the function does now has no effect."""
+        return self.ending is not None and self.ending.kind != "restarted"
+
+    def awaits_more_calls(self, *, has_failed: bool) -> bool:
+        """Whether it matters to the function's end that a branch could still ask for recorded entries."""
+        if self.policy.is_strict:
+            return not has_failed and bool(self.passed_by())
+        return bool(self.unasked and self._matcher.deferred)
+
+    def unwanted_numbers(self) -> set[int]:
+        """See :meth:`Closing.unwanted_numbers`."""
+        return self._closing.unwanted_numbers() if self._closing else set()
+
+    def failed_step(self) -> Call | None:
+        """See :meth:`Closing.failed_step`."""
+        return self._closing.failed_step() if self._closing else None
