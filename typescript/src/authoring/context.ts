@@ -118,7 +118,7 @@ export class Context<Time extends Duration = Duration, TimedOut = undefined> ext
 
   /** True once the function has received 1,000 results or 8 MiB. It should then `restart`, to keep replays short. */
   get shouldRestart(): boolean {
-    return this.#runtime.shouldRestart;
+    return this.#runtime.machine.shouldRestart();
   }
 
   /** @hidden */

@@ -4,11 +4,11 @@ import type { Raw } from "../base/json.js";
 import { isBug } from "./checks/bugs.js";
 import { Scope, scopeOf } from "./drivers/places.js";
 import type { Replayer } from "./drivers/replayer.js";
-import type { Entry, Key } from "./entries.js";
 import { Pending } from "./event_loop/pending.js";
 import { Branch, Call, Group, type Wait } from "./machine/calls.js";
 import type { PausePoint } from "./machine/pause.js";
 import { type BatchEnd, Claim, countByName } from "./machine/signals.js";
+import type { MachineState } from "./machine/state.js";
 import { failedNumber } from "./results/outcomes.js";
 import type { SeenValues } from "./results/seen_values.js";
 import { waitMs } from "./rules.js";
@@ -42,7 +42,7 @@ export class Shield {
   abandon(): void {
     const isInside = (wait: Wait): boolean =>
       wait instanceof Group ? wait.members.some(isInside) : wait.shield === this.#scope.shields.at(-1);
-    for (const root of [...this.#replayer.machine.waits.roots].filter(isInside)) this.#replayer.unwatch(root);
+    for (const root of [...this.#replayer.machine.awaited].filter(isInside)) this.#replayer.unwatch(root);
   }
 }
 
@@ -53,39 +53,9 @@ export class Runtime {
     this.#replayer = replayer;
   }
 
-  get #machine() {
+  /** For questions about the journal and the function. */
+  get machine(): MachineState {
     return this.#replayer.machine;
-  }
-
-  // The journal. A replay may see more of it, so a decision that rests on it must be recorded.
-
-  closedEntries(): Entry[] {
-    return this.#machine.journal.closedEntries();
-  }
-
-  closedEntry(key: Key): Entry | undefined {
-    return this.#machine.journal.closed.get(key.id);
-  }
-
-  hasClosed(key: Key): boolean {
-    return this.#machine.journal.hasClosed(key);
-  }
-
-  get knownNumber(): number {
-    return this.#machine.journal.knownNumber;
-  }
-
-  /** Whether an earlier attempt has asked for this entry, and this one has not. */
-  isUnasked(key: Key): boolean {
-    return this.#machine.matcher.unaskedWork.has(key.id);
-  }
-
-  get hasUnasked(): boolean {
-    return this.#machine.matcher.unaskedWork.size > 0;
-  }
-
-  untakenSignals(): Entry[] {
-    return this.#machine.signals.untaken();
   }
 
   get streamBytes(): number {
@@ -93,18 +63,12 @@ export class Runtime {
   }
 
   get isReplaying(): boolean {
-    return this.#machine.isReplaying;
+    return this.#replayer.machine.isReplaying;
   }
 
   /** False in tests and dry runs, whose replays are not worth avoiding. */
   get areReplaysCostly(): boolean {
-    return this.#machine.policy.hasNode && !this.#machine.policy.replaysAlways;
-  }
-
-  // The function. A replay sees the same.
-
-  get calls(): readonly Call[] {
-    return this.#machine.matcher.calls;
+    return this.machine.policy.hasNode && !this.machine.policy.replaysAlways;
   }
 
   get seen(): SeenValues {
@@ -116,45 +80,9 @@ export class Runtime {
     return this.#replayer.link.assignment.journal?.generation ?? 0;
   }
 
-  get shouldRestart(): boolean {
-    return this.#machine.progress.shouldRestart;
-  }
-
-  shouldRestartAfter(results: number, bytes: number): boolean {
-    return this.#machine.progress.shouldRestartAfter(results, bytes);
-  }
-
-  /** The count of the last signal of this name that the function has taken. */
-  takenSignals(name: string): number {
-    return this.#machine.signals.taken(name);
-  }
-
-  isWatched(call: Call): boolean {
-    return this.#machine.waits.isWatched(call);
-  }
-
-  wasWatched(call: Call): boolean {
-    return this.#machine.waits.wasWatched(call);
-  }
-
-  /** Whether other code awaits a call or runs in a shield. */
-  get hasOtherBranches(): boolean {
-    return this.#machine.waits.roots.size > 0 || this.#machine.openShields > 0;
-  }
-
   /** Whether the function has ended, or has asked for a restart. */
   get isEnding(): boolean {
-    return Boolean(this.#machine.closing ?? this.#replayer.restart.report);
-  }
-
-  /** Rises whenever the function makes a call or begins to wait. */
-  get actionCount(): number {
-    return this.calls.length + this.#machine.waits.turns;
-  }
-
-  /** How many results the function has received. A whole batch is one. */
-  get resultCount(): number {
-    return this.#machine.waits.resultCount;
+    return Boolean(this.machine.fate ?? this.#replayer.restart.report);
   }
 
   // Calls and branches
@@ -169,7 +97,7 @@ export class Runtime {
     how: { isRejection: boolean; isQuiet: boolean; droppedMessage?: string },
   ): Promise<void> {
     const fingerprint = how.isRejection ? "rejection" : "state";
-    const dropped_message = this.#machine.policy.hasUndo ? how.droppedMessage : undefined;
+    const dropped_message = this.machine.policy.hasUndo ? how.droppedMessage : undefined;
     const body = { step: { outcome: "completed" as const, value, dropped_message } };
     const call = this.#replayer.call({ kind: "step", name, body, fingerprint, isAnswer: true, isQuiet: how.isQuiet });
     return Pending.of(this.#replayer, call, () => undefined);
@@ -177,7 +105,7 @@ export class Runtime {
 
   /** Checks a duration as the context's waits do. */
   waitMs(duration: Duration | undefined, field: string): number | undefined {
-    return waitMs(this.#machine.policy, duration, field);
+    return waitMs(this.machine.policy, duration, field);
   }
 
   /** Waits for all or the first of these calls, and ignores their outcomes. */
@@ -198,7 +126,7 @@ export class Runtime {
   /** The call whose failure an error stands for. */
   failedCall(error: unknown): Call | undefined {
     const number = failedNumber(error, false);
-    return number ? this.calls.findLast((call) => call.number === number) : undefined;
+    return number ? this.machine.calls.findLast((call) => call.number === number) : undefined;
   }
 
   cancel(branch: Branch): void {
@@ -232,14 +160,14 @@ export class Runtime {
 
   /** The batch with this last wait may have lost a race. In an app, another wait for its signals then parks the run. */
   noteIgnored(call: Call): void {
-    if (this.#machine.policy.bugs.includes("lost_signal")) this.#replayer.races.noteIgnored(call);
+    if (this.machine.policy.bugs.includes("lost_signal")) this.#replayer.races.noteIgnored(call);
   }
 
   // The attempt
 
   /** Whether the function belongs to an app. */
   get hasEdition(): boolean {
-    return this.#machine.policy.hasEdition;
+    return this.machine.policy.hasEdition;
   }
 
   /** Whether the run is pinned to a version that waits for its last runs to leave. */
@@ -264,7 +192,7 @@ export class Runtime {
 
   /** Whether the function has stayed in memory since an earlier attempt. */
   get isResumed(): boolean {
-    return this.#machine.isResumed;
+    return this.#replayer.machine.isResumed;
   }
 
   /** Whether the worker will soon have to drop entities that it keeps. */
@@ -289,6 +217,6 @@ export class Runtime {
 
   /** Warns of the run's state, also in a replay. A dry run judges only the code, so it ignores this. */
   warn(message: string): void {
-    if (this.#machine.policy.startsWork) this.#replayer.link.warn(message);
+    if (this.machine.policy.startsWork) this.#replayer.link.warn(message);
   }
 }

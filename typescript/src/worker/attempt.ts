@@ -235,7 +235,7 @@ export class Attempt implements Link {
   get isLast(): boolean {
     const sent = this.spec.retry?.max_attempts || 1;
     const most = Math.min(sent, attemptsCeiling(this));
-    if (this.#attemptsLeft && !this.#machine?.work.willResetFailures) return this.#attemptsLeft <= 1 + sent - most;
+    if (this.#attemptsLeft && !this.#machine?.willResetFailures) return this.#attemptsLeft <= 1 + sent - most;
     return this.isDurable ? most === 1 : this.assignment.attempt % most === 0; // a suspension also takes a number
   }
 
@@ -267,7 +267,7 @@ export class Attempt implements Link {
     const { task, services } = this;
     if (services.functionTypes.hasUsedJournal(task.type) || hasHistory(this.assignment.journal)) {
       const idleMs = now - Math.max(this.#invokedAt, this.#replayer?.idleSince ?? 0);
-      const stall = stallOf(this, idleMs, this.#machine?.progress.hasMetCancel ?? false);
+      const stall = stallOf(this, idleMs, Boolean(this.#machine?.metCancel));
       if (!stall) return;
       this.#hasStalled = true;
       const isFatal = this.policy.bugs.includes("stall");
@@ -473,7 +473,7 @@ export class Attempt implements Link {
     const { attempt, journal: page } = this.assignment;
     const { replayer } = kept;
     // The node sends this number only to the session that has suspended the task, and only if no entry has changed.
-    if (page?.cached_number !== replayer.machine.journal.knownNumber || attempt !== kept.assignment.attempt + 1) return;
+    if (page?.cached_number !== replayer.machine.knownNumber || attempt !== kept.assignment.attempt + 1) return;
     if (!this.canKeep || !kept.canKeep || this.policy !== kept.policy) return;
     const entries = page.entries.filter(({ number }) => !number || number > page.cached_number);
     if (!replayer.resume({ ...page, entries })) return;
@@ -531,15 +531,15 @@ export class Attempt implements Link {
 
   /** Another attempt could not resume the branches that the function's end has canceled, or redo what is undone. */
   #isFinal(error: unknown): boolean {
-    if (this.#undos?.hasBegun || this.#machine?.changes.hasUndo) return true;
-    return this.#machine?.closing?.leftovers?.hasBranches || isFinalFailure(error, this.task.config.retryIf);
+    if (this.#undos?.hasBegun || this.#machine?.forbidsRetry) return true;
+    return isFinalFailure(error, this.task.config.retryIf);
   }
 
   /** Whether a durable function has let its cancel pass. `Promise.any` wraps it. */
   #isCancel(error: unknown): boolean {
     const isWrapped = error instanceof AggregateError && this.policy.hasEdition && !isBug(error, undefined);
     const parts: unknown[] = isWrapped ? error.errors : [error];
-    return parts.some((part) => part instanceof TaskStoppedError) && (this.#machine?.journal.canceledNumber ?? 0) > 0;
+    return parts.some((part) => part instanceof TaskStoppedError) && Boolean(this.#machine?.isCanceled);
   }
 
   async #invoke(context: Context): Promise<unknown> {

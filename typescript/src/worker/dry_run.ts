@@ -163,7 +163,7 @@ export class DryRun extends Attempt {
 
   /** The end of a completed run also cancels its children, so only a cancel that the function has met counts. */
   protected override isResultCanceled(): boolean {
-    return super.isResultCanceled() && this.replayer.machine.progress.hasMetCancel;
+    return super.isResultCanceled() && Boolean(this.replayer.machine.metCancel);
   }
 
   /** Stores and sends nothing. */
@@ -174,18 +174,17 @@ export class DryRun extends Attempt {
   /** Foresees what the next waking would find. */
   #judgeEnd(isFinished: boolean): void {
     const { thrown, task, policy } = this;
-    const { matcher, changes, progress } = this.replayer.machine;
+    const { machine } = this.replayer;
     if (thrown) {
       const { message } = failureOf(thrown.error);
-      const hadGoneOn = matcher.unaskedWork.size > 0 || changes.isInserted(progress.position, false);
-      if (hadGoneOn || (isBug(thrown.error, task.config.retryIf) && !misfitSignal(thrown.error))) {
+      if (machine.hasGoneFurther || (isBug(thrown.error, task.config.retryIf) && !misfitSignal(thrown.error))) {
         this.#findings.push({ message: `the function throws ${message}`, isBug: true });
       } else if (misfitSignal(thrown.error)) {
         this.warn(`the signal ${misfitSignal(thrown.error)} would be rejected: ${message}`);
       }
-    } else if (matcher.unaskedWork.size > 0 && !this.#hasDiverged) {
-      const message = `the code has changed: it does not ask for ${changes.passedBy().join(", ")}`;
-      const stops = Boolean(changes.skippedUndo) || (policy.bugs.includes("unasked") && !isFinished);
+    } else if (machine.hasUnasked && !this.#hasDiverged) {
+      const message = `the code has changed: it does not ask for ${machine.passedBy().join(", ")}`;
+      const stops = machine.hasSkippedUndo || (policy.bugs.includes("unasked") && !isFinished);
       this.#findings.push({ message, isBug: stops });
     }
   }

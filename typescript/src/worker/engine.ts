@@ -310,7 +310,7 @@ export class Engine implements Services {
     if (attempt.isDurable) warnIfHookIsMissing(this.connection.logger);
     if (report.suspended && attempt.policy.hasLevel) {
       const { machine, callCount } = attempt.replayer;
-      const cached_number = this.journalCache.keep(attempt.assignment, machine.journal);
+      const cached_number = this.journalCache.keep(attempt.assignment, machine);
       if (cached_number && machine.isPaused) {
         const bytes = estimateBytes(callCount, this.journalCache.bytesOf(task_id), jsonBytes(attempt.spec.payload));
         this.#kept.keep(task_id, attempt, bytes, performance.now());

@@ -1,7 +1,7 @@
 // Keeps the closed entries of the functions that this worker has suspended, so that a waking need not fetch them.
 import { jsonBytes } from "../base/json.js";
 import type { Entry } from "../durable/entries.js";
-import type { JournalCopy } from "../durable/machine/journal_copy.js";
+import type { MachineState } from "../durable/machine/state.js";
 import type * as Api from "../generated/api.js";
 
 export const JOURNAL_CACHE_BYTES = 64 << 20;
@@ -35,10 +35,10 @@ export class JournalCache {
   ) {}
 
   /** Returns the number up to which the entries are kept, or undefined if they are not. */
-  keep({ task_id, attempt, journal }: Api.TaskAssignment, copy: JournalCopy): number | undefined {
+  keep({ task_id, attempt, journal }: Api.TaskAssignment, machine: MachineState): number | undefined {
     this.#remove(task_id);
-    if (this.bytesMax === 0 || copy.knownNumber === 0) return undefined;
-    const entries = copy.closedEntries();
+    if (this.bytesMax === 0 || machine.knownNumber === 0) return undefined;
+    const entries = machine.closedEntries();
     const bytes = entries.reduce((sum, entry) => sum + sizeOf(entry), 0);
     if (bytes > this.bytesMax) return undefined;
     for (const oldest of this.#journals.keys()) {
@@ -46,7 +46,7 @@ export class JournalCache {
       this.#remove(oldest);
     }
     entries.sort((left, right) => left.number - right.number);
-    const number = copy.knownNumber;
+    const number = machine.knownNumber;
     this.#journals.set(task_id, { generation: journal?.generation ?? 0, attempt, number, entries, bytes });
     this.#bytes += bytes;
     return number;

@@ -169,7 +169,7 @@ export class Conversation {
   /** A restart in place never settles, so the function comes to rest with it. */
   #restart(): void {
     this.#machine.restart({ restarted: {} });
-    if (this.#machine.closing) this.#machine.atRest(this.#now, hostOf());
+    if (this.#machine.fate) this.#machine.atRest(this.#now, hostOf());
   }
 
   #endFunction(fate: Fate): void {
@@ -196,7 +196,7 @@ export class Conversation {
   }
 
   #resultOf(wait: Wait): string | undefined {
-    if (this.#machine.waits.isOvertakenByCancel(wait)) return `${textOf(this.#machine.progress.cancel?.key)} canceled`;
+    if (this.#machine.isOvertakenByCancel(wait)) return `${textOf(this.#machine.metCancel?.key)} canceled`;
     if (wait instanceof Group) return this.#handleOf(wait.winner);
     return wait.entry ? `${textOf(wait.entry.key)} ${wait.entry.outcome}` : "dropped";
   }

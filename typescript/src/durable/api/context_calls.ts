@@ -529,7 +529,7 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
     const firstEnd = unscoped(() => Promise.race(ends));
     const decide = (outcome: () => unknown) => {
       if (replayer.link.policy.hasEdition) for (const branch of branches) replayer.races.noteLoser(branch);
-      if (!replayer.machine.progress.hasMetCancel) for (const member of list) batches.get(member as object)?.cancel();
+      if (!replayer.machine.metCancel) for (const member of list) batches.get(member as object)?.cancel();
       return outcome();
     };
     if (!isGrouped) return firstEnd.then(decide);
@@ -569,7 +569,7 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
     const sent = call.plan && !link.policy.hasLevel ? { ...call, plan: this.#forOldNode(call.plan) } : call;
     let body = snapshotOf({ call: sent }); // only arguments that can be stored have a fingerprint
     const fingerprint = link.policy.hasDigests ? fingerprintOf(args) : undefined;
-    if (call.task && task?.app?.submitHooks.length && !machine.matcher.isRecorded({ kind: "call", name, fingerprint }))
+    if (call.task && task?.app?.submitHooks.length && !machine.isRecorded({ kind: "call", name, fingerprint }))
       body = snapshotOf({ call: { ...call, task: runSubmitHooks(task.app, call.task, child.payload) } });
     if (!link.policy.hasUndo) body = { call: withoutAppFields(body.call, consoleLogger) };
     const spec: CallSpec = { kind: "call", name, body, fingerprint, isDetached: call.is_detached, isQuiet: true };

@@ -50,7 +50,7 @@ function deliver(replayer: Replayer, verb: "send" | "ask", { target, name, value
     fingerprint: fingerprintOf([isToItself || receiver.task_id, receiver.unique_key, stored]),
     isQuiet: verb === "ask",
   };
-  const start = replayer.machine.matcher.isRecorded(spec) ? undefined : receiver.start?.();
+  const start = replayer.machine.isRecorded(spec) ? undefined : receiver.start?.();
   return replayer.call({ ...spec, body: { deliver: { ...receiver, start, name, value: stored, ...times } } });
 }
 

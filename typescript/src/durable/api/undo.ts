@@ -117,8 +117,8 @@ export class Undos {
 
   async #run(block: Block, code: () => unknown, undo: () => unknown): Promise<unknown> {
     const { machine, link } = this.replayer;
-    const traits = { undoAfter: machine.progress.seenNumber, persists: link.policy.hasEdition };
-    const isCleanup = machine.progress.hasMetCancel;
+    const traits = { undoAfter: machine.seenNumber, persists: link.policy.hasEdition };
+    const isCleanup = Boolean(machine.metCancel);
     const around = block.outer.branches.flatMap((branch) => this.#open.get(branch) ?? []);
     for (const { inner } of around) inner.add(block);
     this.#open.set(block.branch, block);
@@ -142,18 +142,18 @@ export class Undos {
 
   /** Like a workflow's end, a block's end awaits the work that nobody has awaited, and throws its first failure. */
   async #join({ branch }: Block): Promise<void> {
-    const { waits } = this.replayer.machine;
-    const calls = branch.calls.filter((call) => call.needsJoin && !waits.wasWatched(call));
+    const { machine } = this.replayer;
+    const calls = branch.calls.filter((call) => call.needsJoin && !machine.wasWatched(call));
     if (calls.length > 0) await this.#waitFor(calls, { isAll: true });
     for (const { entry } of calls) if (entry) stepOutcome(entry);
   }
 
   /** Any `catch` also catches a cancel, so a block that returns after one has not finished its work. */
   #throwIfCanceled({ name, outer }: Block, isCleanup: boolean): void {
-    const { progress, closing } = this.replayer.machine;
+    const { metCancel, cancelsBranches } = this.replayer.machine;
     const shield = outer.shields.at(-1) ?? 0;
-    if (shield === 0 && progress.hasMetCancel && !isCleanup) throw new TaskStoppedError("the task was canceled");
-    const isCutShort = (shield === 0 && closing?.leftovers) || outer.branches.some((branch) => branch.refuses(shield));
+    if (shield === 0 && metCancel && !isCleanup) throw new TaskStoppedError("the task was canceled");
+    const isCutShort = (shield === 0 && cancelsBranches) || outer.branches.some((branch) => branch.refuses(shield));
     if (isCutShort) throw withdrawal(`the block of the undo ${name}`);
   }
 
@@ -170,7 +170,7 @@ export class Undos {
 
   /** Cancels the block's work, and waits for that, for its shielded work, and for the undos of the blocks inside it. */
   async #stop({ branch, outer, inner }: Block): Promise<void> {
-    const { waits } = this.replayer.machine;
+    const { machine } = this.replayer;
     this.replayer.tell((machine) => machine.cancel(branch, outer.shields));
     for (;;) {
       await this.#waitFor([], { isAll: true }); // the block's branches make their next calls
@@ -180,7 +180,7 @@ export class Undos {
       }
       const unfinished = branch.calls.filter((call) => !call.number && !call.spec.isDetached);
       const work = unfinished.filter((call) => call.isOwnWork || call.isWithdrawn);
-      const awaited = unfinished.filter((call) => waits.isWatched(call));
+      const awaited = unfinished.filter((call) => machine.isWatched(call));
       if (inner.size > 0) await Promise.all(Array.from(inner, ({ ended }) => ended));
       else if (work.length > 0) await this.#waitFor(work, { isAll: true });
       else if (awaited.length > 0) await this.#waitFor(awaited, { isAll: false }); // the others may lose a race

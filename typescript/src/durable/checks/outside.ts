@@ -168,7 +168,7 @@ export class OutsideWork {
   /** Whether a timer, an unanswered request or a missing recorded call suggests that an open resource is not idle. */
   #expectsProgress(): boolean {
     const hasRequest = this.link.activity.outsideWaits.unknown().some((job) => job.isRequest);
-    return hasRequest || this.#timers().length > 0 || this.machine.matcher.unaskedWork.size > 0;
+    return hasRequest || this.#timers().length > 0 || this.machine.hasUnasked;
   }
 
   #isFirst(subject: Subject): boolean {

@@ -1,9 +1,9 @@
 // Finds the branches that a return would cancel although the function has never given them up, as those of
 // `items.forEach(async ...)`. Awaiting them instead would never end a run that has a loop in the background.
 import type { Branch, Wait } from "../machine/calls.js";
-import type { Machine } from "../machine/core.js";
 import type { Finding } from "../machine/findings.js";
 import { findingOf } from "../machine/policy.js";
+import type { MachineState } from "../machine/state.js";
 
 const ADVICE =
   "await the branch, as with ctx.all(items.map(...)) in place of forEach, " +
@@ -26,11 +26,11 @@ export class Strays {
   }
 
   /** Call this at the first rest after a return or restart. `losers` are the unfinished members of ended joins. */
-  judge({ waits, policy }: Machine, losers: Iterable<object>): Finding | undefined {
+  judge({ awaited, policy, unfinishedCalls }: MachineState, losers: Iterable<object>): Finding | undefined {
     const started = new Set(this.#started.values());
     const isStray = (wait: Wait) => !wait.isShielded && !this.#branches.get(wait)?.some((one) => started.has(one));
-    const awaited = [...waits.roots].filter(isStray).flatMap((root) => waits.unfinishedCalls(root));
-    const calls = awaited.filter((call) => isStray(call) && !call.isWithdrawn);
+    const unfinished = [...awaited].filter(isStray).flatMap(unfinishedCalls);
+    const calls = unfinished.filter((call) => isStray(call) && !call.isWithdrawn);
     const call = calls.find(({ isEndless }) => !isEndless) ?? calls[0];
     if (!call) return undefined;
     // A listener never ends by itself, and nothing shows which calls an ordinary promise is waiting for.

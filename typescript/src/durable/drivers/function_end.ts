@@ -33,9 +33,9 @@ export class FunctionEnd {
   /** Call this at each rest. Returns true if it has ended the function, because a branch's signal must be rejected. */
   raiseMisfit(): boolean {
     const { link, machine } = this;
-    if (!link.policy.isStructured || machine.closing || machine.ending) return false;
+    if (!link.policy.isStructured || machine.fate || machine.ending) return false;
     for (const [promise, error] of link.activity.unhandled) {
-      if (machine.progress.position <= machine.changes.suspendedPosition) this.#logged.add(promise);
+      if (machine.isBeforeLastSuspension) this.#logged.add(promise);
       if (!misfitSignal(error)) continue;
       link.activity.noteHandled(promise);
       link.raise(error);
@@ -63,15 +63,15 @@ export class FunctionEnd {
 
   /** Whether the function has ended, and a branch has then failed in its cleanup, not in the work that it awaited. */
   isFailedCleanup(error: unknown): boolean {
-    if (!this.machine.closing?.leftovers || isCancel(error)) return false;
+    if (!this.machine.cancelsBranches || isCancel(error)) return false;
     const number = failedNumber(error, true);
-    const failed = number ? this.machine.matcher.calls.find((call) => call.number === number) : undefined;
+    const failed = number ? this.machine.calls.find((call) => call.number === number) : undefined;
     return failed?.isShielded ?? true;
   }
 
   /** The function has returned or thrown. A restart elsewhere may have canceled it like a branch. */
   noteEnd(thrown: Thrown | undefined): Exit {
-    if (!this.machine.closing?.leftovers) this.thrown ??= thrown;
+    if (!this.machine.cancelsBranches) this.thrown ??= thrown;
     else if (thrown && this.isFailedCleanup(thrown.error)) this.link.activity.noteRejection(thrown, thrown.error);
     return { ...this.#exitOf(thrown), misfit: misfitSignal(thrown?.error) };
   }
@@ -91,10 +91,10 @@ export class FunctionEnd {
 
   /** Call this when the end has settled. Returns whether work that nobody has awaited fails the function. */
   conclude(): boolean {
-    const { closing, policy } = this.machine;
-    const [failed] = closing?.failedWork() ?? [];
+    const { fate, policy } = this.machine;
+    const [failed] = this.machine.failedWork();
     if (failed) this.thrown ??= { error: errorOfEntry(failed) };
-    if (policy.isStructured && closing?.exit.fate !== "retried") this.#logHiddenErrors();
+    if (policy.isStructured && fate !== "retried") this.#logHiddenErrors();
     return failed !== undefined;
   }
 

@@ -56,7 +56,7 @@ export class Replayer {
     this.machine = new Machine(link.assignment.journal ?? {}, link.policy, performance.now());
     this.steps = new Steps(this);
     this.seen = new SeenValues(link, {
-      read: (key) => this.machine.journal.closed.get(key.id)?.value,
+      read: (key) => this.machine.closedEntry(key)?.value,
       write: (key, value) => unscoped(() => this.tell((machine) => machine.recordMemo(key.toJSON(), value))),
     });
     this.functionEnd = new FunctionEnd(link, this.machine, (message) => this.find("hidden_error", message));
@@ -104,7 +104,7 @@ export class Replayer {
   }
 
   get callCount(): number {
-    return this.machine.matcher.calls.length;
+    return this.machine.calls.length;
   }
 
   call(spec: CallSpec): Call {
@@ -181,8 +181,8 @@ export class Replayer {
 
   /** Since when the function has neither made nor awaited a call. 0 if it has made none. */
   get idleSince(): number {
-    const { waits, closing, ending } = this.machine;
-    return waits.roots.size > 0 || closing || ending ? Number.POSITIVE_INFINITY : this.#calledAt;
+    const { awaited, fate, ending } = this.machine;
+    return awaited.size > 0 || fate || ending ? Number.POSITIVE_INFINITY : this.#calledAt;
   }
 
   heard(page: Page): void {
@@ -191,10 +191,9 @@ export class Replayer {
 
   /** The node has said that a cancel is pending. */
   noteCancel(lastNumber: number): void {
-    const { policy, published } = this.machine;
-    const hasNoCall = this.callCount === 0; // so only its abort signal can tell the function
+    const { needsAbortForCancel } = this.machine;
     this.heard({ last_number: lastNumber, is_cancel_pending: true });
-    if (hasNoCall && (policy.isStructured || published.isUsed)) this.link.interrupt();
+    if (needsAbortForCancel) this.link.interrupt();
   }
 
   /** The attempt is over for the node, or for the worker. */
@@ -319,18 +318,17 @@ export class Replayer {
 
   /** This comes before the end cancels anything, so that fixed code can go on. An error or a cancel goes first. */
   #checkReturn(): void {
-    const { policy, closing, journal } = this.machine;
-    const hasReturned = closing?.exit.fate === "returned" && !journal.hasCancel && !this.functionEnd.branchExit();
-    if (!policy.hasEdition || !hasReturned) return;
+    const hasReturned = this.machine.hasReturnedUncanceled && !this.functionEnd.branchExit();
+    if (!this.machine.policy.hasEdition || !hasReturned) return;
     this.races.check("return");
     const finding = this.strays.judge(this.machine, this.races.losers);
     if (finding) this.tell((machine) => machine.found(finding));
   }
 
   #rest(): void {
-    if (!this.machine.closing) this.races.check("rest");
+    if (!this.machine.fate) this.races.check("rest");
     const verdict = this.tell((machine) => machine.atRest(performance.now(), this.#host));
-    this.#isWaiting = verdict.type === "idle" && this.machine.waits.roots.size > 0;
+    this.#isWaiting = verdict.type === "idle" && this.machine.awaited.size > 0;
     switch (verdict.type) {
       case "deliver":
         this.#deliver(verdict.waits);
@@ -368,14 +366,14 @@ export class Replayer {
   }
 
   async #readNews(): Promise<void> {
-    const { journal } = this.machine;
+    const { machine } = this;
     this.#poll = new AbortController();
-    const query = { after: journal.knownNumber, only_closed: true, wait_ms: 1000 };
+    const query = { after: machine.knownNumber, only_closed: true, wait_ms: 1000 };
     // After a failure, the suspension or the next record finds out what is wrong.
     const page = await this.link.readJournal(query, this.#poll.signal).catch(() => ({}));
-    const { knownNumber } = journal;
+    const { knownNumber } = machine;
     this.heard(page);
-    if (journal.knownNumber === knownNumber) await sleep(POLL_PAUSE_MS);
+    if (machine.knownNumber === knownNumber) await sleep(POLL_PAUSE_MS);
     this.#poll = undefined;
     this.#wake();
   }

@@ -175,12 +175,12 @@ export class Steps {
 
   /** Keeps the body of a step that may have to run, with the async context of its caller. */
   add(call: Call, body: Body): void {
-    if (!this.replayer.machine.journal.hasClosed(call.key)) this.#bodies.set(call, { body, context: captureContext() });
+    if (!this.replayer.machine.hasClosed(call.key)) this.#bodies.set(call, { body, context: captureContext() });
   }
 
   /** Frees the body of a step that has closed, with all that it refers to. */
   release(call: Call): void {
-    if (this.replayer.machine.journal.hasClosed(call.key)) this.#bodies.delete(call);
+    if (this.replayer.machine.hasClosed(call.key)) this.#bodies.delete(call);
   }
 
   async run({ call, tryNumber }: RunStep): Promise<void> {

@@ -14,7 +14,7 @@ function cancelError(entry: Entry | undefined): Error {
 /** The error of a call that has ended without a result. */
 function interruptionOf(replayer: Replayer, call: Call): Error | undefined {
   const { key, entry, droppedBy } = call;
-  if (droppedBy === "cancel") return cancelError(replayer.machine.progress.cancel);
+  if (droppedBy === "cancel") return cancelError(replayer.machine.metCancel);
   if (droppedBy === "restart") return replayer.restart.endOfWait(key.name);
   if (droppedBy) return withdrawal(call.isAdmitted ? `the wait for the ${key.kind} ${key}` : call.title);
   if (entry?.outcome === "canceled") return cancelError(entry);
@@ -60,7 +60,7 @@ export class Pending<Value> implements Promise<Value> {
   /** What the code that awaits it gets, after its delivery. */
   receive(): Value {
     const { machine, functionEnd, link } = this.replayer;
-    if (machine.waits.isOvertakenByCancel(this.wait)) throw cancelError(machine.progress.cancel);
+    if (machine.isOvertakenByCancel(this.wait)) throw cancelError(machine.metCancel);
     try {
       const value = this.value();
       if (value instanceof Promise) value.catch((error) => traceError(error, link.activity));

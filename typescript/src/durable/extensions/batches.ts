@@ -62,7 +62,7 @@ class Batch<Value> {
 
   async run(options: BatchOptions<Value>): Promise<Value[]> {
     const { runtime } = this;
-    const { resultCount } = runtime;
+    const { resultCount } = runtime.machine;
     try {
       await this.#collect(options);
       this.#throwIfCanceled();
@@ -73,7 +73,7 @@ class Batch<Value> {
     } finally {
       this.#isOver = true;
     }
-    const isOvertaken = runtime.resultCount > resultCount;
+    const isOvertaken = runtime.machine.resultCount > resultCount;
     runtime.endBatch(this.#claim, "returned");
     if (options.quiet !== undefined) this.#next?.cancel();
     this.#deadline?.cancel();
@@ -99,10 +99,10 @@ class Batch<Value> {
    */
   #warnIfIgnored(): void {
     const { runtime } = this;
-    const [before, count] = [runtime.actionCount, this.#values.length];
+    const [before, count] = [runtime.machine.actionCount, this.#values.length];
     // This runs after the function's promise callbacks, and before it gets another result.
     process.nextTick(() => {
-      if (runtime.actionCount > before || runtime.isEnding) return;
+      if (runtime.machine.actionCount > before || runtime.isEnding) return;
       const problem = `the batch ${this.name} has ended while the function was waiting for something else`;
       const loss = `its values are lost unless the function reads them later: ${count}`;
       this.ctx.log(`hive: ${problem}, so ${loss}; ${RACE_ADVICE}`, "stderr");

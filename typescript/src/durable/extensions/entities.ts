@@ -101,7 +101,7 @@ function routesOf(handlers: unknown): Map<string, Route> {
 
 /** Call this before a suspension or a restart, when other branches have taken their signals. */
 function warnOfUnhandled(runtime: Runtime, routes: Map<string, Route>): void {
-  const unhandled = [...countByName(runtime.untakenSignals())].filter(([name]) => !routes.has(name));
+  const unhandled = [...countByName(runtime.machine.untakenSignals())].filter(([name]) => !routes.has(name));
   for (const [name, count] of unhandled.sort((left, right) => right[1] - left[1]).slice(0, UNHANDLED_NAMES_MAX)) {
     const advice = "add a handler, because the entity refuses all messages once 10,000 or 32 MiB are waiting";
     runtime.warn(`ctx.serve has no handler for ${name}, so its messages pile up: ${count}; ${advice}`);

@@ -34,7 +34,7 @@ export function keepSignal(signal: string, error: Error, runtime: Runtime, dropC
   const advice = error instanceof Misfit ? "correct the schema or the handler" : "deal with this case in the handler";
   const nextStep = `${advice}; to drop the signal, throw TaskError in the handler`;
   const message = `the ${signal} cannot be handled, and is kept: ${error.message}; ${nextStep}`;
-  if (!isRepeatable || runtime.calls.some(({ origin }) => origin.seenNumber >= failed.number)) {
+  if (!isRepeatable || runtime.machine.calls.some(({ origin }) => origin.seenNumber >= failed.number)) {
     runtime.refuse(`${message}; to drop only this signal, run: ${dropCommand}`);
   }
   runtime.warn(message);

@@ -19,7 +19,7 @@ export class EntityRecords {
   readonly #ahead: Key[];
 
   constructor(readonly runtime: Runtime) {
-    const states = runtime.closedEntries().filter(
+    const states = runtime.machine.closedEntries().filter(
       ({ key }) => key.kind === "step" && /\.state:\d+$/.test(key.name as string),
     );
     this.#ahead = states.sort((left, right) => right.number - left.number).map((entry) => Key.of(entry));
@@ -30,7 +30,7 @@ export class EntityRecords {
    * the messages that have waited for it into the past.
    */
   nextNames(names: string[]): string[] {
-    while (this.#ahead.length > 0 && !this.runtime.isUnasked(this.#ahead.at(-1) as Key)) this.#ahead.pop();
+    while (this.#ahead.length > 0 && !this.runtime.machine.isUnasked(this.#ahead.at(-1) as Key)) this.#ahead.pop();
     const step = this.#ahead.at(-1)?.name;
     if (step === undefined) return names;
     const recorded = names.filter((name) => withSuffix(name, step.slice(step.lastIndexOf("."))) === step);
@@ -39,12 +39,12 @@ export class EntityRecords {
 
   /** The entity has just taken a message of this name. */
   noteMessage(name: string): void {
-    this.#message = { name, count: this.runtime.takenSignals(name) };
+    this.#message = { name, count: this.runtime.machine.takenSignals(name) };
   }
 
   /** The JSON that an earlier attempt has recorded: null for an unchanged state, and undefined without an entry. */
   saved(moment: Moment): string | null | undefined {
-    const entry = this.runtime.closedEntry(new Key("step", this.#nameOf(moment), 1));
+    const entry = this.runtime.machine.closedEntry(new Key("step", this.#nameOf(moment), 1));
     this.isNew = entry?.outcome !== "completed";
     if (!entry || this.isNew) return undefined;
     if (entry.value === undefined || entry.value === null) return null;
@@ -59,7 +59,7 @@ export class EntityRecords {
 
   /** The number of the current message's entry. */
   get number(): number {
-    return this.runtime.closedEntry(this.key)?.number as number;
+    return this.runtime.machine.closedEntry(this.key)?.number as number;
   }
 
   /** The signal by which an operator lets the current message fail. */
@@ -71,7 +71,7 @@ export class EntityRecords {
   checkDrop(): boolean {
     const { runtime } = this;
     const memo = `drop:${this.number}`;
-    if (!runtime.closedEntry(new Key("signal", this.dropSignal, 1))) return false;
+    if (!runtime.machine.closedEntry(new Key("signal", this.dropSignal, 1))) return false;
     if (this.saved("state") === undefined) runtime.seen.add(memo);
     return runtime.seen.has(memo);
   }

@@ -39,14 +39,14 @@ export class EntityRestarts {
     readonly names: readonly string[],
     readonly messagesMax: number,
   ) {
-    this.#isFirstCall = runtime.calls.length === 0;
-    this.#firstKnownNumber = runtime.knownNumber;
+    this.#isFirstCall = runtime.machine.calls.length === 0;
+    this.#firstKnownNumber = runtime.machine.knownNumber;
   }
 
   /** The entity has just taken a message of this name. */
   noteMessage(name: string): void {
     const { runtime } = this;
-    this.sleepName = withSuffix(name, `.restart:${runtime.takenSignals(name)}`);
+    this.sleepName = withSuffix(name, `.restart:${runtime.machine.takenSignals(name)}`);
     this.#messages++;
     this.#streamBytes = runtime.streamBytes;
     if (runtime.isReplaying) this.#replayedMessages++;
@@ -54,36 +54,37 @@ export class EntityRestarts {
 
   /** Whether an earlier attempt has begun a restart after the current message. */
   get isRecorded(): boolean {
-    return this.runtime.isUnasked(new Key("sleep", this.sleepName, 1));
+    return this.runtime.machine.isUnasked(new Key("sleep", this.sleepName, 1));
   }
 
   /** If the entity is idle and is to leave its version, the name of the sleep that records this. Otherwise empty. */
   get drainSleepName(): string {
     const name = `drain.restart:${this.#messages}`;
-    const isDue = this.runtime.isVersionDraining && !this.runtime.hasUnasked && !this.#hasBacklog();
-    return isDue || this.runtime.isUnasked(new Key("sleep", name, 1)) ? name : "";
+    const isDue = this.runtime.isVersionDraining && !this.runtime.machine.hasUnasked && !this.#hasBacklog();
+    return isDue || this.runtime.machine.isUnasked(new Key("sleep", name, 1)) ? name : "";
   }
 
   /** Whether to restart after the current message. `isNew`: no earlier attempt has finished it. */
   isDue(isLong: boolean, isNew: boolean): boolean {
-    if (this.runtime.hasUnasked) return false;
+    if (this.runtime.machine.hasUnasked) return false;
     const isLate = this.runtime.hasEdition && this.#replayedMessages >= this.messagesMax; // a turn leaves a backlog
     const isOwed = (isLong || isLate) && (isNew || !this.#hasBacklog(this.#firstKnownNumber));
     if (!(isOwed || this.#isWanted)) return false;
     const { awaited, unawaited } = this.work;
-    return (awaited.length === 0 && unawaited.every(({ key }) => this.runtime.hasClosed(key))) || this.#isOverdue();
+    const { hasClosed } = this.runtime.machine;
+    return (awaited.length === 0 && unawaited.every(({ key }) => hasClosed(key))) || this.#isOverdue();
   }
 
   /** Whether a restart may be due once the current message has its reply. */
   get mayBeDue(): boolean {
     const { streamBytes } = this.runtime;
-    if (this.runtime.shouldRestartAfter(RECORDS_MAX, RECORDS_MAX * RECORD_BYTES_MAX)) return true;
+    if (this.runtime.machine.shouldRestart(RECORDS_MAX, RECORDS_MAX * RECORD_BYTES_MAX)) return true;
     if (this.#messages >= this.messagesMax || streamBytes >= STREAM_BYTES_MAX) return true;
     return this.#isWorthwhile && streamBytes === 0;
   }
 
   #isOverdue(): boolean {
-    const entries = this.runtime.closedEntries();
+    const entries = this.runtime.machine.closedEntries();
     for (const { value } of entries.slice(this.#measured)) this.#journalBytes += jsonBytes(value);
     this.#measured = entries.length;
     const bytes = Math.max(this.#journalBytes, this.runtime.streamBytes);
@@ -112,16 +113,17 @@ export class EntityRestarts {
   }
 
   #hasBacklog(numberMax = Number.POSITIVE_INFINITY): boolean {
-    const untaken = this.runtime.untakenSignals();
+    const untaken = this.runtime.machine.untakenSignals();
     return untaken.some(({ key, number }) => number <= numberMax && this.names.includes(key.name as string));
   }
 
   /** Whether a restart would cut no work short, move no backlog, and bring no stream nearer to its removal. */
   get #losesNothing(): boolean {
     const { runtime } = this;
-    if (runtime.hasOtherBranches || runtime.isEnding || runtime.streamBytes > 0 || this.#hasBacklog()) return false;
-    return runtime.calls.every(
-      ({ key, isSignal, isWithdrawn }) => isSignal || runtime.hasClosed(key) || (key.kind === "sleep" && isWithdrawn),
+    const { isAlone, calls, hasClosed } = runtime.machine;
+    if (!isAlone || runtime.isEnding || runtime.streamBytes > 0 || this.#hasBacklog()) return false;
+    return calls.every(
+      ({ key, isSignal, isWithdrawn }) => isSignal || hasClosed(key) || (key.kind === "sleep" && isWithdrawn),
     );
   }
 }

@@ -34,8 +34,8 @@ export class HandlerWork {
     const { runtime, branch } = this;
     this.#open = [...this.#open, ...branch.calls.slice(this.#reviewed)].filter(({ number }) => !number);
     this.#reviewed = branch.calls.length;
-    this.awaited = this.#open.filter((call) => runtime.isWatched(call));
-    this.unawaited = this.#open.filter((call) => !runtime.isWatched(call) && this.#runsOn(call));
+    this.awaited = this.#open.filter((call) => runtime.machine.isWatched(call));
+    this.unawaited = this.#open.filter((call) => !runtime.machine.isWatched(call) && this.#runsOn(call));
     for (const call of this.#forgotten) {
       const { key, number, entry } = call;
       if (number) this.#forgotten.delete(call);
@@ -54,7 +54,7 @@ export class HandlerWork {
   /** Waits for all that ends by itself. `pause` lets the branches make their next calls. */
   async finish(pause: () => Promise<void>): Promise<void> {
     this.review();
-    const isRunning = (call: Call) => !call.isEndless && !this.runtime.hasClosed(call.key);
+    const isRunning = (call: Call) => !call.isEndless && !this.runtime.machine.hasClosed(call.key);
     const running = [...this.awaited, ...this.unawaited].find(isRunning);
     if (running) this.log(`the entity must restart, so new messages wait for the ${running.key.kind} ${running.key}`);
     while (this.unawaited.length > 0 || !this.awaited.every(isEndless)) {
@@ -72,7 +72,7 @@ export class HandlerWork {
   /** A step that has lost `ctx.first` does not count, because the handler has had no more use for it. */
   #runsOn(call: Call): boolean {
     if (call.isWithdrawn || !call.isOwnWork || call.isMarker) return false;
-    if (call.key.kind === "step" && !this.runtime.wasWatched(call)) this.#forgotten.add(call);
+    if (call.key.kind === "step" && !this.runtime.machine.wasWatched(call)) this.#forgotten.add(call);
     return call.key.kind === "call" || this.#forgotten.has(call);
   }
 }

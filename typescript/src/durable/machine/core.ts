@@ -2,30 +2,24 @@
 //
 // Nothing in this folder has a clock, timer, promise, socket or user object. docs/internals/workflow-runtime.md
 // explains the design.
-import { Queue } from "../../base/queue.js";
 import type * as Api from "../../generated/api.js";
 import type { Answer } from "../../reports/advice.js";
 import { finalFailure } from "../../reports/failures.js";
 import type { Body } from "../../reports/reporter.js";
 import { Branch, Call, type Place, reaches, type StepEnd, type Wait } from "./calls.js";
-import { Changes } from "./changes.js";
 import { Closing } from "./closing.js";
 import { type Finding, type FindingKind, isRemark, misuse, YIELD_TO_CANCEL } from "./findings.js";
 import { GuardOrder } from "./guards.js";
-import { JournalCopy, type Page } from "./journal_copy.js";
-import { Matcher } from "./matching.js";
+import type { Page } from "./journal_copy.js";
 import { Pause, type PausePoint } from "./pause.js";
 import { bugReport, findingOf, type Policy } from "./policy.js";
-import { Progress } from "./progress.js";
-import type { Action, Decision, Deliver, Ending, Exit, Host, Idle, Send, Verdict } from "./protocol.js";
+import type { Decision, Deliver, Ending, Exit, Host, Idle, Send, Verdict } from "./protocol.js";
 import { Phase, TAKE_BRANCH_ERROR, WAKE } from "./protocol.js";
-import { Published } from "./published.js";
-import { Records } from "./records.js";
 import { Refusals } from "./refusals.js";
-import { type BatchEnd, type Claim, Signals } from "./signals.js";
+import type { BatchEnd, Claim } from "./signals.js";
+import { MachineState } from "./state.js";
 import { Suspension } from "./suspension.js";
-import { Waits } from "./waits.js";
-import { type Job, Work } from "./work.js";
+import type { Job } from "./work.js";
 
 const TURN_MS = 1000;
 const TURN_OVER = -1; // a horizon below all entries
@@ -48,25 +42,10 @@ function needsNews(wait: Wait): boolean {
  *
  * `now` is in milliseconds, on any clock that never goes back.
  */
-export class Machine {
-  /** Set once the function has ended. */
-  closing: Closing | undefined;
+export class Machine extends MachineState {
   /** Set in ENDED, and takes the place of the function's result. */
   ending: Ending | undefined;
-  /** How many async functions are running in shields. */
-  openShields = 0;
-  readonly actions = new Queue<Action>();
-
-  readonly journal: JournalCopy;
-  readonly matcher: Matcher;
-  readonly changes: Changes;
-  readonly progress: Progress;
-  readonly signals: Signals;
-  readonly waits: Waits;
-  readonly work: Work;
-  readonly published = new Published();
   readonly #guards = new GuardOrder();
-  readonly #records: Records;
   readonly #refusals = new Refusals(this, () => this.#endInPlace({ fate: "final", report: { canceled: {} } }));
 
   #phase = Phase.RUNNING;
@@ -84,19 +63,8 @@ export class Machine {
   /** What `ctx.request` has given the function. */
   #served: "nothing" | "signals" | "requests" = "nothing";
 
-  constructor(
-    page: Page,
-    readonly policy: Policy,
-    now: number,
-  ) {
-    this.journal = new JournalCopy(page, now);
-    this.matcher = new Matcher(policy, page.entries ?? [], (finding) => this.found(finding));
-    this.changes = new Changes(policy, this.matcher, page);
-    this.progress = new Progress(this.journal);
-    this.signals = new Signals(this.journal.closed);
-    this.waits = new Waits(policy, this.journal.closed, this.signals, this.progress);
-    this.#records = new Records(this.journal, this.signals, this.actions);
-    this.work = new Work(policy, this.journal, this.changes, this.#records, this.actions);
+  constructor(page: Page, policy: Policy, now: number) {
+    super(page, policy, now);
     this.#page = page;
     this.#horizon = policy.replaysAlways ? this.journal.knownNumber : Number.POSITIVE_INFINITY;
     this.#turn = { firstKnownNumber: this.journal.knownNumber, beganAt: now };
@@ -109,7 +77,7 @@ export class Machine {
   call(call: Call, { shields, branches }: Place): void {
     this.#pause?.disturb();
     const shield = shields.at(-1) ?? 0;
-    if (!this.#refusals.admit(call, shield, branches)) return;
+    if (!this.#refusals.admit(call, shield, branches, this.closing)) return;
     call.place(shield, this.progress.origin, branches);
     for (const branch of branches) branch.add(call);
     if (call.spec.child) this.work.need(call.spec.child);
@@ -191,7 +159,7 @@ export class Machine {
   recordMemo(key: Api.JournalKey, value: unknown): void {
     if (this.ending || !this.policy.startsWork) return;
     const record: Api.JournalRecord = { key, is_marker: true, is_memo: true, step: { outcome: "completed", value } };
-    this.#records.send(record, undefined, false, { hasNote: false }); // the node cannot reject a taken signal
+    this.records.send(record, undefined, false, { hasNote: false }); // the node cannot reject a taken signal
   }
 
   /** The call is a part of the claim's batch. */
@@ -227,7 +195,7 @@ export class Machine {
     this.actions.push(WAKE);
     if (exit.misfit) this.signals.noteMisfit(exit.misfit);
     if (this.closing) return;
-    this.closing = new Closing(this, exit);
+    this.closing = this.#newClosing(exit);
     this.#enter(Phase.EXITED);
     if (!this.policy.isStructured) this.beginClosing(host); // its branches cannot change its end
   }
@@ -276,7 +244,7 @@ export class Machine {
   /** Takes the node's answer to a record. */
   answered(send: Send, answer: Answer, now: number): void {
     this.#activeAt = now;
-    this.#records.answered(send, Boolean(answer.status));
+    this.records.answered(send, Boolean(answer.status));
     if (answer.status) {
       this.#heedRefusal(send, answer, now);
       return;
@@ -284,7 +252,7 @@ export class Machine {
     this.#heed(this.journal.addAnswer(answer.journal ?? {}, now, Boolean(send.record.is_quiet)));
     this.work.accepted(send);
     // An opened step need not wait for the next rest, unless a result may come first and make the function cancel it.
-    const isAlone = send.record.open && this.#records.unanswered === 0 && !this.#nextNumber();
+    const isAlone = send.record.open && this.records.unanswered === 0 && !this.#nextNumber();
     const runsStep = isAlone && this.#phase < Phase.PARKING && this.work.runOpened(now);
     // Code that waits beside a step must now watch the node.
     if (!runsStep || this.matcher.hasWaits) this.actions.push(WAKE);
@@ -340,12 +308,12 @@ export class Machine {
   lastNote(report: Body): Api.JournalNote | undefined {
     this.end(report);
     // The node fails a run that has recorded nothing, instead of parking it. An entity would then give up its key.
-    if (report.parked && this.#served !== "nothing") this.#records.tell({ is_quiet: true });
+    if (report.parked && this.#served !== "nothing") this.records.tell({ is_quiet: true });
     // Code that has left the recorded path has wrong values.
-    const hasDiverged = report.parked && this.matcher.unaskedWork.size > 0;
+    const hasDiverged = report.parked && this.hasUnasked;
     if (!report.returned && !hasDiverged) this.#stagePublished();
     // Any note tells the node that step keys may be in use.
-    return this.#records.lastNote() ?? (this.work.hasRun && this.policy.hasDigests ? {} : undefined);
+    return this.records.lastNote() ?? (this.work.hasRun && this.policy.hasDigests ? {} : undefined);
   }
 
   // What happens next
@@ -369,7 +337,7 @@ export class Machine {
     return this.#lingerOrSuspend(Suspension.of(this.waits, this.journal, [...this.waits.roots], retries), now, host);
   }
 
-  // Questions
+  // Questions beyond those of MachineState
 
   get phase(): Phase {
     return this.#phase;
@@ -387,7 +355,7 @@ export class Machine {
 
   /** Whether {@link answered} must get the answer to this record. */
   awaitsAnswer(send: Send): boolean {
-    return this.#records.awaits(send);
+    return this.records.awaits(send);
   }
 
   /** Whether the code that runs now has run before. */
@@ -396,20 +364,10 @@ export class Machine {
     return this.changes.hasEntriesAhead || this.progress.seenNumber < (this.#page.first_new_number ?? 0);
   }
 
-  /** Whether the task ends as canceled, whatever its function returns. */
-  get isCanceledForGood(): boolean {
-    return this.policy.isStructured && this.journal.canceledNumber > 0;
-  }
-
   /** Takes the place of the report `canceled`, so that the node lists the run among its failures. */
   get failedCleanup(): Body | undefined {
     const message = this.policy.hasEdition && this.#refusals.skippedCleanup;
     return message ? { failed: { ...finalFailure(message), error: { type: "SkippedCleanup" } } } : undefined;
-  }
-
-  /** Whether a call is awaited, queued or running. */
-  get isInCall(): boolean {
-    return this.waits.roots.size > 0 || this.work.queue.size > 0 || this.work.isRunning;
   }
 
   // Delivering. These methods return a verdict to end this rest, and undefined to go on.
@@ -510,7 +468,7 @@ export class Machine {
     if (this.ending) return UNTIL_WOKEN;
     this.#stagePublished();
     this.work.start(due, now);
-    this.#records.sendStaged();
+    this.records.sendStaged();
     return undefined;
   }
 
@@ -533,7 +491,7 @@ export class Machine {
   }
 
   #diverge(act: string, host: Host): void {
-    this.#records.tell({ known_number: this.journal.knownNumber, passed_by: this.changes.passedBy() });
+    this.records.tell({ known_number: this.journal.knownNumber, passed_by: this.changes.passedBy() });
     this.found(this.changes.divergence(act, this.progress.position, host.rivalTimers()));
   }
 
@@ -541,12 +499,12 @@ export class Machine {
   #stagePublished(): void {
     const { policy, progress, published } = this;
     if (!published.hasChanges || !policy.startsWork) return;
-    this.#records.stage(published.take(policy.hasDigests ? progress.position : progress.seenNumber));
+    this.records.stage(published.take(policy.hasDigests ? progress.position : progress.seenNumber));
   }
 
   #sendPublished(): void {
     this.#stagePublished();
-    this.#records.sendStaged();
+    this.records.sendStaged();
   }
 
   // Waiting
@@ -585,7 +543,7 @@ export class Machine {
 
   /** Published changes gather while earlier ones are on their way. */
   #idle(ms: number, polls: boolean): Idle {
-    if (!this.isReplaying && !this.#records.isPublishing) this.#sendPublished();
+    if (!this.isReplaying && !this.records.isPublishing) this.#sendPublished();
     return { type: "idle", ms, polls };
   }
 
@@ -602,12 +560,12 @@ export class Machine {
     const point = this.#pausePoint;
     if (!point || waits.roots.size > 1 || !waits.roots.has(point.wait)) return undefined;
     if (this.#phase !== Phase.RUNNING || journal.hasCancel) return undefined;
-    if (work.isRunning || work.queue.size > 0 || this.matcher.unaskedWork.size > 0) return undefined;
+    if (work.isRunning || work.queue.size > 0 || this.hasUnasked) return undefined;
     const suspension = this.#suspensionAt(point);
     if (!suspension || !host.canKeep()) return undefined;
     const delay = this.#putOff("suspend", host);
     if (delay) return delay;
-    this.#pause = new Pause(this.#records.forget());
+    this.#pause = new Pause(this.records.forget());
     work.forgetRecords();
     this.#suspend(this.#isWithholding ? new Suspension() : suspension);
     return UNTIL_WOKEN;
@@ -621,7 +579,7 @@ export class Machine {
     const { policy, journal } = this;
     if (!reply) return this.work.isBusy ? undefined : Suspension.of(this.waits, journal, [wait], []);
     const nodeIgnoresAnswered = policy.hasUndo && !policy.predatesEdition;
-    if (!nodeIgnoresAnswered || !this.#isResumed || !this.#records.hasOnlyAnswers) return undefined;
+    if (!nodeIgnoresAnswered || !this.#isResumed || !this.records.hasOnlyAnswers) return undefined;
     const next = reply.names.map((name) => this.signals.next(name));
     return next.some((key) => journal.hasClosed(key)) ? undefined : new Suspension([...next, reply.request]);
   }
@@ -632,7 +590,7 @@ export class Machine {
   #heed(closed: readonly string[]): void {
     if (this.journal.takeCancel()) this.work.interrupt({ sparesShields: true });
     for (const id of closed) this.waits.review(id);
-    if (this.#phase < Phase.CLOSING || (this.#phase < Phase.PARKING && this.#hasDuties)) this.#records.catchUp();
+    if (this.#phase < Phase.CLOSING || (this.#phase < Phase.PARKING && this.#hasDuties)) this.records.catchUp();
   }
 
   #heedRefusal(send: Send, { status, advice }: Answer, now: number): void {
@@ -660,9 +618,15 @@ export class Machine {
     this.#phase = Math.max(this.#phase, phase);
   }
 
+  #newClosing(exit: Exit): Closing {
+    const { policy, journal, progress, signals, waits, matcher } = this;
+    const inputs = { found: this.found.bind(this), cancel: this.cancel.bind(this) };
+    return new Closing({ policy, journal, progress, signals, waits, matcher, ...inputs }, exit);
+  }
+
   /** Ends the function where it stands. Work that it has asked for, such as a detached child, still starts. */
   #endInPlace(exit: Exit): void {
-    if (!this.closing || this.#phase === Phase.EXITED) this.closing = new Closing(this, exit);
+    if (!this.closing || this.#phase === Phase.EXITED) this.closing = this.#newClosing(exit);
     this.closing.skipCalls();
     this.#enter(Phase.CLOSING);
     this.actions.push(WAKE);
@@ -696,7 +660,7 @@ export class Machine {
     if (this.#prematureAct(closing)) return this.#putOff("close", host) ?? { type: "settled" };
     closing.takeOver();
     const hasDuties = this.#hasDuties;
-    if (hasDuties) this.#records.catchUp();
+    if (hasDuties) this.records.catchUp();
     const pause = this.#startWork(now, host);
     if (pause) return pause;
     if (this.work.isBusy) {
@@ -726,7 +690,7 @@ export class Machine {
   /** How the code ends the run, if it may do that only after it has asked for all entries. */
   #prematureAct({ exit }: Closing): string | undefined {
     const isChecked = this.policy.isStrict || this.changes.skippedUndo;
-    return isChecked && this.matcher.unaskedWork.size > 0 ? exit.act : undefined;
+    return isChecked && this.hasUnasked ? exit.act : undefined;
   }
 
   get #hasDuties(): boolean {

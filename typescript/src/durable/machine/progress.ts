@@ -27,13 +27,8 @@ export class Progress {
     return this.cancel !== undefined;
   }
 
-  /** Depends only on the results received so far, so a replay gives the same answer at the same place. */
-  get shouldRestart(): boolean {
-    return this.shouldRestartAfter(0, 0);
-  }
-
-  /** The same after so many more results, which have so many bytes in all. */
-  shouldRestartAfter(results: number, bytes: number): boolean {
+  /** Whether a replay is expensive after so many more results and bytes. A replay gets the same answer here. */
+  shouldRestart(results: number, bytes: number): boolean {
     if (this.#results.size + results >= RESTART_RESULTS) return true;
     for (const { value } of this.#unmeasured) this.#resultBytes += jsonBytes(value);
     this.#unmeasured = [];

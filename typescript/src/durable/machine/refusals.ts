@@ -3,18 +3,16 @@ import type { Branch, Call, DropCause } from "./calls.js";
 import { type Closing, REFUSALS_MAX } from "./closing.js";
 import { type Finding, misuse } from "./findings.js";
 import { findingOf, type Policy } from "./policy.js";
-import type { Progress } from "./progress.js";
 import { type Action, Phase } from "./protocol.js";
 
 export const SIGNAL_ADVICE = "after ctx.restart, only waits inside ctx.shield take signals";
 
 const WHY = { cancel: "the task was canceled", end: "the function has ended", branch: "its branch was canceled" };
 
-/** The parts of the machine that a refusal looks at. */
-interface Parts {
+/** What a refusal needs of the machine. */
+interface Owner {
   readonly policy: Policy;
-  readonly progress: Progress;
-  readonly closing: Closing | undefined;
+  readonly metCancel: object | undefined;
   readonly phase: Phase;
   readonly isReplaying: boolean;
   readonly actions: { push(action: Action): void };
@@ -35,17 +33,17 @@ export class Refusals {
 
   /** `onIgnoredCancel` must end a function that goes on for ever after the task's cancel. */
   constructor(
-    private readonly machine: Parts,
+    private readonly machine: Owner,
     private readonly onIgnoredCancel: () => void,
   ) {}
 
   /** Returns false after refusing the call. */
-  admit(call: Call, shield: number, branches: readonly Branch[]): boolean {
-    const { policy, progress, closing, phase } = this.machine;
+  admit(call: Call, shield: number, branches: readonly Branch[], closing: Closing | undefined): boolean {
+    const { policy, metCancel, phase } = this.machine;
     const isExposed = shield === 0;
     const canceledBranch = branches.find((branch) => branch.refuses(shield));
     if (isExposed && closing && !closing.takesCalls) this.#skip(call, closing);
-    else if (isExposed && policy.isStructured && progress.hasMetCancel) this.#drop(call, "cancel");
+    else if (isExposed && policy.isStructured && metCancel) this.#drop(call, "cancel");
     else if (isExposed && closing?.leftovers) this.#drop(call, "end");
     else if (canceledBranch) this.#drop(call, "branch", canceledBranch);
     else if (isExposed && phase === Phase.RESTARTING && call.isSignal) this.#drop(call, "restart");
