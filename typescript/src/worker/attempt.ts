@@ -9,8 +9,9 @@ import { hasEdition, isWorkflow, type TaskRef } from "../base/target.js";
 import { encodeResult, type FileRef, roundTrip, type Schema, validate } from "../base/values.js";
 import { attemptsCeiling, missingOptions } from "../durable/api/declared.js";
 import { Undos } from "../durable/api/undo.js";
-import { isBug, isFinalFailure, UnfitPayload } from "../durable/checks/bugs.js";
+import { UnfitPayload } from "../durable/checks/bugs.js";
 import { stallOf } from "../durable/checks/stalls.js";
+import { parks } from "../durable/drivers/function_end.js";
 import { Activity, type StepTry } from "../durable/drivers/places.js";
 import { Replayer } from "../durable/drivers/replayer.js";
 import { hasHistory } from "../durable/entries.js";
@@ -21,7 +22,6 @@ import type { Machine } from "../durable/machine/core.js";
 import { type Finding, misuse } from "../durable/machine/findings.js";
 import { bugReport, type Policy } from "../durable/machine/policy.js";
 import type { Fate } from "../durable/machine/protocol.js";
-import { failedNumber, misfitSignal } from "../durable/results/outcomes.js";
 import { policyFor } from "../durable/rules.js";
 import { withFileNames } from "../files/names.js";
 import { dueIn, hasUploads } from "../files/renewal.js";
@@ -231,7 +231,6 @@ export class Attempt implements Link {
     return this.#context;
   }
 
-  /** Whether the task has no retry left. */
   get isLast(): boolean {
     const sent = this.spec.retry?.max_attempts || 1;
     const most = Math.min(sent, attemptsCeiling(this));
@@ -315,7 +314,8 @@ export class Attempt implements Link {
         );
       }
     } catch (error) {
-      report = this.#isCancel(error) || this.#machine?.ending ? this.#ended() : this.#failed(error);
+      const isEnded = this.#replayer?.functionEnd.passesCancel(error) || this.#machine?.ending;
+      report = isEnded ? this.#ended() : this.#failed(error);
     }
     if (this.#activity && !this.isDurable) this.services.functionTypes.notePlain(this.task.type);
     this.#activity?.end(Boolean(report.suspended));
@@ -413,10 +413,11 @@ export class Attempt implements Link {
   }
 
   fateAfter(error: unknown): Fate {
-    if (this.#isCancel(error)) return "canceled";
-    if (this.policy.parks && isBug(error, this.task.config.retryIf)) return "parked";
-    if (this.#isCanceledForGood) return "canceled";
-    return this.isLast || this.#isFinal(error) ? "final" : "retried";
+    return this.replayer.functionEnd.fateAfter(error);
+  }
+
+  get hasBegunUndo(): boolean {
+    return this.#undos?.hasBegun ?? false;
   }
 
   renewFiles(value: unknown): Promise<void> | undefined {
@@ -529,19 +530,6 @@ export class Attempt implements Link {
     return this.#machine?.isCanceledForGood ?? false;
   }
 
-  /** Another attempt could not resume the branches that the function's end has canceled, or redo what is undone. */
-  #isFinal(error: unknown): boolean {
-    if (this.#undos?.hasBegun || this.#machine?.forbidsRetry) return true;
-    return isFinalFailure(error, this.task.config.retryIf);
-  }
-
-  /** Whether a durable function has let its cancel pass. `Promise.any` wraps it. */
-  #isCancel(error: unknown): boolean {
-    const isWrapped = error instanceof AggregateError && this.policy.hasEdition && !isBug(error, undefined);
-    const parts: unknown[] = isWrapped ? error.errors : [error];
-    return parts.some((part) => part instanceof TaskStoppedError) && Boolean(this.#machine?.isCanceled);
-  }
-
   async #invoke(context: Context): Promise<unknown> {
     const { task } = this;
     let [stored, input]: unknown[] = [];
@@ -574,9 +562,7 @@ export class Attempt implements Link {
   }
 
   #ended(): Body {
-    const ending = this.#machine?.ending;
-    if (!ending && this.#machine?.failedCleanup) return this.#machine.failedCleanup;
-    return ending && ending !== "stopped" ? ending : this.stoppedReport();
+    return this.#replayer?.functionEnd.imposedReport ?? this.stoppedReport();
   }
 
   #completed(value: unknown): Body {
@@ -599,17 +585,12 @@ export class Attempt implements Link {
   #failed(error: unknown): Body {
     if (this.hasSeenStop || this.stopReason === "timed_out") return this.stoppedReport();
     this.thrown = { error };
-    const { retryIf } = this.task.config;
-    const failed: Failure = failureOf(error, retryIf);
+    const failed: Failure = failureOf(error, this.task.config.retryIf);
     if (attemptsCeiling(this) < (this.spec.retry?.max_attempts ?? 0) && this.isLast) failed.is_retryable = false;
     const isExpected = error instanceof TaskError && error.cause === undefined;
     if (!isExpected && failed.error) this.reporter.log(failed.error.traceback, "stderr");
-    const signal = this.policy.hasLevel ? misfitSignal(error) : undefined;
-    const note = signal && { rejected_signal: signal.toJSON() };
-    if (this.policy.parks && isBug(error, retryIf)) return { parked: failed, journal: note };
-    if (!this.#replayer) return { failed };
-    if (this.#isFinal(error)) failed.is_retryable = false;
-    return { failed, journal: { ...note, failed_number: failedNumber(error, true) || undefined } };
+    if (this.#replayer) return this.#replayer.functionEnd.reportOf(error, failed);
+    return parks(this, error) ? { parked: failed } : { failed };
   }
 
   async #withRenewedFiles(report: Body): Promise<Body> {

@@ -14,10 +14,11 @@ from django.utils import timezone
 from ..authoring.tasks import TaskFunction
 from ..client.worker_calls import own_name
 from ..context import Context
+from ..durable.checks.bugs import STOPS
 from ..reports.encoding import to_json
 from ..reports.failures import failure_report, traceback_of
 from ..worker import sentry
-from ..worker.run import STOPS, TIMED_OUT, Run
+from ..worker.run import TIMED_OUT, Run
 from .connections import inner_scope
 from .declared import tasks_to_run
 from .deferred import result_id_of

@@ -15,16 +15,18 @@ from contextlib import AbstractContextManager, AsyncExitStack, ExitStack, nullco
 from typing import TYPE_CHECKING, Any, Callable, Dict, List, Mapping, NamedTuple, Optional, Sequence, Tuple
 
 from ..base.interpreter import unhandled_error_of
-from ..context import Context, TaskError, TaskStoppedError, current
-from ..durable.checks.bugs import is_bug, parking_line
+from ..context import Context, TaskError, current
+from ..durable.checks.bugs import STOPS, is_bug, parking_line
 from ..durable.checks.creates import FunctionCode
 from ..durable.checks.stalls import stalls
+from ..durable.drivers.function_end import AttemptEnd, fate_after
+from ..durable.drivers.replayer import Replayer
 from ..durable.event_loop.activity import Activity, is_standard_loop, watch
 from ..durable.links.link import Link, NodeLink, Services
 from ..durable.machine.policy import Policy
-from ..durable.machine.protocol import OWN_END, Fate
+from ..durable.machine.protocol import OWN_END
 from ..durable.outcomes import Approval
-from ..durable.results.values import failed_number, members_of, misfit_signal, nearest_failed_number
+from ..durable.results.values import failed_number
 from ..durable.rules import Rules
 from ..errors import InvalidArgumentError
 from ..files.attempt import AttemptFiles
@@ -42,14 +44,12 @@ from .remote_failures import pack_failure
 if TYPE_CHECKING:
     from ..authoring.tasks import TaskFunction
     from ..durable.api.context_calls import ContextCalls
-    from ..durable.drivers.replayer import Replayer
     from ..transport.settings import Settings
 
 _log = logging.getLogger("hive_orchestration.worker")
 
 DEFAULT_ATTEMPTS = 3  # the node's default
 LEASE_POLL_SECONDS = 0.02
-STOPS = (TaskStoppedError, asyncio.CancelledError)
 _SWALLOWED: Any = object()
 _NEWER_REPORTS_LEVEL = 22
 _NO_RESULT = Report("completed", {})
@@ -358,8 +358,7 @@ class Run(Context):
         return Rules.of(self._assignment, self.function).policy
 
     def _new_calls(self, *_: Any) -> ContextCalls:
-        from ..durable.api.context_calls import ContextCalls  # only durable functions need these
-        from ..durable.drivers.replayer import Replayer
+        from ..durable.api.context_calls import ContextCalls  # only durable functions need it
 
         page = self._assignment.get("journal", {})
         link = self._new_link()
@@ -501,8 +500,8 @@ class Run(Context):
         if (calls := self._durable) is None:
             return self._completed(value) if failure is None else self.failed(failure)
         if self._tell is not None:  # a forked process has none of the threads
-            failure = calls.caller.finish(failure, functools.partial(self._fate_of, calls.replayer))
-        return self._last_report(calls.replayer, value, failure)
+            failure = calls.caller.finish(failure, functools.partial(fate_after, calls.replayer, self._is_retried))
+        return self._last_report(calls, value, failure)
 
     async def _finish_async(self, value: object, failure: Optional[BaseException]) -> Report:
         """The same for an async function."""
@@ -518,11 +517,11 @@ class Run(Context):
         if self.entity is not None and self.entity.has_paused(self):
             return self.entity.suspension()
         try:
-            failure = await calls.caller.finish_async(failure, functools.partial(self._fate_of, calls.replayer))
+            failure = await calls.caller.finish_async(failure, functools.partial(fate_after, calls.replayer, self._is_retried))
         except asyncio.CancelledError:
             if failure is None:
                 raise
-        return self._last_report(calls.replayer, value, failure)
+        return self._last_report(calls, value, failure)
 
     def _is_parking(self, failure: Optional[BaseException]) -> bool:
         """Whether this exception parks the task. None stands for a bug that the SDK has found."""
@@ -537,41 +536,18 @@ class Run(Context):
             body["is_retryable"] = False
         return body
 
-    def _fate_of(self, replayer: Replayer, failure: BaseException) -> Fate:
-        """What the node will do with the task after this exception."""
-        if self._is_parking(failure):
-            return Fate.PARKED
-        if replayer.machine.is_canceled or (isinstance(failure, STOPS) and replayer.machine.last_withdrawn):
-            return Fate.FINAL
-        is_retried = self._failure_body(failure, "")["is_retryable"] and self._attempts_left() > 1
-        return Fate.RETRIED if is_retried and not self._forbids_retry() else Fate.FINAL
+    def _is_retried(self, failure: BaseException) -> bool:
+        """Whether the task's retry policy gives it another attempt after this exception."""
+        is_retryable = self._failure_body(failure, "")["is_retryable"]
+        return bool(is_retryable) and self._attempts_left() > 1 and not self._forbids_retry()
 
-    def _last_report(self, replayer: Replayer, value: object, failure: Optional[BaseException]) -> Report:
-        kind, body, *_ = replayer.machine.ending or OWN_END
-        if kind == "parked" and self.stop_reason:  # the node must learn that a running step may have been cut off
-            kind = "stopped"
-        skipped = "" if self._durable is None else self._durable.caller.skipped_cleanup
-        if skipped and kind == OWN_END.kind and _has_ended_by_cancel(replayer, failure):
-            failure = TaskError(skipped, is_retryable=False)  # the node then lists the canceled run as a failed cleanup
-        number, rejected = 0, None
-        if kind == "stopped" and isinstance(failure, KeyboardInterrupt):
-            report = self.failed(failure)
-        elif kind == "stopped" or (kind == OWN_END.kind and _has_ended_by_cancel(replayer, failure)):
-            report = self.stopped()
-        elif kind in ("failed", "parked"):
-            report = self._failed(body, parks=kind == "parked")
-        elif kind != OWN_END.kind:
-            report = Report(kind, body)
-        elif failure is None:
-            report = self._completed(value)
-        else:
-            report, rejected = self.failed(failure), misfit_signal(failure)
-            if report.kind != "parked":
-                is_nearest = replayer.policy.is_structured
-                number = nearest_failed_number(failure) if is_nearest else failed_number(failure, with_causes=True)
-        replayer.stop()  # for threads and tasks that the function has left behind
-        with replayer as machine:
-            return report.replace(journal=machine.last_note(report.kind, number, rejected))
+    def _last_report(self, calls: ContextCalls, value: object, failure: Optional[BaseException]) -> Report:
+        end = AttemptEnd(calls.replayer, failure, calls.caller.skipped_cleanup, must_stop=bool(self.stop_reason))
+        if end.kind == OWN_END.kind:
+            return end.close(self._completed(value) if end.failure is None else self.failed(end.failure))
+        if end.kind in ("failed", "parked"):
+            return end.close(self._failed(end.body, parks=end.kind == "parked"))
+        return end.close(self.stopped() if end.kind == "stopped" else Report(end.kind, end.body))
 
     def _completed(self, value: Any) -> Report:
         if (value is None or value is _SWALLOWED) and self._is_canceled and self._has_seen_stop():
@@ -784,17 +760,3 @@ class Run(Context):
                 body: Dict[str, Any] = {"stream": stream, "data": piece, "offset": self._log_bytes, "has_offset": True}
                 self._log_bytes += len(piece.encode())
                 self._tell(self, "log", Report("log", body).encode(self.name))
-
-
-def _has_ended_by_cancel(replayer: Replayer, failure: Optional[BaseException]) -> bool:
-    """False if the cleanup has failed. The node still ends a structured task as canceled, but with that message."""
-    if not replayer.machine.is_canceled:
-        return False
-    if replayer.policy.is_structured:
-        return failure is None or _is_stop(failure)
-    return isinstance(failure, STOPS)
-
-
-def _is_stop(failure: BaseException) -> bool:
-    members = members_of(failure)
-    return all(map(_is_stop, members)) if members else isinstance(failure, STOPS)

@@ -1,17 +1,24 @@
-// Finds the error, if any, with which an attempt ends, and tells the machine what it means. That may be one that no
-// `await` of the function receives: the error of another branch, an unawaited step or a shield.
-import { failureOf } from "../../reports/failures.js";
-import { isMistake } from "../checks/bugs.js";
+// Finds the error, if any, with which a function ends, and decides which report ends its attempt. The error may be one
+// that no `await` of the function receives: that of another branch, an unawaited step or a shield.
+import { TaskStoppedError } from "../../base/errors.js";
+import { type Failure, failureOf } from "../../reports/failures.js";
+import type { Body } from "../../reports/reporter.js";
+import { isBug, isFinalFailure, isMistake } from "../checks/bugs.js";
 import type { Link } from "../links/link.js";
 import type { Machine } from "../machine/core.js";
-import type { Exit } from "../machine/protocol.js";
+import type { Exit, Fate } from "../machine/protocol.js";
 import { errorOfEntry, failedNumber, isCancel, type Thrown, misfitSignal } from "../results/outcomes.js";
 import { Restarting } from "./restarts.js";
 
 const ERRORS_MAX = 20;
 const RACE_ADVICE = "unless the code has handled that, use ctx.first, because Promise.race discards its losers' errors";
 
-/** A function that owns its work takes such errors over. For any other, they are only logged. */
+/** Whether this uncaught error parks the task. */
+export function parks({ policy, task }: Link, error: unknown): boolean {
+  return policy.parks && isBug(error, task.config.retryIf);
+}
+
+/** A structured function takes such errors over. For any other, they are only logged. */
 export class FunctionEnd {
   /** The error that the attempt ends with: the function's own, or one that has replaced its result. */
   thrown: Thrown | undefined;
@@ -100,6 +107,40 @@ export class FunctionEnd {
 
   reopen(): void {
     this.thrown = undefined;
+  }
+
+  /** Whether the function has let the task's cancel pass. `Promise.any` wraps it. */
+  passesCancel(error: unknown): boolean {
+    const isWrapped = error instanceof AggregateError && this.link.policy.hasEdition && !isBug(error, undefined);
+    const parts: unknown[] = isWrapped ? error.errors : [error];
+    return parts.some((part) => part instanceof TaskStoppedError) && this.machine.isCanceled;
+  }
+
+  /** What the node will do with the task after this error. */
+  fateAfter(error: unknown): Fate {
+    if (this.passesCancel(error)) return "canceled";
+    if (parks(this.link, error)) return "parked";
+    if (this.machine.isCanceledForGood) return "canceled";
+    return this.link.isLast || this.#isFinal(error) ? "final" : "retried";
+  }
+
+  /** The report that takes the place of the function's result. Undefined if the attempt was only stopped. */
+  get imposedReport(): Body | undefined {
+    const { ending } = this.machine;
+    return ending === "stopped" ? undefined : (ending ?? this.machine.failedCleanup);
+  }
+
+  /** The last report of a function that has thrown `error`, which `failed` describes. */
+  reportOf(error: unknown, failed: Failure): Body {
+    const signal = this.link.policy.hasLevel ? misfitSignal(error) : undefined;
+    const note = signal && { rejected_signal: signal.toJSON() };
+    if (parks(this.link, error)) return { parked: failed, journal: note };
+    if (this.#isFinal(error)) failed.is_retryable = false;
+    return { failed, journal: { ...note, failed_number: failedNumber(error, true) || undefined } };
+  }
+
+  #isFinal(error: unknown): boolean {
+    return this.link.hasBegunUndo || this.machine.forbidsRetry || isFinalFailure(error, this.link.task.config.retryIf);
   }
 
   #exitOf(thrown: Thrown | undefined): Exit {

@@ -23,6 +23,9 @@ export interface Link {
   readonly hasSeenStop: boolean;
   /** Whether the worker could keep the function in memory, and nothing ties the function to this attempt. */
   readonly canKeep: boolean;
+  /** Whether the task has no retry left. */
+  readonly isLast: boolean;
+  readonly hasBegunUndo: boolean;
   /** Sends a report, in order with the others. */
   ask(body: Body, onAnswer: (answer: Answer) => void): void;
   /** Writes a line of the runtime to the task's log. */

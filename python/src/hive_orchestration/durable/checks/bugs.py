@@ -13,6 +13,7 @@ from ..results.values import failed_number, members_of, misfit_signal
 Foreseen = Union[tuple[type[BaseException], ...], type[BaseException]]
 """A function's ``no_retry_on``."""
 
+STOPS = (TaskStoppedError, asyncio.CancelledError)
 TIMEOUT_ADVICE = (
     "and a replay cannot repeat it: move it into the step, pass timeout= to the signal or approval, or use"
     " ctx.first(call, ctx.sleep(name, seconds))"
@@ -53,7 +54,7 @@ def is_mistake(failure: BaseException, foreseen: Foreseen) -> bool:
 
 def is_bug(failure: BaseException, foreseen: Foreseen) -> bool:
     """Whether an uncaught exception is a bug."""
-    if isinstance(failure, (TaskError, TaskStoppedError, asyncio.CancelledError, Restarted, foreseen)):
+    if isinstance(failure, (TaskError, STOPS, Restarted, foreseen)):
         return False
     if members := members_of(failure):
         return any(is_bug(member, foreseen) for member in members)

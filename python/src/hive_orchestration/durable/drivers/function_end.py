@@ -1,4 +1,4 @@
-"""Finds the exception, if any, with which a function's attempt ends, and tells the machine what it means."""
+"""Finds the exception, if any, with which a function ends, and decides which report ends its attempt."""
 
 from __future__ import annotations
 
@@ -7,17 +7,26 @@ from collections.abc import Iterable, Mapping
 from typing import Callable
 
 from ...context import TaskError
+from ...reports.encoding import Report
 from ..api.handles import Read
-from ..checks.bugs import text_of
+from ..checks.bugs import STOPS, is_bug, text_of
 from ..machine.calls import Call
 from ..machine.findings import USAGE
-from ..machine.protocol import Fate
+from ..machine.protocol import OWN_END, Fate
 from ..machine.waits import Agenda
-from ..results.values import failed_number, withdrawal
+from ..results.values import failed_number, members_of, misfit_signal, nearest_failed_number, withdrawal
 from .replayer import Replayer
 from .restarts import NEEDS_SHIELD
 
 FateOf = Callable[[BaseException], Fate]
+
+
+def fate_after(replayer: Replayer, is_retried: Callable[[BaseException], bool], failure: BaseException) -> Fate:
+    """What the node will do with the task after this exception. ``is_retried`` applies the task's retry policy."""
+    if replayer.policy.parks and is_bug(failure, replayer.foreseen):
+        return Fate.PARKED
+    is_canceled = replayer.machine.ends_by_cancel(was_stopped=isinstance(failure, STOPS))
+    return Fate.RETRIED if not is_canceled and is_retried(failure) else Fate.FINAL
 
 
 class FunctionEnd:
@@ -107,3 +116,51 @@ class FunctionEnd:
         if failed_number(failure, with_causes=False):
             return True
         return self._replayer.policy.parks and not self._replayer.machine.is_canceled and is_final
+
+
+class AttemptEnd:
+    """Decides the attempt's last report, once the function and all its work have ended.
+
+    :attr:`kind` is that of the machine's ending, ``stopped``, or that of ``OWN_END`` for the function's result or
+    :attr:`failure`."""
+
+    def __init__(self, replayer: Replayer, failure: BaseException | None, skipped: str, *, must_stop: bool) -> None:
+        """``skipped``: see :attr:`Caller.skipped_cleanup`. ``must_stop``: the worker has asked the attempt to stop."""
+        kind, self.body, *_ = replayer.machine.ending or OWN_END
+        if kind == "parked" and must_stop:  # the node must learn that a running step may have been cut off
+            kind = "stopped"
+        elif kind == OWN_END.kind and _has_ended_by_cancel(replayer, failure):
+            if skipped:  # the node then lists the canceled run as a failed cleanup
+                failure = TaskError(skipped, is_retryable=False)
+            else:
+                kind = "stopped"
+        self.kind = OWN_END.kind if kind == "stopped" and isinstance(failure, KeyboardInterrupt) else kind
+        self.failure = failure
+        self._blamed = failure if kind == OWN_END.kind else None
+        self._replayer = replayer
+
+    def close(self, report: Report) -> Report:
+        """Stops the attempt, and adds the journal's note to its last report."""
+        failure, number = self._blamed, 0
+        if failure is not None and report.kind != "parked":
+            # A manual retry of a structured function repeats only the entry that has failed last.
+            is_nearest = self._replayer.policy.is_structured
+            number = nearest_failed_number(failure) if is_nearest else failed_number(failure, with_causes=True)
+        rejected = None if failure is None else misfit_signal(failure)
+        self._replayer.stop()  # for threads and tasks that the function has left behind
+        with self._replayer as machine:
+            return report.replace(journal=machine.last_note(report.kind, number, rejected))
+
+
+def _has_ended_by_cancel(replayer: Replayer, failure: BaseException | None) -> bool:
+    """False if the cleanup has failed. The node still ends a structured task as canceled, but with that message."""
+    if not replayer.machine.is_canceled:
+        return False
+    if replayer.policy.is_structured:
+        return failure is None or _is_stop(failure)
+    return isinstance(failure, STOPS)
+
+
+def _is_stop(failure: BaseException) -> bool:
+    members = members_of(failure)
+    return all(map(_is_stop, members)) if members else isinstance(failure, STOPS)

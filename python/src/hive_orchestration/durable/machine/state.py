@@ -188,6 +188,10 @@ class MachineState:
         """Whether the attempt has ended without a restart, so that what the function does now has no effect."""
         return self.ending is not None and self.ending.kind != "restarted"
 
+    def ends_by_cancel(self, *, was_stopped: bool) -> bool:
+        """Whether the task's cancel, or a withdrawal that the function ``was_stopped`` by, makes a failure final."""
+        return self.is_canceled or (was_stopped and self.last_withdrawn is not None)
+
     def awaits_more_calls(self, *, has_failed: bool) -> bool:
         """Whether it matters to the function's end that a branch could still ask for recorded entries."""
         if self.policy.is_strict:
