@@ -30,7 +30,7 @@ from typing import Mapping, Optional, Sequence, Type, Union
 from .base import system
 from .base.ports import reserve_unbound_port
 from .client import Client
-from .durable.links.replaying import Replay, replay
+from .durable.links.dry_run import Replay, replay
 from .errors import NotFoundError, UnavailableError
 from .worker.eager import eager
 

@@ -97,12 +97,17 @@ _DURABLE_FOLDERS = {
     "checks": "bugs creates outside outside_waits stalls",
     "drivers": "blocking function_end places restarts shields steps streaming",
     "event_loop": "activity branches joins leftovers looping pausing pending turns unwinding",
-    "links": "cache dry_run link local relay replaying saved",
+    "links": "cache dry_run link local relay saved",
     "results": "renames seen typed_errors values",
 }
 _MOVES |= {f"durable.{one}": f"durable.{to}.{one}" for to, names in _DURABLE_FOLDERS.items() for one in names.split()}
 # These went into modules that have a released path of their own.
-_MERGES = {"client.keyed": "client", "durable.requests": "durable.outcomes", "durable.spellings": "durable.api.caller"}
+_MERGES = {
+    "durable.replaying": "durable.links.dry_run",
+    "client.keyed": "client",
+    "durable.requests": "durable.outcomes",
+    "durable.spellings": "durable.api.caller",
+}
 _NEW_PATHS = {f"{PACKAGE}.{old}": f"{PACKAGE}.{new}" for old, new in {**_MOVES, **_MERGES}.items()}
 _OLD_PATHS = {f"{PACKAGE}.{new}": f"{PACKAGE}.{old}" for old, new in _MOVES.items()}
 

@@ -12,8 +12,7 @@ from typing import Any, Callable
 from ..authoring.tasks import TaskFunction
 from ..base.loop_thread import LoopThread
 from ..client.journal_calls import journal_of
-from ..durable.links.dry_run import DryRun, dry_run
-from ..durable.links.replaying import assignment_of
+from ..durable.links.dry_run import DryRun, assignment_of, dry_run
 from ..durable.machine.findings import UNASKED, Finding
 from ..errors import DataLossError, FailedPreconditionError, InternalError, InvalidArgumentError, NotFoundError
 from ..messages.entries import has_history

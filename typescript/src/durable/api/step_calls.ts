@@ -12,8 +12,7 @@ import { Pending } from "../event_loop/pending.js";
 import { RUN } from "../machine/calls.js";
 import { stepOutcome } from "../results/outcomes.js";
 import { classesByName, type ErrorClass, typedOutcome } from "../results/typed_errors.js";
-import { requireLevel } from "../rules.js";
-import { stepRetry } from "./declared.js";
+import { requireLevel, stepRetry } from "../rules.js";
 
 /** The options of `ctx.step`. The retry options default to those of the task. */
 export interface DurableStepOptions extends RetryOptions {

@@ -1,13 +1,13 @@
-// Tells the machine when outside work speaks against a decision.
+// Tells the machine when outside work speaks against a decision, and describes a function that it has stalled.
+import { failureOf } from "../../reports/failures.js";
 import type { Link } from "../links/link.js";
 import type { Call } from "../machine/calls.js";
 import { STEP_ADVICE } from "../machine/changes.js";
 import type { Machine } from "../machine/core.js";
 import type { Finding, FindingKind } from "../machine/findings.js";
-import { findingOf } from "../machine/policy.js";
+import { findingOf, type Policy } from "../machine/policy.js";
 import type { Decision, Objection, RivalTimers } from "../machine/protocol.js";
 import type { Job } from "./outside_waits.js";
-import { outsideMsOf } from "./stalls.js";
 
 const LOOK_MS = 5;
 const UNKNOWN_WAIT_MS = 5000;
@@ -17,6 +17,11 @@ const DELAYING: readonly Decision[] = ["guard", "match", "judge"];
 
 /** An attempt gets one warning about each. */
 type Subject = "known" | "unknown" | "late";
+
+/** How long outside work may take. It gets more time where a stall is a bug. */
+function outsideMsOf(policy: Policy): number {
+  return policy.bugs.includes("stall") ? 60_000 : 10_000;
+}
 
 function endsBefore(job: Job, time: number): boolean {
   return (job.dueAt?.() ?? 0) < time;
@@ -180,4 +185,22 @@ export class OutsideWork {
   #finding(message: string): Finding {
     return findingOf(this.link.policy, "outside", message);
   }
+}
+
+function causeOfStall({ activity }: Link, isCanceled: boolean): string {
+  const advice = "if the function awaits a promise that a branch resolves, race it with that branch's result";
+  const errors = [...activity.unhandled.values()];
+  if (errors.length > 0)
+    return `a branch that nobody is awaiting has thrown ${failureOf(errors[0]).message}; ${advice}`;
+  if (isCanceled) return `the task was canceled, but a cancel reaches only code that awaits a journal call; ${advice}`;
+  const cause = "if it waits for a shared lock, limiter or pool, a function that was suspended may still hold that";
+  return `${cause}; a suspension runs no finally block, so take and release it inside a step`;
+}
+
+/** What to say of a function that has neither made nor awaited a journal call for so long, if that is too long. */
+export function stallOf(link: Link, idleMs: number, isCanceled: boolean): string | undefined {
+  const ms = outsideMsOf(link.policy);
+  if (idleMs < ms) return undefined;
+  const cause = causeOfStall(link, isCanceled);
+  return `the function has neither made nor awaited a journal call for ${ms / 1000} s; ${cause}`;
 }

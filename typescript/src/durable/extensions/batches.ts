@@ -8,6 +8,7 @@ import {
   type Call,
   Claim,
   type ContextCalls,
+  flawOf,
   type IncomingRequest,
   misfitSignal,
   type Runtime,
@@ -15,7 +16,6 @@ import {
   withdrawal,
   withSuffix,
 } from "../extension.js";
-import { flawOf } from "./flaws.js";
 
 const SIZE_MAX = 10_000;
 const RACE_ADVICE = "pass the batch itself to ctx.first or ctx.all, or cancel its branch when it loses a race";

@@ -11,6 +11,7 @@ import {
   countByName,
   encodeReply,
   type ContextCalls,
+  flawOf,
   type IncomingRequest,
   Restarting,
   type Runtime,
@@ -32,7 +33,6 @@ import {
   stateText,
   upgraded,
 } from "./entity_state.js";
-import { flawOf } from "./flaws.js";
 import { HandlerWork } from "./handler_work.js";
 import { PassedState } from "./passed_state.js";
 

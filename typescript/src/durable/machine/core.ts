@@ -11,14 +11,13 @@ import { Closing } from "./closing.js";
 import { type Finding, type FindingKind, isRemark, misuse, YIELD_TO_CANCEL } from "./findings.js";
 import { GuardOrder } from "./guards.js";
 import type { Page } from "./journal_copy.js";
-import { Pause, type PausePoint } from "./pause.js";
 import { bugReport, findingOf, type Policy } from "./policy.js";
 import type { Decision, Deliver, Ending, Exit, Host, Idle, Send, Verdict } from "./protocol.js";
 import { Phase, TAKE_BRANCH_ERROR, WAKE } from "./protocol.js";
 import { Refusals } from "./refusals.js";
 import type { BatchEnd, Claim } from "./signals.js";
 import { MachineState } from "./state.js";
-import { Suspension } from "./suspension.js";
+import { Pause, type PausePoint, Suspension } from "./suspension.js";
 import type { Job } from "./work.js";
 
 const TURN_MS = 1000;

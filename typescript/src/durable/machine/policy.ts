@@ -32,8 +32,6 @@ const PLAIN = {
   opensSteps: false,
   /** A structured function's end also cancels and awaits the children, which would outlast the run's limits. */
   ownsChildren: false,
-  /** Outside work gets the longer of the two time limits. */
-  waitsLonger: false,
   /** A timer outside steps may be a deadline, so new calls do not wait for it. */
   allowsDeadlines: true,
   /** The output of a schema is recorded, so that a replay gets the same. */
@@ -82,9 +80,8 @@ const ROWS = {
     allowsDeadlines: false,
     isStrict: true,
     opensSteps: true,
-    waitsLonger: true,
   },
-  app_workflow: { bugs: ["stall"], waitsLonger: true },
+  app_workflow: { bugs: ["stall"] },
   parks: { parks: true },
   limits: { lingers: false },
   kept_limits: { ownsChildren: true },

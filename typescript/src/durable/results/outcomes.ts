@@ -133,3 +133,19 @@ export function approvalOutcome(entry: Entry): Approval {
   ) as Partial<Approval>;
   return { approved: approved === true, timedOut, message: message ?? "", data, by: by ?? "", at: at ?? "" };
 }
+
+/** The node takes 200 levels, and a state and its report add some. */
+const DEPTH_MAX = 150;
+
+/** Why the node would not take a message's value back as a part of a state or a result; empty if it would. */
+export function flawOf(value: unknown, levelsLeft = DEPTH_MAX): string {
+  if (typeof value === "number") return Number.isFinite(value) ? "" : "has a number that is too large for a double";
+  if (typeof value === "string") return value.isWellFormed() ? "" : "has an unpaired surrogate";
+  if (typeof value !== "object" || value === null) return "";
+  if (levelsLeft === 0) return `is nested deeper than ${DEPTH_MAX} levels`;
+  for (const [key, part] of Object.entries(value)) {
+    const flaw = flawOf(key) || flawOf(part, levelsLeft - 1);
+    if (flaw) return flaw;
+  }
+  return "";
+}

@@ -115,7 +115,7 @@ class StepOptions:
         replayer = self._replayer
         if _declares(function, option):
             return None
-        if replayer.policy.acts_as_workflow or not _may_take_any(function):
+        if replayer.policy.is_workflow or replayer.policy.is_structured or not _may_take_any(function):
             return kwargs.pop(option)
         if option not in self._passed_on and not replayer.is_replaying:
             self._passed_on.add(option)

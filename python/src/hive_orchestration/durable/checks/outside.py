@@ -15,7 +15,7 @@ from ...base.awaiters import awaiters_of
 from ...base.interpreter import callbacks_of, gathered_by, is_timeout
 from ..event_loop.activity import Activity, Timer, is_standard_loop
 from ..event_loop.pending import Listeners
-from ..machine.findings import OUTSIDE, OVERLOOKED, RACE, UNASKED, USAGE, Finding
+from ..machine.findings import OUTSIDE, OVERLOOKED, RACE, STALL, UNASKED, USAGE, Finding
 from ..machine.policy import Policy
 from ..machine.protocol import Decision, Objection
 from . import stalls
@@ -146,7 +146,7 @@ class OutsideWork:
             self._tolerated_timers.reset()
         elif delays_calls and policy.allows_deadlines:
             timers = list(filter(_is_pause, timers))
-        limit = stalls.STRICT_WAIT_SECONDS if policy.waits_longer else stalls.WAIT_SECONDS
+        limit = stalls.STRICT_WAIT_SECONDS if STALL in policy.bugs else stalls.WAIT_SECONDS
         if kind := next((kind for kind in OutsideWait if kind in kinds), None):
             return self._known.objection(
                 kind.value, limit, kind=OVERLOOKED if kind is OutsideWait.CONNECTION else OUTSIDE

@@ -245,7 +245,8 @@ class Pending(Handle, SlowToCancel):
     def done(self) -> bool:
         """In a workflow, a call that nobody awaits is done once the function has received a later result. A replay
         then gives the same answer."""
-        if _is_done(self) or not self.replayer.policy.acts_as_workflow or in_step.get() is not None:
+        policy = self.replayer.policy
+        if _is_done(self) or not (policy.is_workflow or policy.is_structured) or in_step.get() is not None:
             return _is_done(self)
         # asyncio.wait asks too, and must not take a signal that has lost its race.
         if not calling_module().startswith("asyncio."):

@@ -32,8 +32,6 @@ class Policy(NamedTuple):
 
     allows_calls: bool = True
     """The function may use its journal. Otherwise any journal call is a bug."""
-    acts_as_workflow: bool = False
-    """``done()`` of an unawaited call looks at the journal, and a step's options never go to its ``**kwargs``."""
     has_digests: bool = True
     """Entries have digests and positions. Otherwise calls are matched by their count."""
     follows_changed_arguments: bool = True
@@ -42,8 +40,6 @@ class Policy(NamedTuple):
     """Each step has an entry before its body runs, so that changed code cannot overlook a lost one."""
     owns_children: bool = False
     """A structured function's end also cancels and awaits the children, which would outlast the run's limits."""
-    waits_longer: bool = False
-    """Outside work gets the longer of the two time limits."""
     allows_deadlines: bool = True
     """A timer outside steps may be a deadline, so new calls do not wait for it."""
     keeps_values: bool = False
@@ -93,7 +89,6 @@ _ROWS: dict[str, dict[str, Any]] = {
     },
     "workflow": {
         "bugs": {kinds.CONDITION, kinds.LOST_TIMER},
-        "acts_as_workflow": True,
         "allows_calls": True,
         "allows_deadlines": False,
         "answers_last_guards": True,
@@ -101,7 +96,6 @@ _ROWS: dict[str, dict[str, Any]] = {
     },
     "structured": {
         "bugs": {kinds.LOST_TIMER},
-        "acts_as_workflow": True,
         "allows_deadlines": False,
         "follows_changed_arguments": False,
         "is_structured": True,
@@ -115,9 +109,8 @@ _ROWS: dict[str, dict[str, Any]] = {
         "follows_changed_arguments": False,
         "is_strict": True,
         "opens_steps": True,
-        "waits_longer": True,
     },
-    "app_workflow": {"bugs": {kinds.STALL}, "waits_longer": True},
+    "app_workflow": {"bugs": {kinds.STALL}},
     "parks": {"parks": True},
     "limits": {"lingers": False},
     "kept_limits": {"lingers": False, "owns_children": True},
