@@ -10,7 +10,7 @@ import { encodeResult, type FileRef, roundTrip, type Schema, validate } from "..
 import { Undos } from "../durable/api/undo.js";
 import { UnfitPayload } from "../durable/checks/bugs.js";
 import { stallOf } from "../durable/checks/outside.js";
-import { parks } from "../durable/drivers/function_end.js";
+import { failureReport } from "../durable/drivers/function_end.js";
 import { Activity, type StepTry } from "../durable/drivers/places.js";
 import { Replayer } from "../durable/drivers/replayer.js";
 import { hasHistory } from "../durable/entries.js";
@@ -332,7 +332,7 @@ export class Attempt implements Link {
     else if (hasUploads()) report = await this.#withRenewedFiles(report);
     if (this.#replayer) report = this.#replayer.close(report);
     const isFinal = report.failed && !this.stopReason && (!report.failed.is_retryable || this.#attemptsLeft === 1);
-    if (isFinal && !this.#isCanceledForGood) this.#logFinalFailure(report);
+    if (isFinal && !this.#machine?.isCanceledForGood) this.#logFinalFailure(report);
     return report;
   }
 
@@ -522,10 +522,6 @@ export class Attempt implements Link {
 
   /** Whether a cancel takes the place of the value that the function has returned. */
   protected isResultCanceled(): boolean {
-    return this.#isCanceledForGood;
-  }
-
-  get #isCanceledForGood(): boolean {
     return this.#machine?.isCanceledForGood ?? false;
   }
 
@@ -588,8 +584,7 @@ export class Attempt implements Link {
     if (attemptsCeiling(this) < (this.spec.retry?.max_attempts ?? 0) && this.isLast) failed.is_retryable = false;
     const isExpected = error instanceof TaskError && error.cause === undefined;
     if (!isExpected && failed.error) this.reporter.log(failed.error.traceback, "stderr");
-    if (this.#replayer) return this.#replayer.functionEnd.reportOf(error, failed);
-    return parks(this, error) ? { parked: failed } : { failed };
+    return failureReport(this, this.#machine, error, failed);
   }
 
   async #withRenewedFiles(report: Body): Promise<Body> {

@@ -19,7 +19,7 @@ from ..context import Context, TaskError, current
 from ..durable.checks.bugs import STOPS, is_bug, parking_line
 from ..durable.checks.creates import FunctionCode
 from ..durable.checks.stalls import stalls
-from ..durable.drivers.function_end import AttemptEnd, fate_after
+from ..durable.drivers.function_end import fate_after, last_report
 from ..durable.drivers.replayer import Replayer
 from ..durable.event_loop.activity import Activity, is_standard_loop, watch
 from ..durable.links.link import Link, NodeLink, Services
@@ -516,8 +516,9 @@ class Run(Context):
             return self._completed(value) if failure is None else self.failed(failure)
         if self.entity is not None and self.entity.has_paused(self):
             return self.entity.suspension()
+        fate_of = functools.partial(fate_after, calls.replayer, self._is_retried)
         try:
-            failure = await calls.caller.finish_async(failure, functools.partial(fate_after, calls.replayer, self._is_retried))
+            failure = await calls.caller.finish_async(failure, fate_of)
         except asyncio.CancelledError:
             if failure is None:
                 raise
@@ -542,12 +543,15 @@ class Run(Context):
         return bool(is_retryable) and self._attempts_left() > 1 and not self._forbids_retry()
 
     def _last_report(self, calls: ContextCalls, value: object, failure: Optional[BaseException]) -> Report:
-        end = AttemptEnd(calls.replayer, failure, calls.caller.skipped_cleanup, must_stop=bool(self.stop_reason))
-        if end.kind == OWN_END.kind:
-            return end.close(self._completed(value) if end.failure is None else self.failed(end.failure))
-        if end.kind in ("failed", "parked"):
-            return end.close(self._failed(end.body, parks=end.kind == "parked"))
-        return end.close(self.stopped() if end.kind == "stopped" else Report(end.kind, end.body))
+        def report_of(kind: str, body: Mapping[str, Any], own: Optional[BaseException]) -> Report:
+            if kind == OWN_END.kind:
+                return self._completed(value) if own is None else self.failed(own)
+            if kind in ("failed", "parked"):
+                return self._failed(body, parks=kind == "parked")
+            return self.stopped() if kind == "stopped" else Report(kind, body)
+
+        skipped = calls.caller.skipped_cleanup
+        return last_report(calls.replayer, failure, report_of, skipped, must_stop=bool(self.stop_reason))
 
     def _completed(self, value: Any) -> Report:
         if (value is None or value is _SWALLOWED) and self._is_canceled and self._has_seen_stop():

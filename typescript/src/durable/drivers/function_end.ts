@@ -13,9 +13,22 @@ import { Restarting } from "./restarts.js";
 const ERRORS_MAX = 20;
 const RACE_ADVICE = "unless the code has handled that, use ctx.first, because Promise.race discards its losers' errors";
 
-/** Whether this uncaught error parks the task. */
-export function parks({ policy, task }: Link, error: unknown): boolean {
+function parks({ policy, task }: Link, error: unknown): boolean {
   return policy.parks && isBug(error, task.config.retryIf);
+}
+
+function isFinal(link: Link, machine: Machine, error: unknown): boolean {
+  return link.hasBegunUndo || machine.forbidsRetry || isFinalFailure(error, link.task.config.retryIf);
+}
+
+/** The last report of a function that has thrown `error`. Only one that has used its journal has a machine. */
+export function failureReport(link: Link, machine: Machine | undefined, error: unknown, failed: Failure): Body {
+  const signal = link.policy.hasLevel ? misfitSignal(error) : undefined;
+  const note = signal && { rejected_signal: signal.toJSON() };
+  if (parks(link, error)) return { parked: failed, journal: note };
+  if (!machine) return { failed };
+  if (isFinal(link, machine, error)) failed.is_retryable = false;
+  return { failed, journal: { ...note, failed_number: failedNumber(error, true) || undefined } };
 }
 
 /** A structured function takes such errors over. For any other, they are only logged. */
@@ -121,26 +134,13 @@ export class FunctionEnd {
     if (this.passesCancel(error)) return "canceled";
     if (parks(this.link, error)) return "parked";
     if (this.machine.isCanceledForGood) return "canceled";
-    return this.link.isLast || this.#isFinal(error) ? "final" : "retried";
+    return this.link.isLast || isFinal(this.link, this.machine, error) ? "final" : "retried";
   }
 
   /** The report that takes the place of the function's result. Undefined if the attempt was only stopped. */
   get imposedReport(): Body | undefined {
     const { ending } = this.machine;
     return ending === "stopped" ? undefined : (ending ?? this.machine.failedCleanup);
-  }
-
-  /** The last report of a function that has thrown `error`, which `failed` describes. */
-  reportOf(error: unknown, failed: Failure): Body {
-    const signal = this.link.policy.hasLevel ? misfitSignal(error) : undefined;
-    const note = signal && { rejected_signal: signal.toJSON() };
-    if (parks(this.link, error)) return { parked: failed, journal: note };
-    if (this.#isFinal(error)) failed.is_retryable = false;
-    return { failed, journal: { ...note, failed_number: failedNumber(error, true) || undefined } };
-  }
-
-  #isFinal(error: unknown): boolean {
-    return this.link.hasBegunUndo || this.machine.forbidsRetry || isFinalFailure(error, this.link.task.config.retryIf);
   }
 
   #exitOf(thrown: Thrown | undefined): Exit {

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Iterable, Mapping
-from typing import Callable
+from typing import Any, Callable, Optional
 
 from ...context import TaskError
 from ...reports.encoding import Report
@@ -19,6 +19,8 @@ from .replayer import Replayer
 from .restarts import NEEDS_SHIELD
 
 FateOf = Callable[[BaseException], Fate]
+ReportOf = Callable[[str, Mapping[str, Any], Optional[BaseException]], Report]
+"""Builds the report of an ending from its kind and body. For ``OWN_END``, that is the result or the exception."""
 
 
 def fate_after(replayer: Replayer, is_retried: Callable[[BaseException], bool], failure: BaseException) -> Fate:
@@ -118,38 +120,26 @@ class FunctionEnd:
         return self._replayer.policy.parks and not self._replayer.machine.is_canceled and is_final
 
 
-class AttemptEnd:
-    """Decides the attempt's last report, once the function and all its work have ended.
-
-    :attr:`kind` is that of the machine's ending, ``stopped``, or that of ``OWN_END`` for the function's result or
-    :attr:`failure`."""
-
-    def __init__(self, replayer: Replayer, failure: BaseException | None, skipped: str, *, must_stop: bool) -> None:
-        """``skipped``: see :attr:`Caller.skipped_cleanup`. ``must_stop``: the worker has asked the attempt to stop."""
-        kind, self.body, *_ = replayer.machine.ending or OWN_END
-        if kind == "parked" and must_stop:  # the node must learn that a running step may have been cut off
-            kind = "stopped"
-        elif kind == OWN_END.kind and _has_ended_by_cancel(replayer, failure):
-            if skipped:  # the node then lists the canceled run as a failed cleanup
-                failure = TaskError(skipped, is_retryable=False)
-            else:
-                kind = "stopped"
-        self.kind = OWN_END.kind if kind == "stopped" and isinstance(failure, KeyboardInterrupt) else kind
-        self.failure = failure
-        self._blamed = failure if kind == OWN_END.kind else None
-        self._replayer = replayer
-
-    def close(self, report: Report) -> Report:
-        """Stops the attempt, and adds the journal's note to its last report."""
-        failure, number = self._blamed, 0
-        if failure is not None and report.kind != "parked":
-            # A manual retry of a structured function repeats only the entry that has failed last.
-            is_nearest = self._replayer.policy.is_structured
+def last_report(
+    replayer: Replayer, failure: BaseException | None, report_of: ReportOf, skipped_cleanup: str, *, must_stop: bool
+) -> Report:
+    """Decides how the attempt ends, once all its work has. ``must_stop``: the worker has asked it to stop."""
+    kind, body, *_ = replayer.machine.ending or OWN_END
+    if kind == "parked" and must_stop:  # the node must learn that a running step may have been cut off
+        kind = "stopped"
+    elif kind == OWN_END.kind and _has_ended_by_cancel(replayer, failure):
+        # With a failure, the node lists the canceled run as a failed cleanup.
+        kind, failure = (kind, TaskError(skipped_cleanup, is_retryable=False)) if skipped_cleanup else ("stopped", None)
+    is_interrupted = kind == "stopped" and isinstance(failure, KeyboardInterrupt)
+    report, number, rejected = report_of(OWN_END.kind if is_interrupted else kind, body, failure), 0, None
+    if kind == OWN_END.kind and failure is not None:
+        rejected = misfit_signal(failure)
+        if report.kind != "parked":
+            is_nearest = replayer.policy.is_structured  # a manual retry then repeats only the last failed entry
             number = nearest_failed_number(failure) if is_nearest else failed_number(failure, with_causes=True)
-        rejected = None if failure is None else misfit_signal(failure)
-        self._replayer.stop()  # for threads and tasks that the function has left behind
-        with self._replayer as machine:
-            return report.replace(journal=machine.last_note(report.kind, number, rejected))
+    replayer.stop()  # for threads and tasks that the function has left behind
+    with replayer as machine:
+        return report.replace(journal=machine.last_note(report.kind, number, rejected))
 
 
 def _has_ended_by_cancel(replayer: Replayer, failure: BaseException | None) -> bool:
