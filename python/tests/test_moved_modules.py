@@ -50,6 +50,12 @@ def test_the_client_keeps_the_paths_of_its_merged_and_moved_parts():
     assert importlib.import_module("hive_orchestration.client").is_loop_running() is False
 
 
+@pytest.mark.parametrize("name", ["activity.watch", "requests.Request", "saved.page_of", "spellings.spellings_of"])
+def test_the_runtime_keeps_the_paths_of_later_releases(name):
+    module, _, member = f"hive_orchestration.durable.{name}".rpartition(".")
+    assert hasattr(importlib.import_module(module), member)
+
+
 def test_a_module_that_never_existed_is_not_found():
     with pytest.raises(ModuleNotFoundError, match="worker_nothing"):
         importlib.import_module("hive_orchestration.worker_nothing")
@@ -76,7 +82,15 @@ def test_released_pickles_keep_their_behavior():
     assert len(plan.document()["steps"]) == 3
 
 
-@pytest.mark.parametrize("name", ["context.TaskError", "codec.MissingAnnotationError", "retries.NotReachedError"])
+@pytest.mark.parametrize(
+    "name",
+    [
+        "context.TaskError",
+        "codec.MissingAnnotationError",
+        "retries.NotReachedError",
+        "durable.saved.MalformedJournalError",
+    ],
+)
 def test_a_failure_report_has_the_released_name_of_its_exception(name):
     module, _, kind = f"hive_orchestration.{name}".rpartition(".")
     failure = getattr(importlib.import_module(module), kind)("text")

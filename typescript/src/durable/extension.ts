@@ -6,6 +6,7 @@ import { Scope, scopeOf } from "./drivers/places.js";
 import type { Replayer } from "./drivers/replayer.js";
 import { Pending } from "./event_loop/pending.js";
 import { Branch, Call, Group, type Wait } from "./machine/calls.js";
+import type { Machine } from "./machine/core.js";
 import { type BatchEnd, Claim, countByName } from "./machine/signals.js";
 import type { MachineState } from "./machine/state.js";
 import type { PausePoint } from "./machine/suspension.js";
@@ -54,16 +55,12 @@ export class Runtime {
   }
 
   /** For questions about the journal and the function. */
-  get machine(): MachineState {
+  get machine(): MachineState & Pick<Machine, "isReplaying" | "isResumed"> {
     return this.#replayer.machine;
   }
 
   get streamBytes(): number {
     return this.#replayer.steps.streamBudget.usedBytes;
-  }
-
-  get isReplaying(): boolean {
-    return this.#replayer.machine.isReplaying;
   }
 
   /** False in tests and dry runs, whose replays are not worth avoiding. */
@@ -188,11 +185,6 @@ export class Runtime {
   /** From now on, a bug parks the run even if it has recorded nothing. */
   expectRequests(): void {
     this.#replayer.tell((machine) => machine.tookRequest());
-  }
-
-  /** Whether the function has stayed in memory since an earlier attempt. */
-  get isResumed(): boolean {
-    return this.#replayer.machine.isResumed;
   }
 
   /** Whether the worker will soon have to drop entities that it keeps. */

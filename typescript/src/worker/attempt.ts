@@ -233,7 +233,7 @@ export class Attempt implements Link {
   get isLast(): boolean {
     const sent = this.spec.retry?.max_attempts || 1;
     const most = Math.min(sent, attemptsCeiling(this));
-    if (this.#attemptsLeft && !this.#machine?.willResetFailures) return this.#attemptsLeft <= 1 + sent - most;
+    if (this.#attemptsLeft && !this.#machine?.willResetFailures()) return this.#attemptsLeft <= 1 + sent - most;
     return this.isDurable ? most === 1 : this.assignment.attempt % most === 0; // a suspension also takes a number
   }
 

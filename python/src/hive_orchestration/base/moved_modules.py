@@ -103,8 +103,8 @@ _DURABLE_FOLDERS = {
 _MOVES |= {f"durable.{one}": f"durable.{to}.{one}" for to, names in _DURABLE_FOLDERS.items() for one in names.split()}
 # These went into modules that have a released path of their own.
 _MERGES = {
-    "durable.replaying": "durable.links.dry_run",
     "client.keyed": "client",
+    "durable.replaying": "durable.links.dry_run",
     "durable.requests": "durable.outcomes",
     "durable.spellings": "durable.api.caller",
 }

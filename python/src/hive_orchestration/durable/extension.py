@@ -166,11 +166,6 @@ class Runtime:
         return bool(self.context._assignment.get("item_count") or self.context._assignment.get("inputs"))
 
     @property
-    def is_replaying(self) -> bool:
-        """Whether the code that runs now has run before."""
-        return self._replayer.is_replaying
-
-    @property
     def are_replays_costly(self) -> bool:
         """False in the modes for tests."""
         return self._replayer.policy.has_node and not self._replayer.policy.replays_always
@@ -196,11 +191,6 @@ class Runtime:
         return self._caller.main
 
     # ---- signals
-
-    def next_signal(self, name: str) -> Entry | None:
-        """The signal that the next wait for this name takes, if it has arrived."""
-        with self._replayer as machine:
-            return machine.next_signal(name)
 
     def untaken_signals(self) -> list[Entry]:
         """The signals that have arrived, and were not delivered."""

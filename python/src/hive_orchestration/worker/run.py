@@ -524,10 +524,6 @@ class Run(Context):
                 raise
         return self._last_report(calls, value, failure)
 
-    def _is_parking(self, failure: Optional[BaseException]) -> bool:
-        """Whether this exception parks the task. None stands for a bug that the SDK has found."""
-        return self.policy().parks and (failure is None or is_bug(failure, self.function.no_retry_on))
-
     def _failure_body(self, failure: BaseException, traceback_text: str) -> Dict[str, Any]:
         """The body of the report of a function that has raised ``failure``."""
         if not isinstance(failure, TaskError):
@@ -582,7 +578,7 @@ class Run(Context):
             return self._bad_result(f"the result cannot be serialized as JSON: {failure}")
 
     def _bad_result(self, message: str) -> Report:
-        return self._failed({"message": sendable(message), "is_retryable": False}, parks=self._is_parking(None))
+        return self._failed({"message": sendable(message), "is_retryable": False}, parks=self.policy().parks)
 
     def refused(self, message: str) -> Report:
         """The report of a failure that another attempt would repeat."""
@@ -609,7 +605,8 @@ class Run(Context):
         if self.stop_reason == TIMED_OUT or self._has_seen_stop():
             return self.stopped()
         body = self._failure_body(failure, text)
-        return self._failed(body, failure, is_expected=is_expected, parks=self._is_parking(failure))
+        parks = self.policy().parks and is_bug(failure, self.function.no_retry_on)
+        return self._failed(body, failure, is_expected=is_expected, parks=parks)
 
     def _failed(
         self,

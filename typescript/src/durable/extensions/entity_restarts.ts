@@ -49,7 +49,7 @@ export class EntityRestarts {
     this.sleepName = withSuffix(name, `.restart:${runtime.machine.takenSignals(name)}`);
     this.#messages++;
     this.#streamBytes = runtime.streamBytes;
-    if (runtime.isReplaying) this.#replayedMessages++;
+    if (runtime.machine.isReplaying) this.#replayedMessages++;
   }
 
   /** Whether an earlier attempt has begun a restart after the current message. */
@@ -99,10 +99,10 @@ export class EntityRestarts {
 
   /** Whether the journal costs more than a restart, in replays or in memory. */
   get #isWorthwhile(): boolean {
-    const { areReplaysCostly, isResumed, isMemoryShort } = this.runtime;
+    const { areReplaysCostly, isMemoryShort, machine } = this.runtime;
     if (!areReplaysCostly || !this.#isFirstCall) return false;
     const keptMessages = isMemoryShort ? KEPT_MESSAGES_MIN : KEPT_MESSAGES_MAX;
-    return this.#replayedMessages >= REPLAYED_MESSAGES_MAX || (isResumed && this.#messages >= keptMessages);
+    return this.#replayedMessages >= REPLAYED_MESSAGES_MAX || (machine.isResumed && this.#messages >= keptMessages);
   }
 
   /** If a step of the current message has just run and emitted, no earlier attempt has got to the backlog. */

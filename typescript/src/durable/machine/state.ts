@@ -148,6 +148,7 @@ export abstract class MachineState {
 
   // The end
 
+  readonly willResetFailures = (): boolean => this.work.willResetFailures;
   readonly failedWork = (): Entry[] => this.closing?.failedWork() ?? [];
 
   /** Undefined until the function has ended. */
@@ -168,10 +169,5 @@ export abstract class MachineState {
   /** Whether a retry would have to resume branches that the end has canceled, or redo what is undone. */
   get forbidsRetry(): boolean {
     return this.changes.hasUndo || Boolean(this.closing?.leftovers?.hasBranches);
-  }
-
-  /** Whether work is under way whose record resets the task's count of failures. */
-  get willResetFailures(): boolean {
-    return this.work.willResetFailures;
   }
 }

@@ -92,10 +92,6 @@ class ContextCalls:
         self._answered: set[Key] = set()
         self._has_served = False
 
-    def is_in_step(self) -> bool:
-        """Whether the body of one of this attempt's steps makes the call."""
-        return step_here(self.replayer) is not None
-
     def step_key(self) -> str:
         """See :attr:`Context.step_key`."""
         replayer, step = self.replayer, step_here(self.replayer)

@@ -171,7 +171,7 @@ class _Entity:
                 self._work.warn_of_branches()
                 return self._state.value
             request = winner.result()
-            was_replayed = self._runtime.is_replaying
+            was_replayed = self._runtime.machine.is_replaying()
             if records is None or restarts is None:
                 yield from self._handle(request)
             else:
@@ -251,7 +251,7 @@ class _Entity:
         # The sender of a request learns of its failure, but that of a signal relies on the entity.
         persists = self._runtime.has_edition and not request.expects_reply
         must_keep = persists and not (self._records is not None and self._records.has_ended(request))
-        if must_keep and self._runtime.next_signal(drop_name(self._runtime, request)):
+        if must_keep and self._runtime.machine.next_signal(drop_name(self._runtime, request)):
             self._drop_memo(request, is_allowed=True)
             must_keep = False
         if why := self._drop_memo(request).get("misfit"):  # a newer annotation may accept the dropped value

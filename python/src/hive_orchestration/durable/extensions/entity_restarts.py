@@ -56,7 +56,7 @@ class EntityRestarts:
         is_late = runtime.has_edition and self._replayed_messages >= self._messages_max  # each turn may have a backlog
         is_owed = (is_long or is_late) and (is_new or self._next_number() > self._first_known_number)
         is_due = is_recorded or (
-            not runtime.machine.has_entries_ahead
+            not runtime.machine.has_entries_ahead()
             and (is_owed or self._has_served_enough() or self._has_emitted_enough() or self._is_cold())
             and (self._has_work_ended() or self._is_overdue())
         )
@@ -120,5 +120,5 @@ class EntityRestarts:
 
     def _next_number(self) -> float:
         """The journal number of the next message; infinity if none is waiting."""
-        waiting = map(self._runtime.next_signal, self._names)
+        waiting = map(self._runtime.machine.next_signal, self._names)
         return min((entry.number for entry in waiting if entry is not None), default=math.inf)

@@ -370,7 +370,7 @@ class Machine(MachineState):
         if first is None:
             return False
         call, entry = first
-        is_early = self._progress.has_entries_ahead and self._changes.is_overtaking(entry.number)
+        is_early = self._progress.has_entries_ahead() and self._changes.is_overtaking(entry.number)
         if is_early or entry.outcome == WITHDRAWN or entry.number > self._horizon:
             return False
         self.active_at = now
@@ -382,7 +382,9 @@ class Machine(MachineState):
         recorded result may yet make the function cancel a step that is open."""
         progress = self._progress
         has_results_ahead = not progress.has_begun_work and progress.seen_number < self._journal.known_number
-        if not (progress.has_entries_ahead or (has_results_ahead and self._journal.open and self.policy.is_structured)):
+        if not (
+            progress.has_entries_ahead() or (has_results_ahead and self._journal.open and self.policy.is_structured)
+        ):
             self._start_work(None, now, host)
 
     def match_now(self, call: Call) -> bool:
@@ -429,7 +431,7 @@ class Machine(MachineState):
 
     def _deliver(self, agenda: Agenda, number: int, now: float, host: Host) -> Verdict | None:
         stale = self._waits.stale_withdrawal(agenda, number) if self.phase < Phase.CLOSING else None
-        is_early = stale or (self._progress.has_entries_ahead and self._changes.is_overtaking(number))
+        is_early = stale or (self._progress.has_entries_ahead() and self._changes.is_overtaking(number))
         if is_early and (pause := self._put_off(Decision.DELIVER, host)):
             return pause
         if stale and (finding := self._changes.judge_withdrawal(stale, is_threaded=self._matcher.is_threaded)):
@@ -558,7 +560,7 @@ class Machine(MachineState):
             self._send_published()
             if self._has_requests:
                 left = min(left, SIGNAL_LINGER_SECONDS)
-            return Idle(min([left, *self._work.seconds_to_retries(now)]), polls=True)
+            return Idle(min(left, self.seconds_to_retry(now) or left), polls=True)
         if self.ending is None and policy.is_local:
             return Stuck(suspension.keys)
         self._suspend(suspension)
@@ -646,7 +648,7 @@ class Machine(MachineState):
             raise CancelReached
         if self.has_met_final_cancel:
             self._refused_calls += 1
-            if self._refused_calls == 1 and not self._progress.is_replaying:
+            if self._refused_calls == 1 and not self._progress.is_replaying():
                 advice = "put cleanup inside ctx.shield()"
                 self.actions.append(Warn(f"the task is canceled, so the {what} does not start; {advice}"))
             elif self._refused_calls >= _REFUSED_CALLS_MAX:
@@ -701,7 +703,7 @@ class Machine(MachineState):
         if self.is_canceled:
             self.actions.append(Warn(_MISSED_CANCEL))
         elif not has_failed and self.restart_report is None and any(self._signals.untaken()):
-            dropped = self._signals.dropped(has_restarted=self._journal.generation > 0)
+            dropped = self._signals.dropped(has_restarted=self.generation > 0)
             if names := ", ".join(f"{name} ({count})" for name, count in sorted(dropped.items())):
                 message = f"the function has returned, so its untaken signals are dropped: {names:.1000}"
                 self.actions.append(Warn(message))

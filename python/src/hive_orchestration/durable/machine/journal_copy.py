@@ -16,7 +16,6 @@ class JournalCopy:
     """
 
     def __init__(self, page: Mapping[str, Any], now: float) -> None:
-        self.generation: int = page.get("generation", 0)
         self.closed: dict[Key, Entry] = {}
         self.open: dict[Key, Entry] = {}
         self.due: dict[Key, float] = {}

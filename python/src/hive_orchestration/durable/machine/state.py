@@ -45,27 +45,26 @@ class MachineState:
         journal = self._journal = JournalCopy(page, now)
         matcher = self._matcher = Matcher(journal, self, found)
         self._changes = Changes(journal, matcher.unasked, page, self)
-        self._progress = Progress(journal, matcher.unasked, page.get("first_new_number", 0))
+        progress = self._progress = Progress(journal, matcher.unasked, page.get("first_new_number", 0))
         self._signals = Signals(journal.closed)
-        waits = self._waits = Waits(journal.closed, self._signals, self._progress, self.actions)
+        waits = self._waits = Waits(journal.closed, self._signals, progress, self.actions)
         self._published = Published()
         self._records = Records(journal, self._signals, self.actions)
-        self._work = Work(self, journal, self._changes, self._records, self.actions)
+        work = self._work = Work(self, journal, self._changes, self._records, self.actions)
         self._closing: Closing | None = None  # set from CLOSING on
 
-        self.generation = journal.generation
+        self.generation: int = page.get("generation", 0)
         self.closed: Mapping[Key, Entry] = journal.closed
         """The closed entries. They can be ahead of what the function has received, so a replay may see more."""
         self.unasked: Mapping[Key, Entry] = matcher.unasked
         # Each of these questions concerns only one part, which describes it.
         self.has_closed, self.passed_by = journal.has_closed, self._changes.passed_by
         self.is_watched, self.is_unawaited, self.is_barred = waits.is_watched, waits.is_unawaited, waits.is_barred
-        self.is_repeated, self.should_restart = matcher.is_repeated, self._progress.should_restart
+        self.is_repeated, self.should_restart = matcher.is_repeated, progress.should_restart
+        self.is_replaying, self.has_entries_ahead = progress.is_replaying, progress.has_entries_ahead
         self.untaken_signals, self.room_to_publish = self._signals.untaken, self._published.room_for
-        self.has_shared_retries, self.will_reset_failures = (
-            self._work.has_shared_retries,
-            self._work.will_reset_failures,
-        )
+        self.has_shared_retries, self.will_reset_failures = work.has_shared_retries, work.will_reset_failures
+        self.seconds_to_retry = work.seconds_to_retry
 
     # ---- the journal
 
@@ -81,10 +80,6 @@ class MachineState:
     def next_signal(self, name: str) -> Entry | None:
         """The signal that the next wait for this name takes, if it has arrived."""
         return self.closed.get(self._signals.next(name))
-
-    def seconds_to_retry(self, now: float) -> float | None:
-        """How long until the next queued step is due; None if no step has to wait."""
-        return min(self._work.seconds_to_retries(now), default=None)
 
     # ---- the function
 
@@ -125,19 +120,9 @@ class MachineState:
     # ---- the replay
 
     @property
-    def is_replaying(self) -> bool:
-        """Whether the code that runs now has run before."""
-        return self._progress.is_replaying
-
-    @property
-    def has_entries_ahead(self) -> bool:
-        """Whether the function is expected to ask for more recorded entries."""
-        return self._progress.has_entries_ahead
-
-    @property
     def has_seen_all(self) -> bool:
         """Whether this is a real attempt, and nothing is kept for a replay."""
-        return self.policy.starts_work and not (self.is_withholding or self.has_entries_ahead)
+        return self.policy.starts_work and not (self.is_withholding or self.has_entries_ahead())
 
     @property
     def has_gone_further(self) -> bool:

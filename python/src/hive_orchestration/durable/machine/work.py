@@ -140,10 +140,10 @@ class Work:
             job.agenda is None and job.body is RUN and key in self._journal.open for key, job in self.queue.items()
         )
 
-    def seconds_to_retries(self, now: float) -> list[float]:
-        """How long each queued step that is not due has to wait."""
+    def seconds_to_retry(self, now: float) -> float | None:
+        """How long until the next queued step is due; None if no step has to wait."""
         due = self._journal.due
-        return [due[key] - now for key in self.queue if due.get(key, now) > now]
+        return min((due[key] - now for key in self.queue if due.get(key, now) > now), default=None)
 
     def false_markers(self, agenda: Agenda | None) -> list[Job]:
         """The new markers that are false and have not closed. Nothing on their agenda may overtake them."""
