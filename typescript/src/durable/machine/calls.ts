@@ -48,7 +48,7 @@ export interface CallSpec {
   readonly isDetached?: boolean;
   /** It records the answer to a request. Its fingerprint then says only whether that is a rejection. */
   readonly isAnswer?: boolean;
-  /** The answer to its record need not bring news. */
+  /** The node's answer to its record need not list the other entries that have closed. */
   readonly isQuiet?: boolean;
   /** A step that has only one try. */
   readonly isSingle?: boolean;
@@ -61,17 +61,17 @@ export type Wait = Call | Group;
 
 /** One step, sleep, approval, child or wait for a signal. */
 export class Call {
-  /** Its ordinal is 0 unless the call was admitted, and negative while the call is deferred. */
+  /** Identifies its entry. The ordinal is 0 unless the call was admitted, and negative while it is deferred. */
   key: Key;
   digest: string | undefined;
   /** The id of the innermost shield around the call; 0 for none. */
   shield = 0;
   origin = START;
-  /** Set if it is a part of an undo. See {@link BranchTraits}. */
+  /** If the call is part of an undo: the highest number that the function had received before the undo's block. */
   undoAfter: number | undefined;
-  /** The branch of the entity's handler that has made it. */
+  /** In an entity: the branch of the handler that has made the call. Each message has its own branch. */
   message: Branch | undefined;
-  /** Set once the function has canceled it. */
+  /** Where the function stood when it canceled the call. Undefined if it has not. */
   withdrawnAt: Origin | undefined;
   /** The result's place in the journal; 0 until it has been delivered. */
   number = 0;
@@ -145,7 +145,7 @@ export class Call {
     this.origin = origin;
   }
 
-  /** Names its entry. */
+  /** Assigns the call to the entry with this ordinal. */
   match(ordinal: number, digest?: string): void {
     this.key = new Key(this.key.kind, this.key.name, ordinal);
     this.digest = digest;
@@ -207,7 +207,7 @@ export interface BranchTraits {
 /** Code whose calls can be canceled together, also those that it has yet to make. */
 export class Branch {
   readonly calls: Call[] = [];
-  /** The shields around each cancel. */
+  /** For each cancel of the branch, the shields that the canceling code was in. */
   readonly #cancels = new Set<readonly number[]>();
 
   constructor(readonly traits: BranchTraits = {}) {}
@@ -216,7 +216,7 @@ export class Branch {
     this.calls.push(call);
   }
 
-  /** Returns the calls to cancel. */
+  /** Notes a cancel by code inside `shields`, so that later calls are refused. Returns the existing calls to cancel. */
   cancel(shields: readonly number[]): Call[] {
     this.#cancels.add(shields);
     return this.calls.filter(({ spec }) => !(spec.isDetached && this.traits.sparesDetached));

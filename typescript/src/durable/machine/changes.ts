@@ -18,18 +18,18 @@ function isTrue(entry: Entry): boolean {
   return Boolean(entry.is_marker) && entry.value === true;
 }
 
-/** Its answers hold only when the code is at rest. */
+/** Detects whether the code has changed since it wrote the journal. The answers hold only when the code is at rest. */
 export class Changes {
   /** The code has been compared with the journal, which happens once, before its first new work. */
   isJudged = false;
   /** The position of the last suspension, or -1. */
   suspendedPosition: number;
   readonly #entries: readonly Entry[];
-  /** The entries by position. The last is the highest one that may be unasked. */
+  /** The entries that may still be unasked, sorted by position. Those that were asked for are popped off the end. */
   readonly #byPosition: Entry[];
-  /** The same without markers. */
+  /** Like `#byPosition`, but without markers. */
   readonly #workByPosition: Entry[];
-  /** All of those before this index have been asked for. */
+  /** An index into `#workByPosition`. All entries before it have been asked for. */
   #firstUnasked = 0;
   readonly #undos: readonly Entry[];
   readonly #lastWork: Entry | undefined;
@@ -54,7 +54,7 @@ export class Changes {
     this.#lastOfLost = placed.filter((entry) => isTrue(entry) && entry.number <= lostAfter && entry.number > highest);
   }
 
-  /** The next attempt continues the same function. */
+  /** Updates the position of the last suspension, when a new attempt continues the same function in memory. */
   resume(page: Page): void {
     this.suspendedPosition = page.suspended_position ?? -1;
   }
@@ -65,8 +65,8 @@ export class Changes {
   }
 
   /**
-   * Whether an earlier attempt has got past a call that is made at this position. Markers lie ahead only of markers, or
-   * all work after a deleted guard would count as inserted.
+   * Whether a new call at this position is inserted, because an earlier attempt has got past it. Recorded markers count
+   * only if the call is a marker too, or all work after a deleted guard would count as inserted.
    */
   isInserted(position: number, isMarker: boolean): boolean {
     if (isMarker && !this.policy.hasDigests) return this.matcher.unaskedWork.size > 0;
@@ -76,7 +76,7 @@ export class Changes {
     return entries.length > 0 && positionOf(entries.at(-1)) >= position;
   }
 
-  /** The function has called a guard, whose answer may be recorded. */
+  /** Remembers a guard's recorded answer, if it has one, so that later guards of that name can repeat it. */
   noteGuard(guard: Call, entry: Entry | undefined): void {
     if (entry?.outcome === "completed") this.#keepAnswer(guard, entry.value === true);
   }
@@ -120,7 +120,10 @@ export class Changes {
     return [...this.matcher.unaskedWork.values()].slice(0, NAMES_TOLD).map(String);
   }
 
-  /** New work starts. Finds a skipped guard whose branch may have been running when an attempt was lost. */
+  /**
+   * Marks the code as judged, before new work starts. Returns a finding if the code has skipped a guard whose branch
+   * may have been running when an attempt was lost.
+   */
   judge(position: number): Finding | undefined {
     const hasDiverged = this.hasEntriesAhead;
     this.isJudged = true;
@@ -131,7 +134,7 @@ export class Changes {
     return this.#blameGuard(`the code has changed: it starts new work, but has not asked for ${guard}`, guard);
   }
 
-  /** The function does `act`, although entries are unasked. */
+  /** The finding for a function that does `act` although entries are unasked. It names the likely cause. */
   divergence(act: string, position: number, timers: RivalTimers): Finding {
     const { policy, skippedUndo } = this;
     if (skippedUndo) {
@@ -146,7 +149,10 @@ export class Changes {
     return changeFinding(policy, "unasked", policy.isStrict ? `${message}; ${ADVICE}` : message);
   }
 
-  /** The function awaits a call that only an earlier attempt has canceled. Making it again could repeat its effects. */
+  /**
+   * The finding for a function that awaits a call which only an earlier attempt has canceled. The call stays canceled,
+   * because making it again could repeat its effects.
+   */
   judgeWithdrawal(entry: Entry): Finding {
     const problem = `an earlier attempt has canceled the ${entry.key.kind} ${Key.of(entry)}, but this one has not`;
     const advice = "the call stays canceled, so restore the code, or cancel this run and rerun it";
@@ -167,8 +173,9 @@ export class Changes {
   }
 
   /**
-   * If the journal ends with a sleep or an approval that the code has not reached, the code is on another path. An
-   * earlier one does not count: it may belong to a reminder, which a task of release 1.1.0 could skip and still finish.
+   * The finding for a divergence that a timer outside steps may have caused. It is a `missed_wait` if the journal ends
+   * with a sleep or an approval that the code has not reached, because the code is then on another path. An earlier
+   * wait does not count: it may belong to a reminder, which a task of release 1.1.0 could skip and still finish.
    */
   #blameTimer(divergence: string): Finding {
     const message = `${divergence}; a timer outside steps may have decided this; ${STEP_ADVICE}`;

@@ -41,7 +41,7 @@ class Leftovers {
   readonly #fresh: Wait[];
   /** For each wait, how many unshielded waits its branch has begun since the function's end. */
   readonly #depths = new Map<Wait, number>();
-  /** The same for the branch that has run last. */
+  /** The count in `#depths` of the branch that has run last. */
   #depth = 0;
 
   constructor(private readonly machine: Parts) {
@@ -54,13 +54,13 @@ class Leftovers {
     return this.hasBranches && this.#depth === 0;
   }
 
-  /** A branch begins to wait. */
+  /** Notes that a branch begins to wait, so that {@link cutShort} can cancel that wait. */
   noteWatch(wait: Wait): void {
     this.#depths.set(wait, this.#depth + (wait.isShielded ? 0 : 1));
     this.#fresh.push(wait);
   }
 
-  /** A branch gets its result, and runs next. */
+  /** Notes that the branch behind this wait gets its result, and so runs next. */
   noteDelivery(wait: Wait): void {
     this.#depth = this.#depths.get(wait) ?? 0;
   }
@@ -84,6 +84,8 @@ class Leftovers {
 }
 
 /**
+ * Awaits or cancels the work that is unfinished at a function's end.
+ *
  * Every end awaits shielded work. If the function owns its work, a return also awaits the steps that nobody has
  * awaited, and a final end cancels the other steps. An end that is retried leaves them for the next attempt.
  */
@@ -95,9 +97,9 @@ export class Closing {
   readonly #returnsUncanceled: boolean;
   /** Whether unshielded calls are still admitted. In a plain task they can be in any phase. */
   takesCalls = true;
-  /** The calls before this index have been taken over. */
+  /** An index into the matcher's calls. {@link takeOver} has handled those before it. */
   #searched = 0;
-  /** The calls that must close first. Some of them may have closed. */
+  /** The calls that must close before the attempt ends. Some of them may have closed already. */
   readonly #duties: Call[] = [];
   readonly #unawaited = new Set<Call>();
   /** The calls that the function itself has canceled. */
@@ -112,7 +114,7 @@ export class Closing {
     this.#returnsUncanceled = !exit.hasThrown && !machine.progress.hasMetCancel;
   }
 
-  /** The error of a branch or a step replaces the function's result, or its restart. */
+  /** Turns the exit into a failure: the error of a branch or a step replaces the function's result or restart. */
   fail({ fate, act } = this.exit): void {
     this.exit = { fate, act, hasThrown: true };
   }
@@ -134,7 +136,7 @@ export class Closing {
     return true;
   }
 
-  /** The branches have ended. Cancels the calls that must not go on, and notes those that the end must wait for. */
+  /** Once the branches have ended, cancels the calls that must not go on, and notes those that the end must await. */
   takeOver(): void {
     const { policy, matcher } = this.machine;
     const calls = matcher.calls.slice(this.#searched);
@@ -167,7 +169,7 @@ export class Closing {
       .sort((left, right) => left.number - right.number);
   }
 
-  /** Names the cancel, the signals or the children that the function has ended without. */
+  /** Warns of the cancel, the signals or the children that the function has left unhandled at its end. */
   warnOfLosses(hasRestarted: boolean): void {
     const { policy, journal, signals } = this.machine;
     if (this.exit.fate === "retried") return;
@@ -183,7 +185,7 @@ export class Closing {
     }
   }
 
-  /** Unlike an unawaited step, such a child neither holds up nor fails the function. */
+  /** Warns of unawaited children. Unlike unawaited steps, they neither hold up nor fail the function. */
   #warnOfChildren(): void {
     const { matcher, waits } = this.machine;
     const children = matcher.calls.filter((call) => call.key.kind === "call" && call.isOwnWork);
@@ -209,7 +211,7 @@ export class Closing {
     }
   }
 
-  /** The next run under the same limits must not overlap the children's cleanup. */
+  /** Cancels and awaits the children, so that their cleanup cannot overlap the next run under the same limits. */
   #takeOverChildren(calls: readonly Call[]): void {
     for (const call of calls) {
       if (call.key.kind !== "call" || !call.isOwnWork || this.#unawaited.has(call)) continue;

@@ -36,19 +36,19 @@ function needsNews(wait: Wait): boolean {
 }
 
 /**
- * A driver tells it what the function, the steps and the node have done, and then carries out {@link actions}. Whenever
- * the function's code cannot go on, the driver asks {@link atRest} what happens next.
+ * Makes the decisions of one attempt. A driver tells it what the function, the steps and the node have done, and then
+ * carries out {@link actions}. Whenever the function's code cannot go on, the driver asks {@link atRest} what is next.
  *
  * `now` is in milliseconds, on any clock that never goes back.
  */
 export class Machine extends MachineState {
-  /** Set in ENDED, and takes the place of the function's result. */
+  /** How the attempt ends, in place of the function's own result. It is set in the phase ENDED. */
   ending: Ending | undefined;
   readonly #guards = new GuardOrder();
   readonly #refusals = new Refusals(this, () => this.#endInPlace({ fate: "final", report: { canceled: {} } }));
 
   #phase = Phase.RUNNING;
-  /** A result or a step is kept for the next attempt, so a suspension ends at once. */
+  /** Whether a result or a step is held back for the next attempt. A suspension then ends at once. */
   #isWithholding = false;
   #page: Page;
   #pausePoint: PausePoint | undefined;
@@ -90,7 +90,7 @@ export class Machine extends MachineState {
     this.actions.push(WAKE);
   }
 
-  /** The function begins to wait. */
+  /** Notes that the function waits for this result, which can then be delivered. */
   watch(wait: Wait): void {
     this.#pause?.disturb();
     this.closing?.leftovers?.noteWatch(wait);
@@ -98,14 +98,14 @@ export class Machine extends MachineState {
     this.actions.push(WAKE);
   }
 
-  /** The function no longer waits. The work goes on. */
+  /** Notes that the function no longer waits for this result. The work goes on. */
   unwatch(wait: Wait): void {
     this.waits.unwatch(wait);
   }
 
   /**
-   * Code inside `shields` withdraws these calls, except those in another shield. An entry closes when its work has
-   * ended, so the result may still be a value.
+   * Withdraws the target's calls on behalf of code inside `shields`, except those in another shield. An entry closes
+   * when its work has ended, so the result may still be a value.
    */
   cancel(target: Wait | Branch, shields: readonly number[] = []): void {
     if (target instanceof Call) {
@@ -115,7 +115,7 @@ export class Machine extends MachineState {
     for (const part of target instanceof Branch ? target.cancel(shields) : target.members) this.cancel(part, shields);
   }
 
-  /** An async function begins or ceases to run in a shield. The function's end waits for what it awaits. */
+  /** Counts the async functions that are running in shields. The function's end waits for what they await. */
   countShield(change: 1 | -1): void {
     this.openShields += change;
   }
@@ -128,8 +128,9 @@ export class Machine extends MachineState {
   }
 
   /**
-   * The function serves messages. The node must learn that a request is taken before that has an effect. With `call`,
-   * the timeout of that wait is closed, or a loop would pile up open ones, which every waking has to carry.
+   * Notes that the function serves messages. After a request that expects a reply, each step is opened before it runs,
+   * because the node must learn that the request is taken before that has an effect. With `call`, this also closes the
+   * timeout of that wait, or a loop would pile up open timeouts, which every waking has to carry.
    */
   tookRequest({ expectsReply, call }: { expectsReply?: boolean; call?: Call } = {}): void {
     if (this.#served !== "requests") this.#served = expectsReply ? "requests" : "signals";
@@ -139,12 +140,15 @@ export class Machine extends MachineState {
     this.actions.push(WAKE);
   }
 
-  /** While this is the function's only wait, it is suspended at once, and may stay in memory. */
+  /** Lets the function be suspended at once, and stay in memory, while `point.wait` is its only wait. */
   allowPause(point: PausePoint): void {
     if (this.policy.keepsEntities) this.#pausePoint = point;
   }
 
-  /** An entity has finished a message. If its turn is over, all further results are for the next attempt. */
+  /**
+   * Frees an entity's slot if its turn is over and the worker is full, by withholding all further results for the next
+   * attempt. Call this after each message.
+   */
   offerSlot(now: number, isFull: boolean): void {
     if (this.progress.position <= this.#turn.firstKnownNumber) {
       this.#turn.beganAt = now; // a replay does not count
@@ -161,18 +165,18 @@ export class Machine extends MachineState {
     this.records.send(record, undefined, false, { hasNote: false }); // the node cannot reject a taken signal
   }
 
-  /** The call is a part of the claim's batch. */
+  /** Makes the call a part of the batch that owns `claim`. */
   claim(call: Call, claim: Claim): void {
     this.signals.claim(call, claim);
   }
 
-  /** Unless the batch has returned, the next waits get its signals again. */
+  /** Ends a batch. Unless it has returned, the next waits get its signals again. */
   endBatch(claim: Claim, end: BatchEnd): void {
     this.waits.endBatch(claim, end);
     if (end !== "returned") this.actions.push(WAKE);
   }
 
-  /** The function asks for a restart. Unless it may clean up, it ends where it stands. */
+  /** Begins a restart. A structured function may clean up first, and any other ends where it stands. */
   restart(report: Body): void {
     this.#pause?.disturb();
     if (!this.policy.isStructured) {
@@ -189,7 +193,7 @@ export class Machine extends MachineState {
     }
   }
 
-  /** The first exit counts. */
+  /** Notes how the function has ended. Only the first exit counts. */
   functionEnded(exit: Exit, host: Host): void {
     this.actions.push(WAKE);
     if (exit.misfit) this.signals.noteMisfit(exit.misfit);
@@ -199,7 +203,7 @@ export class Machine extends MachineState {
     if (!this.policy.isStructured) this.beginClosing(host); // its branches cannot change its end
   }
 
-  /** The function's other branches are at rest. Does nothing outside EXITED. */
+  /** Moves on from EXITED, once the function's other branches are at rest. Does nothing in other phases. */
   beginClosing(host: Host): void {
     if (this.#phase !== Phase.EXITED) return;
     const closing = this.closing as Closing;
@@ -217,7 +221,7 @@ export class Machine extends MachineState {
     this.#enter(Phase.FINISHING);
   }
 
-  /** The function is called again, by a hook that retries it. */
+  /** Returns to RUNNING, because a hook calls the function again within this attempt. */
   reopen(): void {
     this.closing = undefined;
     if (this.#phase < Phase.ENDED) this.#phase = Phase.RUNNING;
@@ -226,8 +230,8 @@ export class Machine extends MachineState {
   // What the steps, the node and the worker do
 
   /**
-   * A try is completed, failed, or canceled because it was asked to stop. A completed step is always recorded, because
-   * its effect has happened.
+   * Takes the end of a try: completed, failed, or canceled because it was asked to stop. A completed step is always
+   * recorded, because its effect has happened.
    */
   stepEnded(call: Call, end: StepEnd, now: number): void {
     const isWithdrawn = call.isWithdrawn && end.outcome === "canceled";
@@ -363,7 +367,10 @@ export class Machine extends MachineState {
     return this.changes.hasEntriesAhead || this.progress.seenNumber < (this.#page.first_new_number ?? 0);
   }
 
-  /** Takes the place of the report `canceled`, so that the node lists the run among its failures. */
+  /**
+   * In an app, the failure to report in place of `canceled` if the cancel has refused work that may have been cleanup.
+   * The node then lists the run among its failures.
+   */
   get failedCleanup(): Body | undefined {
     const message = this.policy.hasEdition && this.#refusals.skippedCleanup;
     return message ? { failed: { ...finalFailure(message), error: { type: "SkippedCleanup" } } } : undefined;
@@ -371,7 +378,7 @@ export class Machine extends MachineState {
 
   // Delivering. These methods return a verdict to end this rest, and undefined to go on.
 
-  /** Everything that goes before new work, in order. */
+  /** Handles all that goes before new work, in order: outside timers, false guards, deferred calls and results. */
   #beforeWork(now: number, host: Host): Verdict | undefined {
     const pause = this.#phase < Phase.CLOSING && this.isInCall ? this.#putOff("proceed", host) : undefined;
     return pause ?? this.#passGuards(now, host) ?? this.#matchDeferred(now, host) ?? this.#deliver(now, host);
@@ -402,7 +409,7 @@ export class Machine extends MachineState {
     return this.ending && UNTIL_WOKEN;
   }
 
-  /** Delivers results until one reaches the function. The members of a group do not. */
+  /** Delivers results until one resumes the function. A result that only reaches an unfinished group does not. */
   #deliver(now: number, host: Host): Deliver | Idle | undefined {
     // A running step prevents a suspension, and the function may need a new result to cancel that step.
     const horizon = this.policy.isStructured && this.work.isRunning ? Number.POSITIVE_INFINITY : this.#horizon;
@@ -427,7 +434,10 @@ export class Machine extends MachineState {
     return undefined;
   }
 
-  /** Outside work may be about to cancel the next result's call again. */
+  /**
+   * Reports a finding if only an earlier attempt has canceled the next result's call. It first waits for outside work,
+   * which may be about to cancel that call again.
+   */
   #checkWithdrawal(host: Host): Idle | undefined {
     const entry = this.waits.staleWithdrawal;
     if (!entry || this.closing) return undefined;
@@ -471,7 +481,7 @@ export class Machine extends MachineState {
     return undefined;
   }
 
-  /** A worker that wants to stop leaves new steps to the next attempt. */
+  /** The jobs to start now. A worker that wants to stop leaves new steps to the next attempt. */
   #dueJobs(now: number, host: Host): Job[] {
     const due = this.work.due(now);
     const mustFinish = this.#phase >= Phase.CLOSING || this.journal.isCancelPending;
@@ -494,7 +504,10 @@ export class Machine extends MachineState {
     this.found(this.changes.divergence(act, this.progress.position, host.rivalTimers()));
   }
 
-  /** The function must have had all recorded results, because the node ignores values from the middle of a replay. */
+  /**
+   * Stages the changes of published values, for the next record to carry. The function must have had all recorded
+   * results, because the node ignores values from the middle of a replay.
+   */
   #stagePublished(): void {
     const { policy, progress, published } = this;
     if (!published.hasChanges || !policy.startsWork) return;
@@ -508,14 +521,14 @@ export class Machine extends MachineState {
 
   // Waiting
 
-  /** Work is under way, or the function waits for something other than its journal. */
+  /** Waits without suspending, because work is under way, or the function awaits something outside its journal. */
   #waitInPlace(now: number): Idle {
     const waitsBesideStep = this.work.isRunning && this.matcher.hasWaits && this.#phase < Phase.CLOSING;
     const ms = this.#isWithholding ? Number.POSITIVE_INFINITY : this.work.nextRetryAt - now;
     return this.#idle(ms, waitsBesideStep && [...this.waits.roots].some(needsNews));
   }
 
-  /** The function only waits for entries that others close. */
+  /** Lingers for a moment, and then suspends a function that only waits for entries that others close. */
   #lingerOrSuspend(awaited: Suspension, now: number, host: Host): Verdict {
     const suspension = this.#isWithholding ? new Suspension() : awaited;
     const suspendsAt = this.#activeAt + this.#patienceMs(suspension, host);
@@ -540,7 +553,10 @@ export class Machine extends MachineState {
     return suspension.patienceMs(this.journal, this.#activeAt, this.#served === "requests");
   }
 
-  /** Published changes gather while earlier ones are on their way. */
+  /**
+   * Returns an idle verdict. Outside a replay, it first sends the published changes. They gather instead while earlier
+   * ones are on their way.
+   */
   #idle(ms: number, polls: boolean): Idle {
     if (!this.isReplaying && !this.records.isPublishing) this.#sendPublished();
     return { type: "idle", ms, polls };
@@ -571,6 +587,8 @@ export class Machine extends MachineState {
   }
 
   /**
+   * The suspension of an entity at this pause point, or undefined if it cannot pause there now.
+   *
    * A suspension that travels with a reply also awaits that request, which the node ignores once it has the reply. If
    * the node refuses the reply, the task so wakes at once. The replay is not resumed, and waits for the refusal.
    */
@@ -585,7 +603,7 @@ export class Machine extends MachineState {
 
   // News and cancels
 
-  /** The journal's copy has changed, and the entries with these ids have closed. */
+  /** Reacts to a change in the journal's copy. `closed` has the ids of the entries that have just closed. */
   #heed(closed: readonly string[]): void {
     if (this.journal.takeCancel()) this.work.interrupt({ sparesShields: true });
     for (const id of closed) this.waits.review(id);
@@ -654,7 +672,7 @@ export class Machine extends MachineState {
     if (closing.exit.fate === "parked") this.#enter(Phase.PARKING);
   }
 
-  /** A rest in CLOSING or FINISHING, with no result left to deliver. */
+  /** The verdict in CLOSING or FINISHING, once no result is left to deliver. */
   #close(closing: Closing, now: number, host: Host): Verdict {
     if (this.#prematureAct(closing)) return this.#putOff("close", host) ?? { type: "settled" };
     closing.takeOver();
@@ -672,7 +690,7 @@ export class Machine extends MachineState {
     return this.#lingerOrSuspend(suspension, now, host);
   }
 
-  /** No work is left, but shielded code may be about to make more calls. */
+  /** Settles or finishes the end once no work is left. It first waits for shielded code that may make more calls. */
   #settle(closing: Closing, host: Host): Verdict {
     const pause = this.openShields > 0 && this.#putOff("close", host);
     if (pause) return pause;
@@ -686,7 +704,7 @@ export class Machine extends MachineState {
     return UNTIL_WOKEN;
   }
 
-  /** How the code ends the run, if it may do that only after it has asked for all entries. */
+  /** The exit's `act` if ending now counts as a divergence, because entries are still unasked. Otherwise undefined. */
   #prematureAct({ exit }: Closing): string | undefined {
     const isChecked = this.policy.isStrict || this.changes.skippedUndo;
     return isChecked && this.hasUnasked ? exit.act : undefined;

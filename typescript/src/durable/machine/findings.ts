@@ -2,7 +2,7 @@
 
 export const CHANGES = ["unasked", "marker", "swapped", "ambiguous", "lost_timer"] as const;
 
-/** Unless they are bugs, these only go to the task's log, so a saved journal that passed a dry run still does. */
+/** The kinds that only go to the task's log unless they are bugs, so a journal that passed a dry run still does. */
 const REMARKS = [
   "hidden_error", // shielded work has failed, and the function may not have seen that
   "hidden_timer", // an unreferenced timer has fired during a call
@@ -34,7 +34,7 @@ export type FindingKind =
   | "stray"
   | "usage";
 
-/** These only warn once the task is canceled, so that the cancel reaches the function's cleanup. */
+/** The kinds that only warn once the task is canceled, so that the cancel reaches the function's cleanup. */
 export const YIELD_TO_CANCEL: readonly FindingKind[] = ["hidden_timer", "lost_signal", "order", "prompt", "withdrawal"];
 
 /** A warning for the user, or a bug that ends the attempt. */
@@ -44,7 +44,7 @@ export interface Finding {
   readonly isBug: boolean;
 }
 
-/** The function does what no replay could repeat. */
+/** A finding that is a bug under every policy, because the function does what no replay could repeat. */
 export function misuse(message: string): Finding {
   return { kind: "usage", message, isBug: true };
 }

@@ -1,7 +1,10 @@
 // Notices when a false guard changes the order of equal calls, which only that order tells apart.
 import { Call, type Wait } from "./calls.js";
 
-/** The code that wrote the journal did not wait at a false guard, so it made the next calls in that guard's turn. */
+/**
+ * Tracks the order in which calls would have come without the false guards. The code that wrote the journal did not
+ * wait at such a guard, so it made the next calls in that guard's turn.
+ */
 export class GuardOrder {
   #turns = 0;
   readonly #guards = new Map<Wait, number>();

@@ -39,7 +39,7 @@ export class JournalCopy {
     return this.isCancelPending || this.canceledNumber > 0;
   }
 
-  /** Whether a cancel concerns the steps that are running: it is pending, or has just closed its first entry. */
+  /** Whether to stop the running steps: a cancel is pending, or has closed its first entry since the last call. */
   takeCancel(): boolean {
     const isNew = this.canceledNumber > 0 && !this.#isCancelTaken;
     this.#isCancelTaken = this.canceledNumber > 0;
@@ -72,7 +72,7 @@ export class JournalCopy {
     return this.#add(entries, complete, page, now);
   }
 
-  /** The same for the answer to a record. */
+  /** Takes in the answer to a record. Returns the ids of the entries that it has closed. */
   addAnswer(answer: Partial<Api.JournalAnswer>, now: number, isQuiet: boolean): string[] {
     const { entry, closed = [], known_number = 0 } = answer;
     return this.#add(entry ? [...closed, entry] : closed, isQuiet ? 0 : known_number, answer, now);
@@ -93,7 +93,7 @@ export class JournalCopy {
       else this.due.delete(id);
     }
     this.lastNumber = Math.max(this.lastNumber, last_number);
-    // Answers can overtake each other.
+    // Keep the highest number, because answers can overtake each other.
     if (is_cancel_pending) this.#pendingSince = Math.max(this.#pendingSince, last_number);
     return complete > this.knownNumber ? this.#closeUpTo(complete) : [];
   }

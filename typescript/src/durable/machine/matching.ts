@@ -62,15 +62,15 @@ export class Matcher {
   readonly calls: Call[] = [];
   /** The entries that earlier attempts have asked for, and this one has not. */
   readonly unasked = new Set<Entry>();
-  /** Those of them whose absence from the code is a divergence, by id. */
+  /** The keys of the unasked entries other than markers, by id. Code that skips one of them has diverged. */
   readonly unaskedWork = new Map<string, Key>();
-  /** Whether a call was not a step. */
+  /** Whether the function has made any call other than a step. */
   hasWaits = false;
   readonly #names = new Map<string, Namesakes>();
   /** The entries that a rerun has copied. */
   readonly #copied: Key[] = [];
   readonly #deferred: Match[] = [];
-  /** The steps about each deferred child. Their digests cover its key. */
+  /** For each deferred child, the steps that signal it or read its id. They wait, as their digests cover its key. */
   readonly #followers = new Map<Call, Call[]>();
   readonly #decided: [Call, Key][] = [];
 
@@ -199,7 +199,7 @@ export class Matcher {
     if (isRepeatable && !entry?.is_copied) for (const { id } of this.#copied.splice(0)) this.unaskedWork.delete(id);
   }
 
-  /** An answer holds only for the question that the person was shown. */
+  /** Reports an approval whose prompt has changed, because an answer holds only for the question that was shown. */
   #comparePrompts({ key, spec }: Call, { prompt = "", outcome = "completed" }: Entry): void {
     if (spec.prompt === undefined || spec.prompt === prompt || outcome !== "completed") return;
     const problem = `the approval ${key} was asked as '${prompt}', but the code now asks '${spec.prompt}'`;

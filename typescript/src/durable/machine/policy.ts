@@ -120,12 +120,12 @@ export function policyOf(traits: Partial<Record<Trait, boolean>>): Policy {
   return policy;
 }
 
-/** A bug or a warning, as the policy has it. */
+/** A finding of this kind. The policy decides whether it is a bug or a warning. */
 export function findingOf(policy: Policy, kind: FindingKind, message: string): Finding {
   return { kind, message, isBug: policy.bugs.includes(kind) };
 }
 
-/** The same for a sign of changed code. */
+/** Like {@link findingOf}, for a sign of changed code. A warning also says which option would stop the run. */
 export function changeFinding(policy: Policy, kind: FindingKind, message: string): Finding {
   const advice = 'with onChange: "strict", the default of workflow(), the run would stop here';
   return findingOf(policy, kind, policy.bugs.includes(kind) ? message : `${message}; ${advice}`);

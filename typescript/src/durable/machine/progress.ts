@@ -7,7 +7,7 @@ import type { JournalCopy } from "./journal_copy.js";
 const RESTART_RESULTS = 1000;
 const RESTART_BYTES = 8 << 20;
 
-/** Follows from the results that the function has received. */
+/** The function's position in its journal, which follows from the results that it has received. */
 export class Progress {
   seenNumber = 0;
   /** The highest number received, ignoring inserted entries. */
@@ -42,7 +42,7 @@ export class Progress {
     return { seenNumber, position: this.position };
   }
 
-  /** The function gets this result. */
+  /** Notes that the function has received this result. */
   receive(entry: Entry, isShielded: boolean): void {
     this.seenNumber = Math.max(this.seenNumber, entry.number);
     this.#mayPassCancel ||= isShielded || Boolean(entry.is_inserted);

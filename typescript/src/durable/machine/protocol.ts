@@ -49,7 +49,7 @@ export type Ending = Body | "stopped";
 /** Send a record, and pass the node's answer to `answered`. */
 export interface Send {
   readonly type: "send";
-  /** 0 if the answer is not needed. */
+  /** Identifies the record until it is answered. 0 if the answer is not needed. */
   readonly id: number;
   readonly record: Api.JournalRecord;
   readonly note?: Api.JournalNote;

@@ -6,7 +6,10 @@ import type { JournalCopy } from "./journal_copy.js";
 import type { Action, Send } from "./protocol.js";
 import type { Signals } from "./signals.js";
 
-/** At most one record on its way asks for news, or a thousand answers would each list the others. */
+/**
+ * Sends records, and tracks the unanswered ones. At most one of those asks for news, which is the list of entries that
+ * have closed meanwhile. Otherwise a thousand answers would each list the others.
+ */
 export class Records {
   readonly #unanswered = new Set<Send>();
   #lastId = 0;
@@ -29,7 +32,7 @@ export class Records {
     return this.#unanswered.size;
   }
 
-  /** Whether those records are only replies, an entity's states and memos, whose entries close at once. */
+  /** Whether all unanswered records are replies, an entity's states or memos, whose entries close at once. */
   get hasOnlyAnswers(): boolean {
     return [...this.#unanswered].every(({ call, record }) => call?.spec.isAnswer || record.is_memo);
   }

@@ -25,9 +25,12 @@ function warningOf(call: Call, cause: DropCause, policy: Policy): string {
   return `${call.title} does not start, because ${WHY[cause]}; cleanup needs ${means}`;
 }
 
-/** A refused call is dropped, which gives the function an error, or else skipped, so that its result never comes. */
+/**
+ * Refuses the calls that come too late. Such a call is either dropped, which gives the function an error, or skipped,
+ * so that its result never comes.
+ */
 export class Refusals {
-  /** Names the first work that the task's cancel has refused. Nothing shows whether that was meant as cleanup. */
+  /** The message about the first work that the task's cancel has refused. That may have been meant as cleanup. */
   skippedCleanup: string | undefined;
   readonly #counts = new Map<DropCause | Branch | "skip", number>();
 
@@ -37,7 +40,7 @@ export class Refusals {
     private readonly onIgnoredCancel: () => void,
   ) {}
 
-  /** Returns false after refusing the call. */
+  /** Returns true if the call may go ahead. Otherwise it drops or skips the call. */
   admit(call: Call, shield: number, branches: readonly Branch[], closing: Closing | undefined): boolean {
     const { policy, metCancel, phase } = this.machine;
     const isExposed = shield === 0;

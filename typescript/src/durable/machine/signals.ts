@@ -22,7 +22,7 @@ export class Claim {
   }
 }
 
-/** A canceled batch throws later. */
+/** How a batch has ended. One that is `canceled` later ends a second time, as `thrown`. */
 export type BatchEnd = "returned" | "canceled" | "thrown";
 
 function isSkipped(signal: Entry | undefined): boolean {
@@ -35,7 +35,7 @@ export function countByName(signals: readonly Entry[]): Map<string, number> {
   return counts;
 }
 
-/** The signals of one name are taken in the order of their counts. */
+/** Tracks which signals the function has taken. Those of one name are taken in the order of their counts. */
 export class Signals {
   readonly #taken = new Map<string, number>();
   /** The claim that holds signals of each name. */
@@ -61,7 +61,7 @@ export class Signals {
     return signal;
   }
 
-  /** The signal is delivered to `call`. */
+  /** Marks the signal as taken by `call`. If the call is part of a batch, the batch's claim holds the signal. */
   take({ name, ordinal }: Key, call: Call): void {
     const claim = this.#claims.get(call);
     const earlier = this.#holders.get(name);
@@ -76,12 +76,12 @@ export class Signals {
     this.#taken.set(name, ordinal);
   }
 
-  /** A signal did not fit its schema. Records must not mark it as taken, or the node could no longer reject it. */
+  /** Marks a signal that did not fit its schema as not taken, or the node could no longer reject it. */
   noteMisfit({ name, ordinal }: Key): void {
     this.#taken.set(name, Math.min(this.taken(name), ordinal - 1));
   }
 
-  /** The call is a part of the claim's batch, and so is a signal that it takes. */
+  /** Makes the call a part of the claim's batch. The claim then holds any signal that the call takes. */
   claim(call: Call, claim: Claim): void {
     this.#claims.set(call, claim);
     this.#collecting.add(claim);
@@ -91,13 +91,13 @@ export class Signals {
     return this.#claims.get(call);
   }
 
-  /** The batch has ended. The signals that its claim still holds are taken for good. */
+  /** Ends the claim of a batch that is over. The signals that it still holds are taken for good. */
   keep(claim: Claim): void {
     this.#release(claim);
     this.#collecting.delete(claim);
   }
 
-  /** The claim's signals count as not taken. */
+  /** Marks the signals that the claim holds as not taken. */
   untake(claim: Claim): void {
     this.#release(claim);
     if (claim.takenBefore > 0) this.#taken.set(claim.name, claim.takenBefore);
@@ -117,7 +117,10 @@ export class Signals {
     });
   }
 
-  /** A successor gets the signals with a start, except those that have created a task which has taken none. */
+  /**
+   * The untaken signals that are lost at the function's end. A signal that was sent with a task to start goes to a
+   * successor instead, unless it has created this task, and the task has neither taken a signal nor restarted.
+   */
   dropped(hasRestarted: boolean): Entry[] {
     const hasTakenNone = !this.hasTaken && !hasRestarted;
     return this.untaken().filter(({ origin }) => !origin?.has_start || (origin.is_initial && hasTakenNone));

@@ -16,7 +16,7 @@ import { Signals } from "./signals.js";
 import { Waits } from "./waits.js";
 import { Work } from "./work.js";
 
-/** Only the class Machine uses the parts, and no question changes anything. */
+/** Holds the parts of a machine, and answers questions without changing anything. Only Machine uses the parts. */
 export abstract class MachineState {
   readonly actions = new Queue<Action>();
   /** The function's calls so far. */
@@ -75,7 +75,7 @@ export abstract class MachineState {
     return this.matcher.unaskedWork.size > 0;
   }
 
-  /** Whether one of those entries is an undo. */
+  /** Whether one of the unasked entries is an undo. */
   get hasSkippedUndo(): boolean {
     return this.changes.skippedUndo !== undefined;
   }
@@ -151,7 +151,7 @@ export abstract class MachineState {
   readonly willResetFailures = (): boolean => this.work.willResetFailures;
   readonly failedWork = (): Entry[] => this.closing?.failedWork() ?? [];
 
-  /** Undefined until the function has ended. */
+  /** What the function's end means for the task. Undefined until the function has ended. */
   get fate(): Fate | undefined {
     return this.closing?.exit.fate;
   }

@@ -38,7 +38,10 @@ export class Suspension {
     readonly shieldedSignals: readonly Key[] = [],
   ) {}
 
-  /** The entries that decide the `roots`, and the `others`. A signal's timeout counts only if it was recorded. */
+  /**
+   * The suspension that awaits the `others`, and the entries that can end the `roots`. A signal's timeout counts only
+   * if it was recorded.
+   */
   static of(waits: Waits, journal: JournalCopy, roots: readonly Wait[], others: readonly Key[]): Suspension {
     const all = allNeeded(waits, roots, others);
     if (all) return new Suspension(all, true);
@@ -55,7 +58,10 @@ export class Suspension {
     return new Suspension([...keys.values()], false, shieldedSignals);
   }
 
-  /** How long after `activeAt` waiting in place is worth a slot. A sender with a reply often asks again soon. */
+  /**
+   * How long after `activeAt` to keep the slot before suspending. A wait for a signal keeps it longer if the function
+   * takes requests, because a sender that has got a reply often asks again soon.
+   */
   patienceMs(journal: JournalCopy, activeAt: number, hasRequests: boolean): number {
     if (this.keys.length === 0) return 0;
     const each = this.keys.map(({ kind, id }): number => {
@@ -75,7 +81,7 @@ export class Suspension {
   }
 }
 
-/** A wait of an entity that no code of a handler follows before the next message. */
+/** A wait at which an entity can pause, because no code of a handler follows it before the next message. */
 export interface PausePoint {
   readonly wait: Wait;
   /** Set if it is the wait for the record of a reply. The entity then only waits for a message with one of `names`. */
@@ -89,7 +95,7 @@ export class Pause {
   /** `unconfirmed`: the entries whose records were still on their way. */
   constructor(private readonly unconfirmed: readonly Key[]) {}
 
-  /** The function has acted although no attempt was running. */
+  /** Notes that the function has acted while no attempt was running, so the next attempt must replay. */
   disturb(): void {
     this.#isDisturbed = true;
   }

@@ -53,13 +53,13 @@ export class Waits {
     return this.#roots;
   }
 
-  /** The result gets a turn, also if it was delivered before. */
+  /** Notes that the function waits for this result. The result gets a turn, even if it was delivered before. */
   watch(wait: Wait): void {
     this.#roots.add(wait);
     this.#addWatcher(wait, "function");
   }
 
-  /** A signal that nobody watches is not taken. */
+  /** Notes that the function no longer waits for this result. A wait that nobody watches takes no signal. */
   unwatch(wait: Wait): void {
     this.#roots.delete(wait);
     this.#removeWatcher(wait, "function");
@@ -136,7 +136,7 @@ export class Waits {
     return 0;
   }
 
-  /** An undo awaits the unshielded calls of its block in a shielded group. */
+  /** Whether the wait, or a group that watches it, is shielded. An undo awaits its block's calls in such a group. */
   #concernsShield(wait: Wait): boolean {
     return [wait, ...(this.#watchers.get(wait) ?? [])].some((one) => one !== "function" && one.isShielded);
   }
@@ -146,14 +146,14 @@ export class Waits {
     return this.#ready.first?.rank === BEFORE_ALL;
   }
 
-  /** That result, if only an earlier attempt has canceled its call. */
+  /** The entry of the next result, if only an earlier attempt has canceled its call. */
   get staleWithdrawal(): Entry | undefined {
     const { wait } = this.#ready.first as Ready;
     const entry = wait instanceof Call && !wait.isWithdrawn && !wait.number ? this.#entryOf(wait) : undefined;
     return entry?.outcome === "withdrawn" ? entry : undefined;
   }
 
-  /** Delivers that result. Returns the roots that it ends, which are none if it has only reached a group. */
+  /** Delivers the next result. Returns the roots that it ends, which are none if it has only reached a group. */
   deliver(): Wait[] {
     const { wait } = this.#ready.first as Ready;
     this.#ready.dropFirst();
@@ -234,7 +234,7 @@ export class Waits {
     return call.isSignal && !call.isWithdrawn ? [this.signals.next(call.key.name), call.key] : [call.key];
   }
 
-  /** The next waits for this name get the claim's signals again. */
+  /** Gives the claim's signals back, so that the next waits for their name get them again. */
   giveBack(claim: Claim): void {
     if (claim.held === 0) return;
     const expected = this.signals.next(claim.name);
@@ -245,14 +245,17 @@ export class Waits {
     this.review(expected.id);
   }
 
-  /** A batch that returns keeps its signals. */
+  /** Ends a batch. One that has returned keeps its signals, and any other gives them back. */
   endBatch(claim: Claim, end: BatchEnd): void {
     if (end === "returned") this.resultCount++;
     else this.giveBack(claim);
     if (end !== "canceled") this.signals.keep(claim);
   }
 
-  /** The earliest of the signal, its timeout and the task's cancel. The node cannot cancel a wait for a signal. */
+  /**
+   * The entry that ends a wait for a signal: the earliest of the signal, its timeout and the task's cancel. The cancel
+   * is added here, because the node cannot cancel such a wait.
+   */
   #signalEntry(call: Call): Entry | undefined {
     const found = this.keysOf(call).flatMap(({ id }) => this.closed.get(id) ?? []);
     const cancel = call.isShielded ? undefined : this.closed.get(FIRST_CANCEL.id);

@@ -24,7 +24,7 @@ const OUTCOME_UNKNOWN: StepEnd = {
 
 /** One record about a call, or the tries of a step. */
 export class Job {
-  /** Decided when it first starts. */
+  /** Whether an earlier attempt has got past its position. This is decided when the job first starts. */
   isInserted: boolean | undefined;
   /** The body of its latest record. */
   sent: RecordBody | undefined;
@@ -59,7 +59,7 @@ export class Work {
   #opensSteps: boolean;
   readonly #queue = new Set<Job>();
   readonly #running = new Map<Call, Job>();
-  /** By the id of the Send. */
+  /** The jobs whose records are unanswered, by the id of the Send. */
   readonly #recording = new Map<number, Job>();
   /** The calls whose jobs are running or recording. */
   readonly #busy = new Set<Call>();
@@ -137,7 +137,7 @@ export class Work {
     return [...this.#queue].filter((job) => this.#retryAt(job) !== undefined);
   }
 
-  /** The earliest of those times, or Infinity. */
+  /** The earliest time at which a queued step is due for its next try, or Infinity. */
   get nextRetryAt(): number {
     let first = Number.POSITIVE_INFINITY;
     for (const job of this.#queue) first = Math.min(first, this.#retryAt(job) ?? first);
@@ -171,7 +171,7 @@ export class Work {
     return this.#newMarkers;
   }
 
-  /** A signal that has come makes its timeout needless. */
+  /** Whether the call still has something to run or record. A timeout is needless once its signal has come. */
   #needsJob(call: Call): boolean {
     if (call.isWithdrawn && !this.#needed.has(call)) return false;
     return call.hasTries ? !this.journal.hasClosed(call.key) : !call.entry && !this.journal.has(call.key);
@@ -183,7 +183,7 @@ export class Work {
     return !call.spec.child || this.journal.has(call.spec.child.key);
   }
 
-  /** A cancel does not wait for a step's backoff. */
+  /** When the job's next try is due. Undefined if it need not wait, as after a cancel, which skips the backoff. */
   #retryAt({ call, hasTries, runsCode }: Job): number | undefined {
     if (!hasTries) return undefined;
     const isCanceled = this.#isReachedByCancel(call) && (runsCode || this.journal.isCancelPending);
@@ -197,7 +197,7 @@ export class Work {
     this.#opensSteps = true;
   }
 
-  /** Markers go first, or an attempt that is lost now could leave an entry that makes them false. */
+  /** Starts the jobs. Markers go first, or an attempt that is lost now could leave an entry that makes them false. */
   start(jobs: readonly Job[], now: number): void {
     for (const job of jobs) if (job.isMarker) this.#start(job, now);
     for (const job of jobs) if (!job.isMarker) this.#start(job, now);
@@ -224,7 +224,10 @@ export class Work {
     else this.#send(job, body);
   }
 
-  /** The node must know of a shield before a cancel comes, so a shielded step is always opened. */
+  /**
+   * Runs a try of a step, unless its entry must be opened first, or it must end without running. A shielded step is
+   * always opened, because the node must know of the shield before a cancel comes.
+   */
   #beginTry(job: Job, now: number): void {
     const { call } = job;
     job.beganAt = now;
@@ -242,7 +245,10 @@ export class Work {
     }
   }
 
-  /** A call that the function has made after it met the cancel is cleanup, unless the cancel is final. */
+  /**
+   * Whether the task's cancel applies to this call. It spares shielded calls. Unless a new cancel is pending, it also
+   * spares cleanup, which is any call that an unstructured function has made after it met the cancel.
+   */
   #isReachedByCancel(call: Call): boolean {
     const { journal } = this;
     if (call.isShielded || !journal.hasCancel) return false;
@@ -261,13 +267,13 @@ export class Work {
     }
   }
 
-  /** A running try has ended. */
+  /** Sends the outcome of a try that has ended. */
   recordTry(call: Call, end: StepEnd, now: number): void {
     this.#sendEnd(this.#running.get(call) as Job, end, now);
     this.#running.delete(call);
   }
 
-  /** A running try has ended without a result to record. Returns the withdrawal that has waited for that. */
+  /** Forgets a try that has ended without a result to record. Returns the withdrawal that has waited for that. */
   dropTry(call: Call): Job | undefined {
     this.#running.delete(call);
     this.#busy.delete(call);
@@ -275,7 +281,7 @@ export class Work {
     return withdrawal && !this.isObsolete(withdrawal) ? withdrawal : undefined;
   }
 
-  /** The journal's copy has the answer to a record. */
+  /** Ends the job of an accepted record, or queues it for a try. The journal's copy must have the answer already. */
   accepted(send: Send): void {
     const job = this.#takeRecording(send);
     if (!job) return;
@@ -283,7 +289,7 @@ export class Work {
     if (job.hasTries && !this.isObsolete(job)) this.#queue.add(job);
   }
 
-  /** The node has refused a record. Returns whether a step now records this failure instead. */
+  /** Handles a record that the node has refused. Returns whether its step now records the refusal as a failure. */
   refused(send: Send, message: string, now: number): boolean {
     const job = this.#takeRecording(send);
     if (!job?.runsCode || job.wasRefused) return false;
@@ -292,7 +298,7 @@ export class Work {
     return true;
   }
 
-  /** No answer will come for the records on their way. No step may be running. */
+  /** Forgets the jobs of the unanswered records, whose answers will not come. No step may be running. */
   forgetRecords(): void {
     this.#recording.clear();
     this.#busy.clear();
