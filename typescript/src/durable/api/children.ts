@@ -67,7 +67,7 @@ export interface Child {
   call: NonNullable<RecordBody["call"]>;
   /** What its digest covers. */
   args: unknown;
-  /** Undefined for a plan. */
+  /** The task function or type that it runs. Undefined for a plan. */
   task?: TaskRef;
   /** A task's input, or an array's items. */
   payload?: unknown;
@@ -83,7 +83,7 @@ function taskChild(task: Api.TaskSpec, args: unknown, { detach, name }: ChildOpt
   return { name: name ?? (task.type as string), call, args, outcome: callOutcome };
 }
 
-/** An app refuses a call whose value would be mistaken for the results of its work. */
+/** Whether the child must have a result. An app refuses a call whose value would be mistaken for its work's results. */
 function needsResult({ detach, result }: ChildOptions, isFromApp: boolean): boolean {
   return isFromApp && !detach && result !== false;
 }
@@ -144,7 +144,7 @@ export function childParameters(target: unknown): Parameter[] {
 /** The arguments of `ctx.call`. */
 export type ChildArguments = [target: unknown, second?: unknown, how?: object];
 
-/** The child that they describe. */
+/** The child that the arguments of `ctx.call` describe. */
 export function childOf(target: unknown, second?: unknown, how: object = {}, isFromApp = false): Child {
   if (isPlan(target)) return planChild(target, isFromApp, second as ChildOptions);
   if (isArray(target)) return arrayChild(target, isFromApp, second as Options);

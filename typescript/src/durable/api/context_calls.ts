@@ -107,7 +107,7 @@ function snapshotOf(body: RecordBody): RecordBody {
   return Object.fromEntries(Object.entries(body).map(([field, part]) => [field, encodeJson(part, field)]));
 }
 
-/** `ctx.restart`. `isOfEntity`: `ctx.serve` asks for it, and not the program. */
+/** Implements `ctx.restart`. `isOfEntity` is true if `ctx.serve` asks for the restart, and not the program. */
 export function beginRestart(source: CallSource, input: unknown, how: { isOfEntity: boolean }): Promise<never> {
   const { value, contentType = JSON_TYPE } = encode(input, "payload");
   const replayer = source.useReplayer();
@@ -197,7 +197,7 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
     block: () => Value,
     how?: WithUnits<DurableStepOptions, Time> & { args?: undefined },
   ): Promise<Awaited<Value>>;
-  /** The same for an undo that takes arguments. It gets them as they are when the block has ended. */
+  /** Runs `block` with an undo that takes arguments. The undo gets them as they are when the block has ended. */
   undo<Args extends unknown[], Value>(
     name: string,
     undo: (...args: Args) => unknown,
@@ -486,7 +486,7 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
 
   /** Returns the handle that ends first, also if it has failed. The others go on, and a losing signal is not taken. */
   first<const List extends readonly Started[]>(handles: List): Promise<List[number]>;
-  /** The same for promises. It returns the winner's place and result, or throws its failure. It cancels a losing batch. */
+  /** Returns the place and result of the promise that ends first, or throws its failure. Cancels a losing batch. */
   first<const List extends readonly unknown[]>(list: List): Promise<Winner<List>>;
   first(list: readonly unknown[]): Promise<unknown> {
     const promises = this.#promisesOf(list);
@@ -579,7 +579,10 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
     });
   }
 
-  /** In a run whose function has since moved into an app, the error counts as a bug: it parks, and undoes nothing. */
+  /**
+   * Throws the error of a timeout or a rejection, as an expected failure. In a run whose function has since moved into
+   * an app, the error counts as a bug instead: it parks the run, and undoes nothing.
+   */
   #giveUp(entry: Entry, error: Error): never {
     if (this.#source.policy.predatesEdition) throw error;
     return throwFor(entry, error);

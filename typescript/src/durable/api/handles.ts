@@ -10,7 +10,7 @@ import { Pending } from "../event_loop/pending.js";
 import { Branch, Call } from "../machine/calls.js";
 import { isCancel, stepOutcome } from "../results/outcomes.js";
 
-/** Each batch by its promise. `ctx.first` cancels a loser, and `ctx.all` is sure to take the values. */
+/** The batches by their promises, so that `ctx.first` can cancel a loser, and `ctx.all` can mark one as awaited. */
 export const batches = new WeakMap<object, { cancel(): void; noteAwaited(): void }>();
 
 /** What a handle does with a promise that is no journal call. */

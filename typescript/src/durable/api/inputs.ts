@@ -10,7 +10,7 @@ export interface RunInput {
   readonly schema: Schema | undefined;
 }
 
-/** Values that are not JSON cannot be compared, and count as equal. */
+/** Whether two values have different JSON. Values that are not JSON cannot be compared, and count as equal. */
 function differ(left: unknown, right: unknown): boolean {
   try {
     return stringify(left, "") !== stringify(right, "");

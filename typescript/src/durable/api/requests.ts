@@ -71,7 +71,7 @@ export class IncomingRequest<Value = unknown> {
     return Pending.of(replayer, this.#answer, (entry) => void stepOutcome(entry));
   }
 
-  /** An answer that a cancel has stopped does not count, so that the cleanup can give one. */
+  /** Whether the request has an answer. One that a cancel has stopped does not count, so that cleanup can give one. */
   get #isAnswered(): boolean {
     const outcome = this.#answer?.entry?.outcome;
     return Boolean(this.#answer?.isAdmitted) && outcome !== "canceled" && outcome !== "withdrawn";

@@ -45,7 +45,7 @@ export const STEP_OPTIONS = optionsOf<GivenStepOptions>()(
   STRICT,
 );
 
-/** Instances of classes are shared, because a copy would lose their private fields. */
+/** Copies plain objects and arrays deeply. Instances of classes are shared, as a copy would lose private fields. */
 function copyPlain<Value>(value: Value): Value {
   if (Array.isArray(value)) return value.map(copyPlain) as Value;
   if (!value || Object.getPrototypeOf(value) !== Object.prototype) return value;
@@ -80,7 +80,7 @@ export function prepareStep(replayer: Replayer, name: string, code: StepFunction
   };
 }
 
-/** A step without a body, whose one record keeps a value for replays. */
+/** Makes a step without a body, whose one record keeps a value for replays. */
 export function recordValue<Value>(
   replayer: Replayer,
   method: "now" | "uuid",
@@ -91,7 +91,7 @@ export function recordValue<Value>(
   checkName(name);
   const body = { step: { outcome: "completed" as const, value } };
   const call = replayer.call({ kind: "step", name: cutName(`ctx.${name}`), body, fingerprint: method });
-  // As text, every promise is the same "[object Promise]".
+  // Refuse to turn the promise into text, because every promise would give the same "[object Promise]".
   const refuse = () => replayer.refuse(`ctx.${method}() is used without await; write await ctx.${method}()`);
   const pending: Promise<Value> = Pending.of(replayer, call, outcome);
   return Object.defineProperties(pending, { [Symbol.toPrimitive]: { value: refuse }, toJSON: { value: refuse } });

@@ -23,7 +23,10 @@ export interface UndoCalls {
   calls(): unknown;
 }
 
-/** Nobody can read an undo's value, so it need not be JSON. But `fetch` reports most failures only in its value. */
+/**
+ * Wraps an undo so that its value is dropped, and need not be JSON. The wrapper throws if the value is a function, or a
+ * Response that is not ok, because `fetch` reports most failures only in its value.
+ */
 function withoutValue(undo: StepFunction): StepFunction {
   return async (...args: unknown[]) => {
     const value: unknown = await Reflect.apply(undo, undefined, args);
@@ -66,7 +69,7 @@ export class Undos {
 
   constructor(private readonly replayer: Replayer) {}
 
-  /** Throws a mistake in the arguments at once, and not when the undo is needed. */
+  /** Runs `code` as a block with this undo. A mistake in the arguments throws at once, not when the undo is needed. */
   enter(name: string, undo: StepFunction | UndoCalls, code: () => unknown, how: GivenStepOptions): Promise<unknown> {
     const { replayer } = this;
     const outer = replayer.scopeFor("ctx.undo");
@@ -78,7 +81,7 @@ export class Undos {
     if (typeof undo?.calls !== "function") throw invalid("undo", "must be a function, or { calls }", USAGE);
     const [option] = Object.keys(how);
     if (option) throw invalid(option, "is an option of a step", "pass it to the call inside calls");
-    // The same entry as that of a plain undo, so that a parked run can go on after its code has changed to this form.
+    // Record the same entry as a plain undo, so that a parked run can go on after its code has changed to this form.
     const begin = this.#prepare(name, () => {}, {});
     return this.#run(block, code, () => begin().then(() => undo.calls()));
   }
@@ -148,7 +151,10 @@ export class Undos {
     for (const { entry } of calls) if (entry) stepOutcome(entry);
   }
 
-  /** Any `catch` also catches a cancel, so a block that returns after one has not finished its work. */
+  /**
+   * Throws if a block has returned although a cancel has reached it. Any `catch` also catches a cancel, so such a block
+   * has not finished its work.
+   */
   #throwIfCanceled({ name, outer }: Block, isCleanup: boolean): void {
     const { metCancel, cancelsBranches } = this.replayer.machine;
     const shield = outer.shields.at(-1) ?? 0;
