@@ -31,13 +31,13 @@ export function failureReport(link: Link, machine: Machine | undefined, error: u
   return { failed, journal: { ...note, failed_number: failedNumber(error, true) || undefined } };
 }
 
-/** A structured function takes such errors over. For any other, they are only logged. */
+/** Chooses the error that ends a function. Only a structured one takes over unawaited errors; others log them. */
 export class FunctionEnd {
   /** The error that the attempt ends with: the function's own, or one that has replaced its result. */
   thrown: Thrown | undefined;
   /** The promises that had failed by the last suspension, which has logged their errors. */
   readonly #logged = new WeakSet<object>();
-  /** All of this attempt, because only its end shows which of them are reported elsewhere. */
+  /** The errors that have left shields. All are kept, because only the end shows which are reported elsewhere. */
   readonly #shieldErrors = new Set<unknown>();
 
   constructor(
@@ -50,7 +50,10 @@ export class FunctionEnd {
     return this.firstLink.current;
   }
 
-  /** Call this at each rest. Returns true if it has ended the function, because a branch's signal must be rejected. */
+  /**
+   * Ends the function if a branch has not handled the error of a signal's schema, so that the signal is rejected.
+   * Returns whether it has done so. Call this at each rest.
+   */
   raiseMisfit(): boolean {
     const { link, machine } = this;
     if (!link.policy.isStructured || machine.fate || machine.ending) return false;
@@ -76,7 +79,10 @@ export class FunctionEnd {
     return bug;
   }
 
-  /** This error has left a shield. Promises do not show whether a `catch` or a finished race receives it. */
+  /**
+   * Keeps an error that has left a shield, to log it at the end. Promises do not show whether a `catch` receives it, or
+   * a finished race that discards it.
+   */
   noteShieldError(error: unknown): void {
     if (!isCancel(error) && !(error instanceof Restarting)) this.#shieldErrors.add(error);
   }
@@ -89,7 +95,10 @@ export class FunctionEnd {
     return failed?.isShielded ?? true;
   }
 
-  /** The function has returned or thrown. A restart elsewhere may have canceled it like a branch. */
+  /**
+   * Takes the function's own return or error, and returns its exit. If a restart elsewhere has canceled the function
+   * like a branch, its error counts only if its cleanup has failed.
+   */
   noteEnd(thrown: Thrown | undefined): Exit {
     if (!this.machine.cancelsBranches) this.thrown ??= thrown;
     else if (thrown && this.isFailedCleanup(thrown.error)) this.link.activity.noteRejection(thrown, thrown.error);
@@ -109,7 +118,7 @@ export class FunctionEnd {
     this.thrown = { error };
   }
 
-  /** Call this when the end has settled. Returns whether work that nobody has awaited fails the function. */
+  /** Takes over the first failure of unawaited work, once the end has settled. Returns whether there is one. */
   conclude(): boolean {
     const { fate, policy } = this.machine;
     const [failed] = this.machine.failedWork();
@@ -122,7 +131,7 @@ export class FunctionEnd {
     this.thrown = undefined;
   }
 
-  /** Whether the function has let the task's cancel pass. `Promise.any` wraps it. */
+  /** Whether this error is the task's cancel, which the function has let pass. `Promise.any` may have wrapped it. */
   passesCancel(error: unknown): boolean {
     const isWrapped = error instanceof AggregateError && this.link.policy.hasEdition && !isBug(error, undefined);
     const parts: unknown[] = isWrapped ? error.errors : [error];

@@ -20,7 +20,7 @@ type Carrier = { [SCOPE]?: Scope };
 
 const storage = new AsyncLocalStorage<Scope | undefined>();
 const errorScopes = new WeakMap<object, Scope>();
-/** Set while scopes are followed. */
+/** The async hook, while scopes are followed. */
 let hook: { disable(): void } | undefined;
 /** Whether the hook has seen a promise. Other runtimes accept a hook, and call it rarely or never. */
 let isHookWorking = false;
@@ -76,7 +76,7 @@ export function releaseScopes(): void {
   if (--holders === 0) disableLater();
 }
 
-/** Without a working hook, promises are not slowed down, so there is nothing to save. */
+/** Disables the hook after an idle time. A hook that does not work slows down no promises, so it is left alone. */
 function disableLater(): void {
   if (!isHookWorking) return;
   idleTimer = unscoped(() => idleTimer?.refresh() ?? setTimeout(disableIfIdle, IDLE_MS).unref());
@@ -101,7 +101,10 @@ export function scopeOf(promise: object): Scope | undefined {
   return (promise as Carrier)[SCOPE];
 }
 
-/** A journal call gives this error to the function. That identifies the run if a rejected promise does not. */
+/**
+ * Remembers the scope of an error that a journal call gives to the function. Without a working hook, that identifies
+ * the run when a promise is rejected with the error.
+ */
 export function traceError(error: unknown, activity: Activity): void {
   if (!isHookWorking && error instanceof Error) errorScopes.set(error, activity.scope);
 }
@@ -112,7 +115,7 @@ export function adopt(promise: object, error?: unknown): Scope | undefined {
   return scopeOf(promise);
 }
 
-/** Bun emits no `rejectionHandled`. */
+/** Without a working hook, marks a rejected promise as handled once it is awaited. Bun emits no `rejectionHandled`. */
 export function watchHandling(promise: object): void {
   if (!isHookWorking) watchAwaits(promise, () => scopeOf(promise)?.activity.noteHandled(promise));
 }
@@ -129,7 +132,7 @@ export function captureContext(): AsyncResource {
 
 /** What the body of a step sees of its try. */
 export interface StepTry {
-  /** As messages name the step. */
+  /** The step's name in messages. */
   readonly name: string;
   readonly stepKey: string;
   readonly call: Call;
@@ -159,14 +162,14 @@ export class Scope implements Place {
     this.step = step ?? parent?.step;
   }
 
-  /** Where work that starts here is noted. */
+  /** The list for outside work that starts in this scope. Undefined in a step, or if the code is not followed. */
   get outsideWaits(): OutsideWaits | undefined {
     return this.step || !this.activity.isFollowed ? undefined : this.activity.outsideWaits;
   }
 
   run<Value>(code: () => Value): Value {
     if (holders === 0) disableLater(); // code that has outlived its attempt enables the storage again
-    // In a context of its own, or the program's `enterWith` would reach the caller, and through it other attempts.
+    // Use a new context, or the program's `enterWith` would reach the caller, and through it other attempts.
     return captureContext().runInAsyncScope(() => storage.run(this, code));
   }
 }
@@ -226,7 +229,7 @@ export class Activity {
     return this.#unhandled.size === 0 && this.outsideWaits.isEmpty;
   }
 
-  /** Another attempt continues the code. */
+  /** Hands the code over to another attempt, which continues it in memory. */
   resume(owner: Activity["owner"]): void {
     this.owner = owner;
     this.#hasEnded = false;
@@ -234,7 +237,7 @@ export class Activity {
     this.root.run(() => {}); // enables the storage, if it was disabled meanwhile
   }
 
-  /** `isLate` says that the handler is already running. */
+  /** Begins to track this code's scopes and outside work. `isLate` says that the handler is already running. */
   follow(isLate: boolean): void {
     if (this.isFollowed || this.#hasEnded) return;
     this.isFollowed = true;
@@ -252,7 +255,7 @@ export class Activity {
     releaseScopes();
   }
 
-  /** The attempt is over. A suspended function may still handle its errors when it is replayed. */
+  /** Stops tracking, and logs the unhandled errors, except in a suspended function, whose replay may handle them. */
   end(isSuspended: boolean): void {
     this.#hasEnded = true;
     this.unfollow();

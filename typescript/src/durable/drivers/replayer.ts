@@ -46,7 +46,7 @@ export class Replayer {
   #calledAt = 0;
   #timer: NodeJS.Timeout | undefined;
   #poll: AbortController | undefined;
-  /** At the last rest, the function awaited calls and got no result. So only outside work can have resumed it. */
+  /** Whether the function awaited calls and got no result at the last rest. Only outside work can then resume it. */
   #isWaiting = false;
   #isScheduled = false;
   #isPerforming = false;
@@ -85,7 +85,10 @@ export class Replayer {
 
   // For the function's calls
 
-  /** The scope of the running code. A step's body must not use the journal, because a replay would skip that call. */
+  /**
+   * The scope of the code that makes the call `what`. Throws if the function may not use the journal, and in a step's
+   * body, because a replay would skip that call.
+   */
   scopeFor(what: string): Scope {
     const { activity, policy } = this.link;
     if (!policy.allowsCalls) {
@@ -97,7 +100,7 @@ export class Replayer {
     return this.refuse(`the step ${scope.step.name} calls ${what}, but a step cannot use the journal${advice}`);
   }
 
-  /** The same for a call that older nodes do not know. */
+  /** Like {@link scopeFor}, but also throws if the nodes are too old for this call. */
   scopeForNew(what: string): Scope {
     requireLevel(this.link.policy, what);
     return this.scopeFor(what);
@@ -144,7 +147,7 @@ export class Replayer {
     this.find("usage", message);
   }
 
-  /** The same for a call that must not return. */
+  /** Ends the attempt with a bug, and throws, for a call that must not return. */
   refuse(message: string): never {
     this.bug(message);
     throw new HiveError("failed_precondition", message);
@@ -155,14 +158,14 @@ export class Replayer {
     this.tell((machine) => machine.found(findingOf(machine.policy, kind, message)));
   }
 
-  /** The same, once in an attempt. */
+  /** Like {@link find}, but only once for each kind in an attempt. */
   findOnce(kind: FindingKind, message: string): void {
     if (this.#foundKinds.has(kind)) return;
     this.#foundKinds.add(kind);
     this.find(kind, message);
   }
 
-  /** The same as `find` for a mistake that every attempt makes. A replay repeats the bug, but not the warning. */
+  /** Like {@link find}, for a mistake that every attempt makes. A replay repeats the bug, but not the warning. */
   findInCode(kind: FindingKind, message: string): void {
     if (!this.machine.isReplaying || this.machine.policy.bugs.includes(kind)) this.find(kind, message);
   }
@@ -172,7 +175,7 @@ export class Replayer {
     this.#onSuspension = listener;
   }
 
-  /** Ends the function. In a restart, it may still be running. */
+  /** Tells the machine that the function has ended. In a restart, its code may still be running. */
   noteExit(exit: Exit): void {
     this.tell((machine) => machine.functionEnded(exit, this.#host));
   }
@@ -189,14 +192,14 @@ export class Replayer {
     this.tell((machine) => machine.heard(page, performance.now()));
   }
 
-  /** The node has said that a cancel is pending. */
+  /** Tells the machine that a cancel is pending. Aborts the function's signal if no call could receive the cancel. */
   noteCancel(lastNumber: number): void {
     const { needsAbortForCancel } = this.machine;
     this.heard({ last_number: lastNumber, is_cancel_pending: true });
     if (needsAbortForCancel) this.link.interrupt();
   }
 
-  /** The attempt is over for the node, or for the worker. */
+  /** Stops the attempt and its steps, because it is over for the node, or for the worker. */
   stop(reason = new TaskStoppedError("the task was canceled, or has timed out")): void {
     this.tell((machine) => {
       machine.end("stopped");
@@ -214,7 +217,7 @@ export class Replayer {
     return this.functionEnd.thrown;
   }
 
-  /** The function is called again, by a hook that retries it. */
+  /** Prepares for another call of the function, by a hook that retries it. */
   reopen(): void {
     this.#onEnd = undefined;
     this.functionEnd.reopen();
@@ -227,7 +230,7 @@ export class Replayer {
     return this.tell((machine) => machine.resume(page, performance.now()));
   }
 
-  /** Adds the journal's note to the attempt's last report. */
+  /** Ends the attempt, and returns its last report with the journal's note added. */
   close(report: Body): Body {
     const note = this.tell((machine) => machine.lastNote(report));
     this.steps.close();
@@ -236,7 +239,7 @@ export class Replayer {
 
   // Actions
 
-  /** An action can run user code, whose inputs only add to the queue. */
+  /** Carries out the queued actions in order. An action can run user code, whose inputs then only add to the queue. */
   #perform(): void {
     const { actions } = this.machine;
     this.#isPerforming = true;
@@ -273,7 +276,7 @@ export class Replayer {
     }
   }
 
-  /** The files that a record names must still be stored when it arrives. */
+  /** Sends a record. It first renews the files that the record names, which must still be stored when it arrives. */
   #send(send: Send): void {
     const { link } = this;
     const { record, note, call } = send;
@@ -300,7 +303,7 @@ export class Replayer {
 
   // Verdicts
 
-  /** Each turn comes after the function's promise callbacks have run, so it finds the function at rest. */
+  /** Schedules a turn. That comes after the function's promise callbacks have run, so it finds the function at rest. */
   #wake(): void {
     if (this.#isScheduled || this.machine.isPaused) return;
     this.#isScheduled = true;
@@ -316,7 +319,10 @@ export class Replayer {
     if (!this.functionEnd.raiseMisfit()) this.#rest();
   }
 
-  /** This comes before the end cancels anything, so that fixed code can go on. An error or a cancel goes first. */
+  /**
+   * In an app, checks a return for lost signals and stray branches, unless there is an error or a cancel. This comes
+   * before the end cancels anything, so that fixed code can go on.
+   */
   #checkReturn(): void {
     const hasReturned = this.machine.hasReturnedUncanceled && !this.functionEnd.branchExit();
     if (!this.machine.policy.hasEdition || !hasReturned) return;

@@ -1,4 +1,4 @@
-// The way from `ctx.restart` to the end of a structured function, on which its `finally` blocks run.
+// Takes a structured function from `ctx.restart` to its end, so that its `finally` blocks run.
 import type { Body } from "../../reports/reporter.js";
 import { type Machine, restartExit } from "../machine/core.js";
 import type { Exit } from "../machine/protocol.js";
@@ -33,7 +33,10 @@ export class Restart {
 
   constructor(private readonly replayer: RestartReplayer) {}
 
-  /** The error of an unshielded wait for a signal. The new payload is fixed, so a signal that it took would be lost. */
+  /**
+   * The error with which the restart ends an unshielded wait for a signal. The new payload is fixed, so a signal that
+   * the wait took would be lost.
+   */
   endOfWait(name: string): Error {
     const error = withdrawal(`the wait for the signal ${name}`);
     error.message += `; ${SIGNAL_ADVICE}`;
@@ -42,8 +45,8 @@ export class Restart {
   }
 
   /**
-   * Returns a promise that rejects only once it is awaited, so `return ctx.restart()` passes `catch` blocks by. Returns
-   * undefined if the function ends where it stands, as a loop that catches everything must.
+   * Begins the restart. Returns a promise that rejects only once it is awaited, so `return ctx.restart()` bypasses
+   * `catch` blocks. Returns undefined if the function ends where it stands, as a loop that catches everything must.
    */
   begin(report: Body, { isOfEntity }: { isOfEntity: boolean }): Promise<never> | undefined {
     this.replayer.tell((machine) => machine.restart(report));
@@ -65,7 +68,10 @@ export class Restart {
     };
   }
 
-  /** Objects to a cleanup. The program has not asked for an entity's restarts, and cannot tell when they come. */
+  /**
+   * Reports a call that the cleanup around `ctx.serve` makes at a restart: as a bug in an app, and else as a warning.
+   * The program has not asked for an entity's restarts, and cannot tell when they come.
+   */
   checkCall(title: string): void {
     if (!this.#isOfEntity) return;
     const problem = `the cleanup around ctx.serve calls ${title} at a restart, although the entity lives on`;
@@ -83,7 +89,7 @@ export class Restart {
     this.replayer.noteExit(restartExit(report));
   }
 
-  /** The function has ended. Returns its error, unless that is the restart. Any other error replaces the restart. */
+  /** Finishes the restart at the function's end. Any error but Restarting replaces the restart, and is returned. */
   conclude(thrown: Thrown | undefined): Thrown | undefined {
     const { replayer } = this;
     const isCaught = this.#isThrown && !thrown;

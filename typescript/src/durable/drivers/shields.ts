@@ -11,7 +11,10 @@ function isThenable(value: unknown): boolean {
   return typeof value === "object" && value !== null && "then" in value;
 }
 
-/** Any result but a promise is returned untouched, because its `then` may start work, as in a query builder. */
+/**
+ * Runs `run` in a new shield. Any result but a promise is returned untouched, because its `then` may start work, as in
+ * a query builder.
+ */
 export function runShielded<Value>(replayer: Replayer, run: () => Value): Value {
   const { machine, functionEnd } = replayer;
   const outer = replayer.scopeForNew("ctx.shield");

@@ -39,7 +39,7 @@ export interface Body {
   isPersistent: boolean;
   /** It is in the block of an undo, which must not overtake it, so it is never abandoned. */
   isUndoable: boolean;
-  /** Of each try. 0: none. */
+  /** The timeout of each try, or 0 for none. */
   timeoutMs: number;
   /** The classes whose errors are recorded with their fields, by name. */
   raises: ReadonlyMap<string, ErrorClass> | undefined;
@@ -79,7 +79,7 @@ class Step implements StepTry {
     this.name = String(call.key);
   }
 
-  /** Created on first use. So its existence tells whether the body can have noticed an interruption. */
+  /** The try's abort signal. It is created on first use, which shows whether the body can have noticed a stop. */
   get abortSignal(): AbortSignal {
     if (!this.#abort) this.steps.listening.add(this);
     this.#abort ??= new AbortController();
@@ -91,7 +91,10 @@ class Step implements StepTry {
     return this.reason !== undefined && (this.#abort !== undefined || (this.isStopped && this.steps.link.hasSeenStop));
   }
 
-  /** A late value is dropped and not thrown at, because an error in a stream's callback would end the process. */
+  /**
+   * Appends a value to the task's stream. A late value is dropped without an error, because an error in a stream's
+   * callback would end the process.
+   */
   emit(value: unknown): void {
     const { link, streamBudget } = this.steps;
     if (this.#isOver) {
@@ -118,14 +121,14 @@ class Step implements StepTry {
     if (this.#abort) unscoped(() => this.abortSignal);
   }
 
-  /** Also gives up on a body that goes on, unless an undo may follow. */
+  /** Interrupts the body, and abandons it if it still runs after `ABANDON_MS`, unless an undo may follow. */
   interruptFirmly(reason: Error): void {
     if (this.#isOver) return;
     this.#abandonTimer ??= unscoped(() => setTimeout(() => this.#onAbandon(), ABANDON_MS));
     this.interrupt(reason);
   }
 
-  /** A body that is abandoned keeps its scope, and so its key. */
+  /** Runs the body in its own scope, and resolves with its outcome. An abandoned body keeps that scope and its key. */
   run({ run, isUndoable }: Body): Promise<Outcome> {
     holdScopes();
     return new Promise((resolve) => {
@@ -161,7 +164,7 @@ export class Steps {
   readonly listening = new Set<Step>();
   readonly #bodies = new Map<Call, { body: Body; context: AsyncResource }>();
   readonly #running = new Map<Call, Step>();
-  /** How many of those a cancel or the attempt's end has stopped. */
+  /** How many running tries a cancel or the attempt's end has stopped. */
   #stopped = 0;
   #stopReason: Error | undefined;
 
@@ -216,8 +219,9 @@ export class Steps {
   }
 
   /**
-   * `ctx.stepKey` is read in the context of this try. A queue may call one step's callback in the context of another,
-   * and nothing shows whose callback it is. But running steps can share a key only if it is handed out twice.
+   * Reports a read of `ctx.stepKey` that may give another step's key: the try `reader` has ended, belongs to another
+   * attempt, or has read its key before while other steps are running. A queue may call one step's callback in the
+   * context of another, and nothing shows whose it is. But running steps can share a key only if it is read twice.
    */
   checkKeyRead(reader: StepTry): void {
     const own = reader instanceof Step && reader.steps === this ? reader : undefined;
@@ -246,24 +250,27 @@ export class Steps {
     this.link.interrupt();
   }
 
-  /** The attempt is over. That also reaches whatever earlier steps have left running. */
+  /** Aborts the signals of all tries when the attempt is over. That also reaches what earlier steps left running. */
   noteStop(reason: Error): void {
     this.#stopReason = reason;
     for (const one of this.listening) one.interrupt(reason);
   }
 
-  /** The cleanup is over, so a plain task's cancel now reaches whatever its earlier steps have left running. */
+  /** Passes a plain task's cancel on to what its earlier steps have left running. Call this after the cleanup. */
   close(): void {
     if (!this.#stopReason || this.link.policy.isStructured) return;
     for (const one of this.listening) if (!one.call.isShielded) one.interrupt(this.#stopReason);
   }
 
-  /** Whether this value of a body that has noticed its stop is no result. */
+  /** Whether to discard the value of a body that has noticed its stop, because its work may be incomplete. */
   #mayBePartial(value: unknown): boolean {
     return value === undefined || this.link.policy.hasEdition;
   }
 
-  /** A try that was asked to stop has returned a value. A body that has not read its signal has done all its work. */
+  /**
+   * Warns that a try has returned a value after it was asked to stop. A body that has not read its signal has done all
+   * its work, so it gets a warning only after a timeout.
+   */
   #noteLateValue({ name, reason }: Step, hasNoticed: boolean): void {
     if (hasNoticed) {
       const problem = `the step ${name} has returned a value after ctx.abortSignal aborted, which counts as its result`;

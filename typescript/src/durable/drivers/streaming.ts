@@ -15,7 +15,7 @@ const REPORT_VALUES_MAX = 500;
 /** Keeps a report out of the outbox's line for large ones. */
 const REPORT_CHARACTERS_MAX = 100 << 10;
 
-/** A listener runs in the scope of the code that has opened its connection. */
+/** Advice for a misplaced `ctx.emit`. A listener runs in the scope of the code that has opened its connection. */
 export const BIND_ADVICE = "inside the step, wrap a listener on a shared connection in AsyncResource.bind";
 
 /** How much of the stream's limit the task's generation has used. That also bounds what waits to be sent. */
@@ -36,7 +36,7 @@ export class StreamBudget {
   }
 }
 
-/** One report is under way at a time, because the outbox may repeat a report after later ones. */
+/** Sends one try's values in order, one report at a time, because the outbox may repeat a report after later ones. */
 export class TryOutput {
   readonly #unsent = new Queue<string>();
   readonly #done = new Bell();
