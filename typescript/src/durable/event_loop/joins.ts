@@ -23,10 +23,10 @@ const KINDS: Record<string, Kind> = {
 };
 
 const journals = new WeakMap<Activity, Replayer>();
-/** False if `Promise` is frozen. */
+/** Whether the wrappers are installed. Undefined before the first try, and false if `Promise` is frozen. */
 let isInstalled: boolean | undefined;
 
-/** One call of such a function. */
+/** One call of `Promise.race`, `any`, `all` or `allSettled`. */
 class Join {
   /** Each tells one unfinished member that the join has ended without it. */
   readonly #releases = new Set<() => void>();
@@ -83,7 +83,7 @@ function wrap(name: string, kind: Kind): boolean {
   return Reflect.set(Promise, name, new Proxy(Reflect.get(Promise, name), { apply }));
 }
 
-/** Wraps them, once in a process. Throws if that is impossible. */
+/** Wraps the four joins of `Promise`, once in a process. Throws if that is impossible. */
 export function wrapJoins(): void {
   isInstalled ??= Object.entries(KINDS).every(([name, kind]) => wrap(name, kind));
   if (isInstalled) return;

@@ -35,7 +35,7 @@ export class Pending<Value> implements Promise<Value> {
     readonly value: () => unknown,
   ) {}
 
-  /** `outcome` gets a copy of the entry, because the function may change its values. */
+  /** The promise of one call. `outcome` gets a copy of the entry, because the function may change its values. */
   static of<Value>(replayer: Replayer, call: Call, outcome: (entry: Entry) => unknown): Pending<Value> {
     let copy: Entry | undefined;
     return new Pending(replayer, call, () => {
@@ -47,17 +47,17 @@ export class Pending<Value> implements Promise<Value> {
     });
   }
 
-  /** One that never settles, because its call is never made. */
+  /** A promise that never settles, because its call is never made. */
   static never(replayer: Replayer): Pending<never> {
     return new Pending(replayer, new Call({ kind: "sleep", name: "" }), () => undefined);
   }
 
-  /** `ctx.shield` returns it. The shield cannot use `catch`, which would count as awaiting. */
+  /** Marks this as the result of `ctx.shield`, so that its error is noted. A `catch` there would count as awaiting. */
   noteShield(): void {
     this.#isResultOfShield = true;
   }
 
-  /** What the code that awaits it gets, after its delivery. */
+  /** The value for the code that awaits this promise, once the result is delivered. Throws a failure or a cancel. */
   receive(): Value {
     const { machine, functionEnd, link } = this.replayer;
     if (machine.isOvertakenByCancel(this.wait)) throw cancelError(machine.metCancel);

@@ -1,3 +1,5 @@
+// Keeps the unhandled rejections of durable functions from ending the process.
+//
 // Node.js ends the process when a promise is rejected before anything awaits it. That happens to a durable function's
 // background branch on a cancel, and to a branch that fails before the function gets to await it. Every replay would
 // repeat the crash, and take the other tasks of that worker with it.
@@ -21,14 +23,14 @@ function onRejection(reason: unknown, promise: object): void {
   else if (failedNumber(reason, true) === 0) handleAsUsual(reason);
 }
 
-/** Any listener replaces the default handling. Unless the program has chosen its own, this restores it. */
+/** Throws the error as Node.js would without our listener, unless the program has chosen its own handling. */
 function handleAsUsual(reason: unknown): void {
   const flags = `${process.env.NODE_OPTIONS} ${process.execArgv.join(" ")}`;
   const hasOtherMode = /--unhandled[-_]rejections[= ](warn|none|strict)/.test(flags);
   if (process.listenerCount("unhandledRejection") === 1 && !hasOtherMode) throw reason;
 }
 
-/** Deno passes the reason before the promise. */
+/** Notes that a rejected promise is handled after all. It is the last argument, as Deno passes the reason first. */
 function onHandled(...args: unknown[]): void {
   const promise = args.at(-1) as object;
   scopeOf(promise)?.activity.noteHandled(promise);
