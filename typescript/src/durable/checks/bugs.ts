@@ -1,11 +1,11 @@
-// Tells bugs from the failures that a function means.
+// Tells bugs from expected failures.
 import { TaskStoppedError } from "../../base/errors.js";
 import { failureOf, TaskError } from "../../reports/failures.js";
 import { failedNumber, isWithdrawal, misfitSignal } from "../results/outcomes.js";
 
 type RetryIf = ((error: unknown) => boolean) | undefined;
 
-/** A `retryIf` that lists the errors to retry must not make these look intended. */
+/** The errors that count as bugs even if the task's `retryIf` does not list them among the errors to retry. */
 const MISTAKES = [TypeError, ReferenceError, RangeError, SyntaxError];
 
 /** Whether an error is a plain programming mistake. */

@@ -12,7 +12,10 @@ const WARNINGS_MAX = 20;
 /** What each attempt has tried to create or send. */
 const subjects = new WeakMap<Activity, Set<string>>();
 
-/** A bug in a workflow. A plain task that has a journal only gets a warning, because release 1.1.0 allows the call. */
+/**
+ * Reports a create or a send outside a step. In a workflow that is a bug, and this throws. A plain task that has a
+ * journal only gets a warning, because release 1.1.0 allows the call.
+ */
 export function judgeCreate(verb: keyof typeof CONSEQUENCES, subject: string): void {
   const scope = currentScope();
   if (!scope || scope.step) return;

@@ -1,4 +1,4 @@
-// Tells the machine when outside work speaks against a decision, and describes a function that it has stalled.
+// Tells the machine when to put off a decision because of outside work, and explains why a function has stalled.
 import { failureOf } from "../../reports/failures.js";
 import type { Link } from "../links/link.js";
 import type { Call } from "../machine/calls.js";
@@ -12,10 +12,10 @@ import type { Job } from "./outside_waits.js";
 const LOOK_MS = 5;
 const UNKNOWN_WAIT_MS = 5000;
 const PAUSE_MS_MAX = 500; // a later timer of a plain task may be a deadline
-/** While these are put off, the function's calls cannot proceed, so they would miss a deadline of its own. */
+/** The decisions that hold up the function's calls while they are put off, so the calls could miss its deadline. */
 const DELAYING: readonly Decision[] = ["guard", "match", "judge"];
 
-/** An attempt gets one warning about each. */
+/** The topics of warnings about outside work. An attempt gets one warning about each. */
 type Subject = "known" | "unknown" | "late";
 
 /** How long outside work may take. It gets more time where a stall is a bug. */
@@ -86,14 +86,17 @@ export class OutsideWork {
     return { ms: unknown.ms, finding: (jobs[0] && this.#leave(jobs[0])) ?? unknown.finding };
   }
 
-  /** A timer that is set again and again has not decided a race. */
+  /**
+   * Whether the timers that were pending at the divergence have fired. The answer is `none` if there are newer ones,
+   * because a timer that is set again and again has not decided a race.
+   */
   rivalTimers(): RivalTimers {
     const [rivals, pending] = [this.#rivals, this.#timers()];
     if (!rivals?.size || !pending.every((timer) => rivals.has(timer))) return "none";
     return pending.length < rivals.size ? "fired" : "pending";
   }
 
-  /** The function has received a result, so a later wait for outside work begins anew. */
+  /** Resets the waits for outside work, because the function has received a result. */
   noteProgress(): void {
     this.#known.reset();
     this.#unknown.reset();
@@ -101,13 +104,16 @@ export class OutsideWork {
     this.#rivals = undefined;
   }
 
-  /** An unreferenced timer has settled a promise during a journal call. */
+  /** Reports that an unreferenced timer has settled a promise during a journal call. */
   noteHiddenTimer(): void {
     const problem = "a timer outside steps has fired during a journal call, and may not in a replay";
     this.findOnce("hidden_timer", `${problem}; ${STEP_ADVICE}`);
   }
 
-  /** Equal calls are known by their count. Outside work may give the counts to other branches in a replay. */
+  /**
+   * Reports equal calls whose order outside work has decided. They are known only by their count, so a replay may give
+   * their results to other branches.
+   */
   noteCall({ spec, isMarker }: Call, { followsOutsideWork }: { followsOutsideWork: boolean }): void {
     const { kind, name, fingerprint, child } = spec;
     if (!fingerprint || isMarker || child) return;
@@ -121,13 +127,16 @@ export class OutsideWork {
     this.findOnce("order", `${problem}, so a replay may swap their results; ${advice}`);
   }
 
-  /** The function runs on after its suspension, so it was waiting for something that nothing has shown. */
+  /** Warns of a call that comes after the suspension. The function was waiting for outside work that went unseen. */
   noteLateCall(title: string): void {
     const problem = `${title} is put off until the run wakes, because a wait outside steps has outlasted the attempt`;
     if (this.#isFirst("late")) this.link.warnLate(`${problem}; move that wait into a step`);
   }
 
-  /** A replay gets results at once, so a timer would lose other races. */
+  /**
+   * Reports a timer that is pending during a journal call, if the policy makes that a bug. A replay gets results at
+   * once, so the timer's races would end differently.
+   */
   #checkTimers(): Objection | undefined {
     if (!this.#isBug || !this.link.activity.outsideWaits.pending().some((job) => job.dueAt)) return undefined;
     return { finding: this.#finding(`a timer outside steps is pending during a journal call; ${STEP_ADVICE}`) };
@@ -144,7 +153,10 @@ export class OutsideWork {
     return jobs.some((job) => endsBefore(job, beganAt + (isBrief ? PAUSE_MS_MAX : outsideMs)));
   }
 
-  /** The work may not lead to the missing call, so the wait is short. Timers are left to the check for lost races. */
+  /**
+   * Whether to hold a result back, because outside work may lead to an unasked call. It may not, so the wait is short.
+   * Timers are left to the check for lost races.
+   */
   #waitsForOrder(): boolean {
     const { activity, policy } = this.link;
     const hasUnknown = !policy.isLocal && activity.outsideWaits.unknown().length > 0;
@@ -158,7 +170,7 @@ export class OutsideWork {
     return this.#finding(`${what} outside steps is still pending, and the function goes on without it; ${STEP_ADVICE}`);
   }
 
-  /** The function may not be waiting for such work at all, so the wait is short. */
+  /** Waits for open resources, and then warns once. The wait is short, because the function may not need them. */
   #objectionOfUnknown(decision: Decision, isBrief: boolean): Objection {
     const { activity, policy } = this.link;
     const [job] = policy.isLocal ? [] : activity.outsideWaits.unknown();

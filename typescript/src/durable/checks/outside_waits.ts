@@ -8,9 +8,9 @@ import type { Resource } from "../../base/interpreter.js";
 const PRUNE_SIZE_MIN = 256;
 
 export interface Job {
-  /** For messages. */
+  /** How messages name the work, such as "a timer". */
   readonly what: string;
-  /** Only a timer has this. It gives the time by `performance.now()`, or Infinity if the timer repeats. */
+  /** When a timer fires, by `performance.now()`, or Infinity if it repeats. Other work lacks this method. */
   dueAt?(): number;
   /** True for a write to a connection that has had no answer yet. */
   readonly isRequest?: boolean;
@@ -35,7 +35,7 @@ const uncalled = new Map<number, (() => void) | undefined>();
 let callbacks: ReturnType<typeof createHook> | undefined;
 
 function awaitCallback(asyncId: number, onSettle?: () => void): void {
-  // A hook that is enabled from inside another hook is not told of promises.
+  // Enable the hook in a microtask, because one that is enabled from inside another hook is not told of promises.
   if (uncalled.set(asyncId, onSettle).size === 1) queueMicrotask(watchCallbacks);
 }
 
@@ -55,7 +55,7 @@ export class OutsideWaits {
   #prunesAt = PRUNE_SIZE_MIN;
   /** The unreferenced timers, by id. Nothing waits for them, but they are watched until they fire. */
   readonly #hiddenTimers = new Set<number>();
-  /** An HTTP client keeps these open for its next request, so only its requests count. */
+  /** The sockets of HTTP requests. A client keeps them open for its next request, so only the requests count. */
   readonly #httpSockets = new WeakSet<object>();
   #fetches: Resource[] = [];
 
@@ -104,7 +104,7 @@ export class OutsideWaits {
     this.#addKnown("an HTTP request", () => internals.isFetching(request));
   }
 
-  /** Function code writes to a connection, which may be a pool's. If that has a reader, an answer may be on its way. */
+  /** Notes a write to a connection, which may be a pool's. If that has a reader, an answer may be on its way. */
   addWrite(socket: Socket): void {
     if (!socket.readable) return;
     const { bytesRead } = socket;
@@ -166,7 +166,7 @@ export class OutsideWaits {
     this.#addUnknown("a connection", isOpen);
   }
 
-  /** A handle counts while it keeps the process alive, and anything else until its callback. */
+  /** Watches a resource of an unknown type: a handle while it keeps the process alive, any other until its callback. */
   #addOther(asyncId: number, type: string, resource: Resource): void {
     if (resource instanceof AsyncResource) return; // it only carries a context, as for the callback of a queue or lock
     const isActive = () => (resource.hasRef ? resource.hasRef() : uncalled.has(asyncId));

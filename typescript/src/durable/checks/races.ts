@@ -20,11 +20,11 @@ function signalsOf(wait: Wait): Call[] {
   return wait.entry?.key.kind === "signal" && wait.entry.outcome === "completed" ? [wait] : [];
 }
 
-/** Follows one attempt. A turn lasts from one delivery to the next, so a replay finds the same. */
+/** Watches one attempt for lost signals. A turn lasts from one delivery to the next, so a replay finds the same. */
 export class Races {
   /** The unfinished promises that a join has ended without. */
   readonly losers = new Set<object>();
-  /** Whether there were any at the start of this turn. */
+  /** Whether there were any losers at the start of this turn. */
   #hasLosers = false;
   #turn = 0;
   /** The last turn in which the function has done something. */
@@ -32,19 +32,19 @@ export class Races {
   readonly #watchedAt = new Map<Wait, number>();
   /** The latest wait for each name. */
   readonly #latest = new Map<string, { call: Call; turn: number }>();
-  /** The waits for which 1 and 2 hold so far. */
+  /** The waits for which conditions 1 and 2 above hold so far. */
   readonly #ignored = new Map<Wait, { signals: Call[]; watchedAt: number; hasLosers: boolean }>();
   #delivered: readonly Wait[] = [];
 
   constructor(private readonly onLoss: (kind: "lost_signal" | "leftover", message: string) => void) {}
 
-  /** The function does something with the result of this turn. */
+  /** Notes that the function does something with this turn's result, so its signals are not lost. */
   noteAction(): void {
     this.#actedAt = this.#turn;
     this.noteCollected();
   }
 
-  /** The function keeps that result for later. */
+  /** Notes that the function keeps this turn's result for later, so its signals are not lost. */
   noteCollected(): void {
     for (const wait of this.#delivered) this.#ignored.delete(wait);
   }
@@ -59,22 +59,25 @@ export class Races {
     if (this.#latest.size > 0) this.#watchedAt.set(wait, this.#turn);
   }
 
-  /** The function asks for this result, perhaps not for the first time. */
+  /** Notes that the function asks for this result, perhaps again, so its signals are not lost. */
   noteRead(wait: Wait): void {
     this.#ignored.delete(wait);
   }
 
-  /** A join awaits this promise, which may have lost an earlier one. */
+  /** Notes that a join awaits this promise, so it no longer counts as the loser of an earlier join. */
   noteMember(promise: object): void {
     this.losers.delete(promise);
   }
 
-  /** A join has collected a result, or the code goes on to await a branch. That proves nothing inside a loser. */
+  /**
+   * Counts this turn's result as kept, because a join has collected it, or the code goes on to await a branch. Does
+   * nothing while there are losers, because that may have happened inside one.
+   */
   noteJoined(): void {
     if (!this.#hasLosers) this.noteCollected();
   }
 
-  /** A join has ended, and this member may not have. */
+  /** Notes that a join has ended, perhaps without this member. A signal that ends the member later may be lost. */
   noteLoser(promise: Promise<unknown>): void {
     const lostAt = this.#turn;
     const onEnd = () => {
@@ -98,7 +101,7 @@ export class Races {
     this.#turn++;
   }
 
-  /** The function does nothing on getting the batch that has ended with this wait. */
+  /** Notes that the function has done nothing on getting the batch that has ended with this wait. */
   noteIgnored(call: Call): void {
     this.#ignore(call, [call], 0);
   }
@@ -118,7 +121,7 @@ export class Races {
     }
   }
 
-  /** Returns whether the wait has taken any signal. */
+  /** Marks the wait's signals as possibly lost. Returns whether it has taken any. */
   #ignore(wait: Wait, signals: Call[], watchedAt: number): boolean {
     if (signals.length > 0) this.#ignored.set(wait, { signals, watchedAt, hasLosers: this.#hasLosers });
     return signals.length > 0;

@@ -20,12 +20,15 @@ export class Strays {
     promise.then(forget, forget);
   }
 
-  /** Code in these branches makes or awaits a call. */
+  /** Remembers the branches of the code that makes or awaits this call. */
   noteWait(wait: Wait, branches: readonly Branch[]): void {
     if (branches.length > 0) this.#branches.set(wait, branches);
   }
 
-  /** Call this at the first rest after a return or restart. `losers` are the unfinished members of ended joins. */
+  /**
+   * The finding for a branch that the end would cancel, if there is one. Call this at the first rest after a return or
+   * restart. `losers` are the unfinished members of ended joins.
+   */
   judge({ awaited, policy, unfinishedCalls }: MachineState, losers: Iterable<object>): Finding | undefined {
     const started = new Set(this.#started.values());
     const isStray = (wait: Wait) => !wait.isShielded && !this.#branches.get(wait)?.some((one) => started.has(one));
