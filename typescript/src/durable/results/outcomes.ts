@@ -134,7 +134,7 @@ export function approvalOutcome(entry: Entry): Approval {
   return { approved: approved === true, timedOut, message: message ?? "", data, by: by ?? "", at: at ?? "" };
 }
 
-/** The node takes 200 levels, and a state and its report add some. */
+/** The deepest nesting of a message's value. The node takes 200 levels, and a state and its report add some. */
 const DEPTH_MAX = 150;
 
 /** Why the node would not take a message's value back as a part of a state or a result; empty if it would. */

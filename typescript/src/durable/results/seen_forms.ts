@@ -5,7 +5,10 @@ import { HiveError } from "../../base/errors.js";
 import { isPlain, isRecord, stringify } from "../../base/json.js";
 import { fingerprintOf } from "../digests.js";
 
-/** Null stands for the value as it was sent. An instance of a class cannot be stored, so it has only a digest. */
+/**
+ * How a schema's output differs from the value that was sent; null if it does not. An instance of a class cannot be
+ * stored, so it has only a digest.
+ */
 export type Form =
   | null
   | { fields: [name: string, form: Form][] }
@@ -24,7 +27,7 @@ export function partOf(value: unknown, key: PropertyKey): unknown {
   return typeof value === "object" && value && Object.hasOwn(value, key) ? Reflect.get(value, key) : undefined;
 }
 
-/** Values that have no JSON cannot be compared, and count as equal. */
+/** A digest of a value's content. Values that have no JSON all get the same one, and so count as equal. */
 function digestOf(value: unknown): string {
   const content = isMap(value) || isSet(value) ? [...value] : value;
   try {
@@ -88,7 +91,10 @@ export function restore(given: Form, { sent, current, path, dropsFields }: Versi
   throw changedValue(path.slice(0, 200), problem, "restore the schema, or remove its checks against the clock");
 }
 
-/** A bug. As `invalid_argument` it would count as a bad signal, which the node would take out of the run's past. */
+/**
+ * The error for a value that a replay cannot give as the run saw it, which is a bug. As `invalid_argument` it would
+ * count as a bad signal, which the node would take out of the run's past.
+ */
 export function changedValue(field: string, problem: string, nextStep: string): HiveError {
   return new HiveError("failed_precondition", `${field}: ${problem}`, { nextStep });
 }

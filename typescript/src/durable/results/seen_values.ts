@@ -22,11 +22,14 @@ export interface Source {
   readonly id: number | "input";
   /** Its name in errors. */
   readonly field: string;
-  /** The function goes on after a refusal, so a replay must meet that too. Otherwise a corrected schema applies. */
+  /**
+   * Whether to record a refusal, because the function goes on after it, and so a replay must meet it too. Otherwise a
+   * corrected schema applies.
+   */
   readonly keepsRefusal?: boolean;
 }
 
-/** A memo is stored as text, because its JSON can be nested more deeply than the node allows. */
+/** Encodes a memo's JSON as a string, compressed if long. As JSON it could be nested more deeply than a node allows. */
 function pack(text: string, field: string): string {
   if (text.length <= PLAIN_CHARACTERS_MAX) return text;
   const packed = deflateSync(text).toString("base64");
@@ -59,7 +62,7 @@ export class SeenValues {
     memos.push(memo);
   }
 
-  /** An entity records and migrates its state itself, so that field of the input follows the current schema. */
+  /** Lets the input's field `state` follow the current schema, because an entity records and migrates that itself. */
   releaseState(): void {
     this.add("state");
   }
@@ -87,7 +90,7 @@ export class SeenValues {
     return isEntity && isRecord(value) ? Object.assign(value, { state: partOf(current, "state") }) : value;
   }
 
-  /** The schema refuses a value that it has accepted before. Throws only if it needs a field that the value lacks. */
+  /** Warns that the schema refuses a value that it has accepted before. Throws if it needs a field the value lacks. */
   #overrule(issues: readonly Issue[], value: unknown, path: string): void {
     const missing = issues.filter((issue) => keysOf(issue).reduce(partOf, value) === undefined);
     const { field, problem } = refusalOf(missing.length > 0 ? missing : issues, path);

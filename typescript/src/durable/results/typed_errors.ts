@@ -6,7 +6,7 @@ import type { Entry } from "../entries.js";
 import { stepOutcome, throwFor } from "./outcomes.js";
 
 const FIELDS_BYTES_MAX = 16 << 10;
-/** These are stored apart from the fields, or would differ from the error that is rebuilt. */
+/** The properties that are not recorded as fields. They are stored apart, or would differ in the rebuilt error. */
 const NOT_FIELDS = ["name", "message", "stack", "cause"];
 
 /** A class of errors, whose constructor may be private. */
