@@ -19,7 +19,7 @@ export interface Link {
   readonly reporter: Reporter;
   readonly services: { isDraining(): boolean; isFull(): boolean; readonly isMemoryShort?: boolean };
   readonly activity: Activity;
-  /** Whether the function has an aborted signal. */
+  /** Whether the function has read its abort signal, and that signal is aborted. */
   readonly hasSeenStop: boolean;
   /** Whether the worker could keep the function in memory, and nothing ties the function to this attempt. */
   readonly canKeep: boolean;
@@ -30,9 +30,9 @@ export interface Link {
   ask(body: Body, onAnswer: (answer: Answer) => void): void;
   /** Writes a line of the runtime to the task's log. */
   log(message: string): void;
-  /** The same if the function may not do what its code says. That counts against the code in a dry run. */
+  /** Like `log`, but warns that the function may not do what its code says. A dry run counts that against the code. */
   warn(message: string): void;
-  /** The same for the worker's log, when the task's log has closed. */
+  /** Writes a warning to the worker's log. Use this when the task's log has closed. */
   warnLate(message: string): void;
   /** Like `warn`, for a finding. A bug also comes in the attempt's last report. */
   noteFinding(finding: Finding): void;
@@ -49,7 +49,7 @@ export interface Link {
   raise(error: unknown): void;
   /** Ends the attempt without the function, whose open promises then never settle. */
   abandon(): void;
-  /** In a direct call, this replaces a suspension. */
+  /** Waits for these entries in a direct call, which is never suspended. */
   waitInPlace?(keys: readonly Key[]): void;
   /** Gives a direct call the task function of a child, because a record names only its type. */
   noteChild?(task: TaskRef): void;

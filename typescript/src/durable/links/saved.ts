@@ -59,7 +59,7 @@ function refusal(message: string, details: { cause?: unknown; nextStep?: string 
   return new HiveError("invalid_argument", message, { field: "journal", nextStep, ...details });
 }
 
-/** Drops a byte order mark. Windows PowerShell redirects output as UTF-16. */
+/** Reads and parses a JSON file, without its byte order mark. It may be UTF-16, as Windows PowerShell writes it. */
 function read(path: string, source: string): unknown {
   const orRefuse = <Value>(problem: string, work: () => Value): Value => {
     try {
@@ -74,7 +74,7 @@ function read(path: string, source: string): unknown {
   return orRefuse("is not valid JSON", () => parse(text));
 }
 
-/** Only the first problem may be read, because each check relies on the earlier ones. */
+/** Yields what is wrong with a page. Read only the first problem, because each check relies on the earlier ones. */
 function* pageProblems(page: Fields): Generator<string> {
   yield* misfit("journal", page, OBJECT);
   yield* optionalMisfits("", page, PAGE_FIELDS);
