@@ -45,7 +45,7 @@ class Batch<Value> {
   readonly #claim: Claim;
   readonly #values: Value[] = [];
   #schema: Schema<unknown, Value> | undefined;
-  /** Unlike a signal's value, a request can be told from a timeout. */
+  /** The wait for the next signal. It uses `ctx.request`, because a bare value could not be told from a timeout. */
   #next: Started<IncomingRequest<Value> | undefined> | undefined;
   #wait: Call | undefined;
   #deadline: Started<void> | undefined;
@@ -94,8 +94,8 @@ class Batch<Value> {
   }
 
   /**
-   * Another result has come first, so the batch may have lost a race, which promises do not show. The sign of that is
-   * a function that does nothing on getting the values. They cannot be given back, because it may still read them.
+   * Warns if the function does nothing on getting the values. Another result has come first, so the batch may have lost
+   * a race, which promises do not show. The values cannot be given back, because the function may still read them.
    */
   #warnIfIgnored(): void {
     const { runtime } = this;
@@ -158,7 +158,7 @@ class Batch<Value> {
     return true;
   }
 
-  /** A timer may have ended before the cancel reached it. The signals are given back all the same. */
+  /** Throws if the batch was canceled, even if its timer had ended first. Its signals are given back in either case. */
   #throwIfCanceled(): void {
     if (this.#isOver || this.#wait?.isWithdrawn) throw withdrawal(`the batch ${this.name}`);
   }

@@ -1,4 +1,4 @@
-// `ctx.serve`, which records only what the context's other calls record.
+// Implements `ctx.serve`, the loop of an entity. It records only what the context's other calls record.
 import { optionsOf, STRICT } from "../../base/arguments.js";
 import { type Duration, milliseconds } from "../../base/duration.js";
 import { hasCode, invalid } from "../../base/errors.js";
@@ -48,7 +48,7 @@ type Calls = ContextCalls & {
 interface Attempt {
   readonly payload: Payload;
   readonly runtime: Runtime;
-  /** The function's own, which the handlers get. */
+  /** The function's own context, which the handlers get. */
   readonly context: object;
   readonly restart: (input: object) => Promise<never>;
 }
@@ -99,7 +99,10 @@ function routesOf(handlers: unknown): Map<string, Route> {
   return routes;
 }
 
-/** Call this before a suspension or a restart, when other branches have taken their signals. */
+/**
+ * Warns of waiting messages that have no handler. Call this before a suspension or a restart, when other branches have
+ * taken their signals.
+ */
 function warnOfUnhandled(runtime: Runtime, routes: Map<string, Route>): void {
   const unhandled = [...countByName(runtime.machine.untakenSignals())].filter(([name]) => !routes.has(name));
   for (const [name, count] of unhandled.sort((left, right) => right[1] - left[1]).slice(0, UNHANDLED_NAMES_MAX)) {
@@ -137,7 +140,7 @@ class Entity {
     this.text = passed.text;
   }
 
-  /** The message that has arrived first. Or else why the wait is over, once the handlers' work has ended too. */
+  /** Waits for the next message. If the idle time or a drain comes first, returns that after the handlers' work. */
   async next(idle: Duration | undefined, restarts: EntityRestarts): Promise<IncomingRequest | "idle" | "drain"> {
     const { ctx, work } = this;
     const first = await this.#within(idle, restarts);
@@ -169,7 +172,10 @@ class Entity {
     return (await winner.result()) ?? (winner === drain ? "drain" : "idle");
   }
 
-  /** `onlyWaitsNext` tells whether the entity will then do nothing but wait for another message. */
+  /**
+   * Handles one message, and waits until its state and answer are recorded. `onlyWaitsNext` tells whether the entity
+   * will then do nothing but wait for another message.
+   */
   async handle(request: IncomingRequest, onlyWaitsNext: () => boolean): Promise<void> {
     const { ctx, runtime, records } = this;
     records.noteMessage(request.name);
@@ -216,7 +222,7 @@ class Entity {
     return { answer: request.reply(reply) };
   }
 
-  /** The first message starts from the recorded initial state. */
+  /** Records the initial state before the first message, or restores the one that an earlier attempt has recorded. */
   async #begin(): Promise<void> {
     const saved = this.records.saved("initial");
     if (saved && saved !== this.text) {
@@ -227,7 +233,10 @@ class Entity {
     this.records.record("initial", this.text);
   }
 
-  /** Keeps the recorded state, or else the handler's result `text`, which is undefined after a rejection. */
+  /**
+   * Sets and records the state after a message. A state that an earlier attempt has recorded wins over the handler's
+   * result `text`, which is undefined after a rejection.
+   */
   async #settle({ expectsReply }: IncomingRequest, text: string | undefined, outcome?: Outcome): Promise<void> {
     const saved = this.records.saved("state");
     if (saved === undefined || saved === text) this.text = text ?? this.text;
@@ -237,7 +246,7 @@ class Entity {
     this.records.record("state", this.text, { ...outcome, hasReply: expectsReply });
   }
 
-  /** The new state, and the handler's result. */
+  /** Checks the value, and runs the handler on a copy of the state. Returns the new state and the handler's result. */
   async #run(request: IncomingRequest, { keepsRefusal }: { keepsRefusal: boolean }): Promise<[object, unknown]> {
     const route = this.routes.get(request.name) as Route;
     let { value } = request;

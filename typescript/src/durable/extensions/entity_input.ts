@@ -20,7 +20,7 @@ function fieldOf(output: unknown, name: string): unknown {
   return formOf(partOf(output, name), undefined);
 }
 
-/** Undefined if the input cannot be stored, or the schema refuses it. */
+/** A field as the schema gives it after a restart. Undefined if the input cannot be stored, or is refused. */
 async function afterRestart(schema: Schema, input: unknown, name: string): Promise<unknown> {
   try {
     return fieldOf(await validate(schema, roundTrip(input, "payload"), "payload"), name);

@@ -37,7 +37,7 @@ export class EntityRecords {
     return recorded.length > 0 ? recorded : names;
   }
 
-  /** The entity has just taken a message of this name. */
+  /** Sets the current message: the one of this name that the entity has just taken. */
   noteMessage(name: string): void {
     this.#message = { name, count: this.runtime.machine.takenSignals(name) };
   }
@@ -67,7 +67,7 @@ export class EntityRecords {
     return `ctx.drop:${this.runtime.generation}.${this.number}`;
   }
 
-  /** Whether that signal had come before the message was finished. Records the answer for replays. */
+  /** Whether {@link dropSignal} had come before the message was finished. Records the answer for replays. */
   checkDrop(): boolean {
     const { runtime } = this;
     const memo = `drop:${this.number}`;
@@ -76,14 +76,15 @@ export class EntityRecords {
     return runtime.seen.has(memo);
   }
 
-  /** How people know the current message. */
+  /** The current message's name in logs and errors. */
   get title(): string {
     return String(this.key);
   }
 
   /**
-   * Call after {@link saved}. It only queues the step, which then shares a commit with the next step or the reply.
-   * The node lists a rejected signal among the failures, because its sender is not told, and a request with a remark.
+   * Records the state at this moment. Call it after {@link saved}. It only queues the step, which then shares a commit
+   * with the next step or the reply. The node lists a rejected signal among the failures, because its sender is not
+   * told. It lists a rejected request only if that has a remark.
    */
   record(moment: Moment, text: string, { rejection, remark, hasReply = true }: Outcome = {}): void {
     const value = text === this.text ? undefined : new Raw(text);

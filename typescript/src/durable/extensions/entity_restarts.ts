@@ -5,7 +5,7 @@ import { jsonBytes } from "../../base/json.js";
 import { Key, type Runtime, withSuffix } from "../extension.js";
 import type { HandlerWork } from "./handler_work.js";
 
-/** An entity that is suspended between its messages replays all earlier ones for each, which soon costs more. */
+/** How many replayed messages make a restart worthwhile. Each new message would replay all earlier ones again. */
 const REPLAYED_MESSAGES_MAX = 10;
 /** Bounds the memory of an entity that is kept between its messages, and its replay once it is dropped. */
 const KEPT_MESSAGES_MAX = 32;
@@ -13,7 +13,7 @@ const KEPT_MESSAGES_MIN = 4;
 /** After its handler, a message has up to two recorded states and a reply. */
 const RECORDS_MAX = 3;
 const RECORD_BYTES_MAX = 1 << 20;
-/** Leaves each message 48 MiB of the stream's limit. */
+/** The stream size at which an entity restarts. That leaves each message 48 MiB of the stream's limit. */
 const STREAM_BYTES_MAX = 16 << 20;
 /** Beyond these, a restart is no longer put off for the handlers' work, but waits for it. */
 const OVERDUE_ENTRIES = 10_000;
@@ -22,9 +22,12 @@ const OVERDUE_BYTES = 32 << 20;
 export class EntityRestarts {
   /** The name of the sleep that stands for a restart after the current message. */
   sleepName = "";
-  /** A restart would repeat the calls that come before `serve`. */
+  /** Whether `serve` is the function's first journal call. A restart would repeat any calls before it. */
   readonly #isFirstCall: boolean;
-  /** An earlier attempt may have taken the signals up to this number, and a restart before them would lose them. */
+  /**
+   * The highest number that was known when `serve` began. An earlier attempt may have taken the signals up to it, and a
+   * restart before them would lose them.
+   */
   readonly #firstKnownNumber: number;
   #messages = 0;
   #replayedMessages = 0;
@@ -43,7 +46,7 @@ export class EntityRestarts {
     this.#firstKnownNumber = runtime.machine.knownNumber;
   }
 
-  /** The entity has just taken a message of this name. */
+  /** Counts the message of this name that the entity has just taken, and sets `sleepName` for it. */
   noteMessage(name: string): void {
     const { runtime } = this;
     this.sleepName = withSuffix(name, `.restart:${runtime.machine.takenSignals(name)}`);
@@ -105,7 +108,10 @@ export class EntityRestarts {
     return this.#replayedMessages >= REPLAYED_MESSAGES_MAX || (machine.isResumed && this.#messages >= keptMessages);
   }
 
-  /** If a step of the current message has just run and emitted, no earlier attempt has got to the backlog. */
+  /**
+   * Whether the stream's size calls for a restart. A backlog puts that off, unless a step of the current message has
+   * just run and emitted, which shows that no earlier attempt has got to the backlog.
+   */
   get #hasEmittedEnough(): boolean {
     const usedBytes = this.runtime.streamBytes;
     if (usedBytes < STREAM_BYTES_MAX) return false;

@@ -8,7 +8,7 @@ function isEndless(call: Call): boolean {
 }
 
 export class HandlerWork {
-  /** All handlers run in this. */
+  /** The branch in which all handlers run. */
   readonly branch = new Branch();
   /** The calls that branches are waiting for. */
   awaited: Call[] = [];
@@ -17,7 +17,7 @@ export class HandlerWork {
   #open: Call[] = [];
   /** How many of the branch's calls have been reviewed. */
   #reviewed = 0;
-  /** Steps. The entity's own wait would make them look awaited. */
+  /** The steps that no handler has awaited. They are listed, as the entity's own wait would make them look awaited. */
   readonly #forgotten = new Set<Call>();
 
   constructor(
@@ -46,7 +46,10 @@ export class HandlerWork {
     }
   }
 
-  /** Ends with the branches' next result, or else with all other work. A lost wait must not go on to take a signal. */
+  /**
+   * Resolves with the next result that a branch awaits, or else once all other work has ended. It is a single group, so
+   * it takes no signal after it has lost a race.
+   */
   nextResult(): Promise<undefined> {
     return this.#group(this.awaited.length > 0);
   }
@@ -69,7 +72,10 @@ export class HandlerWork {
     return this.runtime.waitFor(isForBranches ? this.awaited : this.unawaited, { isAll: !isForBranches });
   }
 
-  /** A step that has lost `ctx.first` does not count, because the handler has had no more use for it. */
+  /**
+   * Whether the entity must wait for this unawaited call. A step that has lost `ctx.first` does not count, because the
+   * handler has no more use for it.
+   */
   #runsOn(call: Call): boolean {
     if (call.isWithdrawn || !call.isOwnWork || call.isMarker) return false;
     if (call.key.kind === "step" && !this.runtime.machine.wasWatched(call)) this.#forgotten.add(call);

@@ -78,7 +78,7 @@ function isUnchanged(parts: unknown[], text: string): boolean {
   }
 }
 
-/** Replaces only the top level, because nested objects may belong to a constant. */
+/** Replaces an object's content with this JSON. It leaves the old nested objects alone, as they may be a constant's. */
 function refill(target: object, text: string): void {
   const source = parse(text) as object;
   if (Array.isArray(source) !== Array.isArray(target)) {
