@@ -8,7 +8,7 @@ const DIGEST_BYTES = 16;
 /** A longer list counts by its length and its last items, so that a growing history stays cheap. */
 const ITEMS_MAX = 100;
 
-/** JSON with sorted keys. Bytes and the lengths of lists have forms that JSON lacks. */
+/** The text that a fingerprint hashes: JSON with sorted keys, and extra forms for bytes and the lengths of lists. */
 function canonical(value: unknown): string | undefined {
   if (typeof value === "bigint") return String(value);
   if (typeof value !== "object" || value === null) return JSON.stringify(value);
@@ -37,7 +37,7 @@ export function fingerprintOf(args: unknown): string {
   return hash(canonical(args) ?? "null");
 }
 
-/** Steps are closures, so their digests cover only their counts. */
+/** The fingerprints of calls without arguments. A step is a closure, so its digest covers only its count. */
 export const [STEP_FINGERPRINT, MARKER_FINGERPRINT] = ["step", "marker"];
 const CACHED_DIGESTS_MAX = 100;
 /** The first digests of the most common calls: steps without arguments, and an entity's records. */

@@ -7,7 +7,7 @@ export type Entry = Api.JournalEntry;
 
 /** Identifies an entry. `ordinal`, the protocol's `count`, numbers the entries of this kind and name from 1. */
 export class Key {
-  /** For maps. */
+  /** The key as a string, for use in maps. */
   readonly id: string;
 
   constructor(
@@ -43,13 +43,13 @@ export function hasHistory(page: Api.JournalPage | undefined): boolean {
 
 const NAME_BYTES_MAX = 128;
 
-/** The start of a name that may be too long. */
+/** Cuts a name to at most `bytesMax` bytes of UTF-8. */
 export function cutName(name: string, bytesMax = NAME_BYTES_MAX): string {
   if (Buffer.byteLength(name) <= bytesMax) return name;
   return name.slice(0, new TextEncoder().encodeInto(name, new Uint8Array(bytesMax)).read);
 }
 
-/** A name that is cut so that an ASCII suffix fits behind it. */
+/** Appends an ASCII suffix to a name. The name is cut if the two together would be too long. */
 export function withSuffix(name: string, suffix: string): string {
   return cutName(name, NAME_BYTES_MAX - suffix.length) + suffix;
 }

@@ -39,7 +39,7 @@ export class Shield {
     return this.#scope.run(code).finally(() => count(-1));
   }
 
-  /** Leaves the branches that still wait in it as a suspension does, or they would hold up the function's end. */
+  /** Stops watching the waits in this shield, as a suspension does, or they would hold up the function's end. */
   abandon(): void {
     const isInside = (wait: Wait): boolean =>
       wait instanceof Group ? wait.members.some(isInside) : wait.shield === this.#scope.shields.at(-1);
@@ -63,7 +63,7 @@ export class Runtime {
     return this.#replayer.steps.streamBudget.usedBytes;
   }
 
-  /** False in tests and dry runs, whose replays are not worth avoiding. */
+  /** Whether replays are worth avoiding by an early restart. False in tests and dry runs. */
   get areReplaysCostly(): boolean {
     return this.machine.policy.hasNode && !this.machine.policy.replaysAlways;
   }
@@ -150,12 +150,15 @@ export class Runtime {
     return call;
   }
 
-  /** Unless the batch has returned, the next waits get its signals again. */
+  /** Ends a batch. Unless it has returned, the next waits get its signals again. */
   endBatch(claim: Claim, end: BatchEnd): void {
     this.#replayer.tell((machine) => machine.endBatch(claim, end));
   }
 
-  /** The batch with this last wait may have lost a race. In an app, another wait for its signals then parks the run. */
+  /**
+   * Notes that the batch with this last wait may have lost a race. In an app, another wait for its signals then parks
+   * the run.
+   */
   noteIgnored(call: Call): void {
     if (this.machine.policy.bugs.includes("lost_signal")) this.#replayer.races.noteIgnored(call);
   }
@@ -182,7 +185,7 @@ export class Runtime {
     return this.#replayer.refuse(message);
   }
 
-  /** From now on, a bug parks the run even if it has recorded nothing. */
+  /** Notes that the function serves messages, so that a bug parks the run even if it has recorded nothing. */
   expectRequests(): void {
     this.#replayer.tell((machine) => machine.tookRequest());
   }
@@ -197,7 +200,10 @@ export class Runtime {
     if (promise instanceof Pending) this.#replayer.tell((machine) => machine.allowPause({ wait: promise.wait, reply }));
   }
 
-  /** Call after each message. On a full worker, the next wait may then suspend even if it has a result. */
+  /**
+   * Offers the slot to other tasks, after each message. On a full worker, the next wait may then suspend even if it has
+   * a result.
+   */
   offerSlot(): void {
     this.#replayer.tell((machine) => machine.offerSlot(performance.now(), this.#replayer.link.services.isFull()));
   }

@@ -17,13 +17,13 @@ export function requireLevel(policy: Policy, what: string): void {
   throw new HiveError("failed_precondition", `${what} needs release 1.2.0 or later on all nodes`);
 }
 
-/** The same for undos, and for messages between runs. */
+/** Throws if the cluster is too old for undos, and for messages between runs. */
 export function requireUndoLevel(policy: Policy, what: string): void {
   if (policy.hasUndo) return;
   throw new HiveError("failed_precondition", `${what} needs a cluster in which all members run release 1.3.0 or later`);
 }
 
-/** The length of a journal wait, which may have been computed from a deadline that has passed. */
+/** The length of a journal wait. An app takes a negative one as 0, because it may come from a past deadline. */
 export function waitMs(policy: Policy, duration: Duration | undefined, field: string, least = 0): number | undefined {
   if (duration === undefined) return undefined;
   return Math.max(milliseconds(policy.hasEdition ? atLeastZero(duration) : duration, field), least);
@@ -69,7 +69,7 @@ function inheritedTries(link: Link): number {
   return Number.isFinite(chosen) ? chosen : link.policy.stepAttempts;
 }
 
-/** The policy to send with a step's failures. The node takes the missing fields from the task. */
+/** The retry policy to send with a step's failures. The node takes the missing fields from the task. */
 export function stepRetry(link: Link, own: Api.RetryPolicy | undefined, isPersistent: boolean): typeof own {
   if (!link.policy.hasEdition) return own;
   const [declared] = splitRetry(link.task.options);
