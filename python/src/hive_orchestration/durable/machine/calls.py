@@ -18,12 +18,12 @@ class Wait:
     """The result's place in the journal; 0 until it has been delivered."""
 
     def calls(self) -> Iterator[Call]:
-        """The calls that it consists of."""
+        """The calls that this wait consists of."""
         raise NotImplementedError
 
 
 class Call(Wait):
-    """One step, sleep, approval, child or wait for a signal. The key of the last is that of its timeout."""
+    """One step, sleep, approval, child or wait for a signal. A wait for a signal has the key of its timeout."""
 
     digest = ""
     shield = 0
@@ -31,11 +31,12 @@ class Call(Wait):
     position = 0
     seen_number = 0
     passed_number = 0
-    """The node does not know of a wait for a signal, so the first cancel after this number ends that wait too."""
+    """For a wait for a signal: the task's cancel ends it if the cancel's number is higher than this. The node does not
+    know of such a wait, so it has no entry for the cancel to close."""
     entry: Entry | None = None
     """The delivered result."""
     is_withdrawn = False
-    """The function has canceled it."""
+    """Whether the function has canceled the call."""
     undo_after: int | None = None
     """For the call of an undo: the highest number that the function had received when it entered the block."""
 
@@ -60,19 +61,19 @@ class Call(Wait):
         """Identifies the arguments; empty for a call that is matched by its count."""
         self.is_signal = kind == TIMEOUT
         self.is_marker = is_marker
-        """It records the answer of a guard, ``ctx.changed``."""
+        """Whether the call is a guard (``ctx.changed``), whose entry records its answer."""
         self.is_detached = is_detached
         self.is_endless = is_endless
-        """It waits for a signal without a timeout."""
+        """Whether the call waits for a signal without a timeout."""
         self.records_digest = records_digest
         self.child = child
         """The child whose id this step reads, or that it signals."""
         self.mismatch = mismatch
-        """What to say of an entry with other arguments, instead of the usual text."""
+        """Replaces the usual text of the finding that the call's entry was recorded with other arguments."""
         self.tries_max = tries_max
-        """Of a step; 0 if the node decides, or if there is no limit."""
+        """The most tries that a step may have; 0 if the node decides, or if there is no limit."""
         self.prompt = prompt
-        """Of an approval."""
+        """The question that an approval asks."""
         self.message = message
         """For a guard in an entity's handler: identifies the message that is being handled."""
 
@@ -100,25 +101,25 @@ class Call(Wait):
         self.seen_number, self.passed_number = seen_number, passed_number
 
     def match(self, count: int, digest: str) -> None:
-        """Names its entry."""
+        """Gives the call the count and the digest that identify its entry."""
         self.key = Key(self.key.kind, self.key.name, count)
         self.digest = digest
 
     def mark_as_undo(self, after_number: int) -> None:
-        """Sets :attr:`undo_after`, before its work is queued."""
+        """Sets :attr:`undo_after`. Call before the call's work is queued."""
         self.undo_after = after_number
 
     def withdraw(self, position: int) -> None:
-        """The function cancels it at this position."""
+        """Notes that the function has canceled the call, at this position."""
         self.is_withdrawn, self.position = True, position
 
     def settle(self, entry: Entry) -> None:
-        """Takes its result."""
+        """Stores the entry that has been delivered as the call's result."""
         self.entry, self.number = entry, entry.number
 
 
 class Group(Wait):
-    """All of several waits, or the first of them."""
+    """A wait for all of several waits, or for the first of them."""
 
     winner: Wait | None = None
     """The member whose result has ended the group."""
@@ -132,5 +133,5 @@ class Group(Wait):
             yield from member.calls()
 
     def settle(self, number: int, winner: Wait | None) -> None:
-        """Takes its result."""
+        """Ends the group with the result that has this number."""
         self.number, self.winner = number, winner

@@ -18,15 +18,15 @@ _STRICT_ADVICE = f"restore the code, or guard the change with ctx.changed; {UNCH
 
 
 class Changes:
-    """Its answers hold only when the code is at rest."""
+    """Compares the function's calls with the recorded entries. The answers hold only when the code is at rest."""
 
     def __init__(
         self, journal: JournalCopy, unasked: Mapping[Key, Entry], page: Mapping[str, Any], owner: HasPolicy
     ) -> None:
         self.is_judged = False
-        """The code has been compared with the journal, which happens once, before its first new work."""
+        """Whether the code has been compared with the journal. That happens once, before its first new work."""
         self.has_lost_call = False
-        """The function has met a withdrawal that it has not made."""
+        """Whether the function has received a withdrawal that only an earlier attempt has made."""
         self._has_lost_timer = False
         self._markers: list[Key] = []  # those that were started, and may not have closed
         self._answers: dict[tuple[str, object], bool] = {}  # of guards, by name and message
@@ -39,7 +39,7 @@ class Changes:
         self._ahead: dict[bool, deque[Entry]] = {}
 
     def is_inserted(self, position: int, *, is_marker: bool) -> bool:
-        """Whether something lies ahead of a call that was made at ``position``.
+        """Whether a call made at ``position`` is inserted: an earlier attempt has gone on from there without it.
 
         Unasked markers count only for other markers. The position ignores inserted entries, so a deleted guard would
         otherwise stop it for ever."""
@@ -52,11 +52,11 @@ class Changes:
         return self._highest(of_markers=False) >= position or (is_marker and self._highest(of_markers=True) >= position)
 
     def note_suspension(self, position: int) -> None:
-        """The function goes on after it was suspended at this position."""
+        """Notes the position at which a kept entity was suspended, when it goes on in the next attempt."""
         self.suspended_position = position
 
     def note_guard(self, guard: Call) -> None:
-        """The function has called a guard, whose answer may be recorded."""
+        """Remembers the recorded answer of this guard, if it has one, for later guards of the same name."""
         if (entry := self._journal.closed.get(guard.key)) is not None and entry.outcome == COMPLETED:
             self._answers[guard.key.name, guard.message] = bool(entry.fields.get("value"))
 
@@ -72,12 +72,13 @@ class Changes:
         return self._owner.policy.has_digests and bool(ahead) and ahead[0].position < number
 
     def awaits_markers(self, starting: Iterable[Key]) -> bool:
-        """Whether these markers or earlier ones have yet to close. The judgment must wait for their branches."""
+        """Adds the ``starting`` markers, and returns whether any marker has yet to close. :meth:`judge` must wait until
+        then, because the branch behind a marker may still ask for recorded entries."""
         self._markers = [key for key in (*self._markers, *starting) if key not in self._journal.closed]
         return bool(self._markers)
 
     def note_lost_timer(self) -> None:
-        """A replayed result has won a race against a timer outside steps."""
+        """Notes that a replayed result has won a race against a timer outside steps, which can explain a divergence."""
         self._has_lost_timer = True
 
     def _highest(self, *, of_markers: bool) -> int:
@@ -85,7 +86,7 @@ class Changes:
         return ahead[-1].position if ahead else -1
 
     def _by_position(self, *, of_markers: bool) -> deque[Entry]:
-        """The entries from the first unasked one to the last."""
+        """The markers or the other entries, sorted by position. The first and the last one are still unasked."""
         if of_markers not in self._ahead:
             entries = (entry for entry in self._unasked.values() if entry.is_marker == of_markers)
             self._ahead[of_markers] = deque(sorted(entries, key=lambda entry: entry.position))
@@ -97,8 +98,10 @@ class Changes:
         return ahead
 
     def note_repeatable(self, key: Key | None = None) -> None:
-        """The function asks for an approval, or for a step about a child. A rerun may have left that entry out, and
-        kept later ones. The code reaches those only after new work, if at all, so they are no divergence."""
+        """Lets the entries that a rerun has copied stay unasked, unless the entry ``key`` is a copy itself.
+
+        Call when the function asks for an approval, or for a step about a child. A rerun may have left that entry out,
+        and kept later ones. The code reaches those only after new work, if at all, so they are no divergence."""
         entry = None if key is None else self._journal.closed.get(key)
         if self._owner.policy.has_digests and (entry is None or not entry.fields.get("is_copied")):
             self._ignores_copies = True
@@ -112,7 +115,7 @@ class Changes:
         return [str(entry.key) for entry in entries[:_NAMES_TOLD]]
 
     def judge(self, *, is_threaded: bool) -> tuple[Finding, list[str]] | None:
-        """What is wrong with starting new work now, and the entries that the code has passed by."""
+        """Checks the code before its first new work. If it has skipped entries, returns the finding and their names."""
         self.is_judged = True
         if is_threaded:  # another thread may still ask for them
             return None
@@ -138,8 +141,10 @@ class Changes:
         return self._owner.policy.finding(UNASKED, message), names
 
     def judge_withdrawal(self, entry: Entry, *, is_threaded: bool) -> Finding | None:
-        """What is wrong with receiving a withdrawal that this attempt has not made. An error that is gone now may have
-        canceled the call on its way out. Making the call again could repeat its effects under other keys.
+        """The finding for a withdrawal that the function receives, but that only an earlier attempt has made.
+
+        An error that is gone now may have canceled the call on its way out. Making the call again could repeat its
+        effects under other keys.
 
         It is no bug if the run has gone on since, if another thread may still cancel, or if cleanup must run."""
         is_first, self.has_lost_call = not self.has_lost_call, True
@@ -154,7 +159,8 @@ class Changes:
         return Finding(message, is_bug=False, kind=WITHDRAWAL) if is_first else None
 
     def judge_prompt(self, key: Key, prompt: str) -> Finding | None:
-        """What is wrong with taking the answer of this approval. A cancel must still get to its cleanup."""
+        """The finding if this approval was recorded with another prompt. After the task's cancel it is only a warning,
+        so that the cleanup can run."""
         entry = self._journal.closed.get(key) or self._journal.open.get(key)
         if entry is None or entry.outcome not in ("", COMPLETED) or (asked := entry.fields.get("prompt", "")) == prompt:
             return None
@@ -166,7 +172,7 @@ class Changes:
         return finding._replace(is_bug=False) if self._journal.has_cancel else finding
 
     def _skipped_undo(self) -> Finding | None:
-        """Code that goes on without a recorded undo would build on effects that are gone."""
+        """The finding if the code has not asked for a recorded undo. It would build on effects that are gone."""
         for key, entry in self._unasked.items():
             if "undo" in entry.fields and not (self._ignores_copies and entry.fields.get("is_copied")):
                 problem = f"an earlier attempt has run the undo {key}, but this one goes on without it"
@@ -174,7 +180,7 @@ class Changes:
         return None
 
     def before_end(self, act: str) -> Finding | None:
-        """What is wrong with a return, a restart or a final failure now."""
+        """The finding if the function ends while it must still ask for entries. ``act`` says how, as in ``returns``."""
         if finding := self._skipped_undo():
             return finding
         if not self._unasked or not self._owner.policy.is_strict or not (names := self.passed_by()):
@@ -183,7 +189,7 @@ class Changes:
         return Finding(message, is_bug=True, kind=UNASKED)
 
     def _ends_lost_attempt(self, marker: Entry) -> bool:
-        """If so, a step of the marker's new branch may have been running."""
+        """Whether a lost attempt recorded nothing after this marker. A step of its new branch may have been running."""
         if marker.number > self._lost_after_number:
             return False
         entries = (*self._journal.closed.values(), *self._journal.open.values())

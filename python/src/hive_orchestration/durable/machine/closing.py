@@ -13,8 +13,10 @@ from .waits import Agenda
 
 
 class Closing:
-    """Every end awaits shielded work. If the function owns its work, a return also awaits the steps that nobody has
-    awaited, and a final end cancels the other steps. An end that is retried leaves them for the next attempt."""
+    """Decides what happens to the unfinished calls when the function ends.
+
+    Every end awaits shielded work. In a structured function, a return also awaits the steps that nobody has awaited,
+    and a final end cancels the other steps. An end that is retried leaves them for the next attempt."""
 
     def __init__(
         self, policy: Policy, fate: Fate, agenda: Agenda, withdraw: Callable[[Call], None], *, has_met_cancel: bool
@@ -60,7 +62,7 @@ class Closing:
         return True
 
     def excuse(self, call: Call) -> bool:
-        """The failure of this unawaited step is not to fail the function. Returns False for any other call."""
+        """Keeps the failure of an unawaited, unshielded step from failing the function. False for any other call."""
         if call not in self._unawaited or call.shield:
             return False
         del self._unawaited[call]
@@ -68,8 +70,8 @@ class Closing:
         return True
 
     def unwanted_numbers(self) -> set[int]:
-        """The results of the calls that were cut short. One that had already failed does not fail the function, which
-        had no more use for it."""
+        """The journal numbers of the calls that were cut short or excused. Their failures do not fail the function,
+        which had no more use for them."""
         return {call.number for call in self._unwanted if call.number}
 
     def failed_step(self) -> Call | None:

@@ -50,7 +50,9 @@ _UNTIL_WOKEN = Idle()
 
 
 class Machine(MachineState):
-    """A driver tells it what the function, the steps and the node have done, and then carries out :attr:`actions`.
+    """Makes the decisions of one attempt.
+
+    A driver tells it what the function, the steps and the node have done, and then carries out :attr:`actions`.
     Whenever the function's code cannot go on, the driver asks :meth:`at_rest` what happens next.
 
     ``now`` is in seconds, on any clock that never goes back. Calls must not overlap."""
@@ -68,7 +70,7 @@ class Machine(MachineState):
         self._refused_calls = 0
         self._pause: Pause | None = None
         self.last_records: list[Send] = []
-        """To be sent right before the suspension. Their answers do not matter."""
+        """The records to send right before the suspension. Their answers do not matter."""
 
         # Each of these inputs concerns only one part, which describes it.
         self.watch, self.unwatch, self.give_back = self._waits.watch, self._waits.unwatch, self._waits.give_back
@@ -126,14 +128,14 @@ class Machine(MachineState):
             self._work.add(Job(call, body, agenda, is_quiet=is_quiet or call.key.kind != STEP))
 
     def cancel(self, wait: Wait, shields: Container[int] = ()) -> None:
-        """Code inside ``shields`` withdraws these calls, except those in another shield. An entry closes when its work
-        has ended, so the result may still be a value."""
+        """Withdraws the calls of ``wait``, except markers and calls whose shield is not among the caller's ``shields``.
+        An entry closes when its work has ended, so the result may still be a value."""
         for call in wait.calls():
             if not call.is_marker and (not call.shield or call.shield in shields):
                 self._withdraw(call)
 
     def peek(self, wait: Wait) -> bool:
-        """Delivers an unwatched result if the function has received a later one. Returns whether it has."""
+        """Delivers an unwatched result if the function has received a later one. Returns whether it was delivered."""
         return not self._waits.is_watched(wait) and self._waits.peek(wait)
 
     def cut_short(self, wait: Wait) -> list[Call]:
@@ -151,25 +153,28 @@ class Machine(MachineState):
         return self.shield_count
 
     def publish(self, name: str, text: bytes) -> None:
-        """Takes a value's JSON, to be sent at the next rest. Raises InvalidArgumentError beyond the limits."""
+        """Sets a published value's JSON, to be sent at the next rest. Raises InvalidArgumentError beyond the limits."""
         if self.phase <= Phase.CLOSING:  # a suspension runs the finally blocks too
             self._published.set(name, text)
             if self._waits.roots:
                 self.actions.append(WAKE)
 
     def took_request(self, call: Call | None = None) -> None:
-        """The function serves requests, and ``call`` has taken one. The node must learn of that before its effects."""
+        """Notes that the function serves requests, and withdraws the timeout of the ``call`` that has taken one.
+
+        Each step is now opened before it runs, so that the node learns of a taken request before its effects."""
         self._has_requests = True
         self._work.open_all_steps()
         if call is not None:
             self._withdraw_timeout(call)
 
     def offer_pause(self, pause: Pause) -> None:
-        """The function is about to wait between two messages."""
+        """Lets :meth:`at_rest` suspend an entity at this wait between two messages, without unwinding it."""
         self._pause = pause
 
     def offer_slot(self, now: float, is_full: Callable[[], bool]) -> None:
-        """An entity has finished a message. If its turn is over, all further results are for the next attempt."""
+        """Call when an entity has finished a message. If it has had its slot for ``TURN_SECONDS`` and the worker is
+        full, all further results are withheld, so that it suspends and frees the slot."""
         if self._progress.position <= self._first_known_number:  # a replay does not count
             self._turn_began_at = now
         elif now - self._turn_began_at >= TURN_SECONDS and not (self._work.running or self._journal.has_cancel):
@@ -180,7 +185,7 @@ class Machine(MachineState):
     def restart(
         self, report: Mapping[str, Any], shield: int, agenda: Agenda | None, now: float, host: Host, *, can_close: bool
     ) -> None:
-        """The function asks for a restart; the first one counts. Raises CancelReached if it comes too late.
+        """Begins the restart that the function asks for. The first one counts. Raises CancelReached if it is too late.
 
         ``can_close``: the driver will call :meth:`function_ended`."""
         if not shield:
@@ -197,7 +202,7 @@ class Machine(MachineState):
         self.actions.append(WAKE)
 
     def function_ended(self, fate: Fate, agenda: Agenda, failed_number: int = 0) -> None:
-        """Call at rest. The unfinished work is then awaited on ``agenda``.
+        """Begins the closing, or the parking after a bug. Call at rest. Unfinished work is then awaited on ``agenda``.
 
         ``failed_number``: the entry whose failure has ended a function that has other branches."""
         assert self.phase < Phase.CLOSING
@@ -232,7 +237,8 @@ class Machine(MachineState):
         self._enter(Phase.FINISHING)
 
     def reopen(self, policy: Policy) -> None:
-        """Without a node, several functions can use one journal in turn. The next one begins, unless it has ended."""
+        """Prepares for the next function, with this policy. Without a node, several can use one journal in turn. An
+        attempt that has an ending stays ended."""
         assert not self.policy.has_node
         self.policy = policy
         self.restart_report = self._closing = None
@@ -243,9 +249,9 @@ class Machine(MachineState):
     # ---- what the steps, the node and the worker do
 
     def step_ended(self, call: Call, outcome: str, details: bytes, now: float) -> None:
-        """A try is completed, failed, or canceled because it was asked to stop. ``details`` pass through unread.
+        """Records a try as completed, failed, or canceled because it was asked to stop. ``details`` are not read.
 
-        A completed step is always recorded, because its effect has happened."""
+        Once the attempt has an ending, only a completed try is still recorded, because its effect has happened."""
         if self.ending is None or outcome == COMPLETED:
             self._work.record_try(call, outcome, details, now)
         else:
@@ -287,7 +293,7 @@ class Machine(MachineState):
             self.actions.append(Warn(finding.message))
 
     def note(self, kind: str, message: str) -> None:
-        """The same for a finding that the policy is to judge."""
+        """Reports a finding to :meth:`found`. The policy decides by its ``kind`` whether it is a bug."""
         self.found(self.policy.finding(kind, message))
 
     def end(self, kind: str, body: Mapping[str, Any], *, is_bug: bool = False) -> None:
@@ -328,7 +334,7 @@ class Machine(MachineState):
         return has_records and CANCELED not in outcomes.values()
 
     def resume(self, page: Mapping[str, Any], now: float, *, is_memory_short: bool) -> None:
-        """Begins that attempt."""
+        """Begins the next attempt of a kept entity, with a page that :meth:`can_resume` has accepted."""
         assert self.ending is not None
         assert not self.ending.is_stopped
         self.phase, self.ending, self.is_resumed = Phase.RUNNING, None, True
@@ -343,7 +349,7 @@ class Machine(MachineState):
     # ---- what happens next
 
     def at_rest(self, agenda: Agenda, now: float, host: Host) -> Verdict:
-        """No code of ``agenda`` can run. Delivers one result, or else starts new work, and then waits or suspends."""
+        """Call when no code of ``agenda`` can run. Delivers one result, or starts new work and waits or suspends."""
         if agenda.delivered:
             return agenda.take_delivered()
         gets_results = self.phase <= Phase.CLOSING or (agenda.is_blocking and self.ending is None)
@@ -359,8 +365,8 @@ class Machine(MachineState):
         return self._linger_or_suspend(now, host) if self._waits.roots else self._wait_in_place(now)
 
     def deliver_at_once(self, wait: Wait, now: float) -> bool:
-        """The function's only branch is about to wait. Delivers the result if :meth:`at_rest` would do just that, with
-        no question to the driver, and returns whether it has."""
+        """A shortcut for :meth:`at_rest`, when the function's only branch is about to wait. Delivers the result if
+        ``at_rest`` would do just that, with no question to the driver. Returns whether it was delivered."""
         waits, matcher = self._waits, self._matcher
         if self.phase is not Phase.RUNNING or waits.roots or self._journal.has_cancel:
             return False
@@ -378,8 +384,8 @@ class Machine(MachineState):
         return True
 
     def start_early(self, now: float, host: Host) -> None:
-        """Starts the work of a plain function that goes on without waiting, unless the replay may still object. A
-        recorded result may yet make the function cancel a step that is open."""
+        """Starts the queued work of a plain function that goes on without waiting. It starts nothing while entries are
+        unasked, or while a recorded result may yet make a structured function cancel a step that is open."""
         progress = self._progress
         has_results_ahead = not progress.has_begun_work and progress.seen_number < self._journal.known_number
         if not (
@@ -388,7 +394,7 @@ class Machine(MachineState):
             self._start_work(None, now, host)
 
     def match_now(self, call: Call) -> bool:
-        """Chooses the entries of the deferred calls before the rest. Returns whether ``call`` still needs its body."""
+        """Matches the deferred calls now, instead of at rest. Returns whether ``call`` still needs its body."""
         self._match_deferred()
         return not self._journal.is_recorded(call.key)
 
@@ -399,7 +405,8 @@ class Machine(MachineState):
     # ---- delivering
 
     def _before_work(self, agenda: Agenda, now: float, host: Host) -> Verdict | None:
-        """Everything that goes before new work, in order. Returns None if nothing is left."""
+        """Does what must precede new work: false guards, deferred calls and recorded results. Returns the verdict, or
+        None if the work can start."""
         waits, matcher = self._waits, self._matcher
         if self._work.new_markers and (markers := self._work.false_markers(agenda)):
             may_become_true = matcher.unasked and not all(marker.is_inserted for marker in markers)
@@ -489,7 +496,7 @@ class Machine(MachineState):
             self._memos.send()
 
     def _due_jobs(self, agenda: Agenda | None, now: float, host: Host) -> list[Job]:
-        """A worker that wants to stop leaves new steps to the next attempt."""
+        """The jobs to start now. A worker that wants to stop leaves new steps to the next attempt."""
         due = self._work.due(agenda, now)
         if not host.is_draining() or self.phase > Phase.CLOSING or self._journal.is_cancel_pending:
             return due
@@ -498,7 +505,8 @@ class Machine(MachineState):
         return brief
 
     def _judge(self, due: list[Job]) -> list[Job]:
-        """What may start while entries are unasked. The branch behind a marker may still ask for them."""
+        """Compares the code with its journal, and returns the jobs that may start although entries are unasked. Markers
+        start first and alone, because the branch behind one may still ask for those entries."""
         markers = [job for job in due if job.call.is_marker]
         can_go_on = self.policy.has_digests and self._waits.roots and self.phase <= Phase.CLOSING
         if can_go_on and (self._changes.awaits_markers(job.call.key for job in markers) or self.is_withholding):
@@ -518,8 +526,8 @@ class Machine(MachineState):
         return [] if unknown else jobs
 
     def _send_published(self, job: Job | None = None) -> Update | None:
-        """Sends the values that have changed. Returns them instead if they can go with the record of ``job``, which is
-        about to start, and nothing can overtake that."""
+        """Sends the published values that have changed. Returns them instead if they can go with the record of ``job``,
+        which is about to start, and nothing can overtake that."""
         if self.ending is not None or (update := self._take_update(is_last=False)) is None:
             return None
         if job is not None and self._work.records_at_start(job) and not self._matcher.is_threaded:
@@ -537,7 +545,7 @@ class Machine(MachineState):
     # ---- waiting
 
     def _wait_in_place(self, now: float) -> Idle:
-        """Work is under way, or the function waits for something other than its journal."""
+        """The verdict to wait without suspending, because work is under way, or the function awaits no journal call."""
         work, roots = self._work, self._waits.roots
         if self._published.is_used and roots:
             self._send_published()
@@ -547,7 +555,7 @@ class Machine(MachineState):
         return Idle(self.seconds_to_retry(now), polls)
 
     def _linger_or_suspend(self, now: float, host: Host) -> Verdict:
-        """The function only waits for entries that others close."""
+        """Waits for a moment and then suspends, when the function only awaits entries that others close."""
         policy = self.policy
         if self.is_withholding:
             suspension, left = Suspension(), 0.0
@@ -597,8 +605,10 @@ class Machine(MachineState):
         return not (has_work or self._matcher.unasked or self._matcher.is_threaded or self._journal.has_cancel)
 
     def _records_of_reply(self, pause: Pause) -> list[Send]:
-        """The unsent records, if the suspension can go with them. A refusal leads to a replay, which must then wait for
-        the answers to learn of it."""
+        """The unsent records of an entity's state and reply, if the suspension can go with them; otherwise none.
+
+        If the node refuses one, the entity is replayed. That replay must wait for the answers to learn of the refusal,
+        so only a resumed entity gets any."""
         if pause.request is None or not self.is_resumed or self.policy.predates_edition:
             return []
         if any(self._signals.next(name) in self._journal.closed for name in pause.names):
@@ -619,7 +629,7 @@ class Machine(MachineState):
     # ---- news and cancels
 
     def _heed(self, closed: list[Key]) -> None:
-        """The journal's copy has changed, and these entries have closed."""
+        """Reacts to news in the journal's copy: a cancel, the newly ``closed`` entries, and entries that it lacks."""
         journal = self._journal
         if journal.has_cancel and journal.take_cancel():
             self._work.interrupt(spares_shields=True)
@@ -665,7 +675,8 @@ class Machine(MachineState):
         self.actions.append(WAKE)
 
     def _withdraw_timeout(self, call: Call) -> None:
-        """The wait has got its request. A loop would pile up open timeouts, which every waking has to carry."""
+        """Withdraws the timeout of a wait that has got its request. A loop would otherwise pile up open timeouts, which
+        every later attempt would have to load."""
         if not call.is_withdrawn and (call.key in self._journal.open or self._work.is_recording(call)):
             call.withdraw(call.position)
             timeout = Call(call.key.kind, call.key.name)
@@ -699,7 +710,7 @@ class Machine(MachineState):
             self._waits.watch(duties, closing.agenda)
 
     def _warn_of_losses(self, *, has_failed: bool) -> None:
-        """Names the cancel or the signals that the function has returned without."""
+        """Warns if the function has returned without meeting the task's cancel, or has left signals to be dropped."""
         if self.is_canceled:
             self.actions.append(Warn(_MISSED_CANCEL))
         elif not has_failed and self.restart_report is None and any(self._signals.untaken()):
@@ -717,5 +728,5 @@ class Machine(MachineState):
 
 
 def _needs_news(wait: Wait) -> bool:
-    """Whether others than this worker may end the wait."""
+    """Whether someone other than this worker may end the wait, so that the driver must poll the node."""
     return not isinstance(wait, Call) or wait.key.kind != STEP

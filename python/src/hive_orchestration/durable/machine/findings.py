@@ -29,15 +29,15 @@ class Finding(NamedTuple):
 
 
 def kind_text(kind: str) -> str:
-    """A kind of entry as the function knows it. A wait for a signal is counted by its timeout."""
+    """The word for a kind of entry in messages. A timeout reads ``signal``, because that wait has its timeout's key."""
     return SIGNAL if kind == TIMEOUT else kind
 
 
 def named(key: Key) -> str:
-    """A call that has no entry yet in a message, such as ``step 'charge'``."""
+    """Names a call that has no entry yet, for a message: ``step 'charge'``."""
     return f"{kind_text(key.kind)} {key.name!r}"
 
 
 def described(key: Key) -> str:
-    """An entry in a message, such as ``the step charge#2``."""
+    """Names an entry, for a message: ``the step charge#2``."""
     return f"the {kind_text(key.kind)} {key}"

@@ -8,16 +8,17 @@ from .calls import Call
 
 
 class GuardOrder:
-    """The code that wrote the journal did not wait at a false guard, so it made the next call in that guard's turn."""
+    """Numbers the calls in the order in which the code that wrote the journal made them. That code did not wait at a
+    false guard, so the call after such a guard gets the guard's turn."""
 
     def __init__(self) -> None:
         self.is_used = False
         self._turns = itertools.count(1)
-        self._guards: dict[object, tuple[Call, int]] = {}  # the branches whose last call is one, with its turn
+        self._guards: dict[object, tuple[Call, int]] = {}  # by branch: its last call, if a guard, and its turn
         self._latest: dict[tuple[str, str, bytes], int] = {}
 
     def is_overtaken(self, call: Call, branch: object) -> bool:
-        """Takes each call from the first guard on. Returns whether an equal one has wrongly come before it."""
+        """Whether an equal call has wrongly come before this one. Pass every call from the first guard on."""
         self.is_used = True
         guard, turn = self._guards.pop(branch, (None, 0))
         if not (guard and guard.entry and guard.entry.fields.get("is_inserted") and guard.position == call.position):

@@ -24,8 +24,9 @@ class JournalCopy:
         self.canceled_number = 0
         """The highest number of an entry that a cancel has closed."""
         self.first_canceled_number = 0
+        """The lowest number of an entry that a cancel has closed; 0 if there is none."""
         self.has_cancel = False
-        """A cancel is pending, or has closed an entry."""
+        """Whether a cancel is pending, or has closed an entry."""
         self._early: dict[Key, Entry] = {}
         self._pending_since = -1
         if page:
@@ -51,7 +52,7 @@ class JournalCopy:
         return 1 if entry is None else int(entry.fields.get("tries", 0)) + 1
 
     def take_cancel(self) -> bool:
-        """Whether a cancel concerns the steps that are running: it is pending, or has just closed its first entry."""
+        """Whether running steps must stop: a cancel is pending, or has closed its first entry since the last call."""
         is_new = self.canceled_number > 0 and not self._is_cancel_taken
         self._is_cancel_taken = self.canceled_number > 0
         return is_new or self.is_cancel_pending
@@ -63,7 +64,7 @@ class JournalCopy:
         return self._add(entries, complete, page, now)
 
     def add_answer(self, answer: Mapping[str, Any], now: float, *, is_quiet: bool) -> list[Key]:
-        """The same for a JournalAnswer."""
+        """Takes in a JournalAnswer. Returns the newly closed keys."""
         entries = list(map(Entry, answer.get("closed", ())))
         if "entry" in answer:
             entries.append(Entry(answer["entry"]))

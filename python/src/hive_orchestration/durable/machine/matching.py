@@ -28,13 +28,14 @@ class _Namesakes:
         self.equal: dict[bytes, int] = {}
         """How many calls have had each fingerprint."""
         self.used: set[int] = set()
-        """The counts that an entry or a call has."""
+        """The counts that are taken, by an entry or a call."""
         self.free = 1
-        """All lower counts are used."""
+        """The lowest count that may be free. All lower ones are used."""
         self.unasked: dict[int, Entry] = {}
-        """Without markers."""
+        """The unasked entries by their count, without markers."""
         self.markers: list[int] = []
-        """Not a deque, which is large even when empty: each message of an entity adds two names."""
+        """The counts of the unasked markers. A deque is large even when empty, and each message of an entity adds two
+        names, so this is a list."""
         self.digests: dict[str, list[int]] = {}
 
     def new_count(self, own: int) -> int:
@@ -58,9 +59,9 @@ class Matcher:
         self.deferred: list[Call] = []
         self.call_count = 0
         self.is_threaded = False
-        """A call has come from another thread than the function's own."""
+        """Whether a call has come from another thread than the function's own."""
         self.has_waits = False
-        """A call was not a step."""
+        """Whether the function has made any call other than a step."""
         self._owner = owner
         self._note = note
         self._names: dict[tuple[str, str], _Namesakes] = {}
@@ -82,7 +83,8 @@ class Matcher:
             name.digests.setdefault(text, []).append(key.ordinal)
 
     def claim_name(self, key: Key, thread: int) -> bool:
-        """Whether this thread may use the key's name. Raises InvalidArgumentError if it cannot name an entry."""
+        """Reserves the key's name for the first thread that uses it, and returns whether that is ``thread``. Raises
+        InvalidArgumentError for an invalid name."""
         name = self._names.get(key[:2]) if type(key.name) is str else None
         if name is None:
             check_name(key.name)
@@ -142,8 +144,10 @@ class Matcher:
         return decided
 
     def excuse_branches(self, position: int) -> None:
-        """A failure at this position can end a replay before a slower branch has asked for its entries. Only the calls
-        that were made after it show that the code once went on. Threads have no such order."""
+        """Drops the entries before ``position`` from :attr:`unasked`, when a failure there has ended the function.
+
+        The failure can end a replay before a slower branch has asked for its entries. Only later calls show that the
+        code once went on. Threads have no such order, so with threads all entries are dropped."""
         for key, entry in list(self.unasked.items()):
             if entry.position < position or self.is_threaded:
                 del self.unasked[key]
@@ -181,7 +185,7 @@ class Matcher:
         return lowest.ordinal
 
     def _find(self, key: Key, kind: str, message: str) -> None:
-        """Each replay finds the same again, so only the first of a name and kind is told."""
+        """Reports a finding, but only the first of its kind for each name, because every replay finds them again."""
         if (key.kind, key.name, kind) in self._told:
             return
         self._told.add((key.kind, key.name, kind))

@@ -1,4 +1,4 @@
-"""What a driver has decided without a call of the function, and must decide alike in every replay."""
+"""Memos: they record what a driver has decided without a call of the function, so that replays decide alike."""
 
 from __future__ import annotations
 
@@ -15,8 +15,8 @@ _ENTRY_BYTES_MAX = 256 * 1024
 
 
 class Memos:
-    """A memo is a JSON object that only gains fields. Its entries are markers that are never matched or delivered, so
-    they move no position."""
+    """The memos of one journal. A memo is a JSON object that only gains fields. Its entries are markers that are never
+    matched or delivered, so they move no position."""
 
     def __init__(self, journal: JournalCopy, records: Records) -> None:
         self.unsent: dict[str, dict[str, Any]] = {}

@@ -66,12 +66,12 @@ class Policy(NamedTuple):
     """A dry run answers a new guard beyond the last entry. Otherwise that counts as new work."""
 
     def finding(self, kind: str, message: str) -> Finding:
-        """A bug or a warning, as this policy has it."""
+        """Makes a finding, which is a bug if ``kind`` is among :attr:`bugs`, and otherwise a warning."""
         return Finding(message, kind in self.bugs, kind)
 
 
 class HasPolicy(Protocol):
-    """The machine, for its parts. They keep no copy, because each direct call brings its own policy."""
+    """Gives the machine's parts its current policy. They keep no copy, because each direct call brings its own."""
 
     policy: Policy
 

@@ -16,20 +16,21 @@ _encode = json.JSONEncoder(separators=(",", ":"), ensure_ascii=False).encode
 
 
 def _json_size(value: object) -> int:
-    """Starting the encoder costs more than a number does."""
+    """The size of a value's JSON in bytes. Numbers skip the encoder, which is slow to start."""
     is_number = type(value) is int or (type(value) is float and math.isfinite(value))
     return len(repr(value) if is_number else _encode(value).encode(errors="replace"))
 
 
 class Progress:
-    """Follows from the results that the function has received."""
+    """The function's place in the journal, worked out from the results that it has received."""
 
     def __init__(self, journal: JournalCopy, unasked: Sized, first_new_number: int) -> None:
         self.seen_number = 0
         self.position = 0
         """The highest number received, ignoring inserted entries."""
         self.passed_number = 0
-        """The same, also ignoring shielded entries. A cancel with a higher number is still to reach the function."""
+        """The highest number received, ignoring inserted entries and shielded ones other than a cancel. A cancel with a
+        higher number is still to reach the function."""
         self.inserted_number = 0
         """The highest number received of an inserted entry that is no marker."""
         self.has_begun_work = False
@@ -50,7 +51,7 @@ class Progress:
         return bool(self._ahead) or self._first_new_number > 0
 
     def note_start(self, *, is_marker: bool, is_inserted: bool) -> None:
-        """A job starts. The branch behind a marker may still ask for recorded entries."""
+        """Ends the replay when new work starts. After a marker, the function may still ask for recorded entries."""
         if not is_marker and not self.has_begun_work:
             self.has_begun_work = True
             self.end_replay()
@@ -58,11 +59,11 @@ class Progress:
             self._first_new_number = 0
 
     def end_replay(self) -> None:
-        """All code from now on is new."""
+        """Makes all code from now on count as new."""
         self._ahead, self._first_new_number = (), 0
 
     def receive(self, entry: Entry) -> None:
-        """The function gets this result."""
+        """Advances the numbers past this result, which the function is getting."""
         number, fields = entry.number, entry.fields
         self.seen_number = max(self.seen_number, number)
         if entry.outcome == CANCELED:

@@ -33,7 +33,7 @@ class Fate(enum.Enum):
     """What follows for a task from the way in which its function has ended."""
 
     RETURNED = enum.auto()
-    """Also after a restart."""
+    """The function has returned, or has restarted."""
     FINAL = enum.auto()
     RETRIED = enum.auto()
     PARKED = enum.auto()
@@ -46,11 +46,11 @@ class Ending(NamedTuple):
     body: Mapping[str, Any]
     is_bug: bool = False
     is_stopped: bool = False
-    """The attempt is over, then or since, so the node may refuse the results of running steps."""
+    """Whether the attempt was stopped, by this ending or later. The node may then refuse the results of its steps."""
 
 
 OWN_END = Ending("own", {})
-"""The report is that of the function's result or exception."""
+"""Stands for no ending: the report is that of the function's result or exception."""
 
 
 class Pause(NamedTuple):
@@ -58,7 +58,7 @@ class Pause(NamedTuple):
 
     wait: Wait
     request: Key | None = None
-    """Set if the wait is for the record of this request's reply."""
+    """The request, if the wait is for the record of its reply."""
     names: Sequence[str] = ()
     """With ``request``: the signals that the entity awaits after that."""
 
@@ -72,7 +72,7 @@ class Send:
     """Send a record, and pass the node's answer to ``answered``."""
 
     id: int
-    """0 if the answer is not needed."""
+    """Identifies the record in ``answered``; 0 if the answer is not needed."""
     record: Mapping[str, Any]
     note: Mapping[str, Any] | None = None
     call: Call | None = None
@@ -93,7 +93,7 @@ class StopStep(NamedTuple):
 
     call: Call
     is_withdrawal: bool
-    """The function has canceled the step. Otherwise the task is canceled, or the attempt is over."""
+    """True if the function has canceled the step. Otherwise the task is canceled, or the attempt is over."""
 
 
 class Warn(NamedTuple):
@@ -115,7 +115,8 @@ Action = Union[Send, RunStep, StopStep, Warn, Wake]
 
 @dataclass
 class Deliver:
-    """Resume the code that awaits these, and ask again at rest. Empty if the result has only reached a group."""
+    """Resume the code that awaits ``waits``, and ask again at rest. There are none if the result has only reached a
+    group that goes on."""
 
     waits: Sequence[Wait]
 
@@ -173,18 +174,18 @@ class Objection(NamedTuple):
     """A driver's answer to a :class:`Decision`."""
 
     seconds: float = 0.0
-    """Put the decision off for so long."""
+    """How long to put the decision off; 0 to make it now."""
     findings: Sequence[Finding] = ()
 
 
 class Host(NamedTuple):
-    """What only a driver knows. These functions must not change the machine."""
+    """The questions that the machine asks its driver. These functions must not change the machine."""
 
     is_draining: Callable[[], bool]
     """Whether the worker wants to stop."""
     is_full: Callable[[], bool]
     """Whether the worker has no free slot."""
     objection: Callable[[Decision], Objection | None]
-    """What speaks against making this decision now."""
+    """The driver's reason not to make this decision now, or None."""
     can_keep: Callable[[], bool] = lambda: False
     """Whether the function, as it is now, could go on in another attempt."""

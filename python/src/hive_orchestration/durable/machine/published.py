@@ -20,10 +20,10 @@ class Update(NamedTuple):
     values: Mapping[str, bytes]
     position: int
     may_be_ignored: bool
-    """The node may have values from a later position, so these must be sent again from there."""
+    """Whether the node may have values from a later position. These must then be sent again from there."""
 
     def notes(self) -> list[dict[str, Any]]:
-        """The fields of JournalNotes. There are several only if many names were removed, and those go first."""
+        """The update as fields of JournalNotes. It needs several only if many names were removed; those go first."""
         ordered = sorted(self.values.items(), key=lambda item: item[1] != _NULL)
         values = [{"name": name, "value": json.loads(text)} for name, text in ordered]
         parts = [values[start : start + _NOTE_VALUES_MAX] for start in range(0, len(values), _NOTE_VALUES_MAX)]
@@ -45,7 +45,7 @@ class Published:
         return BYTES_MAX - self._bytes + self._size_of(name) - len(name.encode())
 
     def set(self, name: str, text: bytes) -> None:
-        """Takes a value's JSON. Raises InvalidArgumentError beyond the limits."""
+        """Sets a name's value as JSON; ``null`` removes the name. Raises InvalidArgumentError beyond the limits."""
         if self._values.get(name) == text:
             return
         if text != _NULL:
@@ -60,8 +60,8 @@ class Published:
         self.is_used = True
 
     def take(self, position: int, *, may_be_ignored: bool, is_last: bool = False) -> Update | None:
-        """What to send now that the function is at rest. It repeats the values that are not confirmed, because the node
-        would ignore an older update that arrives later."""
+        """The update to send now that the function is at rest, or None. It repeats the values that are not confirmed,
+        because the node would ignore an older update that arrives later."""
         earlier = self._unconfirmed
         is_due_again = earlier is not None and (is_last or (earlier.may_be_ignored and position > earlier.position))
         if not (self._changed or is_due_again):
@@ -71,17 +71,17 @@ class Published:
         return self._unconfirmed
 
     def confirm(self, update: Update) -> None:
-        """The node has accepted the report with this update."""
+        """Stops repeating this update, whose report the node has accepted, unless the node may have ignored it."""
         if self._unconfirmed is update and not update.may_be_ignored:
             self._unconfirmed = None
 
     def confirm_last(self) -> None:
-        """The node has accepted the attempt's last report."""
+        """Confirms the latest update. Call when the node has accepted the attempt's last report."""
         if self._unconfirmed is not None:
             self.confirm(self._unconfirmed)
 
     def give_up(self) -> None:
-        """The node has refused a report with the values, and may refuse the attempt's last report with them."""
+        """Drops the unconfirmed values after the node has refused them, or it might refuse the last report too."""
         self._changed, self._unconfirmed = {}, None
 
     def _size_of(self, name: str) -> int:

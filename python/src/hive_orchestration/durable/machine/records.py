@@ -19,7 +19,8 @@ Unanswered = tuple[bool, Optional[Update]]
 
 
 class Records:
-    """At most one record on its way asks for news, or a thousand answers would each list the others."""
+    """Sends records, and tracks the unanswered ones. Only one of those at a time asks for the newly closed entries; the
+    others are *quiet*. Otherwise a thousand answers would each list the others."""
 
     def __init__(self, journal: JournalCopy, signals: Signals, actions: deque[Action]) -> None:
         self.unanswered: dict[int, Unanswered] = {}
@@ -58,7 +59,7 @@ class Records:
             self.send({}, None, None, is_quiet=False)
 
     def answered(self, send_id: int, *, is_refused: bool) -> Unanswered:
-        """Forgets a record, and returns what was known of it."""
+        """Removes a record from :attr:`unanswered`, and returns what was stored there."""
         is_quiet, update = self.unanswered.pop(send_id)
         if not is_quiet:
             self._expects_news = False

@@ -18,12 +18,13 @@ class Claim:
         self.taken_before = 0
         """How many signals of the name were taken before the held ones."""
         self.held = 0
+        """How many signals the batch holds, and can give back."""
         self.stranded = 0
-        """Signals that cannot be given back, because another wait has taken a later one."""
+        """How many signals cannot be given back, because another wait has taken a later one."""
 
 
 class Signals:
-    """The signals of one name are taken in the order of their counts."""
+    """Tracks which signals the function has taken. Those of one name are taken in the order of their counts."""
 
     def __init__(self, closed: Mapping[Key, Entry]) -> None:
         self.taken: dict[str, int] = {}
@@ -35,14 +36,14 @@ class Signals:
         self._closed = closed
         self._holders: dict[str, Claim] = {}
         self._claims: dict[Call, Claim] = {}
-        # The names that a recorded cancel has found awaited, each with its latest wait.
+        # The signal names whose wait a recorded cancel has interrupted, each with this attempt's latest wait.
         self._interrupted: dict[str, Call | None] = {
             key.name: None for key, entry in closed.items() if key.kind == SIGNAL and entry.outcome == CANCELED
         }
 
     def note_wait(self, call: Call) -> bool:
-        """Returns whether the journal shows that this new wait came before the cancel: the cancel has interrupted a
-        wait for its name, and all earlier ones have ended in another way."""
+        """Notes a new wait for a signal, and returns whether the journal shows that it came before the cancel. It did
+        if the cancel has interrupted a wait for its name, and all earlier ones have ended in another way."""
         name = call.key.name
         if name not in self._interrupted:
             return False
@@ -53,7 +54,7 @@ class Signals:
         return True
 
     def unasked_names(self) -> list[str]:
-        """The names that a recorded cancel has found awaited, and for which this attempt has not waited."""
+        """The signal names whose wait a recorded cancel has interrupted, but for which this attempt has not waited."""
         return [name for name, call in self._interrupted.items() if call is None]
 
     def next(self, name: str) -> Key:
@@ -64,7 +65,7 @@ class Signals:
         return signal
 
     def take(self, signal: Key, call: Call) -> None:
-        """The signal is delivered to ``call``."""
+        """Marks the signal as taken by ``call``. If that wait collects for a claim, the claim holds the signal."""
         claim = self._claims.pop(call, None)
         if (earlier := self._holders.get(signal.name)) is not None and earlier is not claim:
             earlier.stranded += earlier.held
@@ -80,7 +81,7 @@ class Signals:
         self.misfit, self.has_had_misfit = signal, True
 
     def claim(self, call: Call, claim: Claim) -> None:
-        """The signal that ``call`` takes will belong to the claim."""
+        """Makes the claim hold the signal that ``call`` will take."""
         self._claims[call] = claim
 
     def claim_of(self, call: Call) -> Claim | None:
@@ -88,13 +89,13 @@ class Signals:
         return self._claims.get(call)
 
     def keep(self, claim: Claim) -> None:
-        """The claim's signals are taken for good."""
+        """Makes the claim's signals taken for good, so that it can no longer give them back."""
         claim.held = 0
         if self._holders.get(claim.name) is claim:
             del self._holders[claim.name]
 
     def untake(self, claim: Claim) -> None:
-        """The claim's signals count as not taken."""
+        """Marks the claim's signals as not taken."""
         self.keep(claim)
         self.taken[claim.name] = claim.taken_before
         if not claim.taken_before:

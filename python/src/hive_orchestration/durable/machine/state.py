@@ -24,23 +24,23 @@ from .work import Work
 
 
 class MachineState:
-    """Only :class:`Machine` uses the parts, and no question changes anything."""
+    """Holds the machine's parts, which only :class:`Machine` uses, and answers questions without changing them."""
 
     def __init__(self, page: Mapping[str, Any], policy: Policy, now: float, found: Callable[[Finding], None]) -> None:
         self.policy = policy
         self.phase = Phase.RUNNING
         self.restart_report: Mapping[str, Any] | None = None
-        """Set from RESTARTING on, unless a failure has taken the restart's place."""
+        """The body of the report ``restarted``. Set from RESTARTING on, unless a failure replaces the restart."""
         self.ending: Ending | None = None
-        """Set exactly in ENDED."""
+        """How the attempt ends. Set exactly in ENDED."""
         self.actions: deque[Action] = deque()
         self.active_at = now
         self.is_withholding = False
-        """A result or a step is kept for the next attempt, so a suspension ends at once."""
+        """Whether a result or a step is held back for the next attempt. The function then suspends at once."""
         self.is_resumed = False
-        """The function was kept in memory from an earlier attempt."""
+        """Whether the function was kept in memory from an earlier attempt."""
         self.is_memory_short = False
-        """The function was kept by a worker that will soon have to drop entities."""
+        """Whether the worker that has kept the function will soon have to drop entities."""
 
         journal = self._journal = JournalCopy(page, now)
         matcher = self._matcher = Matcher(journal, self, found)
@@ -121,7 +121,7 @@ class MachineState:
 
     @property
     def has_seen_all(self) -> bool:
-        """Whether this is a real attempt, and nothing is kept for a replay."""
+        """Whether the function has got all that there is: this is no dry run, and nothing is withheld or unasked."""
         return self.policy.starts_work and not (self.is_withholding or self.has_entries_ahead())
 
     @property
@@ -174,11 +174,12 @@ class MachineState:
         return self.ending is not None and self.ending.kind != "restarted"
 
     def ends_by_cancel(self, *, was_stopped: bool) -> bool:
-        """Whether the task's cancel, or a withdrawal that the function ``was_stopped`` by, makes a failure final."""
+        """Whether a cancel makes the function's failure final. That is the task's cancel, or else a withdrawal if the
+        function ``was_stopped``, that is, has raised CancelledError or TaskStoppedError."""
         return self.is_canceled or (was_stopped and self.last_withdrawn is not None)
 
     def awaits_more_calls(self, *, has_failed: bool) -> bool:
-        """Whether it matters to the function's end that a branch could still ask for recorded entries."""
+        """Whether the function's end should wait for branches that could still ask for recorded entries."""
         if self.policy.is_strict:
             return not has_failed and bool(self.passed_by())
         return bool(self.unasked and self._matcher.deferred)

@@ -13,7 +13,7 @@ from .waits import Waits
 
 LINGER_SECONDS = 1.0
 SIGNAL_LINGER_SECONDS = 0.25
-"""A function that waits longer for a request checks this often whether its worker has become full."""
+"""How long a function lingers for a signal. One that lingers longer checks this often whether its worker is full."""
 _SECONDS_PER_ENTRY = 0.002
 _ENTRIES_MAX = 1000
 
@@ -26,12 +26,12 @@ class Suspension(NamedTuple):
 
     @classmethod
     def of(cls, waits: Waits, journal: JournalCopy, retries: Sequence[Key]) -> Suspension:
-        """A signal's timeout counts only if it was recorded."""
+        """The suspension for the current waits and ``retries``. A signal's timeout counts only if it was recorded."""
         keys, needs_all = waits.awaited(retries)
         return cls([key for key in keys if key.kind != TIMEOUT or journal.is_recorded(key)], needs_all)
 
     def patience(self, journal: JournalCopy, active_at: float, *, has_requests: bool) -> float:
-        """The seconds after ``active_at`` for which waiting in place is worth a slot."""
+        """For how many seconds after ``active_at`` the function should keep its slot, instead of suspending."""
 
         def patience_for(key: Key) -> float:
             if key.kind == SIGNAL:

@@ -12,7 +12,8 @@ _ADVICE = "a replay cannot repeat the timing of threads, so use ctx.start or an 
 
 
 class ThreadOrder:
-    """No policy makes these findings bugs: most functions do not depend on the timing of their threads."""
+    """Reports threads that replay differently. No policy makes that a bug, because most functions do not depend on the
+    timing of their threads."""
 
     def __init__(self, recorded_number: int, note: Callable[[str], None]) -> None:
         self._recorded_number = recorded_number
@@ -20,7 +21,8 @@ class ThreadOrder:
         self._leader = 0  # the thread that has received the highest number
 
     def note_result(self, thread: int, number: int, seen_number: int) -> None:
-        """The call of ``thread`` gets the result ``number``, after the function has seen ``seen_number``."""
+        """Warns if ``thread`` gets the recorded result ``number`` after another thread has got a later one.
+        ``seen_number``: the highest that the function has received."""
         if number > seen_number:
             self._leader = thread
             return
@@ -28,7 +30,7 @@ class ThreadOrder:
             self._note(f"threads have received their recorded results in another order; {_ADVICE}")
 
     def note_end(self, skipped: Sequence[str]) -> None:
-        """The function has ended for good, without having asked for these entries."""
+        """Warns of the entries that no thread has asked for. Call when the function has ended for good."""
         if skipped:
             problem = f"no thread has asked again for {', '.join(skipped):.1000}, so its cleanup may not have run"
             self._note(f"{problem}; {_ADVICE}")

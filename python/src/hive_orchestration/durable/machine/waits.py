@@ -18,7 +18,7 @@ from .progress import Progress
 from .protocol import WAKE, Action, AnnounceCancel, Deliver
 from .signals import Claim, Signals
 
-_ALL_AWAITED_MAX = 10_000  # of a larger group, a suspension names the last ones; the function then waits for the rest
+_ALL_AWAITED_MAX = 10_000  # a suspension names only so many members of a group, the last ones
 _AT_ONCE = -1  # the number of an empty group
 _BEFORE_ALL = -2  # the rank of a false guard
 
@@ -30,7 +30,7 @@ class Agenda:
 
     def __init__(self, *, is_blocking: bool = False, announces_cancel: bool = False) -> None:
         self.is_blocking = is_blocking
-        """Nothing can cancel a thread, so it gets its result even after the function's end."""
+        """Whether a thread blocks on it. A thread cannot be canceled, so it gets results after the function's end."""
         self.announces_cancel = announces_cancel
         self.watched: set[Wait] = set()
         self.ready: list[tuple[int, int, Wait]] = []
@@ -38,7 +38,7 @@ class Agenda:
         self.delivered: list[Wait] = []
 
     def take_delivered(self) -> Deliver:
-        """The results that its driver has yet to pass on."""
+        """Removes and returns the results that the driver has yet to pass on."""
         delivered, self.delivered = self.delivered, []
         return Deliver(delivered)
 
@@ -65,7 +65,7 @@ class Waits:
     # ---- watching
 
     def watch(self, wait: Wait, agenda: Agenda, *, is_background: bool = False) -> None:
-        """The result gets a turn on ``agenda``, also if it was delivered before.
+        """Begins to wait, so that the result is delivered on ``agenda`` in its turn, even if it was delivered before.
 
         ``is_background``: the function waits in a task that does nothing else, and that nobody awaits."""
         assert wait not in agenda.watched
@@ -76,7 +76,7 @@ class Waits:
         self._add_watcher(wait, agenda, agenda)
 
     def unwatch(self, wait: Wait, agenda: Agenda) -> None:
-        """Ends :meth:`watch`, unless the delivery has. A signal that nobody watches is not taken."""
+        """Ends :meth:`watch`, unless the delivery has done so. A signal that nobody watches is not taken."""
         if wait in agenda.watched:
             agenda.watched.remove(wait)
             self.roots[wait].remove(agenda)
@@ -89,7 +89,8 @@ class Waits:
         return wait in self._watchers
 
     def is_unawaited(self, call: Call) -> bool:
-        """Whether the function has left an unfinished call to itself. One that it has stopped watching lost a race."""
+        """Whether the call is unfinished, not canceled, and was never awaited except in the background. A call that the
+        function has stopped watching has lost a race, and does not count."""
         was_watched = call in self.ever_watched and call not in self._background
         return not (was_watched or call.number or call.is_withdrawn)
 
@@ -172,7 +173,8 @@ class Waits:
         return agenda.take_delivered()
 
     def first_result(self, calls: Sequence[Wait]) -> tuple[Call, Entry] | None:
-        """The call that would win a race now, and its result. None also unless all are undelivered ordinary calls."""
+        """The call that would win a race now, and its result. None if no result is there, or if any of the waits is a
+        group, a marker or already delivered."""
         first = None
         for call in calls:
             if not isinstance(call, Call) or call.number or call.is_marker:
@@ -197,8 +199,8 @@ class Waits:
         call.settle(entry)
 
     def peek(self, wait: Wait) -> bool:
-        """Delivers what is older than a result that the function has received, so a replay does the same. Returns
-        whether that has included ``wait``."""
+        """Delivers the results for ``wait`` that are older than one that the function has received. Returns whether
+        that has ended the wait. A replay has those results too, and so answers the same."""
         agenda, progress = self._peeking, self._progress
         agenda.ready.clear()
         self.watch(wait, agenda)
@@ -210,7 +212,7 @@ class Waits:
 
     def _tell_watchers(self, wait: Wait, agenda: Agenda) -> None:
         self.roots.pop(wait, None)
-        self.ever_watched.discard(wait)  # its number says so from now on
+        self.ever_watched.discard(wait)  # only unfinished waits need to stay there
         for watcher in self._watchers.pop(wait, ()):
             if isinstance(watcher, Agenda):
                 watcher.watched.remove(wait)
@@ -245,7 +247,7 @@ class Waits:
     # ---- signals
 
     def bar_signals(self, *, is_barred: bool) -> None:
-        """A restart has fixed the next payload, so only shielded waits take signals."""
+        """Sets whether only shielded waits take signals. A restart bars the others, because its payload is fixed."""
         self._bars_signals = is_barred
 
     def is_barred(self, wait: Wait) -> bool:
@@ -257,14 +259,15 @@ class Waits:
         return isinstance(wait, Call) and wait.is_signal and not (wait.shield or wait.is_withdrawn)
 
     def note_withdrawn(self, signal: Call) -> None:
-        """The function has canceled this wait, so only its own entry can end it."""
+        """Updates a wait for a signal that the function has canceled. Its batch gives its signals back, and no signal
+        can end it any more."""
         if (claim := self._signals.claim_of(signal)) is not None:
             self.give_back(claim)
         if self._bars_signals:  # the wait has ignored its entry so far
             self.review(signal.key)
 
     def give_back(self, claim: Claim) -> None:
-        """The next waits for this name get the claim's signals again."""
+        """Gives the claim's signals back, so that the next waits for their name get them again."""
         if not claim.held:
             return
         expected = self._signals.next(claim.name)
@@ -277,13 +280,13 @@ class Waits:
         self._actions.append(WAKE)
 
     def _keys_of(self, call: Call) -> tuple[Key, ...]:
-        """The entries of which any ends the wait."""
+        """The keys of the entries that can end the wait. One of them is enough."""
         if not call.is_signal or call.is_withdrawn:
             return (call.key,)
         return self._signals.next(call.key.name), call.key
 
     def _signal_entry(self, call: Call) -> Entry | None:
-        """The earliest of the signal, its timeout and the task's cancel."""
+        """The entry that ends a wait for a signal: the earliest of the signal, its timeout and the task's cancel."""
         found = [self._closed[key] for key in self._keys_of(call) if key in self._closed and not self.is_barred(call)]
         cancel = self._closed.get(FIRST_CANCEL)
         if cancel is not None and cancel.number > call.passed_number and not call.shield:

@@ -97,14 +97,15 @@ class Work:
                 self.new_markers.append(job)
 
     def note_matched(self, call: Call) -> None:
-        """A deferred call has got its key."""
+        """Queues the job or the withdrawal of a deferred call, which now has its key."""
         if (job := self._deferred.pop(call, None)) is not None:
             self.add(job)
         if call.is_withdrawn:
             self.withdraw(call)
 
     def withdraw(self, call: Call) -> None:
-        """The function has canceled the call. A step that is not running finds that out when it would start."""
+        """Stops a canceled call's running try, or queues the record that withdraws it. A step that is not running needs
+        neither: it is withdrawn when it would start."""
         key = call.key
         if call in self.running:
             self._actions.append(StopStep(call, is_withdrawal=True))
@@ -154,17 +155,18 @@ class Work:
         return [job for job in self.new_markers if job.agenda is agenda]
 
     def forget_markers(self) -> None:
-        """False markers no longer hold back other work, because no later turn could start it."""
+        """Stops false markers from holding back other work. Call when no later turn could start that work."""
         self.new_markers = []
 
     # ---- starting
 
     def open_all_steps(self) -> None:
-        """From now on, each step has an entry before its body runs."""
+        """Makes each step from now on record its entry before its body runs."""
         self._opens_all_steps = True
 
     def records_at_start(self, job: Job) -> bool:
-        """Whether the job begins with a record. The node must know of a shield before a cancel comes."""
+        """Whether the job begins by sending a record. A shielded step does, so that the node knows of the shield before
+        a cancel comes."""
         if job.body is not RUN:
             return True
         policy = self._owner.policy
@@ -176,7 +178,7 @@ class Work:
         return call.tries_max == 1 and self._owner.policy.has_edition
 
     def start(self, job: Job, now: float, update: Update | None) -> None:
-        """Takes a job off the queue. ``update`` goes with its first record."""
+        """Starts a queued job: sends its record, or begins its try. ``update`` goes with its first record."""
         call, body = job.call, job.body
         del self.queue[call.key]
         self._has_started = True
@@ -205,7 +207,8 @@ class Work:
             self._actions.append(RunStep(call, self._journal.next_try(call.key)))
 
     def _is_reached_by_cancel(self, call: Call) -> bool:
-        """A call that the function has made after it met the cancel is cleanup, unless the cancel is final."""
+        """Whether the task's cancel keeps this step from running. It spares shielded steps. Unless the cancel is final,
+        it also spares cleanup: the steps that the function has called after it met the cancel."""
         if call.shield:
             return False
         is_cleanup = call.seen_number >= self._journal.first_canceled_number and not self._owner.policy.is_structured
@@ -221,16 +224,17 @@ class Work:
                 self._actions.append(StopStep(call, is_withdrawal=False))
 
     def record_try(self, call: Call, outcome: str, details: bytes, now: float) -> None:
-        """A running try has ended."""
+        """Sends the outcome of a try that has ended."""
         job = self.running.pop(call)
         self._send(job, self._end_of_try(job, outcome, now), None, details)
 
     def drop_try(self, call: Call) -> None:
-        """A running try has ended, and the next attempt is to repeat it."""
+        """Forgets a try that has ended, without a record, so that the next attempt repeats it."""
         del self.running[call]
 
     def accepted(self, send_id: int, now: float, *, may_run: bool) -> bool:
-        """The journal's copy has the answer to a record. Returns whether that has opened a step, which now goes on."""
+        """Continues a job after the node has accepted its record: begins the step that it has opened, or queues the
+        next try. Returns whether an opened step has gone on. The journal's copy must have the answer already."""
         job = self._recording.pop(send_id, None)
         if job is None or job.call.key.kind != STEP or self._journal.has_closed(job.call.key):
             return False
@@ -242,7 +246,7 @@ class Work:
         return False
 
     def refused(self, send_id: int, now: float, failure: str | None) -> bool:
-        """The node has refused a record. Returns whether a step now records ``failure`` instead."""
+        """Handles a refused record: a step records the message ``failure`` instead, once. Returns whether it does."""
         job = self._recording.pop(send_id, None)
         if job is None or failure is None or job.body is not RUN or job.was_refused:
             return False
