@@ -149,14 +149,15 @@ class ThreadDriver:
         self._start_stand_in(own_jobs=0)
 
     def _start_stand_in(self, own_jobs: int) -> None:
-        """Only a started step that waits for its next try is worth a thread."""
+        """Starts a thread for the retries of other steps, because this one is busy with its own. It does so only once
+        such a step waits for its next try."""
         if self._needs_stand_in and self._replayer.machine.has_shared_retries(own_jobs):
             self._needs_stand_in = False
             stand_in = self._stand_in = ThreadDriver(self._replayer)
             in_background("hive-retries", lambda: stand_in._start_retries(self.agenda))
 
     def _start_retries(self, busy: Agenda) -> None:
-        """Starts each one when it is due, until the thread of ``busy`` no longer waits."""
+        """Starts each retry when it is due, until the thread of ``busy`` no longer waits."""
         replayer, machine = self._replayer, self._replayer.machine
         with replayer.lock:
             replayer.subscribe(self._wake)

@@ -32,12 +32,13 @@ def fate_after(replayer: Replayer, is_retried: Callable[[BaseException], bool], 
 
 
 class FunctionEnd:
-    """The methods need the replayer's lock, except :meth:`outcome`."""
+    """Takes a function from its end to the exception, if any, that the attempt reports. The methods need the replayer's
+    lock, except :meth:`outcome`."""
 
     def __init__(
         self, replayer: Replayer, failure: BaseException | None, fate_of: FateOf, reads: Mapping[Call, Read]
     ) -> None:
-        """``reads`` has the steps that nobody may have awaited."""
+        """``reads`` gives the results of the calls that the function may have left unawaited."""
         is_restart = failure is not None and replayer.restart is not None and replayer.restart.explains(failure)
         self.failure = None if is_restart else failure
         """The function's exception, or the one that has taken the place of its result."""
@@ -46,13 +47,16 @@ class FunctionEnd:
         self._replayer = replayer
         self._fate_of = fate_of
         self._reads = reads
-        self._last_withdrawn = replayer.machine.last_withdrawn  # the end withdraws more
+        self._last_withdrawn = replayer.machine.last_withdrawn  # read now, because the closing withdraws more calls
 
     def add_branch_errors(
         self, errors: Iterable[BaseException], dropped: Iterable[object], before_cancel: Iterable[object] = ()
     ) -> None:
-        """These exceptions have ended branches of the function, and nobody has handled them. The function has no more
-        use for the ``dropped`` ones. A bug from before the task's cancel does not park it again."""
+        """Takes the unhandled errors of branches. In a structured function that has not failed, the first becomes its
+        failure. The others are logged.
+
+        Two kinds never fail it: the ``dropped`` errors, for which it has no more use, and bugs from ``before_cancel``,
+        which would park a canceled run again."""
         unwanted = self._replayer.machine.unwanted_numbers()
         dropped_ids, early_ids = set(map(id, dropped)), set(map(id, before_cancel))
         for error in {id(error): error for error in errors}.values():
@@ -80,7 +84,7 @@ class FunctionEnd:
             machine.function_ended(self.fate, agenda, number)
 
     def conclude(self) -> None:
-        """Call when nothing is left to wait for."""
+        """Takes over the failure of an unawaited step, and ends the closing. Call when nothing is left to wait for."""
         with self._replayer as machine:
             if self.failure is None and (step := machine.failed_step()):
                 try:
@@ -143,7 +147,8 @@ def last_report(
 
 
 def _has_ended_by_cancel(replayer: Replayer, failure: BaseException | None) -> bool:
-    """False if the cleanup has failed. The node still ends a structured task as canceled, but with that message."""
+    """Whether the function has ended because of the task's cancel. False if its cleanup has failed: the node still ends
+    a structured task as canceled, but with that failure's message."""
     if not replayer.machine.is_canceled:
         return False
     if replayer.policy.is_structured:

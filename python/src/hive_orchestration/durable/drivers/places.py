@@ -1,4 +1,4 @@
-"""Tells where code runs: in the function, a step, a hook or a scope. All use copies of the task's variables."""
+"""Tells where code runs: in the function, a step, a hook or a scope. Each copies the task's context variables."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ step_jobs: contextvars.ContextVar[set[object] | None] = contextvars.ContextVar("
 """In a step on an event loop: its unfinished jobs in the worker's default executor."""
 
 in_hook: contextvars.ContextVar[bool] = contextvars.ContextVar("hive_hook", default=False)
-"""True for what an ``around_task`` hook starts."""
+"""True in the tasks and callbacks that an ``around_task`` hook starts."""
 
 in_scope: contextvars.ContextVar[Scope | None] = contextvars.ContextVar("hive_scope", default=None)
 
@@ -43,9 +43,9 @@ class Scope:
         self.outer: Scope | None = scope_here(context)
         self.persists: bool = persists or (self.outer is not None and self.outer.persists)
         self.is_undoable: bool = is_undoable or (self.outer is not None and self.outer.is_undoable)
-        """It is an undo block, or lies in one."""
+        """Whether the scope is an undo block, or lies in one."""
         self.message: object = object() if is_message else self.outer and self.outer.message
-        """Identifies the call of an entity's handler that it is, or lies in; otherwise None."""
+        """Identifies the call of an entity's handler that this scope is, or lies in; otherwise None."""
         self.expects = expects
         self._undo_after = undo_after
         self.tasks: dict[asyncio.Task[Any], None] = {}
@@ -54,7 +54,8 @@ class Scope:
         self.earlier_cancels = cancel_count()
 
     def add_call(self, call: Call, context: object) -> None:
-        """An eager child of the scope's code has another ``context``, and its calls do not count."""
+        """Adds the call to this scope and those around it. It ignores the calls of an eager child, which runs inside
+        the scope's code but has another ``context``."""
         if context is self.context:
             if self._undo_after is not None:
                 call.mark_as_undo(self._undo_after)
@@ -62,7 +63,7 @@ class Scope:
                 scope.calls.append(call)
 
     def note_cancel(self, calls: Iterable[Call], canceler: Scope | None) -> None:
-        """Code in the scope ``canceler`` has canceled these calls of this scope."""
+        """Notes that code in ``canceler`` has canceled these calls, in each of their scopes that it lies outside of."""
         shared, canceled = set(canceler.outwards() if canceler else ()), list(calls)
         for scope in set(self.outwards()) - shared:
             scope.canceled_from_outside.update(canceled)
@@ -88,7 +89,7 @@ def scope_here(context: object) -> Scope | None:
 
 
 def note_task(task: asyncio.Task[Any], context: object) -> None:
-    """Call where the task is created, or in the task."""
+    """Adds the task to the scopes around the calling code. Call where the task is created, or in the task."""
     if (innermost := scope_here(context)) is not None:
         for scope in innermost.outwards():
             scope.tasks[task] = None

@@ -37,23 +37,24 @@ class Try(Protocol):
     """One try of a step, as the replayer needs it."""
 
     def launch(self) -> None:
-        """Begins to run it elsewhere. The caller holds the lock."""
+        """Starts the try on another thread or on its event loop. The caller holds the lock."""
 
     def run(self) -> Chore:
-        """Runs it on this thread, without the lock."""
+        """Runs the try on this thread, without the lock. Returns what the thread is to do next."""
 
     def stop(self, *, is_withdrawal: bool) -> None:
         """Carries out :class:`StopStep`. The caller holds the lock."""
 
 
 Chore = Union[Try, Send, None]
-"""What a thread does next for its own step. That is faster than handing it to another thread, and waiting."""
+"""The try to run or the record to send next for a thread's own step. Doing that itself is faster than handing it to
+another thread, and waiting."""
 
 
 class Replayer:
-    """Shared by all threads and event loops of one attempt.
+    """Drives the machine of one attempt, and carries out its actions. All threads and event loops share it.
 
-    ``with journal as machine:`` takes the lock, and afterwards carries out the machine's actions. ``lock`` alone is
+    ``with replayer as machine:`` takes the lock, and afterwards carries out the machine's actions. ``lock`` alone is
     enough for reading. Methods take the lock themselves unless they say otherwise."""
 
     def __init__(
@@ -72,7 +73,7 @@ class Replayer:
         self.lock = threading.RLock()
         self.machine = Machine(page, rules.policy, time.monotonic())
         self.policy = rules.policy
-        """That of the machine. Needs no lock."""
+        """The machine's policy. Reading it needs no lock."""
         self.name = name_of({"task_id": context.task_id, "attempt": context.attempt})
         self.stream_bytes = int(page.get("stream_bytes", 0))
         self.attempts_left = 0
@@ -103,8 +104,10 @@ class Replayer:
     # ---- checks of the function's calls
 
     def refuse_in_fork(self) -> None:
-        """Call before taking the lock. A forked process lacks the threads that would release it, and those that talk
-        to the node. A journal without a node goes on as the child's own copy."""
+        """Raises FailedPreconditionError in a forked process. Call before taking the lock.
+
+        Such a process lacks the threads that would release the lock, and those that talk to the node. Without a node
+        there is no error: the child goes on with its own copy of the journal."""
         if self.context._is_forked() and self.policy.has_node:
             raise FailedPreconditionError(
                 "a durable call, such as ctx.step or ctx.sleep, was made in a forked process, which cannot reach the"
@@ -165,11 +168,11 @@ class Replayer:
     # ---- the objects behind the machine's values; all but add_step and add_child need the lock
 
     def add_step(self, call: Call, new_try: Callable[[int], Try]) -> None:
-        """``new_try`` gets the number of each try that is to run."""
+        """Registers how to run a step: ``new_try`` makes each try from its number."""
         self._steps[call] = new_try
 
     def remove_try(self, call: Call) -> None:
-        """The step's body has ended, or is given up."""
+        """Removes the step's try from :attr:`running`, when its body has ended or is given up."""
         self.running.pop(call, None)
 
     def add_child(self, call: Call, target: object) -> None:
@@ -177,19 +180,19 @@ class Replayer:
         self._children[call] = target
 
     def add_restart(self, restart: Restart) -> None:
-        """The machine has accepted this restart."""
+        """Stores the restart that the machine has accepted."""
         self.restart = restart
 
     def add_stream_bytes(self, size: int) -> None:
-        """A step has emitted a value."""
+        """Counts a value that a step has emitted towards the stream's limit."""
         self.stream_bytes += size
 
     def before_unwinding(self, prepare: Callable[[], None]) -> None:
-        """``prepare`` is called under the lock, on each thread where :meth:`unwind` raises the attempt's ending."""
+        """Registers ``prepare`` to be called, under the lock, on each thread where :meth:`unwind` raises the ending."""
         self._prepare = prepare
 
     def subscribe(self, wake: Callable[[], None]) -> None:
-        """``wake`` is called under the lock, on any thread, whenever a driver should ask the machine again."""
+        """Registers ``wake``, to be called under the lock, on any thread, when a driver should ask the machine."""
         self._wakers[wake] = None
 
     def unsubscribe(self, wake: Callable[[], None]) -> None:
@@ -199,7 +202,8 @@ class Replayer:
     # ---- driving the machine
 
     def at_rest(self, agenda: Agenda, host: Host) -> Verdict:
-        """Asks the machine, and deals with what concerns the node. Needs the lock, and :meth:`perform` must follow."""
+        """Asks the machine what happens next, and polls the node or skips time if it says so. Needs the lock, and
+        :meth:`perform` must follow."""
         verdict = self.machine.at_rest(agenda, time.monotonic(), host)
         if type(verdict) is Idle:
             if self._was_interrupted and self.machine.phase > Phase.CLOSING and not self.running:
@@ -213,7 +217,7 @@ class Replayer:
         return verdict
 
     def remember(self, subject: str, fields: Mapping[str, Any]) -> Mapping[str, Any]:
-        """See :meth:`Memos.add`. Nothing is known unless the policy keeps values."""
+        """See :meth:`Memos.add`. Unless the policy keeps values, this records nothing, and returns ``fields``."""
         if not self.policy.keeps_values:
             return fields
         with self as machine:
@@ -224,13 +228,14 @@ class Replayer:
         return fingerprint(args, kwargs, self.remember if self.policy.keeps_values else None)
 
     def start_early(self) -> None:
-        """A plain function goes on beside its new work."""
+        """Starts the queued work of a plain function that goes on without waiting. See :meth:`Machine.start_early`."""
         with self as machine:
             machine.start_early(time.monotonic(), self.host)
         self.log_warnings()
 
     def perform(self, own: Call | None = None) -> Chore:
-        """Carries out the machine's actions. Needs the lock. Returns the one about ``own``, for :meth:`carry_out`."""
+        """Carries out the machine's actions. Needs the lock. If one runs or records the step ``own``, it is returned
+        instead, for :meth:`carry_out`."""
         if self._is_performing:  # an answer has come at once, and its actions must not overtake the earlier ones
             return None
         self._is_performing = True
@@ -371,7 +376,8 @@ class Replayer:
             machine.note(kind, message)
 
     def refuse_timeout(self) -> bool:
-        """An exception has interrupted a blocking call. Returns whether that counts as a timeout, and is a bug."""
+        """Call when an exception has interrupted a blocking call. If that counts as a timeout under a strict policy,
+        reports it as a bug, and returns True."""
         if is_bug := self.policy.is_strict and has_blocking_timeouts():
             self.note(USAGE, f"{BLOCKING_TIMEOUT} has interrupted a journal call, {TIMEOUT_ADVICE}")
         return is_bug
@@ -407,12 +413,12 @@ class Replayer:
                 machine.end(OWN_END.kind, {})
 
     def note_cancel(self, last_number: int) -> None:
-        """The node has said that a cancel was pending when the journal ended at this number."""
+        """Tells the machine that a cancel was pending when the node's journal ended at this number."""
         with self as machine:
             machine.heard({"is_cancel_pending": True, "last_number": last_number}, time.monotonic())
 
     def stop(self) -> None:
-        """The attempt is over for the node, or for the worker."""
+        """Ends the attempt as stopped, and stops its steps. Call when it is over for the node, or for the worker."""
         with self as machine:
             machine.end("stopped", {})
 
@@ -421,14 +427,14 @@ class Replayer:
         return list(map(self._encode, self.machine.last_records))
 
     def resume(self, name: str, link: Link, page: Mapping[str, Any], *, is_memory_short: bool) -> None:
-        """The function of a kept entity goes on, in the attempt with this name."""
+        """Continues the function of a kept entity, in the attempt with this name."""
         with self as machine:
             self.name, self.link, self.attempts_left = name, link, 0
             self._warned.clear()
             machine.resume(page, time.monotonic(), is_memory_short=is_memory_short)
 
     def reopen(self, rules: Rules) -> None:
-        """Another direct call begins to use this journal."""
+        """Switches to the rules of the next direct call that uses this journal."""
         with self as machine:
             self.key_prefix, self.foreseen, self.declared_retry = rules.key_prefix, rules.foreseen, rules.retry
             self.policy = rules.policy

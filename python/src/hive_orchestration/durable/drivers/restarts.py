@@ -1,4 +1,4 @@
-"""A restart between ``ctx.restart`` and the function's end."""
+"""Tracks a restart from the call of ``ctx.restart`` until the function's end."""
 
 from __future__ import annotations
 
@@ -24,11 +24,12 @@ _in_cleanup: contextvars.ContextVar[object] = contextvars.ContextVar("hive_resta
 
 
 class Restart:
-    """Needs the replayer's lock. Unless it ``cleans_up``, it skips all further calls, except in shields that other
-    branches have entered.
+    """Decides which branches a restart unwinds, and when. Its methods need the replayer's lock.
 
-    Otherwise it lets cleanup run, as a ``return`` does. Nobody may be awaiting the branch that restarts. So when that
-    branch has ended, each other one gets :class:`Restarted` once, and can clean up too."""
+    Without ``cleans_up``, the restart skips all further calls, except in shields that other branches have entered.
+
+    With ``cleans_up``, it lets cleanup run, as a ``return`` does. Nobody may be awaiting the branch that restarts. So
+    when that branch has ended, each other one gets :class:`Restarted` once, and can clean up too."""
 
     def __init__(
         self, payload: Any, main_thread: int, tasks: Iterable[object], *, cleans_up: bool, is_of_entity: bool
@@ -47,8 +48,8 @@ class Restart:
         _in_cleanup.set(self)
 
     def is_cleanup_here(self, main: object = None) -> bool:
-        """Whether the caller has restarted, was started by such code, or is the function that the restart has unwound.
-        ``main``: the task of an async function."""
+        """Whether the calling code is cleanup after the restart: the branch that has restarted, a task that it has
+        started since, or the function once it is unwound. ``main``: the task of an async function."""
         here = branch_here()
         is_unwound = here == (main or self._main_thread) and self.is_spreading and here not in self._unreached
         return is_unwound or _in_cleanup.get() is self
@@ -59,31 +60,33 @@ class Restart:
 
     @property
     def is_spreading(self) -> bool:
-        """Whether it is the turn of the other branches. A thread of a pool has no end to wait for."""
+        """Whether the other branches are to be unwound now, because the restarting task has ended. If a thread has
+        restarted, that is so at once, because a thread of a pool has no end to wait for."""
         return not isinstance(self.origin, asyncio.Task) or self.origin.done()
 
     def expect(self, branches: set[object]) -> None:
-        """These are the branches to unwind, as of now."""
+        """Replaces the set of branches that are still to be unwound."""
         self._unreached = branches
 
     def reach(self, branches: set[Any]) -> set[Any]:
-        """Returns those of the branches that were still to be unwound. The caller unwinds them."""
+        """Marks the branches as unwound, and returns those that were not yet. The caller must unwind them."""
         reached = branches & self._unreached
         self._unreached -= reached
         return reached
 
     def reach_idle_main(self, main: object) -> bool:
-        """The same for the function's own task while it awaits no journal call. The caller cancels it."""
+        """Like :meth:`reach`, for the function's own task while it awaits no journal call. If this returns True, the
+        caller must cancel that task."""
         is_reached = main is not None and bool(self.reach({main}))
         self._has_canceled_main |= is_reached
         return is_reached
 
     def note_ended_waits(self, branches: Iterable[object]) -> None:
-        """Counts one more of :attr:`ended_waits` for each."""
+        """Adds one to :attr:`ended_waits` for each of the branches."""
         self.ended_waits.update(branches)
 
     def note_caller(self) -> None:
-        """A branch that handles an exception now has got it from the one that restarts."""
+        """Marks the calling branch as unwound if it is handling an exception, which came from the restarting one."""
         if self.is_spreading and sys.exc_info()[1] is not None:
             self._unreached.discard(branch_here())
 

@@ -14,13 +14,13 @@ _in_shield: contextvars.ContextVar[Shield | None] = contextvars.ContextVar("hive
 
 
 def shield_here(machine: Machine) -> Shield | None:
-    """The innermost block of this attempt around the calling code. Tasks inherit it from their creator."""
+    """The innermost shield of this attempt around the calling code. Tasks inherit it from their creator."""
     shield = _in_shield.get()
     return shield if shield is not None and shield.machine is machine else None
 
 
 def shields_here(machine: Machine) -> list[int]:
-    """The ids of all blocks around the calling code."""
+    """The ids of all shields around the calling code."""
     ids, shield = [], shield_here(machine)
     while shield is not None:
         ids.append(shield.id)
@@ -36,7 +36,7 @@ class Shield:
         self.id = machine.new_shield()
         self.outer: Shield | None = None
         self.is_cut = False
-        """The block has called ``ctx.restart``, or began after that call, so it must make no more calls."""
+        """Whether the block has called ``ctx.restart``, or began after that call, and so must make no more calls."""
         self._cancels = cancels
         self._note = note
         self._hold: _Hold | None = None
@@ -72,10 +72,10 @@ class HeldCancels:
         self.wake = wake
         self.by_task: dict[asyncio.Task[Any], _Hold] = {}
         self.released: dict[_Hold, None] = {}
-        """Those that have left their shields, and still hold a cancel."""
+        """The holds of the tasks that have left their shields, and have yet to get their cancel."""
 
     def add(self, shield: Shield) -> _Hold | None:
-        """The current task enters ``shield``."""
+        """Holds back the cancels of the current task, if there is one, as it enters ``shield``. Returns its hold."""
         task = asyncio.current_task()
         if task is None:
             return None
@@ -85,7 +85,8 @@ class HeldCancels:
         return hold
 
     def adopt(self, task: asyncio.Task[Any], shield: Shield) -> None:
-        """The current ``task`` is inside ``shield``. If it was created there, it never leaves it."""
+        """Holds back the cancels of the current ``task``, which is inside ``shield``, unless that is done already. A
+        task that was created in a shield never leaves it."""
         if task not in self.by_task:
             self.add(shield)
 
@@ -94,7 +95,8 @@ class HeldCancels:
         return not all(task.done() for task in self.by_task)
 
     def take(self) -> bool:
-        """Whether the current task holds a cancel, which the caller must now raise."""
+        """Takes the cancel that was held back from the current task, if it has left its shields. Returns whether there
+        was one, which the caller must now raise."""
         task = asyncio.current_task()
         hold = None if task is None else self.by_task.get(task)
         if hold is None or hold not in self.released:
@@ -112,10 +114,10 @@ class HeldCancels:
 
 
 class _Hold:
-    """Replaces the ``cancel`` and ``uncancel`` of one task. A task class would not do, because of task factories.
+    """Holds back the cancels of one task, by replacing its ``cancel`` and ``uncancel``.
 
-    Refusing the cancel in the awaited future would not do either: the task would raise it when that future is done,
-    and skip the rest of the block."""
+    A task class would not do, because of task factories. Refusing the cancel in the awaited future would not do either:
+    the task would raise it when that future is done, and skip the rest of the block."""
 
     def __init__(self, cancels: HeldCancels, task: asyncio.Task[Any]) -> None:
         self.task = task
@@ -153,7 +155,8 @@ class _Hold:
         return False  # a task that awaits this one then keeps its own cancel until this one has ended
 
     def _uncancel(self) -> int:
-        """A ``TaskGroup`` takes back the cancel with which it has stopped its body."""
+        """Replaces ``Task.uncancel``. Outside the shields, it drops the held cancel, because a ``TaskGroup`` takes back
+        the cancel with which it has stopped its body."""
         kind: Any = type(self.task)
         if self.shields:
             return int(kind.uncancel(self.task))

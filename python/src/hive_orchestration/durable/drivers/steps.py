@@ -60,11 +60,11 @@ class Body:
     codec: Codec | None
     options: Options
     is_exposed: bool
-    """The caller goes on, and can still change the arguments before the first try."""
+    """Whether the caller goes on after the call, and so can change the arguments before the first try."""
     mutable: Sequence[Argument]
     changed_arguments: ChangedArguments
     turns: Turns | None
-    """Those of an async function's event loop."""
+    """The turns of an async function's event loop; None for a plain function."""
 
     def __post_init__(self) -> None:
         self.has_objects = bool(self.args or self.kwargs) and can_change(self.args, self.kwargs)
@@ -89,7 +89,7 @@ class Body:
         return functools.partial(self.function, *args, **kwargs)
 
     def has_other_arguments(self) -> bool:
-        """Whether they have changed since the call, as far as a digest shows. A try's own copies do not count."""
+        """Whether the arguments have changed since the call, as far as a digest shows. A try's copies do not count."""
         return self.has_objects and self.call.fingerprint not in (
             b"",
             self.replayer.fingerprint(self.args, self.kwargs),
@@ -103,7 +103,7 @@ class Body:
 
 
 def step_here(replayer: Replayer) -> Step | None:
-    """The try whose body makes this call, if it belongs to ``journal``."""
+    """The try whose body is calling, if it belongs to the attempt of ``replayer``."""
     step = in_step.get()
     return step if isinstance(step, Step) and step.replayer is replayer else None
 
@@ -123,7 +123,7 @@ class _Stop(enum.Enum):
     """The task is canceled, or the attempt is over."""
     TIMED_OUT = enum.auto()
     ABANDONED = enum.auto()
-    """It has ignored its withdrawal or its timeout."""
+    """The try has ignored its withdrawal or its timeout."""
 
 
 class Step:
@@ -194,7 +194,7 @@ class Step:
             output.send()
 
     def stop_flag(self) -> Context:
-        """What ``ctx.is_canceled`` and ``ctx.canceled`` show inside the body. Takes the lock."""
+        """The context behind ``ctx.is_canceled`` and ``ctx.canceled`` inside the body. Takes the lock."""
         replayer = self.replayer
         with replayer.lock:
             if self._stop is None:
@@ -215,7 +215,7 @@ class Step:
             return is_over and not self._is_async and not self.stop_flag()._has_seen_stop()
 
     def show_cancel(self) -> None:
-        """Passes on a call of :meth:`Context.cancel`."""
+        """Sets the try's stop flag after a call of :meth:`Context.cancel`, unless the step is shielded."""
         if self._stop is not None and not self.call.shield:
             self._stop.cancel()
 
@@ -301,7 +301,8 @@ class Step:
             self._task = None
 
     def _begin(self, *, blocks: bool) -> bool:
-        """Whether the body is still to run. A restart lets the steps run that were called before it."""
+        """Checks the try, and sets its timeout. Returns whether the body is still to run. A restart does not prevent
+        that for the steps that were called before it."""
         replayer, step = self.replayer, self._step
         with replayer.lock:
             if self._reasons:
@@ -320,14 +321,16 @@ class Step:
         return True
 
     def _check_arguments(self) -> None:
-        """Copying them all at the call would break the programs that pass a list for the step to fill."""
+        """Reports arguments that were modified between the step's call and its start. Copying them all at the call
+        instead would break the programs that pass a list for the step to fill."""
         self._step.is_exposed = False
         if self._step.has_other_arguments():
             message = f"the arguments of the step {self.key} were modified between its call and its start; pass a copy"
             self.replayer.note(MODIFIED, message)
 
     def _check_no_transaction(self, installed: framework.Framework) -> None:
-        """A local run is exempt, because it can share the transaction of a test."""
+        """Reports a step inside a database transaction as a bug. A local run is exempt, because it can share the
+        transaction of a test."""
         if self.replayer.policy.has_node and (databases := installed.open_transactions()):
             self.replayer.note(
                 USAGE,
@@ -362,7 +365,8 @@ class Step:
         return end
 
     def _keeps_value(self) -> bool:
-        """A body that has not noticed its stop or its timeout has done all its work. Any other may not have."""
+        """Whether the returned value counts, although the try was asked to stop or has a timeout. A body that has
+        noticed neither has done all its work. Any other may not have, so the edition drops its value."""
         replayer = self.replayer
         if self._was_interrupted or self.has_seen_stop():
             if replayer.policy.has_edition:
@@ -375,7 +379,7 @@ class Step:
         return True
 
     def has_seen_stop(self) -> bool:
-        """Whether it was asked to stop, and its code has noticed."""
+        """Whether the try was asked to stop, and its code has noticed."""
         if not self._reasons:
             return False
         if self._stop is not None and self._stop._has_seen_stop():
@@ -383,7 +387,7 @@ class Step:
         return self._is_canceled and self.replayer.context._has_seen_stop()
 
     def _failed(self, failure: BaseException) -> Mapping[str, Any]:
-        """The end of a try that has raised. Does not raise, because the step would stay open."""
+        """The record's fields for a try that has raised ``failure``. Never raises, because the step would stay open."""
         try:
             return self._end_by(failure)
         except Exception:  # an exception class can override anything
@@ -424,7 +428,7 @@ class Step:
         return {"outcome": FAILED, **report, **self._retry_fields()}
 
     def _check_signature(self) -> None:
-        """No retry can help a call that does not fit its function."""
+        """Reports a bug if the step's arguments do not fit its function, because no retry can help that."""
         if why := misfit_of(self._step.function, self._step.args, self._step.kwargs):
             advice = "; for a time limit, pass step_timeout" if "timeout" in self._step.kwargs else ""
             self.replayer.note(USAGE, f"the step {self.key} cannot call its function: {why}{advice}")
@@ -551,7 +555,7 @@ class LoopStep(Step):
                 _tasks.discard(task)
 
     async def _on_thread(self) -> Any:
-        """The loop's own executor has few threads, and would limit the steps of all slots together."""
+        """Runs a plain body on a new thread. The loop's executor has few, which would limit the steps of all slots."""
         result: Future[tuple[Any, BaseException | None]] = Future()
 
         def call() -> None:

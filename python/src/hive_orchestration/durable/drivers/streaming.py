@@ -23,7 +23,8 @@ _LOOK_SECONDS = 0.1
 
 
 class TryOutput:
-    """One report travels at a time, so that a repeated one cannot leave a gap. Methods take the replayer's lock."""
+    """Queues and sends the values that one try emits. Only one report travels at a time, so that a repeated one cannot
+    leave a gap. Methods take the replayer's lock."""
 
     def __init__(self, replayer: Replayer, step: Key, try_number: int) -> None:
         self.refusal: dict[str, Any] | None = None
@@ -38,7 +39,7 @@ class TryOutput:
         self._unsent: deque[bytes] = deque()
         self._unsent_bytes = self._sent_count = 0
         self.is_sending = False
-        """Some values are not acknowledged yet."""
+        """Whether some values are not acknowledged yet."""
 
     def add(self, value: bytes) -> bool:
         """Queues a value's JSON. Returns whether the caller must now call :meth:`send`, without the lock."""
@@ -82,7 +83,7 @@ class TryOutput:
             self._changed.wait_for(lambda: not self.is_sending)
 
     def drop_unsent(self) -> None:
-        """The try will not be recorded."""
+        """Discards the queued values. Call when the try cannot complete any more."""
         with self._changed:
             self._unsent.clear()
             self._unsent_bytes = 0
@@ -106,7 +107,8 @@ class TryOutput:
         self.send()
 
     def _heed(self, asked: Answer) -> None:
-        """A refusal only fails the try. Its record then finds out whether the whole attempt is over."""
+        """Takes the node's answer to a report. A refusal only fails the try, whose record then finds out whether the
+        whole attempt is over."""
         item = asked.item()
         if "status" in item:
             message = f"the node refused the step's emitted values: {item['status'].get('message', '')}"
