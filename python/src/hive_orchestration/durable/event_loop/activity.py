@@ -1,4 +1,4 @@
-"""Has an event loop tell which callbacks, timers and tasks a function starts.
+"""Makes an event loop report which callbacks, timers and tasks a function starts.
 
 The loop is an instance of a subclass of whichever class is installed, which overrides a few public methods. So this
 works with any loop and task factory.
@@ -34,7 +34,7 @@ _activities: dict[tuple[object, int], Activity] = {}  # by loop, and by the id o
 
 
 class Timer:
-    """Stands in for the callback of a function's timer."""
+    """A function's timer. It wraps the timer's callback, to note when that has fired."""
 
     handle: asyncio.Handle
 
@@ -58,29 +58,29 @@ class Activity:
 
     def __init__(self, loop: asyncio.AbstractEventLoop, owner: object) -> None:
         self.tasks: list[asyncio.Task[Any]] = []
-        """Without those of hooks, and without some that have ended well."""
+        """The tasks that the function has created, without those of hooks. Some that have ended well are dropped."""
         self.timers: list[Timer] = []
-        """Some may be over."""
+        """The function's timers. Some may have fired or been canceled."""
         self.woken_ticket = next_ticket()
-        """That of its latest callback."""
+        """The :func:`next_ticket` of the latest callback that was scheduled for the function."""
         self.only_task: asyncio.Task[Any] | None = None
         """The function's task, as long as the function has started no other task, callback or timer."""
         self.has_set_timeout = False
         self.is_told = False
-        """The loop reports to it."""
+        """Whether the loop reports the function's callbacks, timers and tasks to this object."""
         self._loop = loop
         self._owner = owner
         self._outer_step = in_step.get()  # an eager child can run inside its parent's step
         self._users = 0
         self._first_due = math.inf  # no pending timer is due earlier
-        self._started: WeakSet[asyncio.Task[Any]] | None = None  # also without create_task
+        self._started: WeakSet[asyncio.Task[Any]] | None = None  # also tasks that create_task has not made
         self._markers: list[asyncio.TimerHandle] = []  # they tell when the timers from before the watch have fired
         self._on_task: Callable[[asyncio.Task[Any]], None] | None = None
         self._may_miss_tasks = False
         self._tasks_max = self._timers_max = _KEPT_MIN
 
     def owns(self, variables: contextvars.Context) -> bool:
-        """Whether code with these variables is the function's."""
+        """Whether code that has these context variables belongs to the function, and not to one of its steps."""
         return variables.get(current) is self._owner and variables.get(in_step) is self._outer_step
 
     def own_tasks(self, branches: Iterable[asyncio.Task[Any]]) -> list[asyncio.Task[Any]]:
@@ -101,7 +101,7 @@ class Activity:
         return self._first_due <= now
 
     def find_missed_tasks(self) -> None:
-        """Call at rest. Finds the tasks that were running or ready when the watch began, and did not show."""
+        """Adds the tasks that were running or ready when the watch began, and so could not be seen. Call at rest."""
         if self._may_miss_tasks:
             self._find_tasks({})
             self._may_miss_tasks = False
@@ -170,7 +170,7 @@ class Activity:
 
 
 def take_over(loop: asyncio.AbstractEventLoop) -> bool:
-    """Has the loop tell of its work from now on. Returns False if its class is written in C, and cannot be replaced.
+    """Makes the loop report its work from now on. Returns False if its class is written in C, and cannot be replaced.
 
     The installed policy makes and configures a loop, so the subclass can only be set afterwards."""
     if not hasattr(loop, "_tells_hive"):
@@ -182,7 +182,7 @@ def take_over(loop: asyncio.AbstractEventLoop) -> bool:
 
 
 def watch(owner: object, *, has_begun: bool = False) -> Activity:
-    """The activity of the task context ``owner`` on the running loop. Call :meth:`Activity.release` at its end.
+    """Begins to watch what the task context ``owner`` starts on the running loop. End with :meth:`Activity.release`.
 
     ``has_begun``: the function may have started things already."""
     loop = asyncio.get_running_loop()
@@ -206,7 +206,7 @@ def is_standard_loop() -> bool:
 
 
 def unowned_variables() -> contextvars.Context:
-    """The variables for a callback of the runtime itself."""
+    """Context variables for a callback of the runtime itself, so that it counts as no function's work."""
     variables = contextvars.Context()
     variables.run(in_step.set, object())
     return variables

@@ -21,7 +21,7 @@ _TEXT = "a branch that nobody is awaiting has raised"
 
 
 class Branches:
-    """For one event loop. Until the function's end, it reads errors without retrieving them."""
+    """Tracks a function's tasks on one event loop. Until the function ends, it reads errors without retrieving them."""
 
     def __init__(
         self, replayer: Replayer, activity: Activity, main: asyncio.Task[Any] | None, wake: Callable[[], None]
@@ -62,7 +62,7 @@ class Branches:
         return task is not None and bool(self.callers.get(task)) and not (task.done() or is_awaited(task))
 
     def note_end(self) -> None:
-        """The function has ended, in the current task."""
+        """Notes that the function has ended. Call it in the function's own task."""
         self.main, self._own_task = None, asyncio.current_task()
 
     def others(self) -> list[asyncio.Task[Any]]:
@@ -81,7 +81,7 @@ class Branches:
             self.main.cancel()
 
     def cancel_callers(self) -> None:
-        """The attempt is over, so shields no longer count."""
+        """Cancels the tasks that have used the journal, even inside shields. Call when the attempt is over."""
         for task in self.unfinished():
             if task in self.callers:
                 type(task).cancel(task)
@@ -92,22 +92,23 @@ class Branches:
     # ---- errors
 
     def note_cancel(self) -> None:
-        """Call before the function receives the task's cancel."""
+        """Stores the errors that are unhandled so far. Call before the function receives the task's cancel."""
         self.errors_before_cancel = list(self._unhandled().values())
 
     def review_errors(self) -> None:
-        """Call whenever the code is at rest. Ends the attempt if a branch's signal must be rejected."""
+        """Ends the attempt if a branch has failed on a signal that must be rejected. Call at every rest."""
         machine = self._replayer.machine
         if self.main is None or not machine.policy.is_structured:
             return
         if machine.is_at_last_suspension:
-            self._logged.update(self._unawaited())  # by the last suspension
+            self._logged.update(self._unawaited())  # that suspension has logged them
         if machine.has_had_misfit and (error := next(filter(misfit_signal, self._unawaited().values()), None)):
             self._replayer.end_by(error)
 
     def report_errors(self) -> list[Finding]:
-        """Call before a suspension. Logs new errors. A mistake is a bug, unless the function could go on at once,
-        or a cancel must get to its cleanup."""
+        """Logs the new errors of unawaited branches, and returns the programming mistakes among them as bugs. Call
+        before a suspension. It returns none if the function could go on at once, or a cancel must get to its
+        cleanup."""
         replayer, bugs = self._replayer, []
         for task, error in self._unawaited().items():
             if task not in self._logged:
@@ -146,7 +147,8 @@ class Branches:
         return {task: error for task, error in errors if error is not None and not isinstance(error, Suspended)}
 
     def _unawaited(self) -> dict[object, BaseException]:
-        """``gather`` and ``asyncio.wait`` can leave an error unretrieved until all their members have ended."""
+        """The unhandled errors of the tasks that nobody awaits. An awaited one does not count, because ``gather`` and
+        ``asyncio.wait`` can leave an error unretrieved until all their members have ended."""
         errors = self._unhandled()
         for task in self.unfinished() if errors else ():
             for awaited in awaited_by(task):

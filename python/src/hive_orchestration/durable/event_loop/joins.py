@@ -26,7 +26,7 @@ from .pending import Pending, has_ended, prefer_suspension, suspension_of
 
 
 def _reading(method: Callable[..., Any]) -> Callable[..., Any]:
-    """A method of ``list`` that looks at all items without iterating."""
+    """Wraps a method of ``list`` that reads the items without ``__iter__``, so that they are checked too."""
 
     def read(results: _Results, *args: Any) -> Any:
         return method(list(results), *args)
@@ -60,7 +60,8 @@ for _name in ("__add__", "__contains__", "__eq__", "__ne__", "__repr__", "__reve
 
 
 class Joins:
-    """For one attempt on one event loop. Make it there, before its ending is first raised."""
+    """Patches the futures of one attempt on one event loop, so that reading a suspension from them raises it. Make it
+    on that loop, before the attempt's ending is first raised."""
 
     def __init__(self, tasks: Iterable[asyncio.Task[Any]], *, raises: bool) -> None:
         self._raises = raises
@@ -70,12 +71,12 @@ class Joins:
         self._followed: set[asyncio.Future[Any]] = set()
 
     def exempt_caller(self) -> None:
-        """The calling task is being unwound."""
+        """Marks the calling task as being unwound, so that its cleanup can read a suspension without raising it."""
         self._unwound.add(branch_here())
 
     def follow(self, future: asyncio.Future[Any], awaiter: object = None) -> None:
-        """``future`` may end with the suspension. Covers its later joins, and the present ones unless their
-        ``awaiter`` is exempt."""
+        """Patches a future that may end with the suspension, and the joins that await it later. Its present joins are
+        patched too, unless their ``awaiter`` is being unwound."""
         if future in self._followed:
             return
         self._followed.add(future)
@@ -90,12 +91,13 @@ class Joins:
             self._cover(awaiters_of(future), future)
 
     def follow_call(self, pending: Pending) -> None:
-        """Call just before it gets the suspension. Until then, its own ``done()`` must see who calls it."""
+        """Follows a journal call's future, and replaces its ``done()``. Call just before it gets the suspension,
+        because until then the original ``done()`` must see who calls it."""
         self.follow(pending, pending.listener)
         override(pending, done=functools.partial(self._done, pending))
 
     def follow_new(self, task: asyncio.Task[Any]) -> None:
-        """Call where a task is created. One that cleanup starts is cleanup too."""
+        """Follows a new task. Call where it is created, because a task that cleanup starts is exempt too."""
         if self._is_caller_exempt():
             self._unwound.add(task)
         self.follow(task)
@@ -105,7 +107,10 @@ class Joins:
         return task in self._unwound or (waiter is not None and suspension_of([waiter]) is not None)
 
     def _is_caller_exempt(self) -> bool:
-        """A task group passes a suspension on as a cancel, or in a group. A callback has nothing to unwind."""
+        """Whether the calling code may read a suspension as a value, because it is cleanup or a callback.
+
+        A task group passes a suspension on as a cancel, or in a group, so handling any exception that is no
+        ``Exception`` counts as cleanup. A callback has nothing to unwind."""
         task, handled = branch_here(), sys.exc_info()[1]
         is_cleanup = handled is not None and not isinstance(handled, Exception)
         return is_cleanup or not isinstance(task, asyncio.Task) or self._is_unwound(task)
@@ -131,7 +136,7 @@ class Joins:
             self._members[join].append(member)
 
     def _check_when_awaited(self, join: asyncio.Future[Any]) -> None:
-        """Nobody awaits this ``gather`` yet, and it may be cleanup that does."""
+        """Puts off the check of a ``gather`` until it is awaited, because the code that awaits it may be exempt."""
 
         def wait(_: object) -> Generator[Any, None, Any]:
             results = yield from asyncio.Future.__await__(join)
@@ -152,7 +157,8 @@ class Joins:
         type(future).add_done_callback(future, callback, **options)
 
     def _done(self, future: asyncio.Future[Any]) -> bool:
-        """Since Python 3.12, ``gather`` adds no callback to a member that has ended."""
+        """Replaces ``done()``, to find a new ``gather`` over a suspended future. Since Python 3.12, ``gather`` adds no
+        callback to a member that has ended."""
 
         def cover(task: object) -> None:
             if future in children_of(join := waiter_of(task)):
@@ -163,7 +169,8 @@ class Joins:
         return has_ended(future)
 
     def _exception(self, future: asyncio.Future[Any]) -> BaseException | None:
-        """A done callback must run to its end, because it may release a lock or pass the suspension on."""
+        """Replaces ``exception()``, and raises a suspension instead of returning it. A done callback is exempt: it must
+        run to its end, because it may release a lock or pass the suspension on."""
         error = type(future).exception(future)
         self._checked(error)
         return error
@@ -176,10 +183,12 @@ class Joins:
 
 
 def _set_exception(join: asyncio.Future[Any], failure: BaseException) -> None:
-    """A canceled ``gather`` with ``return_exceptions`` raises the cancel, however its members have ended."""
+    """Fails a join, with a member's suspension in place of a cancel. A canceled ``gather`` with ``return_exceptions``
+    would raise the cancel, however its members have ended."""
     type(join).set_exception(join, prefer_suspension(failure, children_of(join)))
 
 
 def _has_awaiter(join: asyncio.Future[Any]) -> bool:
-    """Since Python 3.14, a callback of ``gather`` refers to the task that has made it, even if that does not wait."""
+    """Whether anything awaits the join. Since Python 3.14, a callback of ``gather`` refers to the task that has made it
+    even if that task does not wait, so a task counts only if it does."""
     return any(not isinstance(one, asyncio.Task) or waiter_of(one) is join for one in awaiters_of(join))

@@ -30,7 +30,8 @@ _ROUNDS_MAX = 100  # a branch can answer each cancel by starting another branch
 
 
 class Leftovers:
-    """Call the methods when the code is at rest, so that every replay does the same. They need the replayer's lock."""
+    """The branches that are unfinished at the function's end, and their cancel. The methods need the replayer's lock.
+    Call them when the code is at rest, so that every replay does the same."""
 
     def __init__(self, listeners: Listeners, turns: Turns) -> None:
         self._turns = turns
@@ -44,7 +45,7 @@ class Leftovers:
         self._observed: list[Call] = []
 
     def warn_of_surprise(self) -> None:
-        """Canceling the loser of a race is expected. Canceling a branch that nobody has awaited may be a surprise."""
+        """Warns if a branch that nobody has awaited is canceled at a step. The loser of a race is expected to be."""
         for task, was_awaited in self._listeners.branches.callers.items():
             waiter = None if was_awaited else waiter_of(task)
             call = waiter.wait if isinstance(waiter, Pending) else None
@@ -55,7 +56,7 @@ class Leftovers:
                 return
 
     def cancel_all(self) -> bool:
-        """Begins the cancel. Returns whether that may have woken a branch."""
+        """Cancels the unshielded branches, and sets the timer for observed steps. Returns whether a branch may wake."""
         awaited = {part for waiter in self._waiters.values() for part in parts_of(waiter)}
         for pending in self._listeners.unshielded():
             if pending not in awaited and pending.listener not in self._waiters:  # the function has left its gather
@@ -69,19 +70,19 @@ class Leftovers:
         return has_woken
 
     def observed_steps(self) -> list[Call]:
-        """Those that are unfinished, and still have time."""
+        """The observed steps that have neither ended nor been canceled yet."""
         machine = self._replayer.machine
         return [call for call in self._observed if not (call.is_withdrawn or machine.has_closed(call.key))]
 
     def cancel_late(self) -> bool:
-        """The same for what the branches have begun to await since."""
+        """Cancels what the branches have begun to await since the last cancel. Returns whether a branch may wake."""
         late = self._listeners.take_late()
         if self._listeners.awaited:  # looking at all branches before each result would take quadratic time
             return self._cancel(late, [pending.listener for pending in late if pending.listener])
         return self._cancel(late, self._listeners.branches.unfinished())
 
     def errors(self) -> list[BaseException]:
-        """How the branches have ended. A ``gather`` that has already raised would hide their errors."""
+        """The exceptions of the outermost branches. A ``gather`` that has already raised would hide them."""
         errors = (task.exception() for task in self._outermost if task.done() and not task.cancelled())
         return [error for error in errors if error is not None and not isinstance(error, Suspended)]
 
@@ -114,7 +115,8 @@ class Leftovers:
 
 
 def _passes_outcome(waiter: object, branches: Container[object]) -> bool:
-    """False for a race, in which a withdrawn call would count as the winner."""
+    """Whether a task that awaits ``waiter`` will get the outcome of a withdrawn call, and so needs no cancel. False for
+    a race, in which a withdrawn call would count as the winner."""
     if children := children_of(waiter):
         unfinished = (child for child in children if not asyncio.Future.done(child))
         return not isinstance(waiter, Race) and all(_passes_outcome(child, branches) for child in unfinished)

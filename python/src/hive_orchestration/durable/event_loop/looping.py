@@ -40,7 +40,7 @@ _AT_ONCE_MAX = 16  # results between two turns; a long replay must not hold up t
 
 
 class _Kept(BaseException):
-    """Wakes the task that awaits the wait of a :class:`Keep`."""
+    """Wakes the task that awaits the wait of a :class:`Keep`, so that it pauses until the next attempt."""
 
 
 class LoopDriver:
@@ -58,7 +58,7 @@ class LoopDriver:
         self.listeners = Listeners(replayer, self.branches, self.wake)
         self.agenda = self.listeners.agenda
         self.is_idle = False
-        """The function is at rest, and has got no result since. Only outside work can make its code run now."""
+        """Whether the function is at rest, and has got no result since. Only outside work can then wake its code."""
         self._replayer = replayer
         self._machine = replayer.machine
         self._host = Host(replayer.host.is_draining, replayer.host.is_full, self._objection, self._can_keep)
@@ -79,13 +79,13 @@ class LoopDriver:
 
     @property
     def _outside(self) -> OutsideWork | None:
-        """None in a direct call. Most functions never need it."""
+        """The watcher of outside work; None in a direct call. It is made on demand, because few functions need it."""
         if self._outside_work is None and not self._is_direct:
             self._outside_work = OutsideWork(self.listeners, self._activity)
         return self._outside_work
 
     def wake(self) -> None:
-        """Has the driver ask the machine again, once the code is at rest."""
+        """Makes the driver ask the machine again, once the code is at rest."""
         if not self._is_scheduled:
             self._is_scheduled = True
             self.turns.add(self._turn)
@@ -95,8 +95,8 @@ class LoopDriver:
         self._reviews.append(review)
 
     def deliver_at_once(self, wait: Wait) -> bool:
-        """Call instead of awaiting, and await if this returns False. A function without branches is at rest as soon as
-        it waits, so a recorded result needs no round of the loop."""
+        """Delivers a recorded result without a round of the loop, or returns False, in which case the caller must await
+        it. This works for a function without branches, which is at rest as soon as it waits."""
         branches = self.branches
         self._at_once_count += 1
         if self._at_once_count > _AT_ONCE_MAX:
@@ -151,7 +151,8 @@ class LoopDriver:
             raise asyncio.CancelledError
 
     def close(self) -> None:
-        """The function has finished. Only futures that are still awaited need the driver. Needs the replayer's lock."""
+        """Stops watching the loop when the function has finished. The driver stays subscribed only for futures that are
+        still awaited. Needs the replayer's lock."""
         self._activity.release()
         if not self.listeners.awaited or self._is_direct:
             self._replayer.unsubscribe(self.wake)
@@ -201,7 +202,8 @@ class LoopDriver:
             self.unwinding.for_ending()
 
     def _moves_branches(self) -> bool:
-        """Does what asyncio's tasks need before the next result. If this returns True, the driver is woken again."""
+        """Brings held cancels, a restart and the function's end to asyncio's tasks, before the next result. Returns
+        True if the machine must not be asked yet; the driver is then woken again."""
         machine, restart, held_cancels = self._machine, self._replayer.restart, self.branches.held_cancels
         has_duties = held_cancels.released or restart or self._end or machine.unasked
         if not has_duties or machine.phase > Phase.CLOSING or machine.is_passing_guard(self.agenda):
@@ -265,7 +267,7 @@ class LoopDriver:
         return bool(has_woken)
 
     def _begin_closing(self, end: FunctionEnd) -> bool:
-        """Returns whether that may have woken a branch."""
+        """Tells the machine of the function's end, and cancels leftover branches. Returns whether one may wake."""
         branches, is_structured = self.branches, self._replayer.policy.is_structured
         self._awaits_cleanup &= not is_structured
         if has_branches := bool(branches.others()):
@@ -290,7 +292,8 @@ class LoopDriver:
         self._follow(self._replayer.at_rest(self.agenda, self._host))
 
     def _waits_for_outside_work(self) -> bool:
-        """Also true if that work has ended the attempt."""
+        """Whether the function's end must wait for outside work, or that work has ended the attempt. If it must wait,
+        this sets a timer to look again."""
         seconds, findings = (self._outside and self._outside.hold()) or Objection()
         with self._replayer as machine:
             for finding in findings:

@@ -42,7 +42,7 @@ class Pausable(Generator[Any, Any, Any]):
         return self
 
     def __getattr__(self, name: str) -> Any:
-        """Code that follows a chain of awaits must still find where the coroutine waits."""
+        """Forwards to the coroutine, so that code that follows a chain of awaits still finds where it waits."""
         return getattr(self._coroutine, name)
 
     def send(self, value: Any) -> Any:

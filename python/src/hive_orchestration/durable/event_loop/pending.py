@@ -55,7 +55,7 @@ class Listeners:
         self._unread: dict[str, asyncio.Task[Any]] = {}  # by name: the loser of a race that has taken a signal
 
     def add(self, pending: Pending) -> None:
-        """The function awaits ``pending``."""
+        """Watches the call of ``pending`` in the machine, because the function has begun to await it."""
         if pending.watched in self.awaited:
             return
         replayer, machine = self.replayer, self.replayer.machine
@@ -91,7 +91,7 @@ class Listeners:
                 pending.resolve()
 
     def _check_losers(self, new: Pending) -> None:
-        """A task that has lost a race runs on, and takes the signal that a new wait is meant to get."""
+        """Reports a task that has lost a race, if it still waits for, or has taken, a signal that ``new`` awaits."""
         if not (names := _awaited_signals(new)):
             return
         for other in itertools.islice(reversed(self.awaited.values()), _COMPARED_MAX):
@@ -103,7 +103,8 @@ class Listeners:
                 self.replayer.note(LOST_SIGNAL, _LOSER.format("has taken", name))
 
     def _note_loser(self, pending: Pending) -> None:
-        """The function may still read the task, or race it again. An ``await`` of an ended task does not show."""
+        """Remembers that a task which has lost a race has taken a signal, until the function reads its result or races
+        it again. An ``await`` of an ended task cannot be seen."""
         task, entry = pending.listener, pending.wait.entry if isinstance(pending.wait, Call) else None
         if task is None or entry is None or entry.key.kind != SIGNAL:
             return
@@ -133,7 +134,7 @@ class Listeners:
         return any(one.key[:2] == call.key[:2] and one.fingerprint == call.fingerprint for one in calls)
 
     def take_late(self) -> list[Pending]:
-        """Those of them that were first awaited after the function's end, each only once."""
+        """The unshielded futures that were first awaited after the function's end, and still are, each only once."""
         late, self._late = self._late, []
         return [pending for pending in late if pending.watched in self.awaited]
 
@@ -146,7 +147,7 @@ class Listeners:
             self.branches.cancel_main()
 
     def end_spreading(self) -> None:
-        """The code has come to rest."""
+        """Ends :meth:`spread_cancel`. Call when the code has come to rest."""
         self.is_spreading_cancel = False
 
 
@@ -167,7 +168,7 @@ def suspension_of(futures: Iterable[asyncio.Future[Any]]) -> Suspended | None:
 
 
 def has_ended(future: asyncio.Future[Any]) -> bool:
-    """Whether it is done, without the look at the journal that a call's own ``done()`` takes."""
+    """Whether the future is done. Unlike a journal call's own ``done()``, this never delivers a result."""
     return asyncio.Future.done(future) if isinstance(future, Pending) else type(future).done(future)
 
 
@@ -189,13 +190,13 @@ class Pending(Handle, SlowToCancel):
     listener: asyncio.Task[Any] | None = None
     """The task that began to await it."""
     shield: Shield | None = None
-    """The shield in which it did."""
+    """The shield in which that task began to await it."""
     is_background = False
-    """Only a task that nobody awaits waits for it."""
+    """Whether only a task that nobody awaits is waiting for it."""
     is_observed = False
-    """That task has a done callback."""
+    """Whether that background task has a done callback."""
     is_withdrawn = False
-    """It has ended because the function canceled it."""
+    """Whether it has ended because the function canceled it."""
     _is_cut_short = False
     _awaiters = 0
     _name = _needs_await = ""
@@ -207,13 +208,14 @@ class Pending(Handle, SlowToCancel):
         self.wait = wait
         self.read = read
         self.watched = wait
-        """Differs from ``wait`` once the future only waits for canceled work to end."""
+        """The wait that the machine watches. It differs from ``wait`` once the future only awaits canceled work."""
         self._listeners = listeners
         self._is_question = is_question
         self._scope = in_scope.get()
 
     def __bool__(self) -> bool:
-        """Like any future it is true, so ``if ctx.approval(...)`` without ``await`` would approve everything."""
+        """True, as for any future. Reports a test of an approval, signal or guard that was never awaited, because
+        ``if ctx.approval(...)`` would approve everything."""
         replayer, machine, call = self.replayer, self.replayer.machine, self.wait
         if self._is_question and isinstance(call, Call) and machine.phase <= Phase.CLOSING:
             self._is_question = False
@@ -231,11 +233,12 @@ class Pending(Handle, SlowToCancel):
         return repr(self)
 
     def refuse_as_text(self, call: str) -> None:
-        """Without ``await``, an id that is built from this ``call`` would be the same in all runs."""
+        """Makes ``str()`` of this future a bug that names ``call``. Without ``await``, an id that is built from it
+        would be the same in all runs."""
         self._needs_await = call
 
     def get_name(self) -> str:
-        """As for a task, in whose place ``create_task`` can return this."""
+        """Like ``Task.get_name``, because ``create_task`` can return this future in place of a task."""
         return self._name
 
     def set_name(self, name: object) -> None:
@@ -243,8 +246,8 @@ class Pending(Handle, SlowToCancel):
         self._name = str(name)
 
     def done(self) -> bool:
-        """In a workflow, a call that nobody awaits is done once the function has received a later result. A replay
-        then gives the same answer."""
+        """Whether the future has ended. In a workflow, a call that nobody awaits ends once the function has received a
+        later result, so that a replay gives the same answer."""
         policy = self.replayer.policy
         if _is_done(self) or not (policy.is_workflow or policy.is_structured) or in_step.get() is not None:
             return _is_done(self)
@@ -256,7 +259,7 @@ class Pending(Handle, SlowToCancel):
         return _is_done(self)
 
     def add_done_callback(self, callback: Callable[[Any], object], /, *, context: Any = None) -> None:
-        """Every way of awaiting a future comes here."""
+        """Adds the callback, and watches the call in the machine. Every way of awaiting a future comes here."""
         super().add_done_callback(callback, context=contextvars.copy_context() if context is None else context)
         if not _is_done(self):
             self._awaiters += 1
@@ -293,7 +296,7 @@ class Pending(Handle, SlowToCancel):
         return False
 
     def cut_short(self) -> None:
-        """The function has ended while a branch awaits this."""
+        """Cancels this future's calls, which a branch awaits at the function's end. See :meth:`Closing.cut_short`."""
         self._is_cut_short = True
         if self._scope is not None:
             self._scope.note_cancel(self.wait.calls(), None)
@@ -327,7 +330,8 @@ class Pending(Handle, SlowToCancel):
         self.exception()
 
     def _is_open_race(self) -> bool:
-        """A canceled race ends when all its work has, and not with the first wait that closes."""
+        """Whether it is an undecided race. Once canceled, that must end when all its work has, and not with the first
+        wait that closes."""
         return isinstance(self.watched, Group) and not self.watched.is_all and not self.watched.number
 
     def _cancel_after(self, calls: list[Call]) -> None:
@@ -351,7 +355,8 @@ class PendingCall(Pending):
     _has_task = False
 
     def send(self, _: None) -> Any:
-        """Keeps no generator, because several tasks can wrap one call: before Python 3.10, ``gather`` makes one."""
+        """Advances the coroutine for the task that wraps it. This keeps no generator, because several tasks can wrap
+        one call: before Python 3.10, ``gather`` makes one."""
         if not _is_done(self):
             self._has_task = True
             task = self._listeners.branches.note_caller()
@@ -368,7 +373,8 @@ class PendingCall(Pending):
         """Part of the coroutine protocol."""
 
     def as_task(self, **options: Any) -> asyncio.Future[Any]:
-        """For ``create_task``. A real task would go on waiting for a signal after it has lost a race, and take it."""
+        """The result of ``create_task`` for this call: a task, or under the edition the future itself if it waits for a
+        signal. A real task would go on waiting after it has lost a race, and take the signal."""
         if self._has_task or not (self.replayer.policy.has_edition and _awaited_signals(self)):
             return asyncio.Task(self, loop=self.get_loop(), **options)  # type: ignore[arg-type]
         self.set_name(options.get("name") or "")
@@ -376,7 +382,7 @@ class PendingCall(Pending):
         return self
 
     def _become_future(self) -> None:
-        """``asyncio.wait`` refuses coroutines, even those that are futures."""
+        """Stops being a coroutine, unless a task wraps it. ``asyncio.wait`` refuses coroutines, even futures."""
         if not self._has_task:
             self.__class__ = Pending  # type: ignore[assignment]
 

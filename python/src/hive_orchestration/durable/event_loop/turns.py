@@ -1,4 +1,4 @@
-"""Runs the drivers of all journals on one event loop from a single callback, so a batch of answers wakes it once."""
+"""Runs the drivers of all attempts on one event loop from a single callback, so a batch of answers wakes it once."""
 
 from __future__ import annotations
 
@@ -45,7 +45,8 @@ class Turns:
         return self.loop.call_later(seconds, callback, context=self._variables)
 
     def is_at_rest(self, activity: Activity, rounds: int) -> bool:
-        """Whether no code of a function is ready to run. Call it in a turn, after so many turns in which some was.
+        """Whether no code of a function is ready to run. Call it in a turn. ``rounds``: how many turns in a row have
+        found some ready.
 
         A loop runs callbacks in order, so only those that were scheduled after this turn are still to come."""
         if rounds >= _ROUNDS_MAX:

@@ -19,7 +19,8 @@ _ENDED_WAITS_MAX = 100  # of a listener that swallows its cancels during a resta
 
 
 class Unwinding:
-    """Call the methods in the driver's turn, unless they say otherwise."""
+    """Raises an ending or a restart in a function's tasks. Call its methods in the driver's turn, unless they say
+    otherwise."""
 
     def __init__(self, listeners: Listeners, activity: Activity, turns: Turns) -> None:
         self._listeners = listeners
@@ -31,7 +32,8 @@ class Unwinding:
         self._joins: Joins | None = None
 
     def prepare(self) -> None:
-        """Call anywhere on the loop, before the attempt's ending reaches the function as a suspension."""
+        """Sets up :class:`Joins` for the function's tasks, and exempts the caller. Call anywhere on the loop, before
+        the attempt's ending reaches the function as a suspension."""
         if self._joins is None:
             if self._branches.main is None and not self._activity.is_told:
                 return  # the tasks may be those of a direct call's caller
@@ -81,7 +83,7 @@ class Unwinding:
         return bool(unwound)
 
     def close(self) -> None:
-        """The function has ended, in the current task."""
+        """Exempts the current task from the joins' checks, and clears the timer. Call when the function has ended."""
         if self._joins is not None:
             self._joins.exempt_caller()
         if self._timer is not None:
@@ -110,6 +112,7 @@ class Unwinding:
         return bool(barred)
 
     def _cancel_main_soon(self) -> None:
-        """The function may wait for something else, such as a queue that an unwound task would have filled."""
+        """Sets a timer to cancel the function's own task. It may wait for something other than a journal call, such as
+        a queue that an unwound task would have filled."""
         if self._timer is None and self._branches.main is not None:
             self._timer = self._turns.call_later(_UNWIND_SECONDS, self._branches.cancel_main)
