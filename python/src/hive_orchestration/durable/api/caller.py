@@ -43,7 +43,7 @@ _NO_ARGUMENTS = fingerprint((), {})
 
 
 class Caller:
-    """Chooses the driver of each call: that of the running event loop, or else the calling thread."""
+    """Passes journal calls to the machine, and chooses each one's driver: the running event loop's, or the thread."""
 
     def __init__(self, replayer: Replayer, main: asyncio.Task[Any] | None, thread: int, *, is_direct: bool) -> None:
         """``main`` runs an async function, and ``thread`` a plain one. Unless the call ``is_direct``, :meth:`finish`
@@ -95,7 +95,7 @@ class Caller:
         return self.replayer.fingerprint(args, kwargs) if args or kwargs else _NO_ARGUMENTS
 
     def own_fingerprint(self, *parts: str | int) -> bytes:
-        """The same for a call of the runtime itself. All entities make the same few."""
+        """The fingerprint for a call of the runtime itself. It is cached, because all entities make the same few."""
         return _fingerprint_of_parts(*parts) if self.replayer.policy.has_digests else b""
 
     def begin(self, driver: LoopDriver | None, call: Call, spellings: Iterable[bytes] = ()) -> bool:
@@ -166,7 +166,8 @@ class Caller:
         return _pending(driver, call, read, is_question=waits and (call.is_marker or kind in (APPROVAL, TIMEOUT, ASK)))
 
     def wait(self, call: Call, wait: Mapping[str, Any] | None, outcome: Outcome, *, waits: bool) -> Any:
-        """Makes a call for a sleep, an approval or a signal. The last needs no record unless it has a timeout."""
+        """Makes the call for a sleep, an approval or a signal. ``wait``: the fields of its record; None for a signal
+        without a timeout, which needs no record."""
         driver = self.driver()
         body = {"wait": wait} if self.begin(driver, call) and wait is not None else None
         return self.give(driver, call, body, outcome, waits=waits)
@@ -188,7 +189,7 @@ class Caller:
         return ThreadDriver(self.replayer).result_of(group, read) if driver is None else _pending(driver, group, read)
 
     def join_unawaited(self, calls: Sequence[Call]) -> Any:
-        """Waits for those that the function has left to themselves, and raises the first failure."""
+        """Waits for those of the calls that the function has never awaited, and raises the first failure."""
         with self.replayer as machine:
             left = [call for call in calls if call in self._reads and machine.is_unawaited(call)]
         handles = [Started(self.replayer, call, self._reads[call]) for call in left]
@@ -223,7 +224,7 @@ class Caller:
         return end.outcome()
 
     async def finish_async(self, failure: BaseException | None, fate_of: FateOf) -> BaseException | None:
-        """The same for an async function."""
+        """Like :meth:`finish`, for an async function."""
         machine, driver = self._machine, self.driver()
         assert driver is not None
         end = FunctionEnd(self.replayer, failure, fate_of, self._reads)
@@ -235,7 +236,7 @@ class Caller:
         return end.outcome()
 
     def close_drivers(self) -> None:
-        """The function has finished, so its event loops need no more watching."""
+        """Closes the drivers of all event loops. Call when the function has finished."""
         with self.replayer.lock:
             if self._watches_loops:  # a context for direct calls goes on
                 self._reads.clear()  # or each call would be left to the garbage collector
@@ -278,7 +279,8 @@ class Caller:
             self._object_to_cleanup(what)
 
     def _object_to_cleanup(self, what: str) -> None:
-        """The program has not asked for the restarts of ``ctx.serve``, and cannot tell when they come."""
+        """Reports a call in the cleanup around ``ctx.serve`` at a restart: a bug under the edition, or else a warning.
+        The program has not asked for these restarts, and cannot tell when they come."""
         message = (
             f"the cleanup around ctx.serve calls the {what} at a restart, although the entity lives on;"
             " make that call after ctx.serve, or in an except block that does not catch Restarted"
@@ -291,7 +293,8 @@ class Caller:
             self.replayer.warn(message)
 
     def _warn_of_missed_suspension(self) -> None:
-        """Call where a plain function goes on as usual. The future of a thread hands over any exception as a value."""
+        """Warns if a plain function goes on as usual after one of its threads was suspended. That can happen because
+        the future of a thread hands over any exception as a value."""
         ending = self._machine.ending
         if ending is not None and ending.kind == "suspended" and self._machine.is_threaded:
             self.replayer.warn_once(
@@ -300,7 +303,7 @@ class Caller:
             )
 
     def _check_order(self, driver: LoopDriver, call: Call) -> None:
-        """Equal calls are told apart only by their order."""
+        """Reports equal calls in branches whose order a replay may change, because only that order tells them apart."""
         if call.is_marker or not call.is_own_work or not self._machine.is_repeated(call):
             return
         if (driver.is_idle or driver.branches.is_caller_unordered()) and driver.listeners.has_twin(call):
@@ -316,7 +319,7 @@ class Caller:
             self.skipped_cleanup = f"{problem}; cleanup needs ctx.undo or ctx.shield"
 
     def _note_late_call(self, key: Key) -> None:
-        """Unwinds a branch that keeps swallowing the cancel of the function's end."""
+        """Warns of a call after the function's end, and unwinds a branch that keeps swallowing the cancel."""
         if not self._late_calls and not self.replayer.is_replaying:
             advice = "put cleanup inside ctx.shield()"
             self.replayer.warn(f"the function has ended, so the {named(key)} does not start; {advice}")
@@ -331,8 +334,8 @@ class Caller:
 
 
 def spellings_of(replayer: Replayer, function: Any, args: Sequence[Any], kwargs: Mapping[str, Any]) -> Iterator[bytes]:
-    """The fingerprints of a call, for each number of arguments that it could pass by position. They differ, although
-    the calls mean the same."""
+    """The fingerprints of a call, one for each number of arguments that it could pass by position. With them, a replay
+    finds the entry although the code now passes an argument by keyword, or the other way round."""
     try:
         is_task = isinstance(function, TaskFunction)
         signature = function.signature._signature if is_task else signature_of(function, follow_wrapped=False)

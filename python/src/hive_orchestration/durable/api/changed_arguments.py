@@ -22,15 +22,15 @@ class Argument(NamedTuple):
     state: int
     """A hash of its encoding at the call."""
     origin: object
-    """Shared by the states that steps have made from one another."""
+    """Identifies the argument across the changes that steps make to it."""
 
 
 class ChangedArguments:
-    """For one attempt. The caller holds the replayer's lock."""
+    """Decides which calls of one attempt record their digest. The caller holds the replayer's lock."""
 
     def __init__(self) -> None:
         self._origins: dict[int, object] = {}  # by the argument's latest state
-        self._parts: dict[int, set[int]] = {}  # of the object that a step has left in this state
+        self._parts: dict[int, set[int]] = {}  # by state: the mutable_parts of the object that a step has left in it
         # By id. The state of these objects may have changed again since it was last read.
         self._in_use: dict[int, Argument] = {}
         self._last_changed: dict[int, Argument] = {}
@@ -70,11 +70,11 @@ class ChangedArguments:
         return self._origins.setdefault(state, object())
 
     def note_start(self, arguments: Sequence[Argument]) -> None:
-        """A try of a step begins."""
+        """Marks the arguments as in use by a try that begins."""
         self._in_use.update((id(one.value), one) for one in arguments)
 
     def note_end(self, arguments: Sequence[Argument], states: Sequence[int]) -> None:
-        """A try has ended, and has left its arguments in these states."""
+        """Notes the ``states`` in which a try has left its arguments. A changed argument keeps its origin."""
         changed = {}
         for one, state in zip(arguments, states):
             self._in_use.pop(id(one.value), None)
@@ -92,7 +92,7 @@ def states_of(arguments: Sequence[Argument]) -> list[int]:
 
 
 def can_change(args: Sequence[Any], kwargs: Mapping[str, Any]) -> bool:
-    """False if all arguments are scalars."""
+    """Whether a step could change any of the arguments, that is, whether any is not a scalar."""
     return not _IMMUTABLE.issuperset(map(id, map(type, (*args, *kwargs.values()))))
 
 

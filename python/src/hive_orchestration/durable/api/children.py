@@ -1,4 +1,4 @@
-"""The arguments of ``ctx.call`` as the API has them."""
+"""Turns the arguments of ``ctx.call`` into the API's request for a child."""
 
 from __future__ import annotations
 
@@ -25,12 +25,14 @@ class Child(NamedTuple):
     codec: Codec | None
     call: Callable[[], dict[str, Any]]
     arguments: tuple[Sequence[Any], Mapping[str, Any]]
-    """What its digest covers."""
+    """The positional and keyword arguments that its digest covers."""
     is_detached: bool
 
 
 def child_of(target: Any, args: Sequence[Any], kwargs: dict[str, Any], *, has_modules: bool = False) -> Child:
-    """Raises InvalidArgumentError if ``target`` is no task function, type or plan, and no definition is named.
+    """The child that the arguments of ``ctx.call`` ask for. Raises InvalidArgumentError if ``target`` is no task
+    function, type or plan, and no definition is named.
+
     ``has_modules``: the call names the modules and source hashes of its functions."""
     is_parameter = isinstance(target, TaskFunction) and target.signature.accepts("detach")
     flags = {"is_detached": True} if not is_parameter and kwargs.pop("detach", False) else {}
@@ -81,7 +83,8 @@ def checked_options(target: Any, kwargs: dict[str, Any]) -> tuple[dict[str, Any]
 
 
 def definition_outcome(outcome: Outcome, entry: Entry) -> Any:
-    """The expected result of a stored definition. Only its run shows whether it has one."""
+    """The result of a child that runs a stored definition. Raises InvalidArgumentError if it has none, which only its
+    run can show."""
     if entry.outcome == COMPLETED and "value" not in entry.fields:
         raise _no_result(f"the definition {entry.key.name!r} has no result", "give it one")
     return outcome(entry)
@@ -92,7 +95,7 @@ def _no_result(problem: str, remedy: str) -> InvalidArgumentError:
 
 
 def _with_items(kwargs: Mapping[str, Any], options: Mapping[str, Any]) -> Mapping[str, Any]:
-    """An array's items are given as an option, but they are arguments."""
+    """The keywords for a child's digest, with an array's items. Those are given as an option, but are arguments."""
     items = options.get("items")
     if items is None:
         return kwargs

@@ -80,7 +80,7 @@ class ContextCalls:
         main: asyncio.Task[Any] | None = None,
         thread: int = 0,
     ) -> None:
-        """Only a context for direct calls has no ``signature``. :class:`Caller` describes the other arguments."""
+        """``signature`` is None only for direct calls. :class:`Caller` describes the other arguments."""
         self.replayer = replayer
         self.caller = Caller(replayer, main, thread, is_direct=signature is None)
         self.runtime = Runtime(self.caller)
@@ -347,7 +347,7 @@ class ContextCalls:
         return self.caller.give(driver, call, {"send": body}, outcome, waits=True)
 
     def start(self, method: str, args: Sequence[Any], kwargs: dict[str, Any]) -> Any:
-        """Makes the call of a context's method without waiting."""
+        """``ctx.start`` for the method of ``ctx`` with this name: makes its call, and returns a handle."""
         if method == "step" and len(args) > 1:
             return self.step(args[0], args[1], args[2:], kwargs, waits=False)
         if method not in ("sleep", "signal", "request", "approval", "send", "ask"):
@@ -435,7 +435,8 @@ class ContextCalls:
         check_losses(value, subject, field, is_error=self.replayer.policy.has_edition)
 
     def _record_value(self, method: str, name: str, fields: Mapping[str, Any], outcome: Outcome) -> Any:
-        """A step without an effect needs no body, and only one record."""
+        """Records a value as a completed step, for ``ctx.now`` or ``ctx.uuid``. It has no effect, and so needs no body
+        and only one record."""
         check_name(name)
         driver, call = self.caller.driver(), Call(STEP, derived_name("ctx.", name), self.caller.fingerprint((), {}))
         self.caller.begin(driver, call)
@@ -515,7 +516,8 @@ class ContextCalls:
 
 
 def _check_restart(signature: Signature, given: Any, payload: Any) -> None:
-    """An argument that a restart leaves out would silently go back to its default."""
+    """Raises InvalidArgumentError if a restart's ``payload`` leaves out an argument that the run was ``given``. That
+    argument would silently go back to its default."""
     if signature.is_whole:
         missing = ["payload"] if given is not None and payload is None else []
     else:
@@ -529,7 +531,7 @@ def _check_restart(signature: Signature, given: Any, payload: Any) -> None:
 
 
 def _milliseconds(duration: Duration, field: str) -> int:
-    """A wait whose computed duration is negative is due at once."""
+    """A duration in milliseconds. A negative one gives 0, so that its wait is due at once."""
     return max(signed_milliseconds(duration, field), 0)
 
 
@@ -549,7 +551,7 @@ def _nothing() -> Any:
 def _snapshot(body: Mapping[str, Any], replayer: Replayer | None = None) -> dict[str, Any]:
     """A copy that the function cannot change before it is sent. Raises InvalidArgumentError unless it is JSON.
 
-    With a ``journal``, the files that it names are renewed.
+    With a ``replayer``, the files that it names are renewed.
     """
     text = encode(body)
     if replayer is not None:

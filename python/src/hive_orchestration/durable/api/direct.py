@@ -1,4 +1,4 @@
-"""A direct call of a workflow, without a node: it has its options, and its end deals with unfinished work."""
+"""Runs a workflow that is called directly, without a node. Its options apply, and its end handles unfinished work."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ class DirectCalls:
     def __init__(self, caller: Caller) -> None:
         self.count = 0
         self.signature: Signature | None = None
-        """Of the outermost workflow."""
+        """The signature of the outermost workflow."""
         self._caller = caller
 
     def call(self, workflow: Any, function: Callable[[], Any]) -> Any:
-        """Runs a plain function."""
+        """Runs a plain workflow through ``function``, and then deals with its unfinished work."""
         self._enter(workflow)
         result = failure = None
         try:
@@ -39,7 +39,7 @@ class DirectCalls:
             self._leave()
 
     async def call_async(self, workflow: Any, function: Callable[[], Any]) -> Any:
-        """The same for an async function."""
+        """Like :meth:`call`, for an async workflow."""
         self._enter(workflow)
         result = failure = None
         try:

@@ -13,7 +13,8 @@ from ..outcomes import Suspended
 
 
 def future_of(member: Any) -> asyncio.Future[Any]:
-    """Runs a coroutine in a task. The function has not asked for that task, so it need not end it."""
+    """The future for a member of a group. A coroutine gets a task, which may be dropped unfinished without a warning,
+    because the function has not asked for it."""
     if isinstance(member, Pending):
         return member
     future: asyncio.Future[Any] = asyncio.ensure_future(member)
@@ -75,7 +76,7 @@ class Race(Join, SlowToCancel):
 
 
 def _unwinds(ended: asyncio.Future[Any]) -> bool:
-    """Whether it has ended by a suspension or a cancel. The cancel of a single handle does not count."""
+    """Whether the future has ended by a suspension or a cancel. The cancel of a single handle does not count."""
     if ended.cancelled():
         return not (isinstance(ended, Pending) and ended.is_withdrawn)
     return isinstance(ended.exception(), (Suspended, asyncio.CancelledError))

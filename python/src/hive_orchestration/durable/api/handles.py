@@ -52,14 +52,14 @@ class Handle:
         return self._send("signal", name, value)
 
     def as_member(self) -> Member:
-        """What a new group waits for."""
+        """This handle as the member of a new group."""
         return Member(self, self.wait, self.read)
 
     def resolve(self) -> None:
         """Takes the result that the machine has delivered."""
 
     def withdraw(self) -> None:
-        """Cancels the calls, except those whose shield the caller is outside of."""
+        """Cancels the handle's calls, except those in a shield that the calling code is not in."""
         with self.replayer as machine:
             machine.cancel(self.wait, shields_here(machine))
 

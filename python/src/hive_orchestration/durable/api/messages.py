@@ -26,7 +26,7 @@ _ERRORS: Mapping[str, type[RequestError]] = {"Rejected": RequestRejectedError, "
 
 
 class Receiver:
-    """The run that a message goes to. Raises InvalidArgumentError for anything else."""
+    """The run that a message goes to. Raises InvalidArgumentError unless ``target`` is a task's id or a handle."""
 
     def __init__(self, target: object) -> None:
         if not isinstance(target, (str, Handle, KeyedHandle)):
@@ -47,7 +47,8 @@ class Receiver:
         return {**self.address, **start, "name": name, "value": plain_value(value, "value")}
 
     def deliver_locally(self, kind: str, record: Mapping[str, Any]) -> dict[str, Any]:
-        """Stands in for the node, and returns the fields of the closed entry. Call it in a context of its own."""
+        """Delivers a message without a node, and returns the fields of the closed entry. Call it in a
+        ``contextvars.Context`` of its own."""
         if not providers.is_eager():  # a unit test must not reach a real node by accident
             return _failed("Undeliverable", "a message needs a node, or testing.eager()")
         create_check.set(None)
@@ -67,7 +68,7 @@ class Receiver:
 
 
 def sent_outcome(entry: Entry) -> None:
-    """Raises StepFailed if the message could not be delivered."""
+    """The result of ``ctx.send``, which is None. Raises StepFailed if the message could not be delivered."""
     plain_outcome(entry)
 
 

@@ -1,4 +1,4 @@
-"""Tells the options of a step from the keywords for its function, and chooses its retry policy."""
+"""Separates the options of a step from the keywords for its function, and chooses its retry policy."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from ..drivers.replayer import Replayer
 from ..results.typed_errors import Classes, classes_of
 
 _RETRY_OPTIONS = ("max_attempts", "backoff", "backoff_multiplier", "backoff_max", "backoff_jitter")
-# Release 1.1.0 passed these on to the step's function.
+# The options that release 1.1.0 passed on to the step's function, with the words for the warning.
 _PASSED_ON = {
     "step_timeout": ("is no time limit for", "for a limit"),
     "raises": ("keeps no exception of", "to keep them"),
@@ -26,19 +26,20 @@ _PASSED_ON = {
 
 
 class Options(NamedTuple):
-    """Those of one step."""
+    """The options of one step."""
 
     retry: Mapping[str, int]
     persists: bool
     is_undoable: bool
-    """An undo must not overtake its effect, so a stopped try lasts until its threads have ended."""
+    """Whether the step is in an undo block. A stopped try then lasts until its threads have ended, so that the undo
+    cannot overtake its effect."""
     timeout_seconds: float
     raises: Classes
     result_type: Any
 
 
 class StepOptions:
-    """For one attempt."""
+    """Reads the options of each step in one attempt."""
 
     def __init__(self, replayer: Replayer) -> None:
         self._replayer = replayer
@@ -46,7 +47,7 @@ class StepOptions:
         self._usual: Options | None = None  # of a step without keywords, outside all scopes
 
     def take(self, name: str, function: Callable[..., Any], kwargs: dict[str, Any]) -> Options:
-        """Removes the options from ``kwargs``. Raises InvalidArgumentError."""
+        """Removes the step's options from ``kwargs``, and returns them. Raises InvalidArgumentError."""
         if not callable(function):
             getattr(function, "close", bool)()  # a coroutine would warn that it was never awaited
             raise InvalidArgumentError(
@@ -87,7 +88,7 @@ class StepOptions:
         return _retry(*(given.get(option, 0) for option in _RETRY_OPTIONS))
 
     def _inherited_retry(self, *, persists: bool) -> dict[str, int]:
-        """The function's declared policy. The task's sender or queue can lower its attempts."""
+        """The retry policy that a step inherits from the workflow. The task's sender or queue can lower the tries."""
         replayer = self._replayer
         retry = dict(replayer.declared_retry)
         sent = replayer.context._assignment["spec"].get("retry", {})
@@ -97,7 +98,7 @@ class StepOptions:
         return retry
 
     def _take_timeout(self, name: str, function: Callable[..., Any], kwargs: dict[str, Any]) -> float:
-        """``step_timeout`` in seconds; 0 for none."""
+        """Removes ``step_timeout`` from ``kwargs``, and returns it in seconds; 0 for none."""
         if (timeout := self._take("step_timeout", name, function, kwargs)) is None:
             return 0.0
         if (limit_ms := milliseconds(timeout, "step_timeout")) <= 0:
@@ -105,7 +106,7 @@ class StepOptions:
         return min(limit_ms / 1000, threading.TIMEOUT_MAX)
 
     def _take_raises(self, name: str, function: Callable[..., Any], kwargs: dict[str, Any]) -> Classes:
-        """The classes of ``raises``."""
+        """Removes ``raises`` from ``kwargs``, and returns its classes."""
         if (raises := self._take("raises", name, function, kwargs)) is None:
             return ()
         self._replayer.require_level("raises=")

@@ -46,11 +46,11 @@ class Compensation:
         self._first_parts = self._parts()
 
     def has_other_arguments(self) -> bool:
-        """Whether the block has modified them."""
+        """Whether the block has modified the undo's arguments."""
         return fingerprint(*self._arguments) != self._fingerprint
 
     def has_become(self, later: Compensation) -> bool:
-        """Whether a loop has rebound the variables of its function, so that it would only repeat the later one."""
+        """Whether a loop has rebound the variables of this undo's function, so that it would only repeat ``later``."""
         return list(map(id, self._first_parts)) != list(map(id, self._parts())) == list(map(id, later._first_parts))
 
     def _parts(self) -> list[Any]:
@@ -67,19 +67,19 @@ class Undos:
     def __init__(self, caller: Caller, runtime: Runtime) -> None:
         self.replayer = caller.replayer
         self.has_begun = False
-        """An undo has begun, so a retry would build on effects that are gone."""
+        """Whether an undo has begun. A retry would then build on effects that are gone."""
         self._runtime = runtime
         self._caller = caller
         self._open: dict[Scope, tuple[Compensation, int]] = {}  # with the last result before the block
 
     def refuse_restart(self) -> None:
-        """Ends the attempt if any branch is inside a block."""
+        """Ends the attempt as a bug if any branch is inside an undo block, whose undo a restart would lose."""
         for undo, _ in list(self._open.values()):
             problem = f"ctx.restart was called inside ctx.undo({undo.name!r}), which could then never run"
             self.replayer.note(USAGE, f"{problem}; restart after the block")
 
     def refuse_serving(self) -> None:
-        """Ends the attempt if the calling code is inside a block."""
+        """Ends the attempt as a bug if ``ctx.serve`` is called inside an undo block."""
         here = in_scope.get()
         for scope in here.outwards() if here is not None else ():
             if block := self._open.get(scope):
@@ -88,7 +88,7 @@ class Undos:
                 self.replayer.note(USAGE, f"{problem}; end the block before ctx.serve, or move it into a handler")
 
     def enter(self, undo: Compensation) -> Scope:
-        """The calling code enters a block."""
+        """Opens a block around the calling code, and returns its scope."""
         name = undo.name
         if not self.replayer.policy.is_structured and self._runtime.main_task not in (None, branch_here()):
             self.replayer.note(
@@ -108,7 +108,8 @@ class Undos:
         return scope
 
     def leave(self, scope: Scope, failure: BaseException | None) -> Script:
-        """The calling code leaves a block, by ``failure`` if there is one."""
+        """Closes a block, and runs its undo if that is due. ``failure``: the exception that has ended the block.
+        Without one, it first awaits the block's unawaited calls, which can still fail it."""
         in_scope.set(scope.outer)
         try:
             if failure is not None:
@@ -145,7 +146,7 @@ class Undos:
             yield call
 
     def _raise_swallowed_cancel(self, scope: Scope) -> None:
-        """A block that has caught a cancel from outside was cut short, and must not count as done."""
+        """Raises a cancel from outside again if the block has caught it. The block was cut short, and is not done."""
         is_cut = any(call.entry and call.entry.outcome == WITHDRAWN for call in scope.canceled_from_outside)
         if self.replayer.machine.has_met_final_cancel:
             is_cut |= any(call.entry and call.entry.outcome == CANCELED for call in scope.calls)
@@ -200,7 +201,8 @@ class Undo:
         self._scope = self._undos.enter(self._compensation)
 
     def _needs_leaving(self) -> bool:
-        """After the attempt, the garbage collector may close the function in any thread and context."""
+        """Whether to close the block. Not once the attempt is stopped, because the garbage collector may then close the
+        function in any thread and context."""
         return not self._undos.replayer.is_stopped
 
     def _leave(self, failure: BaseException | None) -> Script:
