@@ -32,7 +32,7 @@ def batch(
     timeout: Duration | None,
     result_type: Any,
 ) -> Any:
-    """Checks all options before it takes a signal."""
+    """``ctx.batch``: returns the signals' values, or a coroutine for them. It first checks all options."""
     check_name(name)
     if isinstance(max_size, bool) or not isinstance(max_size, int) or max_size < 1:
         raise InvalidArgumentError(f"must be a whole number from 1, got {max_size!r:.200}", field="max_size")
@@ -52,7 +52,8 @@ def batch(
 def cancel_losing_batches(
     race: asyncio.Future[Any], members: Sequence[Any], futures: Sequence[asyncio.Future[Any]]
 ) -> None:
-    """Nobody could await a batch that was passed to ``ctx.first`` as it is, so it must give its signals back."""
+    """Cancels the batches that were passed straight to ``ctx.first``, once the race has ended. Nobody could await such
+    a batch later, so it must give its signals back."""
     batches = [future for one, future in zip(members, futures) if inspect.iscoroutine(one) and one in _coroutines]
 
     def cancel(_: object) -> None:
@@ -88,7 +89,7 @@ class _Batch:
         return self._values
 
     def _collect(self, max_wait: Duration, quiet: Duration | None, max_size: int, timeout: Duration | None) -> Script:
-        """Returns the timer that is still running, if there is one."""
+        """Collects signals until the batch is full or its time is up. Returns the timer that still runs, if any."""
         ctx = self._ctx
         while not self._values:
             if not self._add((yield ctx.first(self._next(timeout)))):
@@ -111,7 +112,7 @@ class _Batch:
         return handle
 
     def _add(self, ended: Any) -> bool:
-        """Takes the value of a wait. Returns False after its timeout."""
+        """Adds the value of an ended wait to the batch, or logs why it is skipped. Returns False after a timeout."""
         try:
             value = ended.result()
         except InvalidArgumentError as failure:
@@ -148,7 +149,8 @@ class _Holders:
         _last_batches.update(dict.fromkeys(holders, id(self)))
 
     def review(self) -> bool:
-        """Returns whether to look again. A future that is done no longer shows who has awaited it."""
+        """Logs the holders that have ended with a result and no awaiter. Returns whether to look again. Awaiters are
+        noted at each look, because a future that is done no longer shows them."""
         holders = [holder for holder in self._are_awaited if _last_batches[holder] == id(self)]
         for holder in holders:
             if holder.done() and not self._are_awaited[holder] and _has_result(holder):

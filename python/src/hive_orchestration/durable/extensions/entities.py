@@ -63,8 +63,8 @@ def serve(
     restart_every: int | None,
     is_first: bool,
 ) -> Any:
-    """Checks all arguments before it takes a message. A direct call has no signature, and never restarts. It may
-    still have a ``declared`` one."""
+    """``ctx.serve``: checks all arguments, and then handles messages. A direct call has no ``signature``, and never
+    restarts. It may still have a ``declared`` one, for the state's default."""
     if signature is not None and not signature.accepts(PARAMETER):
         raise InvalidArgumentError(
             "ctx.serve restarts the function with its state, so the function needs a parameter named state",
@@ -149,7 +149,7 @@ class _Entity:
         return state
 
     def _warn_of_unhandled(self) -> None:
-        """Call as the attempt ends, when other branches have taken their signals."""
+        """Warns of messages that have no handler. Call as the attempt ends, when other branches have taken theirs."""
         if not self._runtime.machine.has_seen_all or not (untaken := self._runtime.untaken_signals()):
             return
         names = (entry.key.name for entry in untaken)
@@ -190,7 +190,7 @@ class _Entity:
         yield from records.wait()
 
     def _drop_memo(self, request: Request, **fields: Any) -> Mapping[str, Any]:
-        """Empty unless an operator has allowed the entity to drop this message."""
+        """Adds ``fields`` to the message's drop memo, and returns it. It is empty unless an operator allows a drop."""
         return self._runtime.remember(f"drop:{entry_of(request).number}", fields)
 
     def _restart(self) -> Script:
@@ -202,7 +202,7 @@ class _Entity:
         return self._ctx.start(self._ctx.request, name, result_type=UNCHECKED)
 
     def _next_or_restart(self, waits: list[Any], idle: Duration | None) -> Script:
-        """:meth:`_next`, but an idle entity restarts if its version is draining, and so leaves that version."""
+        """Like :meth:`_next`, but an idle entity restarts if its version is draining, and so leaves that version."""
         if self._restarts is None or not (name := self._restarts.pause_for_drain()):
             return (yield from self._next(waits, idle))
         pause = self._ctx.start(self._ctx.sleep, name, 0)
@@ -315,7 +315,8 @@ class _Entity:
         return (yield self._reply(request, answer))
 
     def _reply(self, request: Request, answer: bytes) -> Any:
-        """If the entity has nothing to record before its next message, it can be suspended along with the reply."""
+        """Sends the reply, and returns what to wait for. An entity that has nothing to record before its next message
+        can be suspended along with the reply."""
         recorded = request.reply(Encoded(answer))
         if (
             self._runtime.take_recorded(recorded)
@@ -328,7 +329,7 @@ class _Entity:
         return self._runtime.between_messages(recorded, self._warn_of_unhandled, entry_of(request).key, names)
 
     def _undo(self, request: Request, scope: Scope, message: str, remark: str = "") -> Script:
-        """The handler's other branches end first, or they could change the restored state."""
+        """Stops the handler's work, and then rejects the message. Its branches must not change the restored state."""
         yield from self._runtime.stop(scope)
         return (yield self._reject(request, message, remark))
 
@@ -351,7 +352,8 @@ class _Entity:
         return reply
 
     def _excess(self, state: bytes, reply: bytes) -> str:
-        """Senders can make these grow, so an excess rejects the message, unless that would lose a signal."""
+        """Says how the state or the reply exceeds its size limit; empty if both fit. Senders can make them grow, so an
+        excess rejects the message, unless that would lose a signal."""
         room = self._runtime.room_to_publish(PARAMETER)
         room = min(room, max(_PAYLOAD_BYTES_MAX - len(self._payload), len(self._state.text)))
         if len(state) > room:

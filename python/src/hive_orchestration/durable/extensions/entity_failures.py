@@ -10,8 +10,8 @@ from ..extension import Foreseen, Request, Runtime, Scope, entry_of, failed_numb
 
 
 def is_foreseen(failure: BaseException, listed: Foreseen) -> bool:
-    """Whether it concerns only the message, also in the exception group of a ``TaskGroup``. ``listed``: the function's
-    ``no_retry_on``."""
+    """Whether a handler's exception concerns only its message, and so is no bug. In the exception group of a
+    ``TaskGroup``, all members must. ``listed``: the function's ``no_retry_on``."""
     if members := members_of(failure):
         return all(is_foreseen(member, listed) for member in members)
     if isinstance(failure, Exception) and isinstance(failure, listed):

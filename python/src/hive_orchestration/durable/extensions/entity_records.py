@@ -19,8 +19,8 @@ _MESSAGE_MAX = 1000  # characters, which fit the node's 4 KiB
 
 
 class EntityRecords:
-    """One step holds the state before the first message, and one the state after each message. The latter has no value
-    if nothing has changed. They are only queued, so that they share a commit with the next step or the reply."""
+    """Records an entity's state in steps: one before the first message, and one after each. The latter has no value if
+    nothing has changed. The steps are only queued, so that they share a commit with the next step or the reply."""
 
     def __init__(self, runtime: Runtime, state: EntityState) -> None:
         self.is_new = False
@@ -33,8 +33,8 @@ class EntityRecords:
         self._ahead = deque(step.key for step in sorted(steps, key=lambda step: step.number))
 
     def next_names(self, names: Collection[str]) -> Collection[str]:
-        """Those that the next message can have. A replay keeps the recorded order, or a new handler would put the
-        messages that have waited for it into the past."""
+        """Those of the ``names`` that the next message may have. A replay keeps the recorded order, or a new handler
+        would put the messages that have waited for it into the past."""
         while self._ahead and self._ahead[0] not in self._runtime.machine.unasked:
             self._ahead.popleft()
         if not self._ahead:
@@ -44,7 +44,7 @@ class EntityRecords:
         return [name for name in names if suffixed_name(name, suffix) == step] or names
 
     def begin(self, request: Request) -> None:
-        """Call before each message. The first one starts from the recorded initial state."""
+        """Records the initial state, or adopts the recorded one. Call before each message; only the first matters."""
         if self._text:
             return
         name = _name_of(request, "initial")
@@ -58,7 +58,9 @@ class EntityRecords:
         return self._saved(_name_of(request, "state")) is not None
 
     def end(self, request: Request, text: bytes | None, rejection: str, remark: str) -> None:
-        """Keeps the recorded state, or else the handler's result ``text``, which is None after a ``rejection``.
+        """Keeps the state after a message, and queues its record. A recorded state goes before the handler's result
+        ``text``, which is None after a ``rejection``.
+
         The node lists a rejected signal among the failures, because its sender is not told. It lists a request only
         with a ``remark``."""
         name, state = _name_of(request, "state"), self._state

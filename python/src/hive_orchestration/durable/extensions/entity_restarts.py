@@ -22,7 +22,9 @@ _OVERDUE_BYTES = 32 * 1024 * 1024
 
 
 class EntityRestarts:
-    """Every replay sees ``should_restart`` at the same place. An earlier restart depends on timing and on the code's
+    """Decides when an entity restarts.
+
+    Every replay sees ``should_restart`` at the same place. An earlier restart depends on timing and on the code's
     options, so it is recorded first, as a sleep of no duration.
 
     An earlier restart never precedes a message that the attempt began with. A former attempt may have taken that
@@ -44,7 +46,8 @@ class EntityRestarts:
         self._stream_bytes = runtime.stream_bytes
 
     def is_due(self, request: Request, *, was_replayed: bool, is_new: bool) -> Script:
-        """Call after each message. ``is_new``: no earlier attempt has finished it."""
+        """Whether to restart now. If so, it first records that where needed, and waits for the handlers' work. Call
+        after each message. ``is_new``: no earlier attempt has finished that message."""
         runtime, work = self._runtime, self._work
         self._messages += 1
         self._replayed_messages += was_replayed
@@ -73,8 +76,8 @@ class EntityRestarts:
         return is_long or messages >= self._messages_max or self._is_worth_restarting(messages)
 
     def pause_for_drain(self) -> str:
-        """Call before each wait for a message. If the entity is to leave its version now, this is the name of the sleep
-        that records that decision. Otherwise it is empty."""
+        """If the entity is to leave its draining version now, the name of the sleep that records that decision;
+        otherwise empty. Call before each wait for a message."""
         runtime, name = self._runtime, f"drain.restart:{self._messages}"
         is_due = runtime.is_version_draining and self._next_number() == math.inf
         return name if is_due or Key(SLEEP, name, 1) in runtime.machine.unasked else ""
@@ -101,7 +104,9 @@ class EntityRestarts:
         return used > self._stream_bytes or self._next_number() > self._first_known_number
 
     def _is_worth_restarting(self, messages: int) -> bool:
-        """An entity that is suspended between its messages replays all earlier ones for each, or keeps them in memory.
+        """Whether a restart is cheaper than going on after so many ``messages``.
+
+        An entity that is suspended between its messages replays all earlier ones for each, or keeps them in memory.
         That soon costs more than a restart, unless the restart would repeat a call or drop a stream."""
         kept_messages = _KEPT_MESSAGES_MIN if self._runtime.machine.is_memory_short else _KEPT_MESSAGES_MAX
         is_large = self._runtime.machine.is_resumed and messages >= kept_messages
@@ -109,7 +114,7 @@ class EntityRestarts:
         return is_costly and self._is_first_call and not self._runtime.stream_bytes
 
     def _is_cold(self) -> bool:
-        """Nobody has asked for this restart, so it must cut no work short."""
+        """Whether to restart now, to shorten later replays. Only an idle entity does, so no work is cut short."""
         runtime = self._runtime
         if not self._is_worth_restarting(self._messages):
             return False

@@ -37,8 +37,8 @@ _MIGRATION = "keep the field as an optional one, move its value and set it to No
 
 
 class EntityState:
-    """After each message, the state's content is replaced by what a restart would give it. So nothing that JSON cannot
-    carry, such as one list in two places, works until the first restart and breaks then.
+    """Holds an entity's state. After each message, it replaces the content by what a restart would give it. So anything
+    that JSON cannot carry, such as one list in two places, shows at once, and not only after the first restart.
 
     Without a ``signature`` there are no restarts, and copies take the place of JSON. ``declared`` has the
     parameter's default, also in a direct call."""
@@ -70,7 +70,8 @@ class EntityState:
         self._copies = {key: copies[key] for key in self._replaced}
 
     def take_lost_change(self) -> str:
-        """Describes, once, a change to a part that the state had before ``serve``. Empty if there is none."""
+        """Describes a lost change: one through a reference from before ``serve``, to a part of which the state now has
+        a copy. It does so only once, and is empty if there is none."""
         if self._replaced == self._copies:
             return ""
         for key, part in self._replaced.items():
@@ -116,7 +117,8 @@ class EntityState:
                 state[key] = deepcopy(part)
 
     def keep(self, text: bytes) -> None:
-        """Takes the result of :meth:`encode`. Raises InvalidArgumentError if a restart would change the state."""
+        """Accepts the current state, whose :meth:`encode` gave ``text``, and rebuilds its content from that. Raises
+        InvalidArgumentError if a restart would change the state."""
         if missing := self.missing_keys():
             problem = f"lacks the key {missing[0]!r:.40} of the parameter's default, so a restart would fill it in"
             raise InvalidArgumentError(problem, field=PARAMETER, next_step="set it to None instead of deleting it")
@@ -135,8 +137,8 @@ class EntityState:
         _refill(self.value, rebuilt)
 
     def _check_attributes(self, rebuilt: Any) -> None:
-        """A dataclass's equality ignores attributes that are not fields. One that nobody has changed may be derived
-        from the fields, and so may get a new value."""
+        """Raises InvalidArgumentError if a restart would lose a dataclass's attribute that is not a field, which
+        equality ignores. One that nobody has changed may be derived from the fields, and so may get a new value."""
         lost = dict(_attributes(self.value, ()))
         if lost:
             lost = _without(lost, rebuilt)
@@ -169,7 +171,7 @@ class EntityState:
             )
 
     def adopt_initial(self, text: bytes) -> None:
-        """Takes the initial state that an earlier attempt has recorded."""
+        """Replaces the state by the initial one that an earlier attempt has recorded. A dict keeps its newer keys."""
         if text == self.text:
             return
         given, saved = json.loads(self.text), json.loads(text)
@@ -178,7 +180,8 @@ class EntityState:
         self.adopt(text)
 
     def adopt(self, text: bytes) -> None:
-        """Takes a recorded state, with the defaults of newer fields. Raises InvalidArgumentError if it does not fit."""
+        """Replaces the state by a recorded one, with the defaults of newer fields. Raises InvalidArgumentError if that
+        does not fit."""
         if self._added:
             saved = json.loads(text)
             text = json_of({**saved, **{key: part for key, part in self._added.items() if key not in saved}})
@@ -317,7 +320,7 @@ def _default_keys(signature: Signature | None) -> dict[Any, Any]:
 
 
 def _is_shared(value: Any, signature: Signature) -> bool:
-    """Whether it is the parameter's default or a global, which all entities of this process would change together."""
+    """Whether the value is the parameter's default or a global, which all entities of this process would share."""
     parameter = signature._signature.parameters.get(PARAMETER)
     module = getattr(inspect.unwrap(signature._function), "__globals__", {})
     return (parameter is not None and parameter.default is value) or id(value) in map(id, list(module.values()))

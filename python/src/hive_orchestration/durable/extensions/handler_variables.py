@@ -32,7 +32,8 @@ def _set_here(variables: contextvars.Context) -> list[contextvars.Token[Any]]:
 
 
 class _Isolated(Generator[Any, Any, Any]):
-    """While the coroutine waits, its task has its values, because the runtime reads shields and scopes from there."""
+    """Runs a coroutine in its own context ``variables``. While it waits, its task gets their values too, because the
+    runtime reads shields and scopes from the task."""
 
     def __init__(self, coroutine: Coroutine[Any, Any, Any], variables: contextvars.Context) -> None:
         self._coroutine = coroutine
@@ -43,7 +44,7 @@ class _Isolated(Generator[Any, Any, Any]):
         return self
 
     def __getattr__(self, name: str) -> Any:
-        """Code that follows a chain of awaits must still find where the coroutine waits."""
+        """Forwards to the coroutine, so that code that follows a chain of awaits still finds where it waits."""
         return getattr(self._coroutine, name)
 
     def send(self, value: Any) -> Any:
@@ -53,7 +54,8 @@ class _Isolated(Generator[Any, Any, Any]):
         return self._advance(self._coroutine.throw, *failure)
 
     def close(self) -> None:
-        """The garbage collector calls this in any context, where the tokens are not valid."""
+        """Closes the coroutine without resetting the tokens. The garbage collector calls this in any context, where
+        they are not valid."""
         self._variables.run(self._coroutine.close)
 
     def _advance(self, resume: Callable[..., Any], *args: Any) -> Any:

@@ -12,7 +12,8 @@ from ..extension import Call, Runtime, Scope, Script, described, in_scope, is_bu
 
 
 class HandlerWork:
-    """It goes by the results that the function has received, and not by the journal, so a replay finds the same."""
+    """Tracks the calls and branches that handlers have left running. It goes by the results that the function has
+    received, and not by the journal, so a replay finds the same."""
 
     def __init__(self, runtime: Runtime) -> None:
         self.awaited: list[Call] = []
@@ -32,8 +33,8 @@ class HandlerWork:
         return scope
 
     def review(self) -> None:
-        """Updates the attributes, and logs the failures that would otherwise fail the run at its end. The branches
-        must be at rest."""
+        """Updates ``awaited``, ``unawaited`` and ``has_branches``, and logs the failures that would otherwise fail the
+        run at its end. The branches must be at rest."""
         is_async = running_loop() is not None
         self.awaited, self.unawaited, self.has_branches = [], [], False
         scopes, self._scopes = self._scopes, []
@@ -61,7 +62,7 @@ class HandlerWork:
         return next((other for other in others if other is winner), None)
 
     def finish(self, pause: str) -> Script:
-        """Waits for all that ends by itself. A sleep named ``pause`` lets the branches make their next calls."""
+        """Waits for all work that ends by itself. A sleep named ``pause`` lets the branches make their next calls."""
         self.review()
         if running := [call for call in self.awaited + self.unawaited if self._is_running(call)]:
             self._log(f"the entity must restart, so new messages wait for {described(running[0].key)}")
@@ -76,12 +77,13 @@ class HandlerWork:
         self.warn_of_branches()
 
     def warn_of_branches(self) -> None:
-        """Call before the entity restarts or returns."""
+        """Logs that branches are given up, if any are left. Call before the entity restarts or returns."""
         if self.has_branches:
             self._log("ctx.serve ends, and gives up on a handler's branch that waits without a timeout")
 
     def _runs_on(self, call: Call) -> bool:
-        """A step that has lost a race does not count, because the handler has had no more use for it."""
+        """Whether a call that no branch awaits is work to wait for: a child, or a step that was never awaited. A step
+        that has lost a race does not count, because the handler has had no more use for it."""
         if call.is_withdrawn or call.is_detached or call.is_marker:
             return False
         if call.key.kind == STEP and not self._runtime.machine.was_watched(call):
@@ -92,7 +94,7 @@ class HandlerWork:
         return self._runtime.machine.closed.get(call.key) is None and not call.is_endless
 
     def _excuse(self, task: Any) -> None:
-        """A bug stays unhandled, and so parks the run."""
+        """Logs and retrieves a branch's expected failure. A bug stays unhandled, and so parks the run."""
         error = unhandled_error_of(task)
         if isinstance(error, Exception) and not is_bug(error, self._runtime.foreseen):
             self._log(f"a handler's branch has failed: {text_of(task.exception())}")
@@ -111,7 +113,7 @@ class MessageShield:
         self._scope = Scope(runtime.context)
 
     def around(self, script: Script) -> Script:
-        """Runs the handling of one message."""
+        """Runs the script that handles one message, inside the shield if there is one."""
         if self._shield is None:
             return (yield from script)
         with self._shield:
