@@ -23,7 +23,7 @@ class Closed(NamedTuple):
 
 
 class JournalCache:
-    """One for each worker. It drops the journals that were suspended longest ago. Any thread may call it."""
+    """A worker's cache of journals. When full, it drops those that were suspended longest ago. It is thread-safe."""
 
     def __init__(self, bytes_max: int, evicted: Callable[[str], None] = lambda _: None) -> None:
         """``evicted`` gets the task of each journal that has to make room. It must not call the cache."""
@@ -70,12 +70,13 @@ class Collector:
         wanted = self._generation, self._attempt - 1, page.get("cached_number", 0)
         cached = cache.take(self._task_id)
         self.is_hit = cached is not None and cached[:3] == wanted
-        """The cache had exactly the entries that the assignment leaves out."""
+        """Whether the cache had exactly the entries that the assignment leaves out."""
         if cached is not None and self.is_hit:
             self._parts, self._number, self._size = list(cached.parts), cached.number, cached.size
 
     def completed(self, page: Mapping[str, Any]) -> Mapping[str, Any]:
-        """Takes the attempt's journal with all its pages, and puts the cached entries before its own."""
+        """Collects the entries of the attempt's ``page``, and returns it with the cached ones before them. All later
+        pages must already be merged into it."""
         entries = page.get("entries", [])
         with self._lock:
             cached = [entry for part in self._parts for entry in marshal.loads(part)]
@@ -120,7 +121,7 @@ class Collector:
         return number
 
     def _part_of(self, entries: list[Mapping[str, Any]]) -> bytes:
-        """Empty once the journal is too large to be kept."""
+        """Marshals the entries, and counts their size. The result is empty once the journal is too large to be kept."""
         if not self.fits:
             return b""
         part = marshal.dumps(entries)  # type: ignore[arg-type]

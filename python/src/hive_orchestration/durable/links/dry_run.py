@@ -30,7 +30,7 @@ from .saved import page_of
 Arguments = tuple[Sequence[Any], Mapping[str, Any]]
 
 _UNRELATED_WARNINGS = (LOST_SIGNAL, ORDER, RACE, SHIELD, STRAY, THREADS)
-"""These do not show whether the code fits the journal."""
+"""The kinds of warning that a dry run leaves out, because they do not show whether the code fits the journal."""
 
 
 @dataclass(frozen=True)
@@ -38,9 +38,9 @@ class DryRun:
     """What a real attempt would do with a journal."""
 
     findings: tuple[Finding, ...]
-    """Its warnings. A bug, if there is one, comes last."""
+    """The attempt's warnings. A bug, if there is one, comes last."""
     is_finished: bool
-    """The function has returned, raised or restarted."""
+    """Whether the function has returned, raised, restarted or ended as canceled."""
     result: Any = None
     failure: BaseException | None = None
     """The function's uncaught exception."""
@@ -49,7 +49,7 @@ class DryRun:
     unasked: tuple[str, ...] = ()
     """The first recorded entries that it has not asked for, without markers."""
     is_threaded: bool = False
-    """If so, a thread may still have been about to ask for those."""
+    """Whether the function has used threads. One of them may still have been about to ask for ``unasked``."""
 
 
 class _SilentContext(Context):
@@ -60,11 +60,11 @@ class _SilentContext(Context):
         return calls
 
     def log(self, text: str, stream: str = "stdout") -> None:
-        """A replay logs nothing."""
+        """Drops the line, because a replay logs nothing."""
 
 
 class _DryLink(LocalLink):
-    """Answers the records of markers, which are the only ones that a dry journal sends."""
+    """Answers the records of markers, which are the only ones that a dry run sends."""
 
     def __init__(self, page: Mapping[str, Any]) -> None:
         super().__init__(run_in_place=None)

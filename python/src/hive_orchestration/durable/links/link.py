@@ -1,4 +1,4 @@
-"""How a journal reaches its node."""
+"""How an attempt's records reach the node."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ class Answer:
         return self._outcome is not None
 
     def item(self) -> Item:
-        """The same as :meth:`result`, but a report that could not be sent counts as refused."""
+        """Like :meth:`result`, but a report that could not be sent counts as refused."""
         return refusal_of(self._outcome) if isinstance(self._outcome, HiveError) else self.result()
 
     def result(self) -> Item:
@@ -75,7 +75,7 @@ class Answer:
             self._call_back()
 
     def set_exception(self, failure: Exception) -> None:
-        """The report could not be sent."""
+        """Delivers the error of a report that could not be sent."""
         self._outcome = failure
         if self._is_second.pop():
             self._call_back()
@@ -91,7 +91,7 @@ class Link(Protocol):
     """The way from one attempt to the node. Any thread may call it. Failures are HiveErrors."""
 
     is_local: bool
-    """There is no node, so nothing can end a suspension."""
+    """Whether there is no node, so that nothing can end a suspension."""
     replays_always: bool
 
     def ask(self, report: bytes) -> Item:
@@ -101,7 +101,7 @@ class Link(Protocol):
         """Sends a report, in order with the others, without waiting for the answer."""
 
     def read(self, query: Mapping[str, QueryValue]) -> Mapping[str, Any]:
-        """A page of the journal."""
+        """Fetches a page of the journal."""
 
     def is_draining(self) -> bool:
         """Whether the worker wants to stop."""
@@ -118,7 +118,7 @@ class Link(Protocol):
 
 @dataclass(frozen=True)
 class Services:
-    """What a worker does for all its tasks and their journals."""
+    """The functions and the cache that a worker offers to the links of all its attempts."""
 
     ask: Callable[[Any, bytes], Item]
     ask_soon: Callable[[Any, bytes, Answer], None]
@@ -141,7 +141,7 @@ class NodeLink:
         self._checks_at = 0.0
         self.replays_always = services.replays_always
         self.has_reported = False
-        """A journal's report starts the attempt, if the node accepts it."""
+        """Whether the link has sent a report. Any report starts the attempt, if the node accepts it."""
         self._is_whole = False
         self._collector: Collector | None = None
         if services.cache is not None and run._assignment.get("journal_level", 0) >= WORKFLOW_LEVEL:
@@ -170,13 +170,13 @@ class NodeLink:
         return self._services.is_full()
 
     def introduce(self, key: Key, child: Any) -> None:
-        """The node finds the child's function."""
+        """Does nothing, because the node finds the child's function."""
 
     def skip_time(self, awaited: Sequence[Key]) -> None:
-        """The node keeps the time."""
+        """Does nothing, because the node keeps the time."""
 
     def whole(self, first: Mapping[str, Any]) -> Mapping[str, Any]:
-        """The journal of which an assignment has brought the ``first`` page."""
+        """The whole journal: the assignment's ``first`` page, completed from the cache and the node."""
         if self._is_whole:
             return first
         page, fetch, task_id = first, self._services.fetch, self._run.task_id
@@ -201,7 +201,7 @@ class NodeLink:
         return 0 if self._collector is None else self._collector.size
 
     def resume(self, first: Mapping[str, Any]) -> None:
-        """Takes the place of :meth:`whole` for a kept entity, which still has the cached entries."""
+        """Collects the new entries for a kept entity, in place of :meth:`whole`. It still has the cached ones."""
         assert self._collector is not None
         self._collector.add_first(first.get("entries", ()))
 

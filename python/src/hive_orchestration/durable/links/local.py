@@ -37,7 +37,8 @@ _KEPT_FIELDS = ("digest", "position", "is_marker", "is_memo", "is_inserted", "is
 
 
 class LocalLink:
-    """Retries steps without a pause, runs children in place, and skips time when nothing else can happen."""
+    """Stands in for the node. It retries steps without a pause, runs children in place, and skips time when nothing
+    else can happen."""
 
     is_local = True
     replays_always = False
@@ -101,7 +102,7 @@ class LocalLink:
             return {"journal": {**entry, "closed": closed, "known_number": last, "last_number": last}}
 
     def ask_soon(self, report: bytes) -> Answer:
-        """A child blocks, and a plain one must not run where an event loop does. So a thread takes the reports."""
+        """Answers on a thread, because a child blocks, and a plain one must not run where an event loop does."""
         with self._lock:
             self._executor = self._executor or ThreadPoolExecutor(1, "hive-local", separate_loop)
         variables = contextvars.copy_context()
@@ -184,7 +185,7 @@ class LocalLink:
         return {"key": key.json()}
 
     def _end_of(self, wait: Mapping[str, Any]) -> datetime:
-        """Capped, so that many endless waits cannot overflow the clock."""
+        """When a wait ends. The time is capped, so that many endless waits cannot overflow the clock."""
         now = self._now()
         if "until_at" in wait:
             return min(time_of(wait["until_at"]), _LAST_TIME)
@@ -213,7 +214,7 @@ class LocalOutput:
         self._open_tries: dict[Key, dict[str, Any]] = {}  # with the last item of each
 
     def add(self, report: Mapping[str, Any]) -> None:
-        """Takes in any report."""
+        """Applies a report of any kind: its published values, its emitted values, and the end of a try."""
         for one in report.get("journal", {}).get("published", ()):
             self.published[one["name"]] = one["value"]
             if one["value"] is None:

@@ -1,4 +1,4 @@
-"""Process mode: the journal lives in the child, and its requests go through the parent's session."""
+"""Process mode: the replayer runs in a child process, and its requests go through the parent's session."""
 
 from __future__ import annotations
 
@@ -14,14 +14,15 @@ from ...messages.exchange import QueryValue
 from .link import Answer, Item, NodeLink, in_background, refusal_of
 
 BEGIN, ASK, ASK_SOON, READ, STATE = range(5)
-"""Requests of a child. The parent answers ASK and STATE at once, on the same connection."""
+"""The kinds of request that a child sends. The parent answers ASK and STATE at once, on the same connection."""
 
 ANSWER, CANCEL = range(2)
-"""Notices of the parent, which travel with the requests to stop."""
+"""The kinds of notice that the parent sends. They travel the same way as its requests to stop."""
 
 
 class ChildLink:
-    """The child's end. ``send`` passes a request on; ``exchange`` also waits for the answer, or returns None."""
+    """The link in a child process. ``send`` passes a request to the parent; ``exchange`` also waits for the answer, or
+    returns None."""
 
     is_local = False
 
@@ -47,7 +48,7 @@ class ChildLink:
         return page
 
     def is_draining(self) -> bool:
-        """As of the parent's last answer."""
+        """Whether the worker wants to stop, as of the parent's last answer."""
         return self._is_draining
 
     def is_full(self) -> bool:
@@ -55,10 +56,10 @@ class ChildLink:
         return bool(is_full)
 
     def introduce(self, key: Key, child: Any) -> None:
-        """The node finds the child's function."""
+        """Does nothing, because the node finds the child's function."""
 
     def skip_time(self, awaited: Sequence[Key]) -> None:
-        """The node keeps the time."""
+        """Does nothing, because the node keeps the time."""
 
     def answer(self, number: int, value: Any, is_draining: bool) -> None:
         """Takes the parent's answer to ASK_SOON or READ."""
@@ -67,7 +68,7 @@ class ChildLink:
             waiting.set_result(value)
 
     def close(self) -> None:
-        """The attempt has ended, and no more answers come."""
+        """Fails all unanswered requests. Call when the attempt has ended, and no more answers come."""
         while self._waiting:
             self._waiting.popitem()[1].set_exception(_ENDED)
 
@@ -83,7 +84,8 @@ _ENDED = UnavailableError("the attempt has ended")
 
 
 class Relay:
-    """The parent's end. Notices leave on a thread of their own, so that a child that does not read blocks nobody."""
+    """Serves a child process's requests in the parent. Notices leave on a thread of their own, so that a child that
+    does not read blocks nobody."""
 
     def __init__(self, link: NodeLink, reply: Callable[[Any], None], notify: Callable[..., None]) -> None:
         self._link = link
@@ -112,7 +114,7 @@ class Relay:
         self._post(CANCEL, last_number)
 
     def close(self) -> None:
-        """Call when the attempt has ended."""
+        """Stops the thread for notices, and drops the unsent ones. Call when the attempt has ended."""
         self._notices.shutdown(wait=False, cancel_futures=True)
 
     def _read(self, query: Mapping[str, QueryValue]) -> Mapping[str, Any]:

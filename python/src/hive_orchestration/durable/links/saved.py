@@ -37,7 +37,7 @@ _PAGE_FIELDS = {
 
 
 class MalformedJournalError(InvalidArgumentError, KeyError, TypeError, AttributeError):
-    """Also has the classes that release 1.1.0 raised for a missing or mistyped field."""
+    """A saved journal has a missing or mistyped field. The built-in bases are what release 1.1.0 raised for that."""
 
 
 def page_of(saved: Any) -> dict[str, Any]:
@@ -59,7 +59,7 @@ def page_of(saved: Any) -> dict[str, Any]:
 
 
 def _read(path: Path, source: str) -> Any:
-    """Raises OSError or a ValueError, such as JSONDecodeError. Each names the file."""
+    """Parses a journal's file. Raises OSError or a ValueError, such as JSONDecodeError. Each names the file."""
     try:
         saved = parse_leniently(path.read_bytes())  # also reads UTF-16, and drops a byte order mark
     except json.JSONDecodeError as failure:
@@ -74,7 +74,7 @@ def _read(path: Path, source: str) -> Any:
 
 
 def _page_problems(page: Any) -> Iterator[str]:
-    """Only the first problem may be read, because each check relies on the earlier ones."""
+    """Describes what is malformed in a page. Read only the first problem, because each check relies on earlier ones."""
     yield from _misfit("journal", page, _OBJECT)
     yield from _optional_misfits("", page, _PAGE_FIELDS)
     entries = page.get("entries", ())
