@@ -38,11 +38,12 @@ class _Patience:
         self._has_given_up = self._has_warned = False
 
     def reset(self) -> None:
-        """There is no such work now."""
+        """Restarts the time limit for the next wait."""
         self._began_at = 0.0
 
     def objection(self, what: str, limit: float, *, ends_in: float = 0.0, kind: str = OVERLOOKED) -> Objection | None:
-        """``ends_in``: the work lasts at least so many more seconds."""
+        """Objects until this work has taken ``limit`` seconds, and then reports it once as a finding of this ``kind``.
+        ``what`` names the work, which lasts at least ``ends_in`` more seconds."""
         if self._has_given_up:
             return None
         now, has_waited = time.monotonic(), self._began_at > 0
@@ -62,7 +63,7 @@ class _Patience:
 
 
 class OutsideWork:
-    """Watches one function on one event loop. The caller holds the replayer's lock."""
+    """Decides whether to wait for a function's outside work on one event loop. The caller holds the replayer's lock."""
 
     def __init__(self, listeners: Listeners, activity: Activity) -> None:
         self._listeners = listeners
@@ -129,7 +130,8 @@ class OutsideWork:
         return OutsideWaits(tasks, self._listeners.awaited.values(), timers).kinds()
 
     def _hold_result(self) -> Objection | None:
-        """The work may not lead to the missing call, so the wait is short, and must not let a deadline pass."""
+        """Objects to delivering a result while outside work may still make an earlier call. The work may not lead to
+        that call, so the wait is short, and must not let a deadline pass."""
         timers, until = self._timers(), asyncio.get_running_loop().time() + _ORDER_WAIT_SECONDS
         due_soon = [timer for timer in timers if timer.when < until]
         if not all(map(_is_pause, due_soon)) or not (due_soon or self._kinds(timers)):
@@ -162,8 +164,8 @@ class OutsideWork:
         return self._tolerated_timers.objection("a timer", UNKNOWN_WAIT_SECONDS, ends_in=ends_in)
 
     def watch_races(self) -> None:
-        """Call before each recorded result. A timer for which the code no longer waits has lost against the last one.
-        That only matters where a divergence is otherwise just a warning."""
+        """Tells the machine of a timer that has lost a race against the last result: the code no longer waits for it.
+        Call before each recorded result. This only matters where a divergence is otherwise just a warning."""
         matters = self._enforces_timers and UNASKED not in self._machine.policy.bugs
         if not matters or not (self._racers or self._activity.timers):
             return
@@ -180,14 +182,15 @@ class OutsideWork:
         self._races_to_skip = len(sleepers) // _READ_PER_RESULT
 
     def note_result(self) -> None:
-        """Call before the function gets a result. A timer that is still pending may have won in another attempt. Only
-        this sees a timer that was already due in the first attempt, or whose bug a replay has passed."""
+        """Reports a race if a forbidden timer is still pending, because it may have won in another attempt. Call before
+        the function gets a result. Only this sees a timer that was already due in the first attempt, or whose bug a
+        replay has passed."""
         if not self._has_warned_of_race and (finding := self._forbidden_timer(due_after=-math.inf)):
             self._has_warned_of_race = True
             self._listeners.replayer.note(RACE, finding.message)
 
     def _check_timers(self) -> Objection | None:
-        """A timer that is due is as good as over."""
+        """Reports a forbidden timer before the function goes on live. It ignores one that is about to fire."""
         if (finding := self._forbidden_timer(due_after=asyncio.get_running_loop().time())) is None:
             return None
         self._has_told_of_timer = True
@@ -212,7 +215,8 @@ class OutsideWork:
 
 
 def _is_weak(timer: Timer) -> bool:
-    """A timer that holds its subject only weakly keeps nothing going. A connection pool leaves one after a request."""
+    """Whether the timer holds its subject only weakly, and so keeps nothing going. A connection pool leaves such a
+    timer after a request."""
     subject = timer.args[0] if timer.args else None
     return type(subject[0] if type(subject) is tuple and subject else subject) is weakref.ref
 
@@ -225,5 +229,5 @@ def _sleeper_of(timer: Timer) -> Any:
 
 
 def _is_pause(timer: Timer) -> bool:
-    """Whether it is the sleep of a task that ``gather`` awaits. Any other timer may be a deadline."""
+    """Whether the timer is the sleep of a task that ``gather`` awaits. Any other timer may be a deadline."""
     return any(map(gathered_by, awaiters_of(_sleeper_of(timer))))

@@ -37,7 +37,7 @@ class OutsideWait(enum.Enum):
 
 
 class OutsideWaits:
-    """One look at a function that is at rest."""
+    """Classifies what the tasks of a function wait for, at one moment when it is at rest."""
 
     def __init__(self, tasks: Collection[Any], calls: Collection[Any], timers: Collection[Timer]) -> None:
         """``calls``: the futures of the journal calls that it awaits."""
@@ -46,7 +46,7 @@ class OutsideWaits:
         self._timed = {id(part) for timer in timers for part in (*timer.args, *held_by(timer.callback))}
 
     def kinds(self) -> set[OutsideWait]:
-        """What its tasks wait for, apart from its timers."""
+        """The kinds of outside work that the tasks wait for, apart from timers."""
         return set(filter(None, map(self._wait_of, self._tasks)))
 
     def _wait_of(self, task: Any) -> OutsideWait | None:

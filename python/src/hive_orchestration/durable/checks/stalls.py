@@ -26,7 +26,7 @@ class _Watched:
 
 
 class Stalls:
-    """Looks at the running attempts from one thread, which lives only while there are any."""
+    """Checks the running attempts for stalls from one thread, which lives only while there are any."""
 
     def __init__(self) -> None:
         self.renew()
@@ -40,7 +40,7 @@ class Stalls:
         self._was_used = False  # since the last look; short attempts would otherwise keep starting new threads
 
     def watch(self, run: Any) -> None:
-        """Call when the function of a ``worker.run.Run`` is about to start, or has started."""
+        """Begins to watch a ``worker.run.Run``. Call when its function is about to start, or has started."""
         with self._lock:
             self._runs.setdefault(run, None)
             self._was_used = True
@@ -51,7 +51,7 @@ class Stalls:
                 self._has_thread = True
 
     def forget(self, run: Any) -> None:
-        """Call when the function has ended."""
+        """Stops watching a run. Call when its function has ended."""
         with self._lock:
             self._runs.pop(run, None)
 
