@@ -26,7 +26,8 @@ class _Loss(NamedTuple):
 
 
 def remark_on(data: Any, codec: Codec) -> Mapping[str, str]:
-    """The fields to add to the record of a step whose result has the JSON form ``data``."""
+    """The fields to add to the record of a step whose result has the JSON form ``data``: a message if its type already
+    ignores some of that, so that replays do not take it for a renamed field."""
     try:
         loss = next(_losses(data, codec._from_plain(codec._to_plain(data))), None)
     except Exception:  # the function learns of this when it gets the result
@@ -50,7 +51,7 @@ def checked_outcome(replayer: Replayer, codec: Codec, entry: Entry) -> Any:
 
 
 def _losses(data: Any, value: Any) -> Iterator[_Loss]:
-    """Compares JSON with the value that was rebuilt from it."""
+    """Finds the objects in ``data`` that have fields which ``value``, rebuilt from it, ignores."""
     if data is value or not isinstance(data, (dict, list, tuple)):
         return
     kind: Any = type(value)

@@ -18,7 +18,8 @@ _MESSAGE_MAX = 1000
 
 
 def stable(replayer: Replayer, codec: Codec | None, outcome: Outcome) -> Outcome:
-    """``outcome``, which decodes with ``codec``. It unwinds the function if it cannot give the same value again."""
+    """Wraps an ``outcome`` that decodes with ``codec``, so that every replay gets the value that the run saw first. If
+    that cannot be rebuilt, the wrapper unwinds the function."""
     if codec is None or not replayer.policy.keeps_values:
         return outcome
     return functools.partial(_stable_outcome, replayer, codec, outcome)

@@ -28,7 +28,7 @@ _encode = json.JSONEncoder(separators=(",", ":"), ensure_ascii=False, allow_nan=
 
 
 class _Omitted:
-    """Hides the class's default for a field that was not JSON. Any use but ``repr`` raises AttributeError."""
+    """Replaces a field that was not recorded, and hides its default. Any use but ``repr`` raises AttributeError."""
 
     def __init__(self, name: str, why: str = "it is not JSON") -> None:
         self._name = name
@@ -45,7 +45,7 @@ class _Omitted:
 
 
 def classes_of(raises: Any) -> Classes:
-    """Checks the option, which is one class or several."""
+    """The classes of the option ``raises``, which is one class or several. Raises InvalidArgumentError."""
     classes = tuple(raises) if isinstance(raises, (list, tuple, set, frozenset)) else (raises,)
     if not all(isinstance(kind, type) and issubclass(kind, Exception) for kind in classes):
         raise InvalidArgumentError(f"must be a list of subclasses of Exception, got {raises!r:.200}", field="raises")
@@ -103,7 +103,7 @@ def _enums_in(value: Any, path: list[Any]) -> Iterator[dict[str, Any]]:
 
 
 def _with_enums(recorded: Mapping[str, Any]) -> Mapping[str, Any]:
-    """A copy with the members in their places. One that is not loaded counts as not recorded."""
+    """A copy of a recorded exception with its enum members restored. One that is not loaded counts as not recorded."""
     copy = deepcopy(recorded)
     for member in recorded.get("enums", ()):
         *parents, last = member["path"]
@@ -131,7 +131,7 @@ def typed_outcome(classes: Classes, outcome: Outcome, entry: Entry) -> Any:
 
 
 def _rebuilt(recorded: Mapping[str, Any], classes: Classes) -> Exception | None:
-    """Returns None or raises if the class gives no sound object without its constructor."""
+    """Rebuilds a recorded exception without its constructor. Returns None or raises if that gives no sound object."""
     kind = _class_of([recorded["class"], *recorded.get("bases", ())], classes)
     if kind is None or issubclass(kind, StopIteration):  # a future cannot carry that
         return None
@@ -169,7 +169,7 @@ def _complete(failure: Any) -> None:
 
 
 def _is_sound(failure: Exception) -> bool:
-    """Whether it survives what handlers, loggers and tracebacks do with an exception."""
+    """Whether the exception survives what handlers, loggers and tracebacks do with it."""
     try:
         str(failure), repr(failure), getattr(failure, "_no_such_attribute", None)
     except Exception:
@@ -189,7 +189,7 @@ def _class_of(lineage: Sequence[str], classes: Classes) -> type[Exception] | Non
 
 
 def _subclasses(kind: _Class) -> Iterator[_Class]:
-    """The newest first, because a reloaded module leaves its old classes behind."""
+    """All subclasses, the newest first, because a reloaded module leaves its old classes behind."""
     for subclass in reversed(type.__subclasses__(kind)):
         yield subclass
         yield from _subclasses(subclass)

@@ -30,7 +30,7 @@ REPLY_BYTES_MAX = 1024 * 1024
 MARKS = ("_entry_number", "_is_withdrawal", "_signal")
 """The attributes that this module adds to exceptions."""
 UNCHECKED: Any = object()
-"""The ``result_type`` of a helper that rejects unreadable values itself."""
+"""As a ``result_type``, turns off all checks of a signal's value, for an extension that rejects bad ones itself."""
 
 Failure = TypeVar("Failure", bound=BaseException)
 
@@ -40,7 +40,7 @@ _codecs: dict[Any, Codec | None] = {}
 
 
 class Encoded(NamedTuple):
-    """A value that a helper has already turned into JSON."""
+    """A value that an extension has already turned into JSON."""
 
     text: bytes
 
@@ -67,7 +67,7 @@ def json_of(value: Any, field: str = "value") -> bytes:
 
 
 def reply_json(value: Any) -> bytes:
-    """The same for a reply, which has a limit."""
+    """Like :func:`json_of`, but also raises InvalidArgumentError if the reply exceeds 1 MiB."""
     if len(text := json_of(value)) > REPLY_BYTES_MAX:
         raise InvalidArgumentError(
             f"a reply must be at most 1 MiB as JSON, got {len(text):,} bytes",
@@ -78,7 +78,8 @@ def reply_json(value: Any) -> bytes:
 
 
 def flaw_of(entry: Entry) -> str:
-    """Why Python cannot read a signal's value, or the node would not take it back as part of another; or empty."""
+    """Why a signal's value is unusable; empty if it is fine. Either Python cannot read it, or the node would refuse it
+    as part of another value, such as an entity's state."""
     if why := entry.fields.get(UNREADABLE):
         return f"cannot be read: {why}"
     value = entry.fields.get("value")
@@ -215,7 +216,7 @@ def call_outcome(codec: Codec | None, entry: Entry) -> Any:
 
 
 def signal_reader(result_type: Any, default: Any, note_misfit: Callable[[Key], None], *, is_strict: bool) -> Outcome:
-    """The outcome of a wait for a signal."""
+    """Makes the function that decodes a signal as ``result_type``, or gives ``default`` after its timeout."""
     if result_type is UNCHECKED:
         return functools.partial(signal_outcome, None, default)
     codec = codec_for(result_type, is_strict=True) if is_strict else None
@@ -242,7 +243,7 @@ def required_signal(outcome: Outcome, entry: Entry, *, is_bug: bool) -> Any:
 def _checked_signal_outcome(
     outcome: Callable[[Entry], Any], strict: Codec | None, note_misfit: Callable[[Key], None], entry: Entry
 ) -> Any:
-    """Raises InvalidArgumentError if the value is unreadable, or does not fit the ``strict`` codec."""
+    """A signal's value. Raises InvalidArgumentError if it is unreadable, or does not fit the ``strict`` codec."""
     if why := entry.fields.get(UNREADABLE):
         failure = InvalidArgumentError(f"{described(entry.key)} cannot be read: {why}")
     elif strict is None or entry.key.kind != SIGNAL:
@@ -277,7 +278,7 @@ def withdrawal(entry: Entry) -> TaskCanceledError:
 
 
 def is_withdrawal(failure: BaseException) -> bool:
-    """Whether :func:`withdrawal` has made it."""
+    """Whether :func:`withdrawal` has made this exception."""
     return "_is_withdrawal" in vars(failure)
 
 
@@ -297,13 +298,14 @@ def failed_number(failure: BaseException, *, with_causes: bool) -> int:
 
 
 def nearest_failed_number(failure: BaseException) -> int:
-    """The same with causes, but without the failures that the function was handling when an entry failed."""
+    """Like :func:`failed_number`, but looks at causes only if ``failure`` itself stands for no entry. It leaves out the
+    failures that the function was handling when an entry failed."""
     numbers = (vars(one).get("_entry_number") for one in _parts(failure, True, set(), ends_at_entries=True))
     return failed_number(failure, with_causes=False) or min(filter(None, numbers), default=0)
 
 
 def note_earliest(failures: Sequence[BaseException]) -> None:
-    """Has the first of several failures stand for all, so that a retry does them all anew."""
+    """Gives the first failure the lowest entry number of them all, so that a retry of the task repeats them all."""
     numbers = [failed_number(failure, with_causes=False) for failure in failures]
     vars(failures[0])["_entry_number"] = min(filter(None, numbers), default=0)
 
