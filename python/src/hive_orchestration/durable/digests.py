@@ -25,12 +25,12 @@ from uuid import UUID
 from ..values.class_fields import EXTRA_FIELDS, class_attribute, defaults_of, loads_lazily
 
 LIST_ITEMS_MAX = 100
-"""A list counts by its length and by this many of its last items."""
+"""The encoding of a list covers its length, and only this many of its last items."""
 DEPTH_MAX = 32
 VALUES_MAX = 200_000
 
 _PASSES = ((DEPTH_MAX, VALUES_MAX), (4, VALUES_MAX), (1, math.inf))
-"""Depths and budgets. An argument that exceeds a budget is encoded again with the next depth."""
+"""The depth and the budget of values for each pass. An argument that exceeds a budget gets the next pass."""
 _SHORT_TEXT_MAX = 256
 _OPAQUE = "?"
 
@@ -119,7 +119,7 @@ class _Encoder:
         return "b" + hashlib.sha256(value).hexdigest()
 
     def nested(self, value: Any, parts: Iterable[str], head: str, *, is_sorted: bool = True) -> str:
-        """``parts`` must be lazy: it is not read in a cycle, or below the greatest depth."""
+        """Encodes a container. ``parts`` must be lazy, because it is not read in a cycle, or at too great a depth."""
         if len(self._ancestors) >= self._depth or id(value) in self._ancestors:
             return head + "^"
         self._ancestors.add(id(value))
@@ -145,7 +145,7 @@ class _Encoder:
         return self.nested(value, (encode(key) + encode(item) for key, item in dict.items(value)), "d(")
 
     def instance(self, value: Any, fields: Sequence[_Field]) -> str:
-        """Like a dict of the fields that differ from their defaults."""
+        """Encodes an object like a dict of the fields that differ from their defaults."""
         return self.nested(value, self._fields(value, fields), "d(")
 
     def _fields(self, value: Any, fields: Sequence[_Field]) -> Iterable[str]:
@@ -165,7 +165,8 @@ class _Encoder:
                 yield self.text(field.name) + text
 
     def _first_defaults(self, kind: type, fields: Sequence[_Field]) -> Mapping[str, str]:
-        """The hash of each field's default. The lack of one counts too, because the field may gain one."""
+        """The hash of each field's default, as the run saw it first. A field without one has a hash too, because it may
+        gain one."""
         if self._remember is None:
             return {}
         if kind not in self._defaults:
@@ -206,12 +207,12 @@ def _attribute(value: Any, name: str) -> Any:
 
 
 def _float(_: _Encoder, value: float) -> str:
-    """A whole number counts like the int, because JSON does not tell them apart."""
+    """Encodes a float. A whole number counts like the int, because JSON does not tell them apart."""
     return f"i{float.__trunc__(value):x};" if float.is_integer(value) else f"f{float.hex(value)};"
 
 
 def _decimal(_: _Encoder, value: Decimal) -> str:
-    """Ignores trailing zeros, and does not depend on the thread's decimal context."""
+    """Encodes a decimal without trailing zeros, and independently of the thread's decimal context."""
     sign, digits, exponent = Decimal.as_tuple(value)
     text = "".join(map(str, digits))
     significant = text.rstrip("0")
@@ -280,7 +281,7 @@ def _find_encoding(kind: Any) -> Encoding:
 class _Field:
     name: str
     value: Any
-    """The default itself."""
+    """The field's default."""
     default: str
     """The encoded default. Without one it is that of an opaque object, so such objects are left out too."""
     slot: MemberDescriptorType | None

@@ -89,19 +89,19 @@ class Runtime:
     def __init__(self, caller: Caller) -> None:
         self.context = caller.replayer.context
         self.machine: MachineState = caller.replayer.machine
-        """For the questions that need no lock. The others are methods of this class."""
+        """Answers the questions that need no lock. The others are methods of this class."""
         self._caller = caller
         self._replayer = caller.replayer
 
     # ---- the journal; it can be ahead of what the function has received, so a replay may see more
 
     def closed_entries(self) -> list[Entry]:
-        """In the order in which they became known."""
+        """The closed entries, in the order in which they became known."""
         with self._replayer as machine:
             return list(machine.closed.values())
 
     def open_keys(self, *, with_queued: bool = False) -> list[Key]:
-        """``with_queued``: also the calls whose work has not started."""
+        """The keys of the open entries. ``with_queued``: also those of the calls whose work has not started."""
         with self._replayer as machine:
             return machine.open_keys(with_queued=with_queued)
 
@@ -119,18 +119,18 @@ class Runtime:
         return self._replayer.remember(subject, fields)
 
     def as_first_seen(self, entry: Entry, rebuild: Callable[[Any], Any]) -> Any:
-        """``rebuild`` of the entry's JSON value, with the same defaults in every replay."""
+        """Calls ``rebuild`` with the entry's JSON value, so that its result has the same defaults in every replay."""
         data, remember = entry.fields.get("value"), functools.partial(self.remember, str(entry.number))
         return with_first_defaults(data, rebuild, remember) if self._replayer.policy.keeps_values else rebuild(data)
 
     def allow_unasked_copies(self) -> None:
-        """The entries that a rerun has copied may stay unasked, as they may after a new approval."""
+        """Lets the entries that a rerun has copied stay unasked, as they may after a new approval."""
         with self._replayer as machine:
             machine.note_repeatable()
 
     @property
     def stream_bytes(self) -> int:
-        """How much this generation has emitted."""
+        """How many bytes this generation has emitted."""
         return self._replayer.stream_bytes
 
     def room_to_publish(self, name: str) -> int:
@@ -167,7 +167,7 @@ class Runtime:
 
     @property
     def are_replays_costly(self) -> bool:
-        """False in the modes for tests."""
+        """Whether replays are worth avoiding. False without a node, and in the test mode that always replays."""
         return self._replayer.policy.has_node and not self._replayer.policy.replays_always
 
     def has_step_seen_stop(self) -> bool:
@@ -198,12 +198,14 @@ class Runtime:
             return list(machine.untaken_signals())
 
     def expect_requests(self) -> None:
-        """A bug then parks the run even if it has recorded nothing, so that it keeps its key."""
+        """Marks the run as one that serves requests. A bug then parks it even if it has recorded nothing, so that it
+        keeps its key."""
         with self._replayer as machine:
             machine.took_request()
 
     def claim(self, signal: Handle, claim: Claim) -> None:
-        """The signal that this wait takes stays untaken for the node, until :meth:`keep` or :meth:`give_back`."""
+        """Adds the signal that this wait takes to the claim. For the node it stays untaken until :meth:`keep`, and
+        :meth:`give_back` can return it."""
         with self._replayer as machine:
             machine.claim(next(signal.wait.calls()), claim)
 
@@ -216,7 +218,7 @@ class Runtime:
                 needless.withdraw()
 
     def give_back(self, claim: Claim) -> None:
-        """The next waits for this name get the claim's signals again."""
+        """Gives the claim's signals back, so that the next waits for their name get them again."""
         with self._replayer as machine:
             machine.give_back(claim)
 
@@ -254,7 +256,8 @@ class Runtime:
         return self._caller.give(driver, call, None, plain_outcome, waits=True)
 
     def take_recorded(self, given: Any) -> bool:
-        """Call right before yielding what a journal call has ``given``. Returns whether that will not have to wait."""
+        """Delivers the result of what a journal call has ``given`` at once, if it can. Returns whether yielding that
+        will need no round of the event loop. Call right before the yield."""
         if not isinstance(given, Pending):
             return True
         driver = self._caller.drivers.get(given.get_loop())
@@ -264,7 +267,8 @@ class Runtime:
         return True
 
     def offer_slot(self) -> None:
-        """Call after each message. On a full worker, the next wait may then suspend even if it has a result."""
+        """Lets an entity give up its slot on a full worker: its next wait may then suspend even if it has a result.
+        Call after each message."""
         with self._replayer as machine:
             machine.offer_slot(time.monotonic(), self._replayer.host.is_full)
 
@@ -318,7 +322,7 @@ class Runtime:
             yield asyncio.wait(tasks)
 
     def abandon(self, scope: Scope) -> None:
-        """The scope's tasks get no more results. Their calls stay open, so a replay continues them."""
+        """Stops delivering results to the scope's tasks. Their calls stay open, so a replay continues them."""
         if (driver := self._caller.driver()) is not None:
             for pending in list(driver.listeners.awaited.values()):
                 if pending.listener in scope.tasks:
@@ -337,14 +341,14 @@ class Runtime:
 
 
 def current_runtime() -> Runtime:
-    """That of the calling function or step. It is one object until the function ends, and can be a weak key."""
+    """The runtime of the calling function or step. It is one object until the function ends, and can be a weak key."""
     calls: Any = current_context()._calls()
     runtime: Runtime = calls.runtime
     return runtime
 
 
 def run_script(script: Script) -> Any:
-    """The script's result, or on an event loop a coroutine that gives it."""
+    """Runs a script, and returns its result. On an event loop, it returns a coroutine that does so."""
     if running_loop() is not None:
         return _run_async(script)
     value = None

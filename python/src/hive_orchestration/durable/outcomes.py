@@ -71,7 +71,7 @@ class Approval:
 
 
 Answer = Callable[[Key, bool, Any, Optional[str]], Any]
-"""Takes the request, whether it expects a reply, and the value or the rejection."""
+"""A function that answers a request. It takes its key, whether it expects a reply, the value, and the rejection."""
 
 
 class Request:
@@ -98,10 +98,10 @@ class Request:
         return self._answer(self._entry.key, self.expects_reply, value, None)
 
     def reject(self, message: str) -> Any:
-        """The same, but the sender gets RequestRejectedError with this message."""
+        """Like :meth:`reply`, but the sender gets RequestRejectedError with this message."""
         return self._answer(self._entry.key, self.expects_reply, None, str(message))
 
 
 def entry_of(request: Request) -> Entry:
-    """The signal behind a request. It is not part of the public class."""
+    """The signal's entry behind a request. This is a function, to keep it out of the public class."""
     return request._entry

@@ -14,7 +14,7 @@ from .machine.policy import Policy, policy_of
 
 
 class Rules(NamedTuple):
-    """The defaults are those of a plain task without a node."""
+    """One attempt's policy and its function's settings. The defaults are those of a plain task without a node."""
 
     policy: Policy = policy_of("local")
     key_prefix: str = ""
@@ -44,7 +44,7 @@ class Rules(NamedTuple):
 
     @classmethod
     def local(cls, function: TaskFunction[Any, Any, Any], key_prefix: str = "") -> Rules:
-        """The rules without a node."""
+        """The rules of a function that runs without a node."""
         policy = _policy_of(function.durable, structured=function.durable.structured, local=True)
         return cls(policy, key_prefix, function.no_retry_on, function._declared.retry)
 
