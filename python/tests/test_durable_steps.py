@@ -444,7 +444,7 @@ def test_a_started_step_is_retried_while_a_blocking_step_runs(scene, decorator, 
     def function(ctx):
         started = ctx.start(ctx.step, "flaky", flaky, max_attempts=3, backoff=0.05)
         if first_failure == "before":
-            eventually(lambda: ctx._calls().replayer.machine._work.queue, "the retry is queued")
+            eventually(lambda: ctx._hive_calls().replayer.machine._work.queue, "the retry is queued")
         ctx.step("block", block, max_attempts=1)
         return started.result()
 

@@ -373,7 +373,8 @@ def test_a_done_callback_does_not_make_a_step_the_loser_of_a_race(scene, monkeyp
     @scene.workflow
     async def function(ctx):
         async def mail():
-            await asyncio.to_thread(eventually, lambda: ctx._calls().replayer.machine._closing, "the end has begun")
+            machine = ctx._hive_calls().replayer.machine
+            await asyncio.to_thread(eventually, lambda: machine._closing, "the end has begun")
             scene.note("mailed")
 
         background = {sending := asyncio.create_task(ctx.step("mail", mail))}

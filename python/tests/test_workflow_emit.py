@@ -184,7 +184,7 @@ def test_a_forked_process_cannot_emit_or_publish_and_does_not_hang(scene):
             is_locked, has_forked = threading.Event(), threading.Event()
 
             def hold_lock():
-                with ctx._calls().replayer.lock:
+                with ctx._hive_calls().replayer.lock:
                     is_locked.set()
                     has_forked.wait(SECONDS)
 

@@ -314,7 +314,7 @@ def test_threads_that_replay_in_another_order_give_a_warning(scene, replayed, wa
 def test_a_job_that_the_replay_of_a_cancel_never_starts_gives_a_warning(scene, wait):
     @scene.workflow
     def function(ctx):
-        awaited = ctx._calls().replayer.machine._waits.roots
+        awaited = ctx._hive_calls().replayer.machine._waits.roots
         ctx.start(ctx.step, "stay", lambda: eventually(lambda: len(awaited) == 2, "both jobs wait"))
         with ThreadPoolExecutor(1) as pool:
             if ctx.attempt == 1:  # Executor.map cancels the jobs that have not begun when an earlier one raises

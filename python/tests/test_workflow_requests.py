@@ -274,6 +274,7 @@ def test_a_released_subclass_keeps_attributes_with_the_new_names():
     class Own(Context):
         def __init__(self):
             super().__init__()
-            self.request = self.batch = self.should_restart = "own"
+            self.request = self.batch = self.should_restart = self._calls = self._new_calls = "own"
 
     assert {Own().request, Own().batch, Own().should_restart} == {"own"}
+    assert Own().step("add", sum, [1, 2]) == 3

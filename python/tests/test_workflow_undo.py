@@ -222,7 +222,7 @@ def test_a_run_that_a_cancel_cannot_reach_parks_and_undoes_after_a_fix(scene, mo
     waiting = []
 
     def block(ctx):
-        waiting.append(ctx._calls().replayer.machine)
+        waiting.append(ctx._hive_calls().replayer.machine)
         return ctx.signal("go") if "fixed" in scene.notes() else asyncio.Event().wait()
 
     handle = order_of(scene, block).submit()

@@ -296,7 +296,7 @@ class Signature:
         rest = dict(payload)
         if not isinstance(kept := rest.pop(KEPT_DEFAULTS), dict):
             raise self._mismatch("must be an object", field=f"payload.{KEPT_DEFAULTS}")
-        context._calls().replayer.remember("input", kept)
+        context._hive_calls().replayer.remember("input", kept)
         return rest
 
     def _as_first_seen(self, fields: Dict[str, Any], context: Any, others: Iterable[str] = ()) -> Dict[str, Any]:
@@ -314,7 +314,7 @@ class Signature:
             return arguments
 
         def remember(filled: Mapping[str, Any]) -> Any:
-            return context._calls().replayer.remember("input", filled)
+            return context._hive_calls().replayer.remember("input", filled)
 
         try:
             return dict(with_first_defaults(fields, rebuild, remember))
@@ -338,7 +338,7 @@ def _default_codec(name: str, default: Any, context: Any) -> Optional[Codec]:
     kind, field = default.__class__, f"payload.{name}"
     codec = codec_of_class(kind, field)
     types = {f"type:{name}": kind.__name__} if codec and survives_json(default, codec) else {}
-    first = context._calls().replayer.remember("input", types).get(f"type:{name}", kind.__name__)
+    first = context._hive_calls().replayer.remember("input", types).get(f"type:{name}", kind.__name__)
     if first != kind.__name__:
         problem = f"got a default of the type {first} earlier in this run, and now has no such type"
         raise InvalidArgumentError(problem, field=field, next_step=f"give it an annotation that accepts a {first}")

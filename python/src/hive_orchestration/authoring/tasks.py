@@ -152,7 +152,7 @@ class TaskFunction(Generic[P, Returned, Result]):
         returned: Returned
         if self.durable.is_workflow and not context.task_id:
             call = functools.partial(self.signature.call, self.function, context, args, kwargs)
-            returned = context._calls().call_directly(self, call)
+            returned = context._hive_calls().call_directly(self, call)
         else:
             returned = self.signature.call(self.function, context, args, kwargs)
         return returned

@@ -27,7 +27,7 @@ from .durable_calls import DurableCalls
 from .interfaces import AttemptFiles, ContextCalls
 
 _event_lock = lock_of_module()  # one for all: an event is rarely asked for
-_front_lock = lock_of_module()
+_calls_lock = lock_of_module()
 _forks: list[None] = []  # one for each fork that has led to this process; cheaper to ask than its id
 if hasattr(os, "register_at_fork"):
     os.register_at_fork(after_in_child=lambda: _forks.append(None))
@@ -141,7 +141,7 @@ class Context(DurableCalls):
             }
         )
         if signals or approvals:
-            self._durable: Optional[ContextCalls] = self._new_calls(signals, approvals)
+            self._durable: Optional[ContextCalls] = self._hive_new_calls(signals, approvals)
 
     def __enter__(self) -> Context:
         self._entered = current.set(self)
@@ -371,15 +371,15 @@ class Context(DurableCalls):
     def _is_retryable(self, failure: BaseException) -> Optional[bool]:  # noqa: ARG002 - a worker's context heeds it
         return None
 
-    def _calls(self) -> ContextCalls:
+    def _hive_calls(self) -> ContextCalls:
         if self is _OUTSIDE:  # it is shared, so it keeps no journal
-            return Context()._calls()
+            return Context()._hive_calls()
         if self._durable is None:
-            with _front_lock:
-                self._durable = self._durable or self._new_calls()
+            with _calls_lock:
+                self._durable = self._durable or self._hive_new_calls()
         return self._durable
 
-    def _new_calls(self, *given: Any) -> ContextCalls:
+    def _hive_new_calls(self, *given: Any) -> ContextCalls:
         calls: ContextCalls = providers.new_local_calls(self, *given)
         return calls
 

@@ -17,14 +17,14 @@ class _StepKey:
     """Not a property, so that a subclass can still have an attribute of this name."""
 
     def __get__(self, context: DurableCalls | None, owner: object = None) -> str:
-        return "" if context is None else context._calls().step_key()
+        return "" if context is None else context._hive_calls().step_key()
 
 
 class _ShouldRestart:
     """Not a property, for the same reason."""
 
     def __get__(self, context: DurableCalls | None, owner: object = None) -> bool:
-        return context is not None and context._calls().should_restart()
+        return context is not None and context._hive_calls().should_restart()
 
 
 class DurableCalls:
@@ -41,7 +41,7 @@ class DurableCalls:
     """True once the function has received 1,000 results or 8 MiB of them, so that :meth:`restart` would make its
     replays cheaper. A replay sees it change at the same place."""
 
-    def _calls(self) -> ContextCalls:
+    def _hive_calls(self) -> ContextCalls:
         raise NotImplementedError
 
     def step(self, name: str, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
@@ -63,7 +63,7 @@ class DurableCalls:
 
         In an app, a step has 10 tries by default, and gets copies of plain lists and dicts. With ``max_attempts=1`` it
         runs at most once: if its worker is lost, this raises StepFailed with the ``error_type`` ``OutcomeUnknown``."""
-        return self._calls().step(name, function, args, kwargs, waits=True)
+        return self._hive_calls().step(name, function, args, kwargs, waits=True)
 
     def undo(self, name: str, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> UndoBlock:
         """Runs ``function`` as a :meth:`step` if the block ends by an expected failure or a cancel::
@@ -81,19 +81,19 @@ class DurableCalls:
         blocks undo in reverse order; in a loop, enter them with an ``ExitStack`` or ``AsyncExitStack``.
 
         ``function`` can also be ``ctx.send``, ``ctx.ask`` or ``ctx.call``, followed by its arguments."""
-        return self._calls().undo(name, function, args, kwargs)
+        return self._hive_calls().undo(name, function, args, kwargs)
 
     def now(self, name: str = "now") -> Any:
         """The node's time as a ``datetime`` in UTC. A replay gets the same time. In ``async def``, await it.
 
         Only calls from different threads need different names."""
-        return self._calls().now(name)
+        return self._hive_calls().now(name)
 
     def uuid(self, name: str = "uuid") -> Any:
         """A random UUID as a string. A replay gets the same one. In ``async def``, await it.
 
         Only calls from different threads need different names."""
-        return self._calls().uuid(name)
+        return self._hive_calls().uuid(name)
 
     def send(self, target: Any, name: str, value: Any = None, *, delay: Duration | None = None) -> Any:
         """Sends a signal to a run or an entity, exactly once. ``target`` is a task's id, its handle, or
@@ -102,7 +102,7 @@ class DurableCalls:
         Waits while the target is full, is stopping, or needs an operator. Raises StepFailed if it can never take the
         signal. With a ``delay`` this returns at once, and the node delivers the signal later, even if this run has
         ended."""
-        return self._calls().send(target, name, value, delay=delay, waits=True)
+        return self._hive_calls().send(target, name, value, delay=delay, waits=True)
 
     def ask(
         self, target: Any, name: str, value: Any = None, *, timeout: Duration | None = None, result_type: Any = None
@@ -111,11 +111,11 @@ class DurableCalls:
 
         Raises RequestRejectedError if the target rejects it, RequestUnansweredError if the target ends without a reply,
         and RequestTimeoutError after ``timeout``. Neither a timeout nor a cancel takes the request back."""
-        return self._calls().ask(target, name, value, timeout=timeout, result_type=result_type, waits=True)
+        return self._hive_calls().ask(target, name, value, timeout=timeout, result_type=result_type, waits=True)
 
     def sleep(self, name: str, duration: Duration | datetime) -> Any:
         """Waits for seconds, for a duration such as ``"30d"``, or until a time, without holding a slot."""
-        return self._calls().sleep(name, duration, waits=True)
+        return self._hive_calls().sleep(name, duration, waits=True)
 
     def signal(
         self, name: str, *, timeout: Duration | None = None, default: Any = NO_DEFAULT, result_type: Any = None
@@ -123,18 +123,18 @@ class DurableCalls:
         """Takes the next signal of this name and returns its value, or ``default`` after ``timeout``.
 
         Without a ``default``, an app's workflow then raises SignalTimeoutError, and any other function gets None."""
-        return self._calls().signal(name, timeout=timeout, default=default, result_type=result_type, waits=True)
+        return self._hive_calls().signal(name, timeout=timeout, default=default, result_type=result_type, waits=True)
 
     def request(self, name: str, *, timeout: Duration | None = None, result_type: Any = None) -> Any:
         """Takes the next request or signal of this name. Returns a :class:`Request`, or None after ``timeout``
         seconds."""
-        return self._calls().request(name, timeout=timeout, result_type=result_type, waits=True)
+        return self._hive_calls().request(name, timeout=timeout, result_type=result_type, waits=True)
 
     def publish(self, name: str, value: Any) -> None:
         """Shows clients a copy of ``value``, from when the function next waits, starts work or ends. None removes the
         name. A task has at most 32 names, with 1 MiB in all. It is not awaited, and raises inside a step.
         In an app, the name ``"state"`` is reserved for :meth:`serve`."""
-        self._calls().publish(name, value)
+        self._hive_calls().publish(name, value)
 
     def emit(self, value: Any) -> None:
         """Inside a step: appends a value of at most 64 KiB to the task's stream. If the try ends without a result,
@@ -143,7 +143,7 @@ class DurableCalls:
         Raises TaskStoppedError once the try has timed out, and FailedPreconditionError beyond 64 MiB since the last
         restart. It also raises that after ``current_context()`` in an asyncio task that the step does not await,
         and in a forked process."""
-        self._calls().emit(value)
+        self._hive_calls().emit(value)
 
     def batch(
         self,
@@ -161,7 +161,7 @@ class DurableCalls:
 
         In a workflow, a value that does not fit ``result_type`` is skipped and logged. A batch that is canceled, or
         loses :meth:`first`, takes no signal."""
-        return self._calls().batch(
+        return self._hive_calls().batch(
             name, max_wait=max_wait, quiet=quiet, max_size=max_size, timeout=timeout, result_type=result_type
         )
 
@@ -187,12 +187,12 @@ class DurableCalls:
 
         Returns the state after ``idle`` seconds without a message, and otherwise never. The next message then starts a
         new run with the initial state, so save the returned one."""
-        return self._calls().serve(state, handlers, idle=idle, restart_every=restart_every)
+        return self._hive_calls().serve(state, handlers, idle=idle, restart_every=restart_every)
 
     def approval(self, name: str, *, prompt: str = "", by: Iterable[str] = (), timeout: Duration | None = None) -> Any:
         """Waits for a person's answer, and returns an :class:`Approval`. ``by``: who may answer; default: whoever may
         change the task."""
-        return self._calls().approval(name, prompt=prompt, by=by, timeout=timeout, waits=True)
+        return self._hive_calls().approval(name, prompt=prompt, by=by, timeout=timeout, waits=True)
 
     def call(self, child: Any = None, /, *args: Any, **kwargs: Any) -> Any:
         """Runs a child and returns its result. Raises TaskFailedError or TaskCanceledError.
@@ -203,7 +203,7 @@ class DurableCalls:
         ends; a function that has a parameter of that name gets the keyword instead.
 
         In an app, an array or a plan without a result needs ``result=False``, which says that none is expected."""
-        return self._calls().call(child, args, kwargs, waits=True)
+        return self._hive_calls().call(child, args, kwargs, waits=True)
 
     def start(self, child: Any = None, /, *args: Any, **kwargs: Any) -> Any:
         """Like :meth:`call`, but returns a handle at once, also in a plain function. ``child`` can also be
@@ -212,7 +212,7 @@ class DurableCalls:
 
         Wait with ``handle.result()``, or in ``async def`` with ``await handle``. A handle has ``cancel()``, and a
         child's also has ``id()`` and ``signal(name, value)``."""
-        calls = self._calls()
+        calls = self._hive_calls()
         if getattr(child, "__self__", None) is not self:
             return calls.call(child, args, kwargs, waits=False)
         return calls.start(child.__name__, args, kwargs)
@@ -220,30 +220,30 @@ class DurableCalls:
     def all(self, handles: Iterable[Any], /, *, return_exceptions: bool = False) -> Any:
         """Waits until all have ended, and returns their results in order. Raises the first failure in the list, unless
         ``return_exceptions`` puts failures among the results."""
-        return self._calls().all(list(handles), return_exceptions=return_exceptions)
+        return self._hive_calls().all(list(handles), return_exceptions=return_exceptions)
 
     def first(self, *handles: Any) -> Any:
         """Waits for the first of several handles, or of one list, and returns that handle; call its ``result()``. The
         others go on, and a signal that loses is not taken. In ``async def``, tasks and coroutines are handles too."""
         is_list = len(handles) == 1 and isinstance(handles[0], Iterable) and not hasattr(handles[0], "wait")
-        return self._calls().first(list(handles[0] if is_list else handles))
+        return self._hive_calls().first(list(handles[0] if is_list else handles))
 
     def shield(self) -> AbstractContextManager[None]:
         """``with ctx.shield():`` protects the calls in the block, with their retries and children, from the task's
         cancel and total timeout, and from any ``cancel()`` outside the block. The task's end waits for them. A cancel
         that arrives meanwhile reaches the next call after the block."""
-        return self._calls().shield()
+        return self._hive_calls().shield()
 
     def changed(self, name: str) -> Any:
         """False in runs that had passed this point before the call was added. True in all others.
 
         In an app, later calls with this name give the same answer until the run restarts. An entity's handlers get a
         new answer for each message."""
-        return self._calls().changed(name)
+        return self._hive_calls().changed(name)
 
     def restart(self, payload: Any = None, /, **arguments: Any) -> NoReturn:
         """Begins again under the same id, with an empty journal and this payload or these arguments. Signals that were
         not taken move over. In a workflow, the cleanup around this call runs first, as for a ``return``.
 
         In an app, pass every argument that this run was given. A restart inside :meth:`undo` is a bug."""
-        self._calls().restart(payload, arguments)
+        self._hive_calls().restart(payload, arguments)

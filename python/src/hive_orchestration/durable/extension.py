@@ -226,13 +226,13 @@ class Runtime:
 
     def step(self, name: str, function: Callable[..., Any], argument: Any, options: dict[str, Any], advice: str) -> Any:
         """``ctx.step``, with the ``advice`` to give if unchanged code passes another argument in a replay."""
-        calls: Any = self.context._calls()
+        calls: Any = self.context._hive_calls()
         mismatch = f"was recorded with other arguments; if the code has not changed, {advice}"
         return calls.step(name, function, (argument,), options, waits=True, mismatch=mismatch)
 
     def restart_entity(self, payload: Mapping[str, Any]) -> None:
         """``ctx.restart`` on behalf of ``ctx.serve``, with a payload in its JSON form. Always raises."""
-        calls: Any = self.context._calls()
+        calls: Any = self.context._hive_calls()
         calls.restart(payload, {}, is_of_entity=True)
 
     def record(self, name: str, fields: Callable[[], Mapping[str, Any]], *, is_rejection: bool, is_quiet: bool) -> Call:
@@ -342,7 +342,7 @@ class Runtime:
 
 def current_runtime() -> Runtime:
     """The runtime of the calling function or step. It is one object until the function ends, and can be a weak key."""
-    calls: Any = current_context()._calls()
+    calls: Any = current_context()._hive_calls()
     runtime: Runtime = calls.runtime
     return runtime
 

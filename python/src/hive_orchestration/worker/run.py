@@ -357,7 +357,7 @@ class Run(Context):
         """What the options of the function and its run mean, also before it has a journal."""
         return Rules.of(self._assignment, self.function).policy
 
-    def _new_calls(self, *_: Any) -> ContextCalls:
+    def _hive_new_calls(self, *_: Any) -> ContextCalls:
         from ..durable.api.context_calls import ContextCalls  # only durable functions need it
 
         page = self._assignment.get("journal", {})
@@ -422,7 +422,7 @@ class Run(Context):
         if "journal" in self._assignment:
             self._complete_journal()
             if has_history(self._assignment):
-                self._calls()
+                self._hive_calls()
         if function.may_use_journal:
             self._watch_for_stalls()
         if function.is_async and (function.may_use_journal or not is_standard_loop()):  # any task may turn out durable
@@ -508,7 +508,7 @@ class Run(Context):
         has_only_returned = failure is None and self._durable is None
         tasks = self._activity.tasks if has_only_returned and self._activity is not None else ()
         if any(unhandled_error_of(task) is not None for task in tasks):
-            self._calls()
+            self._hive_calls()
         elif not all(task.done() for task in tasks) and self.policy().is_structured:
             self.log("hive: the function has ended, so its unfinished branches can record no calls; await them", "stderr")
         stalls.forget(self)

@@ -66,7 +66,7 @@ class Handle:
     def _send(self, method: str, signal: str | None, value: Any) -> Any:
         if not isinstance(self.wait, Call) or self.wait.key.kind != CALL:
             raise InvalidArgumentError(f"must be the handle of a child to have {method}()", field="handle")
-        calls: Any = self.replayer.context._calls()
+        calls: Any = self.replayer.context._hive_calls()
         return calls.send_to_child(self.wait, signal, value)
 
 

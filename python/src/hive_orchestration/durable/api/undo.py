@@ -131,7 +131,7 @@ class Undos:
         if not self._is_due(undo.name, scope, failure):
             return
         self.has_begun = True
-        with replayer.context._calls().shield():
+        with replayer.context._hive_calls().shield():
             yield from runtime.stop(scope)
             if unfinished := [call for call in scope.calls if call.is_own_work and not call.number]:
                 yield runtime.all(unfinished)

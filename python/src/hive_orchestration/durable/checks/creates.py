@@ -36,7 +36,7 @@ class FunctionCode:
         is_bug = bool(repeat) and self._options.is_workflow
         if not is_bug and self._context._durable is None:
             return
-        calls: Any = self._context._calls()
+        calls: Any = self._context._hive_calls()
         if step_here(calls.replayer) is not None:
             return
         replayer, mistake = calls.replayer, f"{act} outside a step, so each replay would {repeat}"

@@ -85,7 +85,7 @@ class Stalls:
         if replayer is None and not is_bug:  # a journal would change how the task is canceled
             in_background("hive-stalls", lambda: run.log(f"hive: {message}", "stderr"))
         elif run in self._runs:
-            calls = run._calls()
+            calls = run._hive_calls()
             with calls.replayer as machine:
                 machine.found(Finding(message, is_bug, STALL))
             in_background("hive-stalls", calls.replayer.log_warnings)
