@@ -1,11 +1,14 @@
 """Eager mode answers a submit as a node does under edition 2028, and only warns before."""
 
+import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 
 import pytest
 from waiting_for import SECONDS
 
-from hive_orchestration import FailedPreconditionError, Hive, HiveError, TaskFailedError, task
+from hive_orchestration import FailedPreconditionError, Hive, HiveError, TaskCanceledError, TaskFailedError, task
 from hive_orchestration.messages.node_warnings import warn_once
 from hive_orchestration.testing import eager
 from hive_orchestration.worker import eager_store
@@ -123,6 +126,55 @@ def test_a_refused_child_fails_its_call_as_on_a_node(app, alike):
         return [call(options) for options in ({"unique": ALWAYS}, {"unique": ALWAYS}, REFUSED["title"])]
 
     assert alike(lambda: parent.submit().result(SECONDS)) == [1, ["", "failed"], ["", "failed"]]
+
+
+@pytest.mark.parametrize(
+    ("options", "limit"),
+    [
+        ({"items": "${{ x }}"}, "a dict of lists in eager mode"),
+        ({"unique": {"key": "k", "on_conflict": "restart"}}, "eager mode cannot cancel it"),
+    ],
+)
+def test_a_workflow_cannot_catch_a_limit_of_eager_mode(app, hive_eager, caplog, options, limit):
+    @app.workflow
+    def parent(ctx):
+        with suppress(TaskFailedError):
+            ctx.call(parent.with_options(**options), result=False)
+
+    with pytest.raises(TaskCanceledError):
+        parent.with_options(unique="k").submit().result()
+    assert limit in caplog.text
+
+
+@pytest.mark.parametrize("is_direct", [False, True])
+@pytest.mark.parametrize(("own", "other", "results"), [(2027, 2028, [1, 1, 1]), (2028, 2027, [1, None, None])])
+def test_the_edition_of_the_parent_decides_on_a_child(hive_eager, is_direct, own, other, results):
+    child = Hive("children", edition=other).task(echo)
+
+    @Hive("parents", edition=own).workflow
+    def parent(ctx):
+        def call(options):
+            with suppress(TaskFailedError):
+                return ctx.call(child.with_options(**options), 1)
+
+        return [call(options) for options in ({"unique": ALWAYS}, {"unique": ALWAYS}, REFUSED["title"])]
+
+    assert (parent() if is_direct else parent.submit().result()) == results
+
+
+def test_two_threads_that_submit_one_key_get_one_task(app, hive_eager, monkeypatch):
+    once = app.task(unique=ALWAYS)(echo)
+    both, holder_of = threading.Barrier(2), eager_store.EagerStore.holder_of
+
+    def wait_after_lookup(store, key):
+        holder = holder_of(store, key)
+        with suppress(threading.BrokenBarrierError):
+            both.wait(0.2)  # times out if the other thread cannot look the key up meanwhile
+        return holder
+
+    monkeypatch.setattr(eager_store.EagerStore, "holder_of", wait_after_lookup)
+    with ThreadPoolExecutor(2) as threads:
+        assert len({handle.task_id for handle in threads.map(once.submit, "ab")}) == 1
 
 
 def test_a_key_is_freed_by_its_time_by_dropping_its_task_and_by_the_end_of_the_block(app, monkeypatch):

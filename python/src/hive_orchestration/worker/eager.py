@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextvars
+import functools
 import itertools
 import json
 import logging
@@ -109,8 +110,8 @@ async def _submit_async(function: TaskFunction[Any, Any, Any], spec: Spec) -> Ha
 def _expect_messages(function: TaskFunction[Any, Any, Any]) -> None:
     def start(spec: Spec, waiting: List[SentMessage]) -> Tuple[MailboxLink, Resume]:
         spec = _as_stored(spec)
-        link = MailboxLink(waiting, max_attempts=_attempts_max(spec), run_in_place=run_in_place)
-        task, current_spec = _begin(function, spec, {}), dict(spec)
+        link = MailboxLink(waiting, **_link_options(function, spec))
+        task, current_spec = _begin(spec, {}, function.durable.edition), dict(spec)
 
         def resume() -> Task:
             attempts = _attempts_until_rest(function, task, link, {}, current_spec)
@@ -127,18 +128,22 @@ def _expect_messages(function: TaskFunction[Any, Any, Any]) -> None:
 
 def local_calls(context: Context, signals: Any = None, approvals: Any = None) -> ContextCalls:
     """The journal calls of a context that has no worker. Its children run in place."""
-    link = LocalLink(signals, approvals, run_in_place=run_in_place)
-    return ContextCalls(Replayer(context, link, link.page(), Rules()))
+    link = LocalLink(signals, approvals, run_in_place=lambda *child: _run_child(calls.direct.edition, *child))
+    calls: ContextCalls = ContextCalls(Replayer(context, link, link.page(), Rules()))
+    return calls
 
 
-def run_in_place(function: TaskFunction[Any, Any, Any], spec: Spec) -> Task:
-    """Runs all attempts of a child, and returns the ended task. A refused child fails without an id."""
+def _link_options(function: TaskFunction[Any, Any, Any], spec: Spec) -> Dict[str, Any]:
+    run_child = functools.partial(_run_child, function.durable.edition)
+    return {"max_attempts": _attempts_max(spec), "run_in_place": run_child}
+
+
+def _run_child(parent_edition: int, function: TaskFunction[Any, Any, Any], spec: Spec) -> Task:
     try:
-        return _run(function, _attempts(function, spec, is_child=True))
-    except HiveError as refusal:
-        if not follows_node(function):
-            raise
-        return Task.of({"status": {"state": "failed", "reason_text": str(refusal)}})
+        return _run(function, _attempts(function, spec, parent_edition))
+    except HiveError as failure:  # the parent then ends as canceled, without a message
+        _log.error("eager mode cannot run the child %s, and stops its parent: %s", function.task_type, failure)
+        raise
 
 
 def _run(function: TaskFunction[Any, Any, Any], attempts: Attempts) -> Task:
@@ -186,27 +191,37 @@ def _handle(function: TaskFunction[Any, Any, Any], task: Task) -> Handle[Any]:
     return handle
 
 
-def _attempts(function: TaskFunction[Any, Any, Any], spec: Spec, *, is_child: bool = False) -> Attempts:
+def _attempts(function: TaskFunction[Any, Any, Any], spec: Spec, parent_edition: Optional[int] = None) -> Attempts:
+    """A child is checked under its parent's edition. If a node would refuse it, it fails without an id."""
+    is_child = parent_edition is not None
+    edition = function.durable.edition if parent_edition is None else parent_edition
     sent = encode(_as_stored(spec))
-    check_fields(function, sent)
     stored = json.loads(sent)
-    if earlier := _task_of_key(function, stored) or holder_for(function, stored, _store, is_child=is_child):
-        return earlier
     fan_out = stored.get("fan_out")
+    with _store.lock:  # so that two threads cannot both find a key free
+        try:
+            check_fields(function.task_type, sent, edition)
+            if earlier := _task_of_key(function, stored) or holder_for(stored, _store, edition, is_child=is_child):
+                return earlier
+        except (AlreadyExistsError, InvalidArgumentError) as refusal:
+            if not (is_child and follows_node(edition)):
+                raise
+            return Task.of({"status": {"state": "failed", "reason_text": str(refusal)}})
+        items = [] if fan_out is None else _items_of(fan_out)
+        created = _begin(json.loads(sent), {}, edition)
     if fan_out is None:
-        return (yield from _attempts_of_one(function, sent, {}))
-    items = _items_of(fan_out)
-    array = _begin(function, json.loads(sent), {})
+        return (yield from _attempts_of_one(function, created, sent, {}))
+    item_spec = {name: value for name, value in stored.items() if name != "fan_out"}
     ended = []
     for index, item in enumerate(items):
-        place = {"item": item, "item_index": index, "item_count": len(items), "array_task_id": array["id"]}
-        ended.append((yield from _attempts_of_one(function, sent, place)))
+        place = {"item": item, "item_index": index, "item_count": len(items), "array_task_id": created["id"]}
+        ended.append((yield from _attempts_of_one(function, _begin(item_spec, place, edition), sent, place)))
     failed = [task for task in ended if task.state != "completed"]
     counts = {"total": len(items), "completed": len(items) - len(failed), "failed": len(failed)}
     if len(failed) > fan_out.get("max_failures", len(items) * fan_out.get("max_failures_percent", 0) // 100):
-        _end(array, {"status": {"state": "failed", "reason_text": "too many items failed"}, "items": counts})
+        _end(created, {"status": {"state": "failed", "reason_text": "too many items failed"}, "items": counts})
         return failed[0]
-    completed = _end(array, {"status": {"state": "completed"}, "items": counts})
+    completed = _end(created, {"status": {"state": "completed"}, "items": counts})
     completed["result"] = [task.result for task in ended]
     return completed
 
@@ -253,11 +268,11 @@ def _items_of(fan_out: Mapping[str, Any]) -> List[Any]:
     return [dict(zip(axes, values)) for values in itertools.product(*lists)] if axes else list(lists[0])
 
 
-def _attempts_of_one(function: TaskFunction[Any, Any, Any], sent: bytes, place: Mapping[str, Any]) -> Attempts:
+def _attempts_of_one(
+    function: TaskFunction[Any, Any, Any], task: Dict[str, Any], sent: bytes, place: Mapping[str, Any]
+) -> Attempts:
     spec = json.loads(sent)
-    spec.pop("fan_out", None)
-    link = EagerLink(max_attempts=_attempts_max(spec), run_in_place=run_in_place)
-    return _attempts_until_rest(function, _begin(function, spec, place), link, place, json.loads(sent))
+    return _attempts_until_rest(function, task, EagerLink(**_link_options(function, spec)), place, spec)
 
 
 def _attempts_max(spec: Spec) -> int:
@@ -291,12 +306,12 @@ def _attempts_until_rest(
     return _end(task, _outcome(report), link.page())
 
 
-def _begin(function: TaskFunction[Any, Any, Any], spec: Spec, place: Mapping[str, Any]) -> Dict[str, Any]:
+def _begin(spec: Spec, place: Mapping[str, Any], edition: int) -> Dict[str, Any]:
     """A new task in the form of the API."""
     now = _now()
     status = {"state": "running", "created_at": now, "started_at": now}
     task = {"id": f"{EAGER_PREFIX}{next(_numbers)}", "spec": spec, "status": status, **place}
-    _store.add(task, honors_unique_key=follows_node(function))
+    _store.add(task, honors_unique_key=follows_node(edition))
     return task
 
 

@@ -6,9 +6,6 @@ block, and so its unique keys, with other tests.
 
 from __future__ import annotations
 
-from typing import Any
-
-from ..authoring.tasks import TaskFunction
 from ..errors import AlreadyExistsError, InvalidArgumentError
 from ..messages.answers import Task
 from ..messages.node_warnings import shows_advice, warn_once
@@ -19,30 +16,30 @@ from .eager_store import EagerStore, unsupported
 _ADJUSTABLE_FIELDS = ("payload", "fan_out.items")  # a node can raise their limit
 
 
-def follows_node(function: TaskFunction[Any, Any, Any]) -> bool:
-    """Whether the checks decide on this function's tasks, instead of warning."""
-    return function.durable.edition >= 2028
+def follows_node(edition: int) -> bool:
+    """Whether the checks refuse or merge tasks under this edition, instead of warning."""
+    return edition >= 2028
 
 
-def check_fields(function: TaskFunction[Any, Any, Any], request: bytes) -> None:
+def check_fields(task_type: str, request: bytes, edition: int) -> None:
     """Raises InvalidArgumentError for a field that a node with default limits refuses."""
     try:
         check_request(request)
     except InvalidArgumentError as refusal:
-        if follows_node(function):
+        if follows_node(edition):
             raise
         if refusal.field not in _ADJUSTABLE_FIELDS:
-            _warn(function, f"{refusal.field} {refusal.message}")
+            _warn(task_type, f"{refusal.field} {refusal.message}")
 
 
-def holder_for(function: TaskFunction[Any, Any, Any], spec: Spec, store: EagerStore, *, is_child: bool) -> Task | None:
+def holder_for(spec: Spec, store: EagerStore, edition: int, *, is_child: bool) -> Task | None:
     """The task that a submit gets because it holds the unique key; None if the key is free. Raises HiveError."""
     unique = spec.get("unique")
     if not unique or (found := store.holder_of(str(unique.get("key")))) is None:
         return None
     holder = Task.of(found)
-    if not follows_node(function):
-        _warn(function, "another task holds its unique key")
+    if not follows_node(edition):
+        _warn(spec["type"], "another task holds its unique key")
         return None
     choice = (unique.get("on_conflict") or "return").lower()
     problem = f"task {holder.id} of the type {holder.task_type} has the key {unique['key']!r} and is {holder.state}"
@@ -54,6 +51,6 @@ def holder_for(function: TaskFunction[Any, Any, Any], spec: Spec, store: EagerSt
     raise AlreadyExistsError(problem, field="unique.key")
 
 
-def _warn(function: TaskFunction[Any, Any, Any], reason: str) -> None:
+def _warn(task_type: str, reason: str) -> None:
     if shows_advice():
-        warn_once(f"{function.task_type}: eager mode runs a task that a node might not create: {reason}")
+        warn_once(f"{task_type}: eager mode runs a task that a node might not create: {reason}")

@@ -81,18 +81,18 @@ class EagerStore:
 
     def renew(self) -> None:
         """In a forked process: another thread may have held the lock."""
-        self._lock = threading.RLock()
+        self.lock = threading.RLock()
 
     @contextmanager
     def keeping(self) -> Iterator[None]:
         """Keeps tasks until the outermost block ends."""
-        with self._lock:
+        with self.lock:
             self._blocks += 1
         in_process.answer_with(self.answer)  # It stays, because an eager id never means anything to a node.
         try:
             yield
         finally:
-            with self._lock:
+            with self.lock:
                 self._blocks -= 1
                 if not self._blocks:
                     self._tasks.clear()
@@ -105,7 +105,7 @@ class EagerStore:
 
     def add(self, task: Mapping[str, Any], *, honors_unique_key: bool) -> None:
         """Keeps a new task, given in the form of the API. An array is dropped before any of its items."""
-        with self._lock:
+        with self.lock:
             if self._blocks:
                 kept = self._tasks[task["id"]] = _Kept(task["spec"].get("idempotency_key", ""))
                 if kept.idempotency_key:
@@ -122,13 +122,13 @@ class EagerStore:
 
     def task_of_key(self, idempotency_key: str) -> Optional[dict[str, Any]]:
         """The first task with this key, unless it has been dropped."""
-        with self._lock:
+        with self.lock:
             kept = self._tasks.get(self._ids_by_key.get(idempotency_key, ""))
         return None if kept is None else dict(json.loads(kept.task))
 
     def holder_of(self, unique_key: str) -> Optional[dict[str, Any]]:
         """The task that holds this key now, unless it has been dropped."""
-        with self._lock:
+        with self.lock:
             if (hold := self._holds.get(unique_key)) is None or time.time() >= hold.expires_at:
                 return None
             task = dict(json.loads(self._tasks[hold.task_id].task))
@@ -198,7 +198,7 @@ class EagerStore:
 
     @contextmanager
     def _changing(self, task_id: str) -> Iterator[Optional[_Kept]]:
-        with self._lock:
+        with self.lock:
             kept = self._tasks.get(task_id)
             before = kept.size() if kept else 0
             yield kept
@@ -212,7 +212,7 @@ class EagerStore:
                 self._warn_once(f"eager mode drops its oldest tasks: it keeps {_limits()}")
 
     def _find(self, task_id: str) -> _Kept:
-        with self._lock:
+        with self.lock:
             kept = self._tasks.get(task_id)
         if kept is None:
             raise NotFoundError(

@@ -85,8 +85,8 @@ class ContextCalls:
         self.caller = Caller(replayer, main, thread, is_direct=signature is None)
         self.runtime = Runtime(self.caller)
         self.undos = Undos(self.caller, self.runtime)
+        self.direct = DirectCalls(self.caller)
         self._signature = signature
-        self._direct = DirectCalls(self.caller)
         self._options = StepOptions(replayer)
         self._changed_arguments = ChangedArguments()
         self._answered: set[Key] = set()
@@ -394,7 +394,7 @@ class ContextCalls:
     def restart(self, payload: Any, arguments: Mapping[str, Any], *, is_of_entity: bool = False) -> NoReturn:
         """See :meth:`Context.restart` and :meth:`Runtime.restart_entity`."""
         self.undos.refuse_restart()
-        can_close = self._signature is not None or self._direct.count > 0
+        can_close = self._signature is not None or self.direct.count > 0
         body = self._restart_body(payload, arguments, None if is_of_entity else self._signature)
         self.caller.restart(body, arguments or payload, can_close=can_close, is_of_entity=is_of_entity)
 
@@ -410,7 +410,7 @@ class ContextCalls:
         self.replayer.refuse_in_fork()
         self.undos.refuse_serving()
         is_first, self._has_served = not self._has_served, True
-        declared = self._signature or (self._direct.signature if self._direct.count == 1 else None)
+        declared = self._signature or (self.direct.signature if self.direct.count == 1 else None)
         return serve(
             self.runtime, state, handlers, signature=self._signature, declared=declared, is_first=is_first, **options
         )
@@ -419,7 +419,7 @@ class ContextCalls:
         """Calls a workflow in a context that has no task."""
         if self._signature is not None:  # it is part of a replay
             return function()
-        return (self._direct.call_async if workflow.is_async else self._direct.call)(workflow, function)
+        return (self.direct.call_async if workflow.is_async else self.direct.call)(workflow, function)
 
     def cause_of_stall(self) -> str:
         """Why an async function may be stuck, or an empty text. For any thread."""
