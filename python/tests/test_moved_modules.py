@@ -40,6 +40,17 @@ def test_every_released_module_can_be_imported_by_a_new_process():
     subprocess.run([sys.executable, "-c", program, *RELEASED["modules"]], env=environment, check=True)
 
 
+def test_a_program_loads_the_drivers_and_the_outbox_only_when_it_needs_them():
+    program = (
+        "import sys, hive_orchestration as hive\n"
+        "assert not {'hive_orchestration.durable.api', 'hive_orchestration.durable.drivers.steps'} & set(sys.modules)\n"
+        "assert hive.Context().step('add', sum, [1, 2]) == 3\n"
+        "assert 'hive_orchestration.outbox' not in sys.modules\n"
+    )
+    environment = {**os.environ, "PYTHONPATH": str(Path(hive_orchestration.__file__).parents[1])}
+    subprocess.run([sys.executable, "-c", program], env=environment, check=True)
+
+
 def test_a_patch_by_the_old_path_reaches_the_moved_module():
     with mock.patch("hive_orchestration.retries._WARN_AFTER", 123):
         assert retries._WARN_AFTER == 123

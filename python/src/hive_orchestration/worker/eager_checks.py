@@ -10,7 +10,6 @@ from ..errors import AlreadyExistsError, InvalidArgumentError
 from ..messages.answers import Task
 from ..messages.node_warnings import shows_advice, warn_once
 from ..messages.specs import Spec
-from ..outbox.spec_check import check_request
 from .eager_store import EagerStore, unsupported
 
 _ADJUSTABLE_FIELDS = ("payload", "fan_out.items")  # a node can raise their limit
@@ -23,6 +22,8 @@ def follows_node(edition: int) -> bool:
 
 def check_fields(task_type: str, request: bytes, edition: int) -> None:
     """Raises InvalidArgumentError for a field that a node with default limits refuses."""
+    from ..outbox.spec_check import check_request  # loads the whole outbox, which most direct calls never need
+
     try:
         check_request(request)
     except InvalidArgumentError as refusal:

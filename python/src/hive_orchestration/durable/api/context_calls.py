@@ -92,6 +92,10 @@ class ContextCalls:
         self._answered: set[Key] = set()
         self._has_served = False
 
+    def is_in_step(self) -> bool:
+        """Whether the body of one of this attempt's steps makes the call."""
+        return step_here(self.replayer) is not None
+
     def step_key(self) -> str:
         """See :attr:`Context.step_key`."""
         replayer, step = self.replayer, step_here(self.replayer)
@@ -274,7 +278,7 @@ class ContextCalls:
         """See :meth:`Context.publish`."""
         replayer = self.replayer
         replayer.require_level("ctx.publish()")
-        if step_here(self.replayer) is not None:
+        if self.is_in_step():
             raise FailedPreconditionError(
                 "ctx.publish was called inside a step, where a replay would not repeat it",
                 next_step="publish the step's result after it has returned, or use ctx.emit",

@@ -9,7 +9,6 @@ from ...authoring.durable_options import DurableOptions
 from ...context import Context
 from ...context.creates import create_check
 from ..drivers.replayer import Replayer
-from ..drivers.steps import step_here
 from ..machine.findings import UNWOUND, USAGE, Finding
 
 _UNWINDING_ADVICE = "which it may have taken for a failure; move the call into ctx.step"
@@ -37,7 +36,7 @@ class FunctionCode:
         if not is_bug and self._context._durable is None:
             return
         calls: Any = self._context._hive_calls()
-        if step_here(calls.replayer) is not None:
+        if calls.is_in_step():
             return
         replayer, mistake = calls.replayer, f"{act} outside a step, so each replay would {repeat}"
         if is_bug:

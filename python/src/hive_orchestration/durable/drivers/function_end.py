@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Iterable, Mapping
-from typing import Any, Callable, Optional
+from typing import TYPE_CHECKING, Any, Callable, Optional
 
 from ...context import TaskError
 from ...reports.encoding import Report
-from ..api.handles import Read
 from ..checks.bugs import STOPS, is_bug, text_of
 from ..machine.calls import Call
 from ..machine.findings import USAGE
@@ -17,6 +16,9 @@ from ..machine.waits import Agenda
 from ..results.values import failed_number, members_of, misfit_signal, nearest_failed_number, withdrawal
 from .replayer import Replayer
 from .restarts import NEEDS_SHIELD
+
+if TYPE_CHECKING:
+    from ..api.handles import Read
 
 FateOf = Callable[[BaseException], Fate]
 ReportOf = Callable[[str, Mapping[str, Any], Optional[BaseException]], Report]
