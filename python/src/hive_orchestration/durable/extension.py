@@ -103,7 +103,7 @@ class Runtime:
     def open_keys(self, *, with_queued: bool = False) -> list[Key]:
         """The keys of the open entries. ``with_queued``: also those of the calls whose work has not started."""
         with self._replayer as machine:
-            return machine.open_keys(with_queued=with_queued)
+            return [*machine.open, *(machine.queued if with_queued else ())]
 
     def unasked_entries(self) -> list[Entry]:
         """The entries of earlier attempts that the function has not asked for."""

@@ -124,7 +124,8 @@ class ThreadDriver:
             replayer.raise_if_over()
             if replayer.restart is not None and machine.is_barred(wait):
                 self._end_barred_wait(replayer.restart)
-        self._start_stand_in(own_jobs=1)
+        if len(machine.queued) > 1:  # one of them may be this thread's own step
+            self._start_stand_in()
         self._is_woken = False
         verdict = replayer.at_rest(self.agenda, replayer.host)
         chore = replayer.perform(own) if machine.actions else None
@@ -146,12 +147,13 @@ class ThreadDriver:
         self._is_woken = True
         if self._changed is not None:
             self._changed.notify()
-        self._start_stand_in(own_jobs=0)
+        if self._replayer.machine.queued:
+            self._start_stand_in()
 
-    def _start_stand_in(self, own_jobs: int) -> None:
+    def _start_stand_in(self) -> None:
         """Starts a thread for the retries of other steps, because this one is busy with its own. It does so only once
         such a step waits for its next try."""
-        if self._needs_stand_in and self._replayer.machine.has_shared_retries(own_jobs):
+        if self._needs_stand_in and self._replayer.machine.has_shared_retries():
             self._needs_stand_in = False
             stand_in = self._stand_in = ThreadDriver(self._replayer)
             in_background("hive-retries", lambda: stand_in._start_retries(self.agenda))

@@ -329,7 +329,8 @@ class Replayer:
 
     def _answered(self, send: Send, item: Item, own: Call | None = None) -> Chore:
         with self.lock:
-            self.attempts_left = item.get("journal", {}).get("attempts_left") or self.attempts_left
+            if "journal" in item:
+                self.attempts_left = item["journal"].get("attempts_left") or self.attempts_left
             self.machine.answered(send, item, time.monotonic())
             if "status" not in item and send.call is not None and self.machine.has_closed(send.call.key):
                 self._steps.pop(send.call, None)  # frees its arguments

@@ -311,7 +311,7 @@ class Step:
                 self._check_arguments()
             if blocks and framework.installed is not None:
                 self._check_no_transaction(framework.installed)
-            if replayer.machine.will_be_repeated:
+            if replayer.machine.ending is not None and replayer.machine.will_be_repeated:
                 return False
             if step.mutable:
                 step.changed_arguments.note_start(step.mutable)

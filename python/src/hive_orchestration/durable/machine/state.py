@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from typing import Any, Callable
 
 from ...messages.entries import Entry, Key
@@ -56,6 +56,9 @@ class MachineState:
         self.generation: int = page.get("generation", 0)
         self.closed: Mapping[Key, Entry] = journal.closed
         """The closed entries. They can be ahead of what the function has received, so a replay may see more."""
+        self.open: Mapping[Key, Entry] = journal.open
+        self.queued: Collection[Key] = work.queue
+        """The keys of the calls whose work has not started."""
         self.unasked: Mapping[Key, Entry] = matcher.unasked
         # Each of these questions concerns only one part, which describes it.
         self.has_closed, self.passed_by = journal.has_closed, self._changes.passed_by
@@ -72,10 +75,6 @@ class MachineState:
     def known_number(self) -> int:
         """The number of the last closed entry."""
         return self._journal.known_number
-
-    def open_keys(self, *, with_queued: bool) -> list[Key]:
-        """The keys of the open entries. ``with_queued``: also those of the calls whose work has not started."""
-        return [*self._journal.open, *(self._work.queue if with_queued else ())]
 
     def next_signal(self, name: str) -> Entry | None:
         """The signal that the next wait for this name takes, if it has arrived."""

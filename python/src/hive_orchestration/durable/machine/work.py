@@ -135,9 +135,9 @@ class Work:
         """Whether a record about the call is on its way."""
         return any(job.call is call for job in self._recording.values())
 
-    def has_shared_retries(self, own_jobs: int) -> bool:
-        """Whether an open step is queued that any agenda may start, and the queue has more jobs than ``own_jobs``."""
-        return len(self.queue) > own_jobs and any(
+    def has_shared_retries(self) -> bool:
+        """Whether an open step is queued that any agenda may start."""
+        return any(
             job.agenda is None and job.body is RUN and key in self._journal.open for key, job in self.queue.items()
         )
 
