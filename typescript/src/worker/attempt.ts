@@ -20,7 +20,6 @@ import type { Link } from "../durable/links/link.js";
 import type { Machine } from "../durable/machine/core.js";
 import { type Finding, misuse } from "../durable/machine/findings.js";
 import { bugReport, type Policy } from "../durable/machine/policy.js";
-import type { Fate } from "../durable/machine/protocol.js";
 import { attemptsCeiling, missingOptions, policyFor } from "../durable/rules.js";
 import { withFileNames } from "../files/names.js";
 import { dueIn, hasUploads } from "../files/renewal.js";
@@ -409,10 +408,6 @@ export class Attempt implements Link {
 
   noteFinding(finding: Finding): void {
     if (!finding.isBug) this.warn(finding.message);
-  }
-
-  fateAfter(error: unknown): Fate {
-    return this.replayer.functionEnd.fateAfter(error);
   }
 
   get hasBegunUndo(): boolean {

@@ -160,11 +160,6 @@ export class DirectAttempt extends Attempt implements Host {
     queueMicrotask(() => onAnswer(answer as Answer));
   }
 
-  /** No other attempt follows, so a workflow cleans up as after its last one. */
-  override fateAfter(): "final" {
-    return "final";
-  }
-
   override readJournal(): Promise<Api.JournalPage> {
     return Promise.reject(new HiveError("unavailable", "a journal in memory announces its entries itself"));
   }

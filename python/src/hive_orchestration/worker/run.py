@@ -16,10 +16,10 @@ from typing import TYPE_CHECKING, Any, Callable, Dict, List, Mapping, NamedTuple
 
 from ..base.interpreter import unhandled_error_of
 from ..context import Context, TaskError, current
-from ..durable.checks.bugs import STOPS, is_bug, parking_line
+from ..durable.checks.bugs import STOPS, parking_line, parks_run
 from ..durable.checks.creates import FunctionCode
 from ..durable.checks.stalls import stalls
-from ..durable.drivers.function_end import fate_after, last_report
+from ..durable.drivers.function_end import fate_after, final_ending, with_last_note
 from ..durable.drivers.replayer import Replayer
 from ..durable.event_loop.activity import Activity, is_standard_loop, watch
 from ..durable.links.link import Link, NodeLink, Services
@@ -539,15 +539,17 @@ class Run(Context):
         return bool(is_retryable) and self._attempts_left() > 1 and not self._forbids_retry()
 
     def _last_report(self, calls: ContextCalls, value: object, failure: Optional[BaseException]) -> Report:
-        def report_of(kind: str, body: Mapping[str, Any], own: Optional[BaseException]) -> Report:
-            if kind == OWN_END.kind:
-                return self._completed(value) if own is None else self.failed(own)
-            if kind in ("failed", "parked"):
-                return self._failed(body, parks=kind == "parked")
-            return self.stopped() if kind == "stopped" else Report(kind, body)
-
-        skipped = calls.caller.skipped_cleanup
-        return last_report(calls.replayer, failure, report_of, skipped, must_stop=bool(self.stop_reason))
+        replayer, skipped = calls.replayer, calls.caller.skipped_cleanup
+        kind, body, failure = final_ending(replayer, failure, skipped, must_stop=bool(self.stop_reason))
+        if kind == OWN_END.kind:
+            report = self._completed(value) if failure is None else self.failed(failure)
+        elif kind == "stopped":
+            report = self.failed(failure) if isinstance(failure, KeyboardInterrupt) else self.stopped()
+        elif kind in ("failed", "parked"):
+            report = self._failed(body, parks=kind == "parked")
+        else:
+            report = Report(kind, body)
+        return with_last_note(replayer, report, failure if kind == OWN_END.kind else None)
 
     def _completed(self, value: Any) -> Report:
         if (value is None or value is _SWALLOWED) and self._is_canceled and self._has_seen_stop():
@@ -605,7 +607,7 @@ class Run(Context):
         if self.stop_reason == TIMED_OUT or self._has_seen_stop():
             return self.stopped()
         body = self._failure_body(failure, text)
-        parks = self.policy().parks and is_bug(failure, self.function.no_retry_on)
+        parks = parks_run(failure, self.policy(), self.function.no_retry_on)
         return self._failed(body, failure, is_expected=is_expected, parks=parks)
 
     def _failed(

@@ -139,7 +139,8 @@ export class FunctionEnd {
   }
 
   /** What the node will do with the task after this error. */
-  fateAfter(error: unknown): Fate {
+  #fateAfter(error: unknown): Fate {
+    if (this.link.policy.isLocal) return "final"; // no other attempt follows a direct call, so it must clean up
     if (this.passesCancel(error)) return "canceled";
     if (parks(this.link, error)) return "parked";
     if (this.machine.isCanceledForGood) return "canceled";
@@ -154,7 +155,7 @@ export class FunctionEnd {
 
   #exitOf(thrown: Thrown | undefined): Exit {
     if (!thrown) return this.machine.isCanceledForGood ? { fate: "canceled" } : { fate: "returned", act: "returns" };
-    const fate = this.link.fateAfter(thrown.error);
+    const fate = this.#fateAfter(thrown.error);
     const isOwnAct = fate === "final" && !misfitSignal(thrown.error);
     return { fate, act: isOwnAct ? `throws ${failureOf(thrown.error).message}` : undefined, hasThrown: true };
   }

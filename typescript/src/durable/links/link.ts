@@ -7,7 +7,6 @@ import type { Activity } from "../drivers/places.js";
 import type { Key } from "../entries.js";
 import type { Finding } from "../machine/findings.js";
 import type { Policy } from "../machine/policy.js";
-import type { Fate } from "../machine/protocol.js";
 
 /** What a replayer needs of its attempt. A worker, a dry run and a direct call each implement this. */
 export interface Link {
@@ -36,8 +35,6 @@ export interface Link {
   warnLate(message: string): void;
   /** Like `warn`, for a finding. A bug also comes in the attempt's last report. */
   noteFinding(finding: Finding): void;
-  /** What becomes of the function if it throws this. */
-  fateAfter(error: unknown): Fate;
   /** Makes sure that the uploads which a part of a report names are still stored. Undefined: nothing to wait for. */
   renewFiles(value: unknown): Promise<void> | undefined;
   readJournal(query: Query, signal: AbortSignal): Promise<Api.JournalPage>;

@@ -7,6 +7,7 @@ from typing import Union
 
 from ...context import TaskError, TaskStoppedError
 from ...reports.failures import failure_report
+from ..machine.policy import Policy
 from ..outcomes import Restarted
 from ..results.values import failed_number, members_of, misfit_signal
 
@@ -59,3 +60,8 @@ def is_bug(failure: BaseException, foreseen: Foreseen) -> bool:
     if members := members_of(failure):
         return any(is_bug(member, foreseen) for member in members)
     return not failed_number(failure, with_causes=False)
+
+
+def parks_run(failure: BaseException, policy: Policy, foreseen: Foreseen) -> bool:
+    """Whether an uncaught exception parks the run instead of failing it."""
+    return policy.parks and is_bug(failure, foreseen)

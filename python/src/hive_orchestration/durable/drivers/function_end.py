@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Iterable, Mapping
-from typing import TYPE_CHECKING, Any, Callable, Optional
+from typing import TYPE_CHECKING, Any, Callable
 
 from ...context import TaskError
 from ...reports.encoding import Report
-from ..checks.bugs import STOPS, is_bug, text_of
+from ..checks.bugs import STOPS, parks_run, text_of
 from ..machine.calls import Call
 from ..machine.findings import USAGE
 from ..machine.protocol import OWN_END, Fate
@@ -21,13 +21,11 @@ if TYPE_CHECKING:
     from ..api.handles import Read
 
 FateOf = Callable[[BaseException], Fate]
-ReportOf = Callable[[str, Mapping[str, Any], Optional[BaseException]], Report]
-"""Builds the report of an ending from its kind and body. For ``OWN_END``, that is the result or the exception."""
 
 
 def fate_after(replayer: Replayer, is_retried: Callable[[BaseException], bool], failure: BaseException) -> Fate:
     """What the node will do with the task after this exception. ``is_retried`` applies the task's retry policy."""
-    if replayer.policy.parks and is_bug(failure, replayer.foreseen):
+    if parks_run(failure, replayer.policy, replayer.foreseen):
         return Fate.PARKED
     is_canceled = replayer.machine.ends_by_cancel(was_stopped=isinstance(failure, STOPS))
     return Fate.RETRIED if not is_canceled and is_retried(failure) else Fate.FINAL
@@ -126,23 +124,30 @@ class FunctionEnd:
         return self._replayer.policy.parks and not self._replayer.machine.is_canceled and is_final
 
 
-def last_report(
-    replayer: Replayer, failure: BaseException | None, report_of: ReportOf, skipped_cleanup: str, *, must_stop: bool
-) -> Report:
-    """Decides how the attempt ends, once all its work has. ``must_stop``: the worker has asked it to stop."""
+def final_ending(
+    replayer: Replayer, failure: BaseException | None, skipped_cleanup: str, *, must_stop: bool
+) -> tuple[str, Mapping[str, Any], BaseException | None]:
+    """Decides how the attempt ends, once all its work has. Returns the ending's kind and body, and the exception to
+    report. ``must_stop``: the worker has asked the attempt to stop."""
     kind, body, *_ = replayer.machine.ending or OWN_END
     if kind == "parked" and must_stop:  # the node must learn that a running step may have been cut off
-        kind = "stopped"
-    elif kind == OWN_END.kind and _has_ended_by_cancel(replayer, failure):
-        # With a failure, the node lists the canceled run as a failed cleanup.
-        kind, failure = (kind, TaskError(skipped_cleanup, is_retryable=False)) if skipped_cleanup else ("stopped", None)
-    is_interrupted = kind == "stopped" and isinstance(failure, KeyboardInterrupt)
-    report, number, rejected = report_of(OWN_END.kind if is_interrupted else kind, body, failure), 0, None
-    if kind == OWN_END.kind and failure is not None:
-        rejected = misfit_signal(failure)
+        return "stopped", body, failure
+    if kind != OWN_END.kind or not _has_ended_by_cancel(replayer, failure):
+        return kind, body, failure
+    if skipped_cleanup:  # with a failure, the node lists the canceled run as a failed cleanup
+        return kind, body, TaskError(skipped_cleanup, is_retryable=False)
+    return "stopped", body, None
+
+
+def with_last_note(replayer: Replayer, report: Report, own_failure: BaseException | None) -> Report:
+    """Stops the replayer, and adds the journal's note to the last report. The note names the entry or signal behind
+    ``own_failure``, which is the function's exception if the report is about that."""
+    number, rejected = 0, None
+    if own_failure is not None:
+        rejected = misfit_signal(own_failure)
         if report.kind != "parked":
             is_nearest = replayer.policy.is_structured  # a manual retry then repeats only the last failed entry
-            number = nearest_failed_number(failure) if is_nearest else failed_number(failure, with_causes=True)
+            number = nearest_failed_number(own_failure) if is_nearest else failed_number(own_failure, with_causes=True)
     replayer.stop()  # for threads and tasks that the function has left behind
     with replayer as machine:
         return report.replace(journal=machine.last_note(report.kind, number, rejected))
