@@ -334,7 +334,7 @@ class Run(Context):
         most = self._max_attempts()
         if self._durable is not None:
             with self._durable.replayer as machine:
-                if machine.will_reset_failures():
+                if machine.will_reset_failures:
                     return most
         if told := self._attempts_left_by_node():
             return told

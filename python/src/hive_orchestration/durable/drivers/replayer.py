@@ -364,7 +364,7 @@ class Replayer:
     @property
     def is_replaying(self) -> bool:
         """Whether the code that runs now has run before, so that its log is dropped. Needs no lock."""
-        return self.machine.is_replaying() and not _is_warning.get()
+        return self.machine.is_replaying and not _is_warning.get()
 
     @property
     def is_stopped(self) -> bool:

@@ -171,7 +171,7 @@ class _Entity:
                 self._work.warn_of_branches()
                 return self._state.value
             request = winner.result()
-            was_replayed = self._runtime.machine.is_replaying()
+            was_replayed = self._runtime.machine.is_replaying
             if records is None or restarts is None:
                 yield from self._handle(request)
             else:

@@ -59,7 +59,7 @@ class EntityRestarts:
         is_late = runtime.has_edition and self._replayed_messages >= self._messages_max  # each turn may have a backlog
         is_owed = (is_long or is_late) and (is_new or self._next_number() > self._first_known_number)
         is_due = is_recorded or (
-            not runtime.machine.has_entries_ahead()
+            not runtime.machine.has_entries_ahead
             and (is_owed or self._has_served_enough() or self._has_emitted_enough() or self._is_cold())
             and (self._has_work_ended() or self._is_overdue())
         )

@@ -376,7 +376,7 @@ class Machine(MachineState):
         if first is None:
             return False
         call, entry = first
-        is_early = self._progress.has_entries_ahead() and self._changes.is_overtaking(entry.number)
+        is_early = self._progress.has_entries_ahead and self._changes.is_overtaking(entry.number)
         if is_early or entry.outcome == WITHDRAWN or entry.number > self._horizon:
             return False
         self.active_at = now
@@ -389,7 +389,7 @@ class Machine(MachineState):
         progress = self._progress
         has_results_ahead = not progress.has_begun_work and progress.seen_number < self._journal.known_number
         if not (
-            progress.has_entries_ahead() or (has_results_ahead and self._journal.open and self.policy.is_structured)
+            progress.has_entries_ahead or (has_results_ahead and self._journal.open and self.policy.is_structured)
         ):
             self._start_work(None, now, host)
 
@@ -438,7 +438,7 @@ class Machine(MachineState):
 
     def _deliver(self, agenda: Agenda, number: int, now: float, host: Host) -> Verdict | None:
         stale = self._waits.stale_withdrawal(agenda, number) if self.phase < Phase.CLOSING else None
-        is_early = stale or (self._progress.has_entries_ahead() and self._changes.is_overtaking(number))
+        is_early = stale or (self._progress.has_entries_ahead and self._changes.is_overtaking(number))
         if is_early and (pause := self._put_off(Decision.DELIVER, host)):
             return pause
         if stale and (finding := self._changes.judge_withdrawal(stale, is_threaded=self._matcher.is_threaded)):
@@ -658,7 +658,7 @@ class Machine(MachineState):
             raise CancelReached
         if self.has_met_final_cancel:
             self._refused_calls += 1
-            if self._refused_calls == 1 and not self._progress.is_replaying():
+            if self._refused_calls == 1 and not self._progress.is_replaying:
                 advice = "put cleanup inside ctx.shield()"
                 self.actions.append(Warn(f"the task is canceled, so the {what} does not start; {advice}"))
             elif self._refused_calls >= _REFUSED_CALLS_MAX:

@@ -42,10 +42,12 @@ class Progress:
         self._results: set[int] = set()
         self._result_bytes = 0
 
+    @property
     def has_entries_ahead(self) -> bool:
         """Whether the function is expected to ask for more recorded entries."""
         return bool(self._ahead)
 
+    @property
     def is_replaying(self) -> bool:
         """Whether the code that runs now has run before."""
         return bool(self._ahead) or self._first_new_number > 0

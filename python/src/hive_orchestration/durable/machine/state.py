@@ -64,10 +64,8 @@ class MachineState:
         self.has_closed, self.passed_by = journal.has_closed, self._changes.passed_by
         self.is_watched, self.is_unawaited, self.is_barred = waits.is_watched, waits.is_unawaited, waits.is_barred
         self.is_repeated, self.should_restart = matcher.is_repeated, progress.should_restart
-        self.is_replaying, self.has_entries_ahead = progress.is_replaying, progress.has_entries_ahead
         self.untaken_signals, self.room_to_publish = self._signals.untaken, self._published.room_for
-        self.has_shared_retries, self.will_reset_failures = work.has_shared_retries, work.will_reset_failures
-        self.seconds_to_retry = work.seconds_to_retry
+        self.has_shared_retries, self.seconds_to_retry = work.has_shared_retries, work.seconds_to_retry
 
     # ---- the journal
 
@@ -119,9 +117,19 @@ class MachineState:
     # ---- the replay
 
     @property
+    def is_replaying(self) -> bool:
+        """Whether the code that runs now has run before."""
+        return self._progress.is_replaying
+
+    @property
+    def has_entries_ahead(self) -> bool:
+        """Whether the function is expected to ask for more recorded entries."""
+        return self._progress.has_entries_ahead
+
+    @property
     def has_seen_all(self) -> bool:
         """Whether the function has got all that there is: this is no dry run, and nothing is withheld or unasked."""
-        return self.policy.starts_work and not (self.is_withholding or self.has_entries_ahead())
+        return self.policy.starts_work and not (self.is_withholding or self.has_entries_ahead)
 
     @property
     def has_gone_further(self) -> bool:
@@ -171,6 +179,11 @@ class MachineState:
     def will_be_repeated(self) -> bool:
         """Whether the attempt has ended without a restart, so that what the function does now has no effect."""
         return self.ending is not None and self.ending.kind != "restarted"
+
+    @property
+    def will_reset_failures(self) -> bool:
+        """Whether work is under way whose record resets the task's count of failures."""
+        return self._work.will_reset_failures
 
     def ends_by_cancel(self, *, was_stopped: bool) -> bool:
         """Whether a cancel makes the function's failure final. That is the task's cancel, or else a withdrawal if the

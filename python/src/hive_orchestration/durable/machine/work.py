@@ -78,6 +78,7 @@ class Work:
         """Whether a step is running, or a record is unanswered."""
         return bool(self._records.unanswered or self.running)
 
+    @property
     def will_reset_failures(self) -> bool:
         """Whether work is under way whose record resets the task's count of failures."""
         if not self._owner.policy.has_node or self._journal.has_cancel:
