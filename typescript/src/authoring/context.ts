@@ -6,11 +6,11 @@ import { READ_INPUTS, UNREAD_INPUTS } from "../base/source_hashes.js";
 import type { TaskRef } from "../base/target.js";
 import type { Stored } from "../base/values.js";
 import { beginRestart, type CallSource, ContextCalls } from "../durable/api/context_calls.js";
+import type { RunInput } from "../durable/api/inputs.js";
 import type { DurableStepOptions, StepArguments } from "../durable/api/step_calls.js";
 import { Runtime } from "../durable/extension.js";
 import { BATCH_OPTIONS, type BatchOptions, collectBatch } from "../durable/extensions/batches.js";
 import { type Handlers, SERVE_OPTIONS, serveEntity, type ServeOptions } from "../durable/extensions/entities.js";
-import type { Payload } from "../durable/extensions/entity_state.js";
 import type { Files } from "../files/transfer.js";
 import type * as Api from "../generated/api.js";
 import { TaskError } from "../reports/failures.js";
@@ -31,7 +31,7 @@ interface Attempt extends CallSource {
   readonly folder: { readonly path: string };
   readonly files: Files;
   readonly reporter: Reporter;
-  readonly payload: Payload;
+  readonly payload: RunInput;
   readonly context: Context;
 }
 

@@ -14,7 +14,7 @@ export interface StepSource {
 type Steps = ReadonlyMap<string, Api.PlanStepSpec>;
 
 /** Empty if all hashes are. */
-function digestOf(hashes: readonly (string | undefined)[]): string {
+function combine(hashes: readonly (string | undefined)[]): string {
   const text = hashes.filter(Boolean).join(" ");
   return text && createHash("sha256").update(text).digest("hex").slice(0, 32);
 }
@@ -28,7 +28,7 @@ function digestsPassedOn(steps: Steps, sources: ReadonlyMap<string, StepSource>)
     const { needs = [], task } = steps.get(name) ?? {};
     if (digests.has(name) || task?.outputs?.length) continue;
     if (opened.has(name)) {
-      digests.set(name, digestOf([sources.get(name)?.hash, ...needs.map((need) => digests.get(need))]));
+      digests.set(name, combine([sources.get(name)?.hash, ...needs.map((need) => digests.get(need))]));
     } else {
       opened.add(name);
       for (const next of [name, ...needs]) pending.push(next);
@@ -45,7 +45,7 @@ function withDigest(step: Api.PlanStepSpec, digest: string): Api.PlanStepSpec {
   }
   if (!step.task?.cache) return step;
   const [own, earlier] = (step.task.cache.source_hash ?? "").split("+");
-  const cache = { ...step.task.cache, source_hash: `${own}+${digestOf([earlier, digest])}` };
+  const cache = { ...step.task.cache, source_hash: `${own}+${combine([earlier, digest])}` };
   return { ...step, task: { ...step.task, cache } };
 }
 
@@ -56,7 +56,7 @@ export function withNeedSources(steps: Steps, sources: ReadonlyMap<string, StepS
     if (!step.task?.cache && !step.sub_plan) return step;
     digests ??= digestsPassedOn(steps, sources);
     const needs = (step.needs ?? []).filter((need) => need !== sources.get(name)?.lister);
-    const digest = digestOf(needs.map((need) => digests?.get(need)));
+    const digest = combine(needs.map((need) => digests?.get(need)));
     return digest ? withDigest(step, digest) : step;
   });
 }

@@ -17,6 +17,7 @@ import { waitMs } from "./rules.js";
 export { checkName, Key, withSuffix } from "./entries.js";
 export type { ContextCalls } from "./api/context_calls.js";
 export { batches, type Started } from "./api/handles.js";
+export type { RunInput } from "./api/inputs.js";
 export { flawOf, misfitSignal, withdrawal } from "./results/outcomes.js";
 export { encodeReply, type IncomingRequest } from "./api/requests.js";
 export { Restarting } from "./drivers/restarts.js";
@@ -187,7 +188,7 @@ export class Runtime {
 
   /** Notes that the function serves messages, so that a bug parks the run even if it has recorded nothing. */
   expectRequests(): void {
-    this.#replayer.tell((machine) => machine.tookRequest());
+    this.#replayer.tell((machine) => machine.noteServing());
   }
 
   /** Whether the worker will soon have to drop entities that it keeps. */

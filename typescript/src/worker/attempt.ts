@@ -7,6 +7,7 @@ import { warnOnce } from "../base/logger.js";
 import { inputsOf } from "../base/markers.js";
 import { hasEdition, isWorkflow, type TaskRef } from "../base/target.js";
 import { encodeResult, type FileRef, roundTrip, type Schema, validate } from "../base/values.js";
+import type { RunInput } from "../durable/api/inputs.js";
 import { Undos } from "../durable/api/undo.js";
 import { UnfitPayload } from "../durable/checks/bugs.js";
 import { stallOf } from "../durable/checks/outside.js";
@@ -15,7 +16,6 @@ import { Activity, type StepTry } from "../durable/drivers/places.js";
 import { Replayer } from "../durable/drivers/replayer.js";
 import { hasHistory } from "../durable/entries.js";
 import { followJoins } from "../durable/event_loop/joins.js";
-import type { Payload } from "../durable/extensions/entity_state.js";
 import type { Link } from "../durable/links/link.js";
 import type { Machine } from "../durable/machine/core.js";
 import { type Finding, misuse } from "../durable/machine/findings.js";
@@ -43,7 +43,7 @@ const LEASE_CHECK_MS = 20;
 /** A handler that has made no journal call for so long is no longer followed, unless its type is known to make them. */
 const PROBE_MS = 1000;
 const NEWER_REPORTS_LEVEL = 22;
-const NO_PAYLOAD: Payload = { stored: undefined, parsed: undefined, schema: undefined };
+const NO_PAYLOAD: RunInput = { stored: undefined, parsed: undefined, schema: undefined };
 
 /** One call of a handler. The attempts of a kept entity share it. */
 interface Invocation {
@@ -60,7 +60,7 @@ export class Attempt implements Link {
   beganAt = 0;
   phase: "waiting" | "running" | "ended" = "waiting";
   stopReason: StopReason | undefined;
-  payload: Payload = NO_PAYLOAD;
+  payload: RunInput = NO_PAYLOAD;
   readonly #uploaded: FileRef[] = [];
   #abort: AbortController | undefined;
   #isInterrupted = false;

@@ -177,7 +177,8 @@ export class DryRun extends Attempt {
     const { machine } = this.replayer;
     if (thrown) {
       const { message } = failureOf(thrown.error);
-      if (machine.hasGoneFurther || (isBug(thrown.error, task.config.retryIf) && !misfitSignal(thrown.error))) {
+      const hasDiverged = machine.hasUnasked || machine.hasGoneFurther;
+      if (hasDiverged || (isBug(thrown.error, task.config.retryIf) && !misfitSignal(thrown.error))) {
         this.#findings.push({ message: `the function throws ${message}`, isBug: true });
       } else if (misfitSignal(thrown.error)) {
         this.warn(`the signal ${misfitSignal(thrown.error)} would be rejected: ${message}`);

@@ -201,7 +201,7 @@ class Runtime:
         """Marks the run as one that serves requests. A bug then parks it even if it has recorded nothing, so that it
         keeps its key."""
         with self._replayer as machine:
-            machine.took_request()
+            machine.note_serving()
 
     def claim(self, signal: Handle, claim: Claim) -> None:
         """Adds the signal that this wait takes to the claim. For the node it stays untaken until :meth:`keep`, and

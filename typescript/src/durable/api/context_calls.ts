@@ -336,7 +336,7 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
     const call = this.#waitForSignal(name, timeout);
     // A value that the schema rejects still needs the timeout.
     const closeTimeout = (request: unknown) => {
-      if (request) replayer.tell((machine) => machine.tookRequest({ call }));
+      if (request) replayer.tell((machine) => machine.noteServing({ call }));
       return request;
     };
     let taken: Promise<unknown> | undefined; // `first` asks for the result too, and both must get one request

@@ -83,6 +83,6 @@ checkMethods("request", IncomingRequest, { reply: takes("value"), reject: takes(
 /** The result of a wait for a request. Undefined after its timeout. */
 export async function requestOutcome(replayer: Replayer, entry: Entry, schema: Schema | undefined): Promise<unknown> {
   if (entry.key.kind !== "signal") return undefined;
-  replayer.tell((machine) => machine.tookRequest({ expectsReply: Boolean(entry.is_request) }));
+  replayer.tell((machine) => machine.noteServing({ expectsReply: Boolean(entry.is_request) }));
   return new IncomingRequest(replayer, entry, await signalOutcome(entry, schema, replayer.seen));
 }

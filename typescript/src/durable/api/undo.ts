@@ -100,7 +100,7 @@ export class Undos {
     const [block] = this.replayer.scopeFor("ctx.serve").branches.flatMap((branch) => this.#open.get(branch) ?? []);
     if (!block) return;
     const problem = `ctx.serve is inside ctx.undo(${block.name}), which cannot outlast the entity's restarts`;
-    this.replayer.tell((machine) => machine.tookRequest()); // so that the run is parked, and keeps its messages
+    this.replayer.tell((machine) => machine.noteServing()); // so that the run is parked, and keeps its messages
     this.replayer.refuse(`${problem}; end the block before ctx.serve, or move it into a handler`);
   }
 

@@ -7,7 +7,7 @@ import type { Machine } from "../machine/core.js";
 import type { Finding, FindingKind } from "../machine/findings.js";
 import { findingOf, type Policy } from "../machine/policy.js";
 import type { Decision, Objection, RivalTimers } from "../machine/protocol.js";
-import type { Job } from "./outside_waits.js";
+import type { OutsideJob } from "./outside_waits.js";
 
 const LOOK_MS = 5;
 const UNKNOWN_WAIT_MS = 5000;
@@ -23,7 +23,7 @@ function outsideMsOf(policy: Policy): number {
   return policy.bugs.includes("stall") ? 60_000 : 10_000;
 }
 
-function endsBefore(job: Job, time: number): boolean {
+function endsBefore(job: OutsideJob, time: number): boolean {
   return (job.dueAt?.() ?? 0) < time;
 }
 
@@ -54,7 +54,7 @@ export class OutsideWork {
   /** For each set of equal calls, whether one of them has followed outside work. */
   readonly #equals = new Map<string, boolean>();
   /** The timers that were pending when the divergence showed. */
-  #rivals: Set<Job> | undefined;
+  #rivals: Set<OutsideJob> | undefined;
   /** The decisions that were put off when they were last asked for. */
   readonly #putOff = new Set<Decision>();
 
@@ -142,11 +142,11 @@ export class OutsideWork {
     return { finding: this.#finding(`a timer outside steps is pending during a journal call; ${STEP_ADVICE}`) };
   }
 
-  #timers(): Job[] {
+  #timers(): OutsideJob[] {
     return this.link.activity.outsideWaits.pending().filter((job) => Number.isFinite(job.dueAt?.()));
   }
 
-  #waitsForKnown(jobs: readonly Job[], isBrief: boolean): boolean {
+  #waitsForKnown(jobs: readonly OutsideJob[], isBrief: boolean): boolean {
     const outsideMs = outsideMsOf(this.link.policy);
     const beganAt = this.#known.wait(outsideMs);
     if (beganAt === undefined) return false;
@@ -164,7 +164,7 @@ export class OutsideWork {
     return this.#order.wait(policy.allowsDeadlines ? PAUSE_MS_MAX : UNKNOWN_WAIT_MS) !== undefined;
   }
 
-  #leave({ what }: Job): Finding | undefined {
+  #leave({ what }: OutsideJob): Finding | undefined {
     if (this.#isBug) return this.#finding(`${what} outside steps does not end in time; move it into a step`);
     if (!this.#isFirst("known")) return undefined;
     return this.#finding(`${what} outside steps is still pending, and the function goes on without it; ${STEP_ADVICE}`);

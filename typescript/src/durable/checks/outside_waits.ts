@@ -7,7 +7,7 @@ import type { Resource } from "../../base/interpreter.js";
 
 const PRUNE_SIZE_MIN = 256;
 
-export interface Job {
+export interface OutsideJob {
   /** How messages name the work, such as "a timer". */
   readonly what: string;
   /** When a timer fires, by `performance.now()`, or Infinity if it repeats. Other work lacks this method. */
@@ -22,7 +22,7 @@ export interface Job {
  */
 type State = "pending" | "unknown" | "ended";
 
-interface Watched extends Job {
+interface Watched extends OutsideJob {
   readonly asyncId?: number;
   state(): State;
 }
@@ -115,12 +115,12 @@ export class OutsideWaits {
   }
 
   /** The work that is known to be under way. */
-  pending(): readonly Job[] {
+  pending(): readonly OutsideJob[] {
     return this.#select("pending");
   }
 
   /** The open resources that the function may be waiting for. */
-  unknown(): readonly Job[] {
+  unknown(): readonly OutsideJob[] {
     return this.#select("unknown");
   }
 
@@ -180,7 +180,7 @@ export class OutsideWaits {
     if (job.asyncId) awaitCallback(job.asyncId, onSettle);
   }
 
-  #select(state: State): readonly Job[] {
+  #select(state: State): readonly OutsideJob[] {
     if (this.#jobs.length === 0) return [];
     this.#prune();
     return this.#jobs.filter((job) => job.state() === state);

@@ -32,7 +32,7 @@ interface StepReplayer {
   findOnce(kind: FindingKind, message: string): void;
 }
 
-export interface Body {
+export interface StepBody {
   run: () => unknown;
   retry: Api.RetryPolicy | undefined;
   /** It is retried without limit, unless `retry` has one. */
@@ -129,7 +129,7 @@ class Step implements StepTry {
   }
 
   /** Runs the body in its own scope, and resolves with its outcome. An abandoned body keeps that scope and its key. */
-  run({ run, isUndoable }: Body): Promise<Outcome> {
+  run({ run, isUndoable }: StepBody): Promise<Outcome> {
     holdScopes();
     return new Promise((resolve) => {
       const end = (outcome: Outcome) => {
@@ -162,7 +162,7 @@ export class Steps {
   readonly streamBudget: StreamBudget;
   /** The tries that have read their signal. What they have left behind may still listen to it. */
   readonly listening = new Set<Step>();
-  readonly #bodies = new Map<Call, { body: Body; context: AsyncResource }>();
+  readonly #bodies = new Map<Call, { body: StepBody; context: AsyncResource }>();
   readonly #running = new Map<Call, Step>();
   /** How many running tries a cancel or the attempt's end has stopped. */
   #stopped = 0;
@@ -177,7 +177,7 @@ export class Steps {
   }
 
   /** Keeps the body of a step that may have to run, with the async context of its caller. */
-  add(call: Call, body: Body): void {
+  add(call: Call, body: StepBody): void {
     if (!this.replayer.machine.hasClosed(call.key)) this.#bodies.set(call, { body, context: captureContext() });
   }
 
@@ -187,7 +187,7 @@ export class Steps {
   }
 
   async run({ call, tryNumber }: RunStep): Promise<void> {
-    const { body, context } = this.#bodies.get(call) as { body: Body; context: AsyncResource };
+    const { body, context } = this.#bodies.get(call) as { body: StepBody; context: AsyncResource };
     if (this.#isUnwanted(call)) return this.#report(call, { outcome: "canceled" }); // an earlier body has met a bug
     const { timeoutMs } = body;
     const one = new Step(call, tryNumber, this.#stepKeyOf(call.key), this);
@@ -291,7 +291,7 @@ export class Steps {
     return call.isWithdrawn || this.replayer.machine.ending !== undefined;
   }
 
-  #failed(call: Call, { retry, raises, isPersistent }: Body, one: Step, thrown: unknown): StepEnd {
+  #failed(call: Call, { retry, raises, isPersistent }: StepBody, one: Step, thrown: unknown): StepEnd {
     const { link } = this;
     if (one.isStopped || this.#isUnwanted(call)) return { outcome: "canceled" };
     const reason = one.streamError ?? one.reason;

@@ -22,7 +22,7 @@ const KINDS: Record<string, Kind> = {
   allSettled: { endsAtValue: false, endsAtError: false },
 };
 
-const journals = new WeakMap<Activity, Replayer>();
+const replayers = new WeakMap<Activity, Replayer>();
 /** Whether the wrappers are installed. Undefined before the first try, and false if `Promise` is frozen. */
 let isInstalled: boolean | undefined;
 
@@ -77,7 +77,7 @@ class Join {
 function wrap(name: string, kind: Kind): boolean {
   const apply = (native: () => unknown, self: unknown, [members]: [Iterable<unknown>]) => {
     const scope = currentScope();
-    const replayer = self === Promise && scope?.activity.isFollowed && !scope.step && journals.get(scope.activity);
+    const replayer = self === Promise && scope?.activity.isFollowed && !scope.step && replayers.get(scope.activity);
     return Reflect.apply(native, self, [replayer ? new Join(replayer, kind).promisesOf(members) : members]);
   };
   return Reflect.set(Promise, name, new Proxy(Reflect.get(Promise, name), { apply }));
@@ -95,5 +95,5 @@ export function wrapJoins(): void {
 /** Follows the joins of this attempt from now on. */
 export function followJoins(replayer: Replayer): void {
   wrapJoins();
-  journals.set(replayer.link.activity, replayer);
+  replayers.set(replayer.link.activity, replayer);
 }

@@ -14,6 +14,7 @@ import {
   flawOf,
   type IncomingRequest,
   Restarting,
+  type RunInput,
   type Runtime,
   type Shield,
 } from "../extension.js";
@@ -28,7 +29,6 @@ import {
   checkRoom,
   checkState,
   nextInput,
-  type Payload,
   stateOf,
   stateText,
   upgraded,
@@ -46,7 +46,7 @@ type Calls = ContextCalls & {
 };
 
 interface Attempt {
-  readonly payload: Payload;
+  readonly payload: RunInput;
   readonly runtime: Runtime;
   /** The function's own context, which the handlers get. */
   readonly context: object;
@@ -113,7 +113,7 @@ function warnOfUnhandled(runtime: Runtime, routes: Map<string, Route>): void {
 
 class Entity {
   readonly runtime: Runtime;
-  readonly payload: Payload;
+  readonly payload: RunInput;
   readonly restart: Attempt["restart"];
   readonly #context: unknown;
   readonly #otherBytes: number;

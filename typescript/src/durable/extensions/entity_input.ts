@@ -3,8 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import { invalid } from "../../base/errors.js";
 import { copyOf } from "../../base/json.js";
 import { roundTrip, type Schema, validate } from "../../base/values.js";
-import { formOf, hasFields, partOf, type Runtime } from "../extension.js";
-import type { Payload } from "./entity_state.js";
+import { formOf, hasFields, partOf, type RunInput, type Runtime } from "../extension.js";
 
 /** What was sent, with the parts that the schema has filled in. */
 function filledIn(sent: unknown, seen: unknown): unknown {
@@ -30,7 +29,7 @@ async function afterRestart(schema: Schema, input: unknown, name: string): Promi
 }
 
 /** Writes the defaults that the run has seen into its stored input, wherever the schema gives them back unchanged. */
-export async function withDefaults(payload: Payload, runtime: Runtime): Promise<Payload> {
+export async function withDefaults(payload: RunInput, runtime: Runtime): Promise<RunInput> {
   const { schema } = payload;
   let stored = payload.stored ?? {};
   if (!schema || !hasFields(stored)) return payload;

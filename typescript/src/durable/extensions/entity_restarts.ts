@@ -126,8 +126,8 @@ export class EntityRestarts {
   /** Whether a restart would cut no work short, move no backlog, and bring no stream nearer to its removal. */
   get #losesNothing(): boolean {
     const { runtime } = this;
-    const { isAlone, calls, hasClosed } = runtime.machine;
-    if (!isAlone || runtime.isEnding || runtime.streamBytes > 0 || this.#hasBacklog()) return false;
+    const { hasBusyBranch, calls, hasClosed } = runtime.machine;
+    if (hasBusyBranch || runtime.isEnding || runtime.streamBytes > 0 || this.#hasBacklog()) return false;
     return calls.every(
       ({ key, isSignal, isWithdrawn }) => isSignal || hasClosed(key) || (key.kind === "sleep" && isWithdrawn),
     );

@@ -1,7 +1,8 @@
 // The state of an entity, which must be the same before and after it has gone through JSON at a restart.
 import { hasCode, invalid, TooLargeError } from "../../base/errors.js";
 import { copyOf, isPlain, isRecord, jsonBytes, parse, stringify } from "../../base/json.js";
-import { type Schema, validate } from "../../base/values.js";
+import { validate } from "../../base/values.js";
+import type { RunInput } from "../extension.js";
 import { Misfit } from "./entity_failures.js";
 
 const ORDINARY_DEPTH_MAX = 100;
@@ -10,15 +11,6 @@ const PAYLOAD_BYTES_MAX = 1 << 20;
 const COVERAGE = "ctx.serve restarts the function with { ...input, state }, so the schema must cover all of the state";
 const MIGRATION =
   "keep the field as a nullable one, move its value and set it to null; remove it after all runs restart";
-
-/** The input of the running function. */
-export interface Payload {
-  /** As it was stored. */
-  readonly stored: unknown;
-  /** As the handler got it. */
-  readonly parsed: unknown;
-  readonly schema: Schema | undefined;
-}
 
 function checkPlain(value: unknown, path: string): void {
   if (typeof value !== "object" || value === null) return;
@@ -63,7 +55,7 @@ export function stateText(state: unknown): string {
 }
 
 /** How many bytes the input of a restart has beside its state. */
-export function bytesBesideState({ stored }: Payload): number {
+export function bytesBesideState({ stored }: RunInput): number {
   return jsonBytes({ ...(stored as object), state: 0 }) - 1;
 }
 
@@ -106,7 +98,11 @@ export function addedFields(text: string, savedText: string): [string, unknown][
 }
 
 /** A recorded state with the defaults of newer fields. Throws if the function's schema no longer fits it. */
-export async function upgraded({ stored, schema }: Payload, text: string, added: [string, unknown][]): Promise<string> {
+export async function upgraded(
+  { stored, schema }: RunInput,
+  text: string,
+  added: [string, unknown][],
+): Promise<string> {
   let state = parse(text) as object;
   if (schema) {
     state = stateOf(await validate(schema, copyOf({ ...(stored as object), state }), "payload")) as object;
@@ -117,7 +113,7 @@ export async function upgraded({ stored, schema }: Payload, text: string, added:
 }
 
 /** Throws unless a restart can hand the state to the function, and the function has passed the last one on. */
-export async function checkHandOver(payload: Payload, state: object): Promise<void> {
+export async function checkHandOver(payload: RunInput, state: object): Promise<void> {
   const { stored, parsed } = payload;
   if (stored !== undefined && stored !== null && !(isRecord(stored) && isPlain(stored))) {
     throw invalid("payload", "must be an object, because ctx.serve restarts the function with { ...input, state }");
@@ -132,7 +128,7 @@ export async function checkHandOver(payload: Payload, state: object): Promise<vo
 }
 
 /** Checks a handler's result. Throws a Misfit if the schema refuses it, and a bug if a restart would change it. */
-export async function checkState({ stored, schema }: Payload, text: string, isNew: boolean): Promise<void> {
+export async function checkState({ stored, schema }: RunInput, text: string, isNew: boolean): Promise<void> {
   if (!schema) return;
   const parsed = await validate(schema, copyOf({ ...(stored as object), state: parse(text) }), "payload").catch(
     (error) => {
@@ -149,7 +145,7 @@ export async function checkState({ stored, schema }: Payload, text: string, isNe
 }
 
 /** The input of a restart with this state. Throws if the function's schema would not let the state through. */
-export async function nextInput({ stored, schema }: Payload, text: string): Promise<object> {
+export async function nextInput({ stored, schema }: RunInput, text: string): Promise<object> {
   const input = { ...(stored as object), state: parse(text) };
   if (!schema) return input;
   const parsed = await validate(schema, copyOf(input), "payload").catch((error) => {

@@ -132,7 +132,7 @@ export class Machine extends MachineState {
    * because the node must learn that the request is taken before that has an effect. With `call`, this also closes the
    * timeout of that wait, or a loop would pile up open timeouts, which every waking has to carry.
    */
-  tookRequest({ expectsReply, call }: { expectsReply?: boolean; call?: Call } = {}): void {
+  noteServing({ expectsReply, call }: { expectsReply?: boolean; call?: Call } = {}): void {
     if (this.#served !== "requests") this.#served = expectsReply ? "requests" : "signals";
     if (expectsReply) this.work.openAllSteps();
     if (!call || !(this.work.isBusyWith(call) || this.journal.has(call.key))) return;

@@ -82,7 +82,7 @@ export abstract class MachineState {
 
   /** Whether an earlier attempt has gone on from where the function stands. */
   get hasGoneFurther(): boolean {
-    return this.hasUnasked || this.changes.isInserted(this.progress.position, false);
+    return this.changes.isInserted(this.progress.position, false);
   }
 
   /** Whether the replay has not yet passed the place where the function was last suspended. */
@@ -114,9 +114,9 @@ export abstract class MachineState {
     return this.calls.length + this.waits.turns;
   }
 
-  /** Whether no other code awaits a call or runs in a shield. */
-  get isAlone(): boolean {
-    return this.awaited.size === 0 && this.openShields === 0;
+  /** Whether any code awaits a call or runs in a shield. */
+  get hasBusyBranch(): boolean {
+    return this.awaited.size > 0 || this.openShields > 0;
   }
 
   /** Whether a call is awaited, queued or running. */

@@ -97,7 +97,7 @@ export class Work {
   /** Whether work is under way whose record resets the task's count of failures. */
   get willResetFailures(): boolean {
     if (this.journal.hasCancel) return false;
-    return (this.isBusy && this.#hasStarted) || [...this.#queue].some((job) => !this.isObsolete(job));
+    return (this.isBusy && this.#hasStarted) || [...this.#queue].some((job) => !this.#isObsolete(job));
   }
 
   /** Queues the job of a call that has its key, unless the entry needs none. */
@@ -117,7 +117,7 @@ export class Work {
   withdraw(call: Call, origin: Origin): void {
     if (this.#running.has(call)) this.actions.push({ type: "stopStep", call, isWithdrawal: true });
     const job = new Job(call, WITHDRAW, origin);
-    if (this.isObsolete(job)) return;
+    if (this.#isObsolete(job)) return;
     this.#queue.add(job);
     this.#withdrawals.set(call, job);
   }
@@ -126,7 +126,7 @@ export class Work {
   due(now: number): Job[] {
     const due = [];
     for (const job of this.#queue) {
-      if (this.isObsolete(job)) this.#queue.delete(job);
+      if (this.#isObsolete(job)) this.#queue.delete(job);
       else if (this.#isReady(job) && (this.#retryAt(job) ?? now) <= now) due.push(job);
     }
     return due;
@@ -144,7 +144,7 @@ export class Work {
     return first;
   }
 
-  isObsolete({ call, body }: Job): boolean {
+  #isObsolete({ call, body }: Job): boolean {
     if (body !== WITHDRAW) return !this.#needsJob(call);
     return this.journal.hasClosed(call.key) || Boolean(this.journal.open.get(call.key.id)?.is_withdrawing);
   }
@@ -166,7 +166,7 @@ export class Work {
   falseMarkers(): readonly Job[] {
     if (this.#newMarkers.length === 0) return this.#newMarkers;
     const isFalse = (job: Job) =>
-      job.isInserted ?? (!this.isObsolete(job) && this.changes.isInserted(job.origin.position, true));
+      job.isInserted ?? (!this.#isObsolete(job) && this.changes.isInserted(job.origin.position, true));
     this.#newMarkers = this.#newMarkers.filter((job) => isFalse(job) && !this.journal.closed.has(job.call.key.id));
     return this.#newMarkers;
   }
@@ -206,7 +206,7 @@ export class Work {
   /** Runs the steps whose entries have just been opened, if nothing else is queued. Returns whether it has. */
   runOpened(now: number): boolean {
     const jobs = [...this.#queue];
-    if (jobs.length === 0 || jobs.some((job) => job.sent !== OPEN || this.isObsolete(job))) return false;
+    if (jobs.length === 0 || jobs.some((job) => job.sent !== OPEN || this.#isObsolete(job))) return false;
     this.start(jobs, now);
     return true;
   }
@@ -278,7 +278,7 @@ export class Work {
     this.#running.delete(call);
     this.#busy.delete(call);
     const withdrawal = this.#withdrawals.get(call);
-    return withdrawal && !this.isObsolete(withdrawal) ? withdrawal : undefined;
+    return withdrawal && !this.#isObsolete(withdrawal) ? withdrawal : undefined;
   }
 
   /** Ends the job of an accepted record, or queues it for a try. The journal's copy must have the answer already. */
@@ -286,7 +286,7 @@ export class Work {
     const job = this.#takeRecording(send);
     if (!job) return;
     this.#busy.delete(job.call);
-    if (job.hasTries && !this.isObsolete(job)) this.#queue.add(job);
+    if (job.hasTries && !this.#isObsolete(job)) this.#queue.add(job);
   }
 
   /** Handles a record that the node has refused. Returns whether its step now records the refusal as a failure. */

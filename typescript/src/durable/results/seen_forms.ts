@@ -28,7 +28,7 @@ export function partOf(value: unknown, key: PropertyKey): unknown {
 }
 
 /** A digest of a value's content. Values that have no JSON all get the same one, and so count as equal. */
-function digestOf(value: unknown): string {
+function contentDigest(value: unknown): string {
   const content = isMap(value) || isSet(value) ? [...value] : value;
   try {
     return fingerprintOf(content instanceof Uint8Array ? content : stringify(content, ""));
@@ -52,7 +52,7 @@ export function formOf(value: unknown, sent: unknown): Form {
   if (isDate(value)) return { date: String(value.toJSON()) };
   if (typeof value === "number") return { number: Object.is(value, -0) ? "-0" : String(value) };
   if (typeof value === "bigint") return { bigint: String(value) };
-  return Object(value) === value || typeof value === "symbol" ? { digest: digestOf(value) } : { value };
+  return Object(value) === value || typeof value === "symbol" ? { digest: contentDigest(value) } : { value };
 }
 
 interface Versions {
@@ -86,7 +86,7 @@ export function restore(given: Form, { sent, current, path, dropsFields }: Versi
   if ("number" in form) return Number(form.number);
   if ("bigint" in form) return BigInt(form.bigint);
   if (!("digest" in form)) return form.value;
-  if (form.digest === digestOf(current)) return current;
+  if (form.digest === contentDigest(current)) return current;
   const problem = "is an instance of a class, which cannot be recorded, and its schema no longer gives the same one";
   throw changedValue(path.slice(0, 200), problem, "restore the schema, or remove its checks against the clock");
 }

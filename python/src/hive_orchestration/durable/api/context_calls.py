@@ -487,7 +487,7 @@ class ContextCalls:
             return None
         request = Request(self.answer, entry, decode(entry))
         with self.replayer as machine:
-            machine.took_request(call)
+            machine.note_serving(call)
         return request
 
     def _restart_body(

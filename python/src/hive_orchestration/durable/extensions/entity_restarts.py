@@ -121,7 +121,7 @@ class EntityRestarts:
         if not runtime.are_replays_costly or self._next_number() < math.inf:
             return False
         has_work = any(key.kind != SIGNAL and key[:2] != (SLEEP, IDLE) for key in runtime.open_keys(with_queued=True))
-        return runtime.machine.is_alone and not has_work
+        return not (has_work or runtime.machine.has_concurrent_work)
 
     def _next_number(self) -> float:
         """The journal number of the next message; infinity if none is waiting."""

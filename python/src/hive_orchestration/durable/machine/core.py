@@ -159,7 +159,7 @@ class Machine(MachineState):
             if self._waits.roots:
                 self.actions.append(WAKE)
 
-    def took_request(self, call: Call | None = None) -> None:
+    def note_serving(self, call: Call | None = None) -> None:
         """Notes that the function serves requests, and withdraws the timeout of the ``call`` that has taken one.
 
         Each step is now opened before it runs, so that the node learns of a taken request before its effects."""

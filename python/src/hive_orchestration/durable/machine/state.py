@@ -101,9 +101,9 @@ class MachineState:
         return bool(self._waits.roots)
 
     @property
-    def is_alone(self) -> bool:
-        """Whether no other code of the function is waiting or running."""
-        return not (self._waits.roots or self._work.running or self._matcher.is_threaded)
+    def has_concurrent_work(self) -> bool:
+        """Whether any code awaits a call, a step is running, or another thread has made calls."""
+        return bool(self._waits.roots or self._work.running or self._matcher.is_threaded)
 
     @property
     def has_had_misfit(self) -> bool:
