@@ -37,7 +37,7 @@ export type { DurableStepOptions, StepArguments } from "./durable/api/step_calls
 export type { UndoCalls } from "./durable/api/undo.js";
 export type { Started } from "./durable/api/handles.js";
 export type { ArrayCounts, ChildArray, ChildOptions, ChildPlan } from "./durable/api/children.js";
-export type { Approval } from "./durable/results/outcomes.js";
+export type { Approval } from "./durable/results/values.js";
 export type { ErrorClass } from "./durable/results/typed_errors.js";
 export type { IncomingRequest } from "./durable/api/requests.js";
 export { Restarting } from "./durable/drivers/restarts.js";

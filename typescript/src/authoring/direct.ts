@@ -2,7 +2,7 @@
 import { optionsOf } from "../base/arguments.js";
 import type { TaskRef } from "../base/target.js";
 import type { StreamItem } from "../client/stream.js";
-import type { Approval } from "../durable/results/outcomes.js";
+import type { Approval } from "../durable/results/values.js";
 
 /** A message from `ctx.send` or `ctx.ask` in a direct call. */
 export interface DirectMessage {

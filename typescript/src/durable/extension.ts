@@ -10,15 +10,15 @@ import type { Machine } from "./machine/core.js";
 import { type BatchEnd, Claim, countByName } from "./machine/signals.js";
 import type { MachineState } from "./machine/state.js";
 import type { PausePoint } from "./machine/suspension.js";
-import { failedNumber } from "./results/outcomes.js";
 import type { SeenValues } from "./results/seen_values.js";
+import { failedNumber } from "./results/values.js";
 import { waitMs } from "./rules.js";
 
 export { checkName, Key, withSuffix } from "./entries.js";
 export type { ContextCalls } from "./api/context_calls.js";
 export { batches, type Started } from "./api/handles.js";
 export type { RunInput } from "./api/inputs.js";
-export { flawOf, misfitSignal, withdrawal } from "./results/outcomes.js";
+export { flawOf, misfitSignal, withdrawal } from "./results/values.js";
 export { encodeReply, type IncomingRequest } from "./api/requests.js";
 export { Restarting } from "./drivers/restarts.js";
 export { formOf, hasFields, partOf } from "./results/seen_forms.js";

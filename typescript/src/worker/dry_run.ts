@@ -7,7 +7,7 @@ import { decode } from "../base/values.js";
 import { isBug } from "../durable/checks/bugs.js";
 import { type Entry, Key } from "../durable/entries.js";
 import { tolerateJournalErrors } from "../durable/event_loop/rejections.js";
-import { misfitSignal } from "../durable/results/outcomes.js";
+import { misfitSignal } from "../durable/results/values.js";
 import { JOURNAL_LEVEL, type Mode } from "../durable/rules.js";
 import type * as Api from "../generated/api.js";
 import type { Connection } from "../http/connection.js";

@@ -20,7 +20,7 @@ import { documentOf, PlanBuilder, type PlanLike, splitDefinition } from "../../c
 import type * as Api from "../../generated/api.js";
 import type { Entry } from "../entries.js";
 import type { RecordBody } from "../machine/calls.js";
-import { callOutcome } from "../results/outcomes.js";
+import { callOutcome } from "../results/values.js";
 import { checkInput } from "./inputs.js";
 
 /** How a child relates to its workflow. `ctx.call` and `ctx.start` take these beside a task's own options. */

@@ -20,7 +20,7 @@ import { checkName, type Entry, type Kind } from "../entries.js";
 import { Pending } from "../event_loop/pending.js";
 import { type Call, type CallSpec, Group, MARK, type RecordBody } from "../machine/calls.js";
 import type { Policy } from "../machine/policy.js";
-import { type Approval, approvalOutcome, firstOf, signalOutcome, stepOutcome, throwFor } from "../results/outcomes.js";
+import { type Approval, approvalOutcome, firstOf, signalOutcome, stepOutcome, throwFor } from "../results/values.js";
 import { requireLevel, waitMs } from "../rules.js";
 import {
   type ArrayCounts,

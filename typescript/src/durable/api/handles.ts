@@ -8,7 +8,7 @@ import type { Replayer } from "../drivers/replayer.js";
 import { checkName, cutName } from "../entries.js";
 import { Pending } from "../event_loop/pending.js";
 import { Branch, Call } from "../machine/calls.js";
-import { isCancel, stepOutcome } from "../results/outcomes.js";
+import { isCancel, stepOutcome } from "../results/values.js";
 
 /** The batches by their promises, so that `ctx.first` can cancel a loser, and `ctx.all` can mark one as awaited. */
 export const batches = new WeakMap<object, { cancel(): void; noteAwaited(): void }>();

@@ -11,7 +11,7 @@ import type { Replayer } from "../drivers/replayer.js";
 import { checkName, cutName } from "../entries.js";
 import { Pending } from "../event_loop/pending.js";
 import type { Call, CallSpec, RecordBody } from "../machine/calls.js";
-import { stepOutcome } from "../results/outcomes.js";
+import { stepOutcome } from "../results/values.js";
 import { requireUndoLevel, waitMs } from "../rules.js";
 import { checkInput } from "./inputs.js";
 

@@ -7,7 +7,7 @@ import type { Replayer } from "../drivers/replayer.js";
 import { type Entry, Key, withSuffix } from "../entries.js";
 import { Pending } from "../event_loop/pending.js";
 import type { Call, RecordBody } from "../machine/calls.js";
-import { signalOutcome, stepOutcome } from "../results/outcomes.js";
+import { signalOutcome, stepOutcome } from "../results/values.js";
 
 const REPLY_BYTES_MAX = 1 << 20;
 

@@ -10,8 +10,8 @@ import type { Replayer } from "../drivers/replayer.js";
 import { checkName, cutName, type Entry } from "../entries.js";
 import { Pending } from "../event_loop/pending.js";
 import { RUN } from "../machine/calls.js";
-import { stepOutcome } from "../results/outcomes.js";
 import { classesByName, type ErrorClass, typedOutcome } from "../results/typed_errors.js";
+import { stepOutcome } from "../results/values.js";
 import { requireLevel, stepRetry } from "../rules.js";
 
 /** The options of `ctx.step`. The retry options default to those of the task. */

@@ -11,7 +11,7 @@ import { runShielded } from "../drivers/shields.js";
 import { checkName } from "../entries.js";
 import { Pending } from "../event_loop/pending.js";
 import { Branch, type Call, Group, reaches } from "../machine/calls.js";
-import { stepOutcome, withdrawal } from "../results/outcomes.js";
+import { stepOutcome, withdrawal } from "../results/values.js";
 import { requireUndoLevel } from "../rules.js";
 import { type GivenStepOptions, prepareStep, type StepFunction } from "./step_calls.js";
 

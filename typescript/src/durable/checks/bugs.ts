@@ -1,7 +1,7 @@
 // Tells bugs from expected failures.
 import { TaskStoppedError } from "../../base/errors.js";
 import { failureOf, TaskError } from "../../reports/failures.js";
-import { failedNumber, isWithdrawal, misfitSignal } from "../results/outcomes.js";
+import { failedNumber, isWithdrawal, misfitSignal } from "../results/values.js";
 
 type RetryIf = ((error: unknown) => boolean) | undefined;
 

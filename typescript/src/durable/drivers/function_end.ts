@@ -7,7 +7,7 @@ import { isBug, isFinalFailure, isMistake } from "../checks/bugs.js";
 import type { Link } from "../links/link.js";
 import type { Machine } from "../machine/core.js";
 import type { Exit, Fate } from "../machine/protocol.js";
-import { errorOfEntry, failedNumber, isCancel, type Thrown, misfitSignal } from "../results/outcomes.js";
+import { errorOfEntry, failedNumber, isCancel, type Thrown, misfitSignal } from "../results/values.js";
 import { Restarting } from "./restarts.js";
 
 const ERRORS_MAX = 20;

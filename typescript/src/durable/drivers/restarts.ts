@@ -3,7 +3,7 @@ import type { Body } from "../../reports/reporter.js";
 import { type Machine, restartExit } from "../machine/core.js";
 import type { Exit } from "../machine/protocol.js";
 import { SIGNAL_ADVICE } from "../machine/refusals.js";
-import { type Thrown, withdrawal } from "../results/outcomes.js";
+import { type Thrown, withdrawal } from "../results/values.js";
 
 /** What a restart needs of its replayer. The class Replayer describes these members. */
 interface RestartReplayer {

@@ -12,8 +12,8 @@ import type { Call, StepEnd } from "../machine/calls.js";
 import type { Machine } from "../machine/core.js";
 import type { FindingKind } from "../machine/findings.js";
 import type { RunStep, StopStep } from "../machine/protocol.js";
-import { type Thrown, withdrawal } from "../results/outcomes.js";
 import { type ErrorClass, errorFields } from "../results/typed_errors.js";
+import { type Thrown, withdrawal } from "../results/values.js";
 import { captureContext, holdScopes, releaseScopes, Scope, type StepTry, unscoped } from "./places.js";
 import { BIND_ADVICE, TryOutput, StreamBudget } from "./streaming.js";
 

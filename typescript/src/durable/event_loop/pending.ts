@@ -5,7 +5,7 @@ import { traceError } from "../drivers/places.js";
 import type { Replayer } from "../drivers/replayer.js";
 import type { Entry } from "../entries.js";
 import { Call, type Wait } from "../machine/calls.js";
-import { withdrawal } from "../results/outcomes.js";
+import { withdrawal } from "../results/values.js";
 
 function cancelError(entry: Entry | undefined): Error {
   return new TaskStoppedError(entry?.message || "the task was canceled");

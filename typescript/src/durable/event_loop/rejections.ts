@@ -5,7 +5,7 @@
 // repeat the crash, and take the other tasks of that worker with it.
 import { consoleLogger } from "../../base/logger.js";
 import { adopt, scopeOf, suspects, watchHandling } from "../drivers/places.js";
-import { failedNumber, isCancel } from "../results/outcomes.js";
+import { failedNumber, isCancel } from "../results/values.js";
 
 let holders = 0;
 

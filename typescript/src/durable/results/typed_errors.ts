@@ -3,7 +3,7 @@ import { invalid } from "../../base/errors.js";
 import { isRecord, Raw, stringify } from "../../base/json.js";
 import { TaskError } from "../../reports/failures.js";
 import type { Entry } from "../entries.js";
-import { stepOutcome, throwFor } from "./outcomes.js";
+import { stepOutcome, throwFor } from "./values.js";
 
 const FIELDS_BYTES_MAX = 16 << 10;
 /** The properties that are not recorded as fields. They are stored apart, or would differ in the rebuilt error. */
