@@ -440,7 +440,8 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
     const [call] = args;
     if (typeof call === "function") return startBranch(this.#replayer, call as () => unknown);
     if (!(call instanceof Promise)) return new Started(call instanceof Pending ? call : this.#call(args));
-    if (this.#source.policy.hasEdition) this.#source.replayer.strays.noteStart(call, undefined);
+    const findsStrays = this.#source.policy.hasEdition;
+    if (findsStrays) this.#source.replayer.strays.noteStart(call, undefined);
     return startPromise(this.#source.activity, call);
   }
 
@@ -528,7 +529,8 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
     });
     const firstEnd = unscoped(() => Promise.race(ends));
     const decide = (outcome: () => unknown) => {
-      if (replayer.link.policy.hasEdition) for (const branch of branches) replayer.races.noteLoser(branch);
+      const findsLostSignals = replayer.link.policy.hasEdition;
+      if (findsLostSignals) for (const branch of branches) replayer.races.noteLoser(branch);
       if (!replayer.machine.metCancel) for (const member of list) batches.get(member as object)?.cancel();
       return outcome();
     };

@@ -369,7 +369,8 @@ class Step:
         noticed neither has done all its work. Any other may not have, so the edition drops its value."""
         replayer = self.replayer
         if self._was_interrupted or self.has_seen_stop():
-            if replayer.policy.has_edition:
+            drops_stopped_values = replayer.policy.has_edition
+            if drops_stopped_values:
                 return False
             problem = "was stopped, but has returned a value, which counts as its result; raise if that is incomplete"
             replayer.warn_once(f"the step {self.key.name!r} {problem}")

@@ -89,7 +89,8 @@ class Machine(MachineState):
         is_own_name = self._matcher.claim_name(key, thread)
         if not shield and (self.phase >= Phase.CLOSING or progress.has_met_cancel):
             self._admit(named(key))
-        if not is_own_name and not (call.is_marker and self.policy.has_edition):
+        is_shared_guard = call.is_marker and self.policy.has_edition  # all threads get the same answer
+        if not is_own_name and not is_shared_guard:
             name = f"{kind_text(key.kind)} name {key.name!r}"
             self.note(USAGE, f"two threads use the {name}, so a replay could swap their results")
         if self.ending is not None:
@@ -224,12 +225,8 @@ class Machine(MachineState):
         ``act``: how the code itself ends the run, such as ``returns``; empty if it does not."""
         if act and (finding := self._changes.before_end(act)):
             self.found(finding)
-        if (
-            self.phase is Phase.CLOSING
-            and self.policy.is_structured
-            and self._closing
-            and self._closing.returns_uncanceled
-        ):
+        has_returned = self._closing is not None and self._closing.returns_uncanceled
+        if has_returned and self.phase is Phase.CLOSING and self.policy.is_structured:
             self._warn_of_losses(has_failed=has_failed)
         if has_failed:
             self.restart_report = None
@@ -388,9 +385,8 @@ class Machine(MachineState):
         unasked, or while a recorded result may yet make a structured function cancel a step that is open."""
         progress = self._progress
         has_results_ahead = not progress.has_begun_work and progress.seen_number < self._journal.known_number
-        if not (
-            progress.has_entries_ahead or (has_results_ahead and self._journal.open and self.policy.is_structured)
-        ):
+        may_cancel_step = has_results_ahead and self._journal.open and self.policy.is_structured
+        if not (progress.has_entries_ahead or may_cancel_step):
             self._start_work(None, now, host)
 
     def match_now(self, call: Call) -> bool:

@@ -121,7 +121,8 @@ class Matcher:
             name.equal[call.fingerprint] = earlier + 1
             text = digest(call.fingerprint, earlier)
             count = self._by_digest(key, text, name) if name.digests else 0
-            if not count and name.unasked and self._owner.policy.has_edition:
+            tries_spellings = self._owner.policy.has_edition
+            if not count and name.unasked and tries_spellings:
                 for other in (digest(spelling, earlier) for spelling in spellings):
                     if count := self._by_digest(key, other, name):
                         self._give(call, name, count, other)
