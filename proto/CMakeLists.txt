@@ -17,8 +17,16 @@ foreach(name IN LISTS names service_names)
 endforeach()
 include(interfaces.cmake)
 
+# The code that follows from the fields' options and the events' descriptions. base/ compiles it.
+file(GLOB_RECURSE schema_sources CONFIGURE_DEPENDS hive/*.proto generator/*.py)
+set(schema_code ${generated_folder}/hive/v1/schema_fields.cpp ${generated_folder}/hive/v1/schema_constants.hpp)
+add_custom_command(OUTPUT ${schema_code}
+                   COMMAND ${PYTHON3_PROGRAM} -B ${CMAKE_CURRENT_SOURCE_DIR}/generator/generate_cpp.py
+                           $<TARGET_FILE:protobuf::protoc> ${generated_folder}/hive/v1
+                   DEPENDS ${schema_sources} VERBATIM COMMENT "Generating the code of the fields' options")
+
 # The precompiled headers hold generated headers, and the generated sources use the precompiled headers.
-add_custom_target(hive_proto_generated DEPENDS ${outputs})
+add_custom_target(hive_proto_generated DEPENDS ${outputs} ${schema_code})
 add_library(hive_proto_headers INTERFACE)
 add_dependencies(hive_proto_headers hive_proto_generated)
 target_include_directories(hive_proto_headers SYSTEM INTERFACE ${generated_folder})

@@ -8,8 +8,8 @@
 
 namespace hive {
 
-/// Refuses a command that the cluster's rules level cannot apply yet, before it enters the log. Removes a worker's
-/// type_modules and a task's type_module instead: SDKs send them unasked, so they must not fail a rolling upgrade.
+/// Refuses a command that the cluster's rules level cannot apply yet, before it enters the log. Removes the fields with
+/// `on_older = DROP` instead: SDKs send them unasked, so they must not fail a rolling upgrade.
 std::optional<error> fit_to_level(v1::Command& command, std::uint32_t level);
 
 }  // namespace hive

@@ -10,10 +10,9 @@
 #include "actors/plans/plan_intake.hpp"
 #include "actors/plans/prepare_then.hpp"
 #include "base/argument_limits.hpp"
-#include "base/spec_hints.hpp"
+#include "base/schema_fields.hpp"
 #include "base/syntax_scope.hpp"
 #include "base/task_scope.hpp"
-#include "base/type_module.hpp"
 #include "core/queries/request_warnings.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/rerun/repeated_workflows.hpp"
@@ -48,8 +47,7 @@ std::uint64_t hash_of_rerun(v1::RerunPlanRequest request) {
   request.clear_on_behalf_of();
   request.clear_caller();
   request.clear_call_identity();
-  clear_type_modules(request);
-  for_each_task_spec(request, clear_spec_hints);
+  clear_hints(request);
   core::content_hash hash;
   hash.add(request.SerializeAsString());
   return hash.value();

@@ -55,7 +55,7 @@ result<void> normalize_work(v1::ScheduleSpec& spec, v1::CreatePlan& plan, const 
     begin_trace(context, *spec.mutable_task());
     const v1::RetryPolicy asked = spec.task().retry();
     core::take_queue_defaults(tables, asked, *spec.mutable_task());
-    core::take_fallback_attempts(*spec.mutable_task()->mutable_retry(), limits);
+    core::choose_attempts(*spec.mutable_task()->mutable_retry(), limits);
     if (auto normal = core::normalize_spec(*spec.mutable_task(), limits, "task."); !normal) return normal;
     return core::take_context_labels(*spec.mutable_task(), limits, "task.");
   }

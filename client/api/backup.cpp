@@ -221,9 +221,7 @@ class backup_download {
   backup_summary summary_;
 };
 
-bool copies_before_answering(const v1::HelloResponse& hello) {
-  return is_release_1_1_or_older(hello) || hello.version().starts_with("1.2.");
-}
+bool copies_before_answering(const v1::HelloResponse& hello) { return release_level(hello) < level_of_release_1(3); }
 
 /// The node may take long to answer, but a node that is gone gets only as long as for any other call.
 result<v1::OpenBackupResponse> open_backup(channel& owner, bool with_files) {

@@ -1,14 +1,22 @@
 #pragma once
 
+#include <algorithm>
 #include <memory>
 
-#include "base/level_20_fields.hpp"
+#include "base/schema_fields.hpp"
 #include "client/calls/batcher.hpp"
+#include "client/calls/newer_fields.hpp"
 
 namespace hive {
 
-// The kinds of calls that travel together. Items with fields of level 20 travel apart from the others, because a
-// request that has one is not sent to an older node.
+/// Items that need different releases travel apart, because one newer item keeps a whole request from an older node.
+template <class Item>
+bool need_same_release(const Item& first, const Item& next) {
+  constexpr std::uint32_t oldest = level_of_release_1(0);
+  return std::max(needed_level(first), oldest) == std::max(needed_level(next), oldest);
+}
+
+// The kinds of calls that travel together.
 
 struct create_policy {
   using item = v1::TaskSpec;
@@ -21,9 +29,7 @@ struct create_policy {
   static void add(request& batch, item body) { *batch.add_specs() = std::move(body); }
   static item item_of(const request& batch, int i) { return batch.specs(i); }
   static std::size_t bytes(const item& body) { return body.ByteSizeLong() + 8; }
-  static bool is_compatible(const request& batch, const item& body) {
-    return uses_level_20(batch.specs(0)) == uses_level_20(body);
-  }
+  static bool is_compatible(const request& batch, const item& body) { return need_same_release(batch.specs(0), body); }
 };
 
 struct get_item {
@@ -76,7 +82,7 @@ struct update_policy {
   static item item_of(const request& batch, int i) { return batch.updates(i); }
   static std::size_t bytes(const item& body) { return body.ByteSizeLong() + 8; }
   static bool is_compatible(const request& batch, const item& body) {
-    return uses_level_20(batch.updates(0)) == uses_level_20(body);
+    return need_same_release(batch.updates(0), body);
   }
 };
 
@@ -116,9 +122,7 @@ struct publish_policy {
   static void add(request& batch, item body) { *batch.add_items() = std::move(body); }
   static item item_of(const request& batch, int i) { return batch.items(i); }
   static std::size_t bytes(const item& body) { return body.ByteSizeLong() + 8; }
-  static bool is_compatible(const request& batch, const item& body) {
-    return uses_level_20(batch.items(0)) == uses_level_20(body);
-  }
+  static bool is_compatible(const request& batch, const item& body) { return need_same_release(batch.items(0), body); }
 };
 
 /// A repeated update was refused after an answer had been lost: if the task is as `wanted` wants it, answers success as

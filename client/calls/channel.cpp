@@ -165,13 +165,8 @@ void channel::attempt(const call_ptr& one) {
     return finish(one, error{errc::unavailable, "the caller has closed its connection", {}});
   const link_session_ptr session = link_->current();
   if (!session) return park(one);
-  if (is_release_1_2_or_older(session->hello)) {
-    if (const auto adapted = adapt_to_release_1_2(one->content); !adapted) return finish(one, adapted.failure());
-  }
-  if (!knows_calls(*session)) {
-    if (const auto adapted = adapt_to_release_1_1(one->content); !adapted) return finish(one, adapted.failure());
-  }
-  if (is_release_1_0(session->hello) && uses_newer_fields(one->content)) return finish(one, node_is_too_old());
+  if (const auto adapted = adapt_to_release(one->content, release_level(session->hello)); !adapted)
+    return finish(one, adapted.failure());
   identify_try(*one, *session);
   ++one->tries;
   if (one->needs_barrier)

@@ -1,5 +1,8 @@
 #pragma once
 
+#include <cstdint>
+#include <string>
+
 #include <caf/message.hpp>
 
 #include "base/result.hpp"
@@ -9,26 +12,20 @@
 /// task, so the client rewrites such a request, or refuses it itself.
 namespace hive {
 
-/// Whether the node is of release 1.0.0 or older. Both releases report the version 0.1.0.
-inline bool is_release_1_0(const v1::HelloResponse& hello) { return hello.version() == "0.1.0"; }
+/// The rules level of release 1.MINOR.0. Each release has one.
+constexpr std::uint32_t level_of_release_1(std::uint32_t minor) { return 19 + minor; }
+
+/// The rules level of the node's release, which may be higher than that of its cluster.
+std::uint32_t release_level(const v1::HelloResponse& hello);
 
 /// Whether the node is of release 1.1.0 or older. Only later releases tell their log's time.
 inline bool is_release_1_1_or_older(const v1::HelloResponse& hello) { return hello.log_unix_ms() == 0; }
 
-inline bool is_release_1_2_or_older(const v1::HelloResponse& hello) {
-  return is_release_1_1_or_older(hello) || hello.version().starts_with("1.2.");
-}
-
-/// Rewrites the request for a node of release 1.1.0 or older. Fails if such a node could not be told all of it.
-result<void> adapt_to_release_1_1(caf::message& request);
-/// The same for a node of release 1.2.0 or older.
-result<void> adapt_to_release_1_2(caf::message& request);
-
-/// Whether the request uses a field that release 1.0.0 does not know.
-bool uses_newer_fields(const caf::message& request);
+/// Rewrites the request for a node whose release has this level. Fails if such a node could not be told all of it.
+result<void> adapt_to_release(caf::message& request, std::uint32_t level);
 
 /// failed_precondition, for such a request to such a node.
-error node_is_too_old();
+error node_is_too_old(std::string field = {});
 /// The same for a caller with a scope, and a node of release 1.1.0 or older.
 error scopes_are_unknown();
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/level_20_fields.hpp"
+#include "base/schema_fields.hpp"
 #include "client/calls/newer_fields.hpp"
 #include "client/calls/request_caller.hpp"
 #include "client/types.hpp"
@@ -97,7 +97,7 @@ void subscriber::on_link_down(const error& why) {
 void subscriber::subscribe() {
   const auto session = owner_->connection().current();
   if (!session) return;
-  if (is_release_1_0(session->hello) && uses_level_20(options_.filter)) return end(node_is_too_old());
+  if (needed_level(options_.filter) > release_level(session->hello)) return end(node_is_too_old());
   if (is_release_1_1_or_older(session->hello) && caller_.has_scope()) return end(scopes_are_unknown());
   v1::SubscribeRequest request;
   set_request_caller(request, caller_);

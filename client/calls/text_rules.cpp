@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/schema_fields.hpp"
 #include "base/utf8.hpp"
-#include "client/calls/task_texts.hpp"
 
 namespace hive {
 namespace {

@@ -8,8 +8,8 @@
 #include <spdlog/logger.h>
 #include <caf/make_message.hpp>
 
-#include "base/level_20_fields.hpp"
 #include "base/released_words.hpp"
+#include "base/schema_fields.hpp"
 #include "base/wall_clock.hpp"
 #include "client/calls/newer_fields.hpp"
 #include "client/durable/replayer.hpp"
@@ -151,9 +151,7 @@ void worker_session::register_now() {
   if (is_release_1_1_or_older(session->hello)) request.mutable_spec()->clear_features();
   request.set_is_executor(true);
   request.mutable_call_identity()->set_sent_unix_ms(link_->log_time().now_unix_ms());
-  if (is_release_1_0(session->hello) && uses_level_20(request.spec())) {
-    return on_registered(session, node_is_too_old());
-  }
+  if (needed_level(request.spec()) > release_level(session->hello)) return on_registered(session, node_is_too_old());
   const auto sent = requester_->request(
       session->directory.worker_registry, caf::make_message(std::move(request)), steady_clock::now() + register_timeout,
       [weak = weak_from_this(), session, number](result<caf::message> reply) {

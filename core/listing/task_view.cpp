@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/spec_hints.hpp"
+#include "base/spec_edits.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/revision.hpp"
 #include "core/views/array_views.hpp"

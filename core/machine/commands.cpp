@@ -1,14 +1,13 @@
-// Every kind of command, in one table: the rule that applies it, the level that knows it, whether it needs room, and
-// what it is about.
+// Every kind of command, in one table: the rule that applies it, whether it needs room, and what it is about.
 #include "core/machine/commands.hpp"
-#include "base/level_fields.hpp"
 
 #include <algorithm>
 #include <array>
 #include <optional>
 
 #include "base/file_tree.hpp"
-#include "base/level_20_fields.hpp"
+#include "base/journal_fields.hpp"
+#include "base/schema_fields.hpp"
 #include "core/admission/holds.hpp"
 #include "core/admission/limit_settings.hpp"
 #include "core/admission/request_advice.hpp"
@@ -22,7 +21,6 @@
 #include "core/machine/caller_rules.hpp"
 #include "core/machine/level_rules.hpp"
 #include "core/machine/limit_rules.hpp"
-#include "core/plan_validation/step_rules.hpp"
 #include "core/plans/plan_line.hpp"
 #include "core/plans/plan_rules.hpp"
 #include "core/records/revision.hpp"
@@ -52,7 +50,6 @@ struct subject {
 struct command_kind {
   body number = body::BODY_NOT_SET;
   v1::Outcome (*apply)(context&, const v1::Command&) = nullptr;
-  std::uint32_t (&level)(const v1::Command&);  // the first one that knows all that it says
   bool needs_room = false;
   subject about = {};
 };
@@ -80,186 +77,71 @@ v1::Outcome apply_report_of_worker(context& on, const v1::Command& command) {
   return apply_report(on, worker, command.report());
 }
 
-bool asks_for_limits(const v1::TaskSpec& spec) {
-  return !spec.limits().empty() || !spec.queue().empty() || spec.has_fairness() || spec.has_unique();
-}
-
-std::uint32_t always(const v1::Command&) { return rules_level_min; }
-std::uint32_t since_19(const v1::Command&) { return level_19; }
-std::uint32_t since_20(const v1::Command&) { return level_20; }
-template <feature Feature>
-std::uint32_t since(const v1::Command&) {
-  return first_level_of(Feature);
-}
-std::uint32_t level_of_file_change(const v1::Command& command) {
-  const bool is_large = command.change_files().add_tree().ByteSizeLong() > level_20_listing_bytes_max;
-  return is_large ? first_level_of(feature::large_listings) : level_20;
-}
-
-std::uint32_t level_of_report(const v1::Command& command) {
-  return command.report().has_parked() ? first_level_of(feature::parking) : rules_level_min;
-}
-std::uint32_t level_of_bulk_change(const v1::Command& command) {
-  const v1::ListTasksRequest& filter = command.start_bulk_change().change().filter();
-  if (!filter.version().empty() || command.start_bulk_change().change().has_to_version())
-    return first_level_of(feature::worker_versions);
-  return filter.is_parked() || filter.has_journal() ? first_level_of(feature::parking) : level_19;
-}
-
-bool needs_level_19(const v1::TaskSpec& spec) { return asks_for_limits(spec) || spec.has_fan_out(); }
-bool needs_level_19(const google::protobuf::RepeatedPtrField<v1::PlannedStep>& steps) {
-  return std::any_of(steps.begin(), steps.end(),
-                     [](const v1::PlannedStep& one) { return needs_level_19(one.task()) || is_ruled(one.step()); });
-}
-bool needs_level_19(const v1::BeginPlan& begin) {
-  const v1::PlanDocument& head = begin.document();
-  return head.finally_timeout_ms() != 0 || !head.description().empty() || !head.labels().empty() ||
-         asks_for_limits(begin.parent_spec()) || !head.limits().empty() || !head.arguments().empty() ||
-         !head.result().empty() || head.max_parallel() != 0;
-}
-bool needs_level_19(const v1::AppendSteps& part) { return needs_level_19(part.steps()); }
-bool needs_level_19(const v1::CreatePlan& plan) { return needs_level_19(plan.begin()) || needs_level_19(plan.steps()); }
-bool needs_level_19(const v1::ControlPlan& control) { return control.action() == v1::ControlPlan::ACTION_CANCEL_ALL; }
-bool needs_level_19(const v1::CreateTask& task) { return needs_level_19(task.spec()); }
-bool needs_level_19(const v1::UpdateTaskStatus& update) { return !update.answered_as().empty(); }
-bool needs_level_19(const v1::RegisterWorker& worker) { return !worker.spec().queues().empty(); }
-
-bool needs_level_20(const google::protobuf::RepeatedPtrField<v1::PlannedStep>& steps) {
-  return uses_level_20(steps) || std::any_of(steps.begin(), steps.end(), [](const v1::PlannedStep& one) {
-           return one.step().trigger() == v1::STEP_TRIGGER_ALL_COMPLETED ||
-                  !one.step().placement().same_worker_as().empty();
-         });
-}
-
-bool needs_level_20(const v1::Command& command) {
-  const bool names_definition = command.set_schedule().spec().has_definition() ||
-                                !command.begin_plan().definition().empty() ||
-                                !command.create_plan().begin().definition().empty();
-  if (names_definition) return true;
-  const auto has_new_spec = [](const v1::CreatePlan& plan) {
-    return uses_level_20(plan.begin().parent_spec()) || needs_level_20(plan.steps());
-  };
-  switch (command.body_case()) {
-    case body::kCreateTask:
-      return uses_level_20(command.create_task().spec());
-    case body::kReport:
-      return uses_journal(command.report());
-    case body::kCancelTask:
-      return command.cancel_task().is_immediate();
-    case body::kUpdateTaskStatus:
-      return uses_level_20(command.update_task_status());
-    case body::kRegisterWorker:
-      return uses_level_20(command.register_worker().spec());
-    case body::kBeginPlan:
-      return uses_level_20(command.begin_plan().parent_spec());
-    case body::kAppendSteps:
-      return needs_level_20(command.append_steps().steps());
-    case body::kCreatePlan:
-      return has_new_spec(command.create_plan());
-    case body::kSetSchedule:
-      return uses_level_20(command.set_schedule().spec().task()) || has_new_spec(command.set_schedule().plan());
-    case body::kPublishEvent:
-      return uses_level_20(command.publish_event());
-    case body::kStartBulkChange:
-      return uses_level_20(command.start_bulk_change().change().filter());
-    case body::kSetLimit:
-      return command.set_limit().limit().reserve_after_ms() != 0;
-    case body::kSetQueue:
-      return command.set_queue().queue().retention_ms() != 0 || command.set_queue().queue().reserve_after_ms() != 0;
-    case body::kSetWebhook:
-      return uses_level_20(command.set_webhook().webhook().filter());
-    default:
-      return false;
-  }
-}
-
-template <auto Part>
-std::uint32_t by_content(const v1::Command& command) {
-  return needs_level_19((command.*Part)()) ? level_19 : rules_level_min;
-}
-
-std::uint32_t level_of_move(const v1::Command& command) {
-  return command.move_task().has_to_version() ? first_level_of(feature::worker_versions) : level_19;
-}
-std::uint32_t level_of_registration(const v1::Command& command) {
-  const v1::WorkerSpec& spec = command.register_worker().spec();
-  if (!spec.version().empty() || !spec.workflows().empty()) return first_level_of(feature::worker_versions);
-  return by_content<&v1::Command::register_worker>(command);
-}
-
 using c = v1::Command;
 constexpr bool is_new_work = true;
 
 constexpr std::array kinds{
-    command_kind{body::kCreateTask, apply_part<&c::create_task, apply_create_task>, by_content<&c::create_task>,
-                 is_new_work},
-    command_kind{body::kUpdateTaskStatus, apply_part<&c::update_task_status, apply_update_task_status>,
-                 by_content<&c::update_task_status>, false,
+    command_kind{body::kCreateTask, apply_part<&c::create_task, apply_create_task>, is_new_work},
+    command_kind{body::kUpdateTaskStatus, apply_part<&c::update_task_status, apply_update_task_status>, false,
                  about<&c::update_task_status, &v1::UpdateTaskStatus::task_id>(table::task_status)},
-    command_kind{body::kReport, apply_report_of_worker, level_of_report},
-    command_kind{body::kCancelTask, apply_part<&c::cancel_task, apply_cancel_task>, always, false,
+    command_kind{body::kReport, apply_report_of_worker},
+    command_kind{body::kCancelTask, apply_part<&c::cancel_task, apply_cancel_task>, false,
                  about<&c::cancel_task, &v1::CancelTask::task_id>(table::task_status)},
-    command_kind{body::kRetryTask, apply_and_warn<&c::retry_task, apply_retry>, always, false,
+    command_kind{body::kRetryTask, apply_and_warn<&c::retry_task, apply_retry>, false,
                  about<&c::retry_task, &v1::RetryTask::task_id>(table::task_status)},
-    command_kind{body::kPurgeTask, apply_part<&c::purge_task, apply_purge_task>, always, false,
+    command_kind{body::kPurgeTask, apply_part<&c::purge_task, apply_purge_task>, false,
                  about<&c::purge_task, &v1::PurgeTask::task_id>(table::task_status)},
-    command_kind{body::kSignalTask, apply_part<&c::signal_task, apply_signal_task>, since_20, is_new_work},
-    command_kind{body::kApproveTask, apply_part<&c::approve_task, apply_approve_task>, since_20},
-    command_kind{body::kRerunTask, apply_part<&c::rerun_task, apply_rerun_task>, since_20, is_new_work},
-    command_kind{body::kRegisterWorker, apply_part<&c::register_worker, apply_register_worker>, level_of_registration},
-    command_kind{body::kDrainWorker, apply_part<&c::drain_worker, apply_drain_worker>, always, false,
+    command_kind{body::kSignalTask, apply_part<&c::signal_task, apply_signal_task>, is_new_work},
+    command_kind{body::kApproveTask, apply_part<&c::approve_task, apply_approve_task>},
+    command_kind{body::kRerunTask, apply_part<&c::rerun_task, apply_rerun_task>, is_new_work},
+    command_kind{body::kRegisterWorker, apply_part<&c::register_worker, apply_register_worker>},
+    command_kind{body::kDrainWorker, apply_part<&c::drain_worker, apply_drain_worker>, false,
                  about<&c::drain_worker, &v1::DrainWorker::worker_id>(table::worker)},
-    command_kind{body::kDrainVersion, apply_part<&c::drain_version, apply_drain_version>,
-                 since<feature::worker_versions>},
-    command_kind{body::kEndWorker, apply_part<&c::end_worker, apply_end_worker>, always, false,
+    command_kind{body::kDrainVersion, apply_part<&c::drain_version, apply_drain_version>},
+    command_kind{body::kEndWorker, apply_part<&c::end_worker, apply_end_worker>, false,
                  about<&c::end_worker, &v1::EndWorker::worker_id>(table::worker)},
-    command_kind{body::kReclaimLeases, apply_part<&c::reclaim_leases, apply_reclaim_leases>, always},
-    command_kind{body::kOfferSlots, apply_part<&c::offer_slots, apply_offer_slots>, always},
-    command_kind{body::kBeginPlan, apply_part<&c::begin_plan, apply_begin_plan>, by_content<&c::begin_plan>,
-                 is_new_work},
-    command_kind{body::kAppendSteps, apply_part<&c::append_steps, apply_append_steps>, by_content<&c::append_steps>,
-                 is_new_work},
-    command_kind{body::kCommitPlan, apply_part<&c::commit_plan, apply_commit_plan>, always, is_new_work},
-    command_kind{body::kCreatePlan, apply_part<&c::create_plan, apply_create_plan>, by_content<&c::create_plan>,
-                 is_new_work},
-    command_kind{body::kControlPlan, apply_part<&c::control_plan, apply_control_plan>, by_content<&c::control_plan>,
-                 false, about<&c::control_plan, &v1::ControlPlan::plan_id>(table::plan_status)},
-    command_kind{body::kDropPlan, apply_part<&c::drop_plan, apply_drop_plan>, always},
-    command_kind{body::kReuseSteps, apply_part<&c::reuse_steps, apply_reuse_steps>, since_20, is_new_work},
-    command_kind{body::kPublishEvent, apply_part<&c::publish_event, apply_publish_event>, always, is_new_work},
-    command_kind{body::kTick, apply_part<&c::tick, apply_tick>, always},
-    command_kind{body::kSetLimits, apply_part<&c::set_limits, apply_set_limits>, always},
-    command_kind{body::kNoteGap, apply_part<&c::note_gap, apply_note_gap>, always},
-    command_kind{body::kRaiseRules, apply_part<&c::raise_rules, apply_raise_rules>, always},
-    command_kind{body::kCreateToken, apply_part<&c::create_token, apply_create_token>, always},
-    command_kind{body::kRevokeToken, apply_part<&c::revoke_token, apply_revoke_token>, always},
-    command_kind{body::kSetSigningKey, apply_part<&c::set_signing_key, apply_set_signing_key>, since<feature::scopes>},
-    command_kind{body::kSetLimit, apply_part<&c::set_limit, apply_set_limit>, since_19},
-    command_kind{body::kDeleteLimit, apply_part<&c::delete_limit, apply_delete_limit>, since_19},
-    command_kind{body::kHoldLimit, apply_part<&c::hold_limit, apply_hold_limit>, since_19},
-    command_kind{body::kSetQueue, apply_part<&c::set_queue, apply_set_queue>, since_19},
-    command_kind{body::kPauseQueue, apply_part<&c::pause_queue, apply_pause_queue>, since_19},
-    command_kind{body::kDeleteQueue, apply_part<&c::delete_queue, apply_delete_queue>, since_19},
-    command_kind{body::kHoldTasks, apply_part<&c::hold_tasks, apply_hold_tasks>, since_19},
-    command_kind{body::kMoveTask, apply_and_warn<&c::move_task, apply_move_task>, level_of_move, false,
+    command_kind{body::kReclaimLeases, apply_part<&c::reclaim_leases, apply_reclaim_leases>},
+    command_kind{body::kOfferSlots, apply_part<&c::offer_slots, apply_offer_slots>},
+    command_kind{body::kBeginPlan, apply_part<&c::begin_plan, apply_begin_plan>, is_new_work},
+    command_kind{body::kAppendSteps, apply_part<&c::append_steps, apply_append_steps>, is_new_work},
+    command_kind{body::kCommitPlan, apply_part<&c::commit_plan, apply_commit_plan>, is_new_work},
+    command_kind{body::kCreatePlan, apply_part<&c::create_plan, apply_create_plan>, is_new_work},
+    command_kind{body::kControlPlan, apply_part<&c::control_plan, apply_control_plan>, false,
+                 about<&c::control_plan, &v1::ControlPlan::plan_id>(table::plan_status)},
+    command_kind{body::kDropPlan, apply_part<&c::drop_plan, apply_drop_plan>},
+    command_kind{body::kReuseSteps, apply_part<&c::reuse_steps, apply_reuse_steps>, is_new_work},
+    command_kind{body::kPublishEvent, apply_part<&c::publish_event, apply_publish_event>, is_new_work},
+    command_kind{body::kTick, apply_part<&c::tick, apply_tick>},
+    command_kind{body::kSetLimits, apply_part<&c::set_limits, apply_set_limits>},
+    command_kind{body::kNoteGap, apply_part<&c::note_gap, apply_note_gap>},
+    command_kind{body::kRaiseRules, apply_part<&c::raise_rules, apply_raise_rules>},
+    command_kind{body::kCreateToken, apply_part<&c::create_token, apply_create_token>},
+    command_kind{body::kRevokeToken, apply_part<&c::revoke_token, apply_revoke_token>},
+    command_kind{body::kSetSigningKey, apply_part<&c::set_signing_key, apply_set_signing_key>},
+    command_kind{body::kSetLimit, apply_part<&c::set_limit, apply_set_limit>},
+    command_kind{body::kDeleteLimit, apply_part<&c::delete_limit, apply_delete_limit>},
+    command_kind{body::kHoldLimit, apply_part<&c::hold_limit, apply_hold_limit>},
+    command_kind{body::kSetQueue, apply_part<&c::set_queue, apply_set_queue>},
+    command_kind{body::kPauseQueue, apply_part<&c::pause_queue, apply_pause_queue>},
+    command_kind{body::kDeleteQueue, apply_part<&c::delete_queue, apply_delete_queue>},
+    command_kind{body::kHoldTasks, apply_part<&c::hold_tasks, apply_hold_tasks>},
+    command_kind{body::kMoveTask, apply_and_warn<&c::move_task, apply_move_task>, false,
                  about<&c::move_task, &v1::MoveTask::task_id>(table::task_status)},
-    command_kind{body::kStartBulkChange, apply_part<&c::start_bulk_change, apply_start_bulk_change>,
-                 level_of_bulk_change},
-    command_kind{body::kStopBulkChange, apply_part<&c::stop_bulk_change, apply_stop_bulk_change>, since_19},
-    command_kind{body::kSetWebhook, apply_part<&c::set_webhook, apply_set_webhook>, since_19},
-    command_kind{body::kDeleteWebhook, apply_part<&c::delete_webhook, apply_delete_webhook>, since_19},
-    command_kind{body::kPauseWebhook, apply_part<&c::pause_webhook, apply_pause_webhook>, since_19},
-    command_kind{body::kNotePost, apply_part<&c::note_post, apply_note_post>, since_19},
-    command_kind{body::kChangeFiles, apply_part<&c::change_files, apply_change_files>, level_of_file_change},
-    command_kind{body::kPurgeEvents, apply_part<&c::purge_events, apply_purge_events>, since_20},
-    command_kind{body::kSetSchedule, apply_part<&c::set_schedule, apply_set_schedule>, since_19, is_new_work},
-    command_kind{body::kDeleteSchedule, apply_part<&c::delete_schedule, apply_delete_schedule>, since_19},
-    command_kind{body::kPauseSchedule, apply_part<&c::pause_schedule, apply_pause_schedule>, since_19},
-    command_kind{body::kFireSchedule, apply_part<&c::fire_schedule, apply_fire_schedule>, since_19, is_new_work},
-    command_kind{body::kDefinePlan, apply_part<&c::define_plan, apply_define_plan>, since_20, is_new_work},
-    command_kind{body::kDeleteDefinition, apply_part<&c::delete_definition, apply_delete_definition>, since_20},
-    command_kind{body::kRememberCall, apply_part<&c::remember_call, apply_remember_call>,
-                 since<feature::remembered_calls>, is_new_work},
+    command_kind{body::kStartBulkChange, apply_part<&c::start_bulk_change, apply_start_bulk_change>},
+    command_kind{body::kStopBulkChange, apply_part<&c::stop_bulk_change, apply_stop_bulk_change>},
+    command_kind{body::kSetWebhook, apply_part<&c::set_webhook, apply_set_webhook>},
+    command_kind{body::kDeleteWebhook, apply_part<&c::delete_webhook, apply_delete_webhook>},
+    command_kind{body::kPauseWebhook, apply_part<&c::pause_webhook, apply_pause_webhook>},
+    command_kind{body::kNotePost, apply_part<&c::note_post, apply_note_post>},
+    command_kind{body::kChangeFiles, apply_part<&c::change_files, apply_change_files>},
+    command_kind{body::kPurgeEvents, apply_part<&c::purge_events, apply_purge_events>},
+    command_kind{body::kSetSchedule, apply_part<&c::set_schedule, apply_set_schedule>, is_new_work},
+    command_kind{body::kDeleteSchedule, apply_part<&c::delete_schedule, apply_delete_schedule>},
+    command_kind{body::kPauseSchedule, apply_part<&c::pause_schedule, apply_pause_schedule>},
+    command_kind{body::kFireSchedule, apply_part<&c::fire_schedule, apply_fire_schedule>, is_new_work},
+    command_kind{body::kDefinePlan, apply_part<&c::define_plan, apply_define_plan>, is_new_work},
+    command_kind{body::kDeleteDefinition, apply_part<&c::delete_definition, apply_delete_definition>},
+    command_kind{body::kRememberCall, apply_part<&c::remember_call, apply_remember_call>, is_new_work},
 };
 
 const command_kind* find_kind(const v1::Command& command) {
@@ -288,12 +170,8 @@ bool needs_room(const v1::Command& command) {
 }
 
 std::uint32_t level_of(const v1::Command& command) {
-  if (!find_level_22_field(command).empty()) return first_level_of(feature::attempt_filters);
-  if (!find_level_21_field(command).empty()) return first_level_of(feature::worker_features);
-  const auto* kind = find_kind(command);
-  const std::uint32_t level = kind == nullptr ? rules_level_min : kind->level(command);
-  if (level < level_20 && (needs_level_20(command) || uses_sub_plans(command))) return level_20;
-  return level;
+  const bool is_large = command.change_files().add_tree().ByteSizeLong() > level_20_listing_bytes_max;
+  return std::max(needed_level(command), is_large ? first_level_of(feature::large_listings) : rules_level_min);
 }
 
 v1::Outcome apply_command(context& on, const v1::Command& command) {

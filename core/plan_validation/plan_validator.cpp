@@ -326,7 +326,7 @@ result<void> check_step(v1::PlanStepSpec& step, const core_limits& limits) {
   if (auto wrong = step.has_sub_plan() ? check_sub_plan_step(step) : std::nullopt) return *wrong;
   if (auto wrong = check_no_work(step)) return *wrong;
   v1::TaskSpec& task = *step.mutable_task();
-  take_fallback_attempts(*task.mutable_retry(), limits);
+  choose_attempts(*task.mutable_retry(), limits);
   if (auto checked = normalize_spec(task, limits, {}); !checked) return within("task.", checked.failure());
   if (auto checked = take_context_labels(task, limits, {}); !checked) return within("task.", checked.failure());
   if (auto wrong = check_rules(step)) return *wrong;

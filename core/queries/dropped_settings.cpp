@@ -15,10 +15,12 @@ namespace {
 using google::protobuf::FieldDescriptor;
 using google::protobuf::Message;
 
-/// Fields that no user sets, or that a request keeps by leaving them out.
-constexpr std::array<std::string_view, 8> unlisted_settings{"apply_set",         "changed_by", "content_type",
-                                                            "fallback_attempts", "files",      "trace_parent",
-                                                            "trace_state",       "type_module"};
+/// Whether no user sets the field, or a request keeps it by leaving it out.
+bool is_unlisted(const FieldDescriptor& field) {
+  constexpr std::array<std::string_view, 6> names{"apply_set", "changed_by",   "content_type",
+                                                  "files",     "trace_parent", "trace_state"};
+  return field.options().GetExtension(v1::role) == v1::FieldFacts::HINT || std::ranges::count(names, field.name()) != 0;
+}
 
 /// The keys of a JSON object, the texts of a list, or the names or keys of a list's messages.
 std::set<std::string> members_of_setting(const Message& settings, const FieldDescriptor& field) {
@@ -48,7 +50,7 @@ void list_dropped(const Message& before, const Message& after, const std::string
   std::vector<const FieldDescriptor*> fields;
   access.ListFields(before, &fields);
   for (const FieldDescriptor* const field : fields) {
-    if (std::ranges::count(unlisted_settings, field->name()) != 0) continue;
+    if (is_unlisted(*field)) continue;
     const std::string name = path + field->name();
     const bool has_members = field->is_repeated() || field->type() == FieldDescriptor::TYPE_BYTES;
     if (const auto had = has_members ? members_of_setting(before, *field) : std::set<std::string>{}; !had.empty()) {

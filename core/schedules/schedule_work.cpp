@@ -4,8 +4,9 @@
 #include <utility>
 
 #include "base/edition.hpp"
-#include "base/spec_hints.hpp"
-#include "base/type_module.hpp"
+#include "base/message_parts.hpp"
+#include "base/schema_fields.hpp"
+#include "base/spec_edits.hpp"
 #include "core/definitions/definitions.hpp"
 #include "core/definitions/step_defaults.hpp"
 #include "core/queries/run_defaults.hpp"
@@ -59,9 +60,9 @@ std::pair<std::string, std::string> comparable(const context& on, schedule_conte
     plan.mutable_begin()->clear_documents();  // they follow from the plan, and level 19 did not store them
     for (v1::PlannedStep& step : *plan.mutable_steps()) hide_trace(*step.mutable_task());
   }
-  if (on.has(feature::fallback_attempts)) {
-    for_each_task_spec(content.spec, clear_attempts_mark);
-    for_each_task_spec(content.work, clear_attempts_mark);
+  if (on.has(feature::default_attempts)) {
+    for_each_part<v1::TaskSpec>(content.spec, clear_attempts_mark);
+    for_each_part<v1::TaskSpec>(content.work, clear_attempts_mark);
   }
   return {content.spec.SerializeAsString(), content.work.SerializeAsString()};
 }
@@ -92,8 +93,8 @@ bool is_same_schedule(const context& on, const v1::Schedule& known, const v1::Se
   // A repeated create is a replay from any module. Any other request updates the modules.
   if (command.is_new() && on.has(feature::type_modules)) {
     for (schedule_content* const content : {&stored, &asked}) {
-      clear_type_modules(content->spec);
-      clear_type_modules(content->work);
+      drop_fields_of_level(content->spec, first_level_of(feature::type_modules));
+      drop_fields_of_level(content->work, first_level_of(feature::type_modules));
     }
   }
   return comparable(on, std::move(stored)) == comparable(on, std::move(asked));

@@ -174,7 +174,7 @@ result<void> inherit_placement(const context& on, const plan_record& plan, const
     const v1::RetryPolicy written = task.retry();
     take_queue_defaults(on.tables, written, task);
   }
-  if (on.has(feature::fallback_attempts)) take_fallback_attempts(*task.mutable_retry(), on.state.limits);
+  if (on.has(feature::default_attempts)) choose_attempts(*task.mutable_retry(), on.state.limits);
   return normalize_spec(task, on.state.limits, "task.");
 }
 

@@ -148,16 +148,6 @@ void sweep_running(context& on, plan_id plan, std::uint64_t from) {
   if (done < steps.size()) arm_timer(on, on.now, timer_kind::sub_plan_sweep, steps[done].value, plan_key(plan));
 }
 
-bool has_new_kind_of_step(const google::protobuf::RepeatedPtrField<v1::PlannedStep>& steps) {
-  return std::any_of(steps.begin(), steps.end(), [](const v1::PlannedStep& one) {
-    return one.step().sub_plan() != 0 || one.step().has_reuse() || !one.step().wait().signal().empty();
-  });
-}
-
-bool has_new_kind_of_head(const v1::BeginPlan& begin) {
-  return !begin.documents().plans().empty() || begin.rerun_of_plan_id() != 0 || !begin.document().outputs().empty();
-}
-
 }  // namespace
 
 void abandon_sub_plan(context& on, task_id id, v1::TaskStatus& status) {
@@ -177,24 +167,6 @@ void on_sub_plan_timer(context& on, timer_kind kind, std::uint64_t id, std::stri
   if (!dropped) return reconcile(on, task_id{id});
   if (dropped->status.state() != v1::PLAN_STATE_STAGED) return purge_plan(on, dropped->id);
   if (dropped->status.sweep() == v1::PlanStatus::SWEEP_UNSPECIFIED) drop_staged(on, *dropped);
-}
-
-bool uses_sub_plans(const v1::Command& command) {
-  const auto is_new = [](const v1::CreatePlan& plan) {
-    return has_new_kind_of_head(plan.begin()) || has_new_kind_of_step(plan.steps());
-  };
-  switch (command.body_case()) {
-    case v1::Command::kBeginPlan:
-      return has_new_kind_of_head(command.begin_plan());
-    case v1::Command::kAppendSteps:
-      return has_new_kind_of_step(command.append_steps().steps());
-    case v1::Command::kCreatePlan:
-      return is_new(command.create_plan());
-    case v1::Command::kSetSchedule:
-      return is_new(command.set_schedule().plan());
-    default:
-      return false;
-  }
 }
 
 }  // namespace hive::core

@@ -25,7 +25,4 @@ void on_sub_plan_timer(context& on, timer_kind kind, std::uint64_t id, std::stri
 
 v1::Outcome apply_reuse_steps(context& on, const v1::ReuseSteps& command);
 
-/// Whether the command has sub-plans, signal waits or reused steps, which need rules level 20.
-bool uses_sub_plans(const v1::Command& command);
-
 }  // namespace hive::core

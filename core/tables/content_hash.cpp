@@ -6,15 +6,13 @@
 #include <array>
 #include <cstddef>
 #include <cstring>
-#include <initializer_list>
 #include <string>
 
 #include <google/protobuf/io/coded_stream.h>
 #include <google/protobuf/wire_format_lite.h>
 
 #include "base/plan_flags.hpp"
-#include "base/spec_hints.hpp"
-#include "base/type_module.hpp"
+#include "base/schema_fields.hpp"
 
 namespace hive::core {
 namespace {
@@ -42,18 +40,23 @@ void add_message(content_hash& hash, const google::protobuf::MessageLite& messag
   hash.add(scratch);
 }
 
-/// A plan is the same whichever modules and hints its steps have.
+/// A plan is the same whichever hints its steps have.
 void add_step(content_hash& hash, const v1::PlanStepSpec& step, std::string& scratch) {
-  if (!has_type_modules(step.task()) && !has_spec_hints(step.task()) && !step.sub_plan().has_document())
-    return add_message(hash, step, scratch);
+  if (!has_hints(step)) return add_message(hash, step, scratch);
   v1::PlanStepSpec plain = step;
-  clear_type_modules(plain);
-  for_each_task_spec(plain, clear_spec_hints);
+  clear_hints(plain);
   add_message(hash, plain, scratch);
 }
 
-/// Removes fields from a serialized message, which is cheaper than clearing them in a copy of the message.
-void erase_fields(std::string& message, std::initializer_list<int> numbers) {
+/// Whether a field of TaskSpec is hashed as it is. A repeated request has another trace, and maybe other hints.
+bool is_hashed(int number) {
+  return number != v1::TaskSpec::kIdempotencyKeyFieldNumber && number != v1::TaskSpec::kRetryFieldNumber &&
+         number != v1::TaskSpec::kTraceParentFieldNumber && number != v1::TaskSpec::kTraceStateFieldNumber &&
+         !is_task_hint(number);
+}
+
+/// Removes the other fields from a serialized spec, which is cheaper than clearing them in a copy of the message.
+void keep_hashed_fields(std::string& message) {
   using google::protobuf::internal::WireFormatLite;
   google::protobuf::io::CodedInputStream in{reinterpret_cast<const std::uint8_t*>(message.data()),
                                             static_cast<int>(message.size())};
@@ -61,7 +64,7 @@ void erase_fields(std::string& message, std::initializer_list<int> numbers) {
   for (std::size_t begin = 0; const std::uint32_t tag = in.ReadTag();) {
     if (!WireFormatLite::SkipField(&in, tag)) break;
     const auto end = static_cast<std::size_t>(in.CurrentPosition());
-    if (std::find(numbers.begin(), numbers.end(), WireFormatLite::GetTagFieldNumber(tag)) == numbers.end()) {
+    if (is_hashed(WireFormatLite::GetTagFieldNumber(tag))) {
       if (kept != begin) std::memmove(message.data() + kept, message.data() + begin, end - begin);
       kept += end - begin;
     }
@@ -107,15 +110,11 @@ std::uint64_t row_hash_of(std::string_view bytes) {
 
 std::uint64_t content_hash_of(const v1::TaskSpec& spec, const v1::RetryPolicy& asked) {
   std::string scratch = spec.SerializeAsString();
-  // Who asks again does so with another trace, and maybe from another module or with other hints.
-  erase_fields(scratch, {v1::TaskSpec::kIdempotencyKeyFieldNumber, v1::TaskSpec::kRetryFieldNumber,
-                         v1::TaskSpec::kTraceParentFieldNumber, v1::TaskSpec::kTraceStateFieldNumber,
-                         v1::TaskSpec::kTypeModuleFieldNumber, v1::TaskSpec::kContextLabelsFieldNumber,
-                         v1::TaskSpec::kKeepsMergedKeyFieldNumber});
+  keep_hashed_fields(scratch);
   content_hash hash;
   hash.add(scratch);
   v1::RetryPolicy retry = asked;
-  retry.clear_fallback_attempts();
+  clear_hints(retry);
   retry.clear_has_default_attempts();
   add_message(hash, retry, scratch);
   return hash.value();
@@ -135,8 +134,8 @@ std::uint64_t content_hash_of(const v1::CreatePlanRequest& request, std::size_t 
   v1::TaskSpec parent = request.parent_spec();
   parent.clear_trace_parent();
   parent.clear_trace_state();
-  parent.clear_type_module();
-  clear_spec_hints(parent);
+  clear_hints(parent);
+  if (parent.has_cache()) *parent.mutable_cache() = request.parent_spec().cache();  // stored hashes cover all of it
   add_message(hash, parent, scratch);
   const v1::PlanDocument& document = request.document();
   hash.add(document.name());
@@ -157,8 +156,7 @@ std::uint64_t content_hash_of(const v1::CreatePlanRequest& request, std::size_t 
   *rest.mutable_limits() = document.limits();
   *rest.mutable_sub_plans() = document.sub_plans();
   *rest.mutable_outputs() = document.outputs();
-  clear_type_modules(rest);
-  for_each_task_spec(rest, clear_spec_hints);
+  clear_hints(rest);
   if (rest.ByteSizeLong() > 0) add_message(hash, rest, scratch);  // plans without these keep the hash that they had
   return hash.value();
 }

@@ -28,13 +28,13 @@ enum class feature : std::uint32_t {
   checked_successors = 21,    // a replaced or retried task loses its place behind the holder of its unique key
   clamped_attempts = 22,      // a step that asks for too many attempts gets the limit
   completed_sub_plans = 21,   // an item of a completed sub-plan cannot be retried
+  default_attempts = 22,      // a task can bring its own default for its attempts, and the node's default is marked
   deliveries = 22,            // a function sends to and asks any task, marks undos, and has persistent steps
   error_fields = 21,          // a failed step keeps its exception's arguments and fields
   error_origins = 22,         // an error group depends on where the exception was raised
   event_number_skips = 21,    // a restore skips the event numbers that may have been used
   exact_outputs = 21,         // an output that is stored as base64 is decoded, and one that cannot be read is not null
   failure_recovery = 21,      // a task whose rule throws ends with an internal error
-  fallback_attempts = 22,     // a task can name the attempts that it gets if its queue sets none
   family_throttling = 21,     // nested work is counted, and waits while too much of it is pending
   folder_parts = 21,          // a gathered folder that exceeds the limits of one tree is stored in parts
   frugal_eviction = 21,       // an upload that cannot fit evicts nothing from the cache

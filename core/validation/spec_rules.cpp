@@ -3,7 +3,7 @@
 #include <string_view>
 
 #include "base/resources.hpp"
-#include "base/spec_hints.hpp"
+#include "base/spec_edits.hpp"
 #include "base/trace_context.hpp"
 #include "base/wording.hpp"
 #include "base/worker_features.hpp"
@@ -201,7 +201,7 @@ result<void> normalize_spec(v1::TaskSpec& spec, const core_limits& limits, const
   return {};
 }
 
-void take_fallback_attempts(v1::RetryPolicy& retry, const core_limits& limits) {
+void choose_attempts(v1::RetryPolicy& retry, const core_limits& limits) {
   if (retry.max_attempts() == 0) retry.set_max_attempts(retry.fallback_attempts());
   // A client may submit a copy of a stored spec.
   const bool is_copied_default = retry.has_default_attempts() && retry.max_attempts() == limits.retry_attempts;

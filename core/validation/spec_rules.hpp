@@ -13,8 +13,8 @@ namespace hive::core {
 result<void> normalize_spec(v1::TaskSpec& spec, const core_limits& limits, const field_path& path);
 
 /// Before normalize_spec(): a policy without `max_attempts` takes its fallback, or else is marked as having the
-/// default. A rule may call this only with feature::fallback_attempts.
-void take_fallback_attempts(v1::RetryPolicy& retry, const core_limits& limits);
+/// default. A rule may call this only with feature::default_attempts.
+void choose_attempts(v1::RetryPolicy& retry, const core_limits& limits);
 
 /// After normalize_spec(), and never in a rule: checks the context labels, and makes labels of them.
 result<void> take_context_labels(v1::TaskSpec& spec, const core_limits& limits, const field_path& path);

@@ -8,7 +8,7 @@
 #include <spdlog/logger.h>
 
 #include "base/journal_fields.hpp"
-#include "base/level_fields.hpp"
+#include "base/schema_fields.hpp"
 #include "base/trace_context.hpp"
 #include "client/calls/newer_fields.hpp"
 #include "client/network/runtime.hpp"
@@ -45,11 +45,13 @@ bool is_for_worker(const error& refusal) {
   return code == errc::invalid_argument || code == errc::permission_denied || code == errc::already_exists;
 }
 
-/// A leader of release 1.2.0 or older would ignore the newer fields of a durable function's reports.
-result<void> check_for_older_leader(const v1::ReportTasksRequest& request, const v1::HelloResponse& leader) {
+/// An older leader would ignore the newer fields of a report. `level` is that of its release.
+result<void> check_for_older_leader(const v1::ReportTasksRequest& request, std::uint32_t level) {
   for (int i = 0; i < request.reports_size(); ++i) {
-    std::string field{is_release_1_1_or_older(leader) ? find_level_21_journal_field(request.reports(i)) : ""};
-    if (field.empty()) field = find_level_22_field(request.reports(i));
+    const v1::TaskReport& report = request.reports(i);
+    std::string field = find_newer_report_field(report, std::max(level, level_of_release_1(1)));
+    if (field.empty() && needed_level(report) > std::max(level, level_of_release_1(2)))
+      field = name_newest_field(report);
     if (field.empty()) continue;
     return error{errc::invalid_argument, node_is_too_old().message, "reports[" + std::to_string(i) + "]." + field};
   }
@@ -167,15 +169,10 @@ void remote_worker::list_held(held_list& list) const {
 void remote_worker::send_registration() {
   // The session sends nothing else to a node before it is registered there.
   if (registration_.has_caller() && is_release_1_1_or_older(link_->hello)) return end(scopes_are_unknown());
-  // A leader of release 1.1.0 would store these fields, and then run the workflows as plain tasks.
-  if (const v1::WorkerSpec& spec = registration_.spec();
-      is_release_1_1_or_older(link_->hello) && (!spec.workflows().empty() || !spec.version().empty())) {
-    error refusal = node_is_too_old();
-    refusal.field = spec.workflows().empty() ? "spec.version" : "spec.workflows";
-    return end(refusal);
-  }
-  if (is_release_1_2_or_older(link_->hello) && has_guarded_workflows(registration_.spec()))
-    return end({node_is_too_old().code, node_is_too_old().message, guarded_workflows_field});
+  // An older leader would store the newer fields, and then run workflows as plain tasks, for example.
+  if (const std::uint32_t needed = needed_level(registration_);
+      needed > std::max(release_level(link_->hello), level_of_release_1(1)))
+    return end(node_is_too_old(find_field_of_level(registration_, needed)));
   stage_ = stage::registering;
   v1::RegisterWorkerRequest request = registration_;
   // The worker may have moved to another node while this one was frozen or cut off. Registering then would displace
@@ -291,8 +288,8 @@ void remote_worker::on_push(caf::message& content) {
 void remote_worker::report(v1::ReportTasksRequest request, std::size_t tasks_max, report_callback done) {
   silence_->note_heard();
   if (stage_ != stage::registered) return done(no_leader, {});
-  if (is_release_1_2_or_older(link_->hello)) {
-    if (auto checked = check_for_older_leader(request, link_->hello); !checked) return done(checked.failure(), {});
+  if (const std::uint32_t level = release_level(link_->hello); level < newest_field_level) {
+    if (auto checked = check_for_older_leader(request, level); !checked) return done(checked.failure(), {});
   }
   std::vector<std::pair<int, key>> ends;
   for (int i = 0; i < request.reports_size(); ++i) {

@@ -6,6 +6,8 @@
 #include <optional>
 #include <type_traits>
 
+#include "base/schema_fields.hpp"
+#include "client/calls/call_batchers.hpp"
 #include "client/calls/newer_fields.hpp"
 #include "client/client.hpp"
 #include "client/worker.hpp"
@@ -202,7 +204,7 @@ TEST_CASE("a node of release 1.1.0 gets no type_module, because it would store t
   const std::string without = part.SerializeAsString();
   task.set_type_module("billing");
   caf::message request = hive::pack_message(part);
-  REQUIRE(hive::adapt_to_release_1_1(request));
+  REQUIRE(hive::adapt_to_release(request, 20));
   CHECK(hive::view_message(request)->SerializeAsString() == without);
 }
 
@@ -210,10 +212,10 @@ TEST_CASE("a node of release 1.2.0 gets no bulk change with a filter that it wou
   hive::v1::StartBulkChangeRequest bulk;
   bulk.mutable_change()->mutable_filter()->set_type("mail");
   caf::message request = hive::pack_message(bulk);
-  CHECK(hive::adapt_to_release_1_2(request));
+  CHECK(hive::adapt_to_release(request, 21));
   bulk.mutable_change()->mutable_filter()->set_error_contains("refused");
   request = hive::pack_message(bulk);
-  const auto adapted = hive::adapt_to_release_1_2(request);
+  const auto adapted = hive::adapt_to_release(request, 21);
   REQUIRE_FALSE(adapted);
   CHECK(adapted.failure().field == "error_contains");
 }
@@ -223,14 +225,14 @@ TEST_CASE("a node of release 1.1.0 is not asked what a task asks for, because it
     hive::v1::GetJournalRequest journal;
     journal.set_only_asked(only_asked);
     caf::message request = hive::pack_message(journal);
-    CHECK(static_cast<bool>(hive::adapt_to_release_1_1(request)) == !only_asked);
+    CHECK(static_cast<bool>(hive::adapt_to_release(request, 20)) == !only_asked);
   }
 }
 
 TEST_CASE("a node of release 1.1.0 gets no request or start, which it would take for a plain signal") {
   const auto refusal = [](const google::protobuf::Message& message) {
     caf::message request = hive::pack_message(message);
-    const auto adapted = hive::adapt_to_release_1_1(request);
+    const auto adapted = hive::adapt_to_release(request, 20);
     return adapted ? "none" : to_string(adapted.failure().code) + std::string{" "} + adapted.failure().field;
   };
   const auto check_signal = [&refusal](auto signal) {
@@ -289,7 +291,7 @@ TEST_CASE("a node of release 1.2.0 gets context labels as labels, and no other h
   task.mutable_retry()->set_fallback_attempts(10);
   task.set_keeps_merged_key(true);
   caf::message request = hive::pack_message(create);
-  REQUIRE(hive::adapt_to_release_1_2(request));
+  REQUIRE(hive::adapt_to_release(request, 21));
   CHECK(hive::view_message(request)->ShortDebugString() == R"(specs { labels { key: "request" } })");
 }
 
@@ -301,8 +303,32 @@ TEST_CASE("a node of release 1.2.0 gets no automatic pause, and is not asked for
   hive::v1::ResumeScheduleRequest resume;
   resume.set_is_automatic(true);
   for (caf::message request : {hive::pack_message(get), hive::pack_message(pause), hive::pack_message(resume)}) {
-    const auto adapted = hive::adapt_to_release_1_2(request);
+    const auto adapted = hive::adapt_to_release(request, 21);
     REQUIRE_FALSE(adapted);
     CHECK((adapted.failure().field == "declaration" || adapted.failure().field == "is_automatic"));
   }
+}
+
+TEST_CASE("a node's hello tells the rules level of its release") {
+  const auto level_for = [](const char* version, std::int64_t log_unix_ms) {
+    hive::v1::HelloResponse hello;
+    hello.set_version(version);
+    hello.set_log_unix_ms(log_unix_ms);
+    return hive::release_level(hello);
+  };
+  CHECK(level_for("0.1.0", 0) == 19);
+  CHECK(level_for("1.1.0", 0) == 20);
+  CHECK(level_for("1.2.7", 1) == 21);
+  CHECK(level_for("1.3.0", 1) == 22);
+  CHECK(level_for("1.20.0", 1) == 39);
+  CHECK(level_for("2.0.0", 1) == hive::newest_field_level);
+}
+
+TEST_CASE("a task that an older node cannot take does not share a request with plain ones") {
+  hive::v1::TaskSpec queued = hive::make_task("t");
+  queued.set_queue("q");
+  hive::v1::TaskSpec kept = hive::make_task("t");
+  kept.mutable_retention()->set_failed_ms(1'000);
+  CHECK(hive::need_same_release(hive::make_task("t"), queued));
+  CHECK_FALSE(hive::need_same_release(hive::make_task("t"), kept));
 }

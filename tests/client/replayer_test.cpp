@@ -72,7 +72,7 @@ TEST_CASE("a journal without a prefix keeps its keys, matches by count, and gets
     pay_together(task, {"1", "2"});
     await_go(task);
   });
-  CHECK(find_level_21_journal_field(suspension).empty());
+  CHECK(find_report_field(suspension, 21).empty());
   journal.run([](replayer& task) {
     task.fail_on_change();
     CHECK_FALSE(task.changed("early"));
@@ -85,7 +85,7 @@ TEST_CASE("a journal without a prefix keeps its keys, matches by count, and gets
   for (const auto& record : journal.records) {
     v1::TaskReport report;
     *report.mutable_record() = record;
-    CHECK(find_level_21_journal_field(report).empty());
+    CHECK(find_report_field(report, 21).empty());
   }
 }
 

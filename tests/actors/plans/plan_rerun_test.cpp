@@ -2,7 +2,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "base/level_fields.hpp"
+#include "base/schema_fields.hpp"
 #include "core/state/rules_level.hpp"
 #include "tests/actors/fixture.hpp"
 
@@ -25,5 +25,5 @@ TEST_CASE("below rules level 21 a plan's rerun cannot keep approvals") {
   CHECK(refusal_at(core::level_20).code == errc::failed_precondition);
   CHECK_THAT(refusal_at(core::level_20).message, Catch::Contains("upgrade all nodes"));
   CHECK(refusal_at(core::level_21).code == errc::not_found);
-  CHECK(find_level_21_field(request) == "keep_approvals");  // so clients do not send it to an older node
+  CHECK(find_field_of_level(request, 21) == "keep_approvals");  // so clients do not send it to an older node
 }

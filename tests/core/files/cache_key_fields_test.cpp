@@ -1,5 +1,6 @@
 #include <catch2/catch.hpp>
 #include <map>
+#include <optional>
 #include <sstream>
 #include <string>
 #include <vector>
@@ -30,21 +31,13 @@ struct declared_fields {
   const char* names;
 };
 
-// Declare each new field here. If a worker can make another result because of it, add it to core/files/cache_key.cpp.
+// Declare each new field here, unless the schema gives it another role than WORK, which puts it outside the key. If a
+// worker can make another result because of it, add it to core/files/cache_key.cpp.
 const std::vector<declared_fields>& key_declarations() {
   using enum key_role;
   static const std::vector<declared_fields> all{
       {"TaskSpec", inside, "type payload content_type required_capabilities"},
       {"TaskSpec", by_field, "worker_selector input_files outputs cache made_for fan_out"},
-      {"TaskSpec", indirect, "files"},
-      // For people and tools.
-      {"TaskSpec", outside, "title description labels stage annotations trace_parent trace_state type_module"},
-      // When and how often it runs. The queue counts in a plan with a scope or a hermetic cache.
-      {"TaskSpec", outside, "priority not_before_unix_ms delay_ms retry timeouts limits queue fairness unique"},
-      // Ids, resources, and the choice among workers of one kind.
-      {"TaskSpec", outside, "idempotency_key plan_id step_index required_worker_id preferred_worker_id"},
-      {"TaskSpec", outside, "resources resource_variants prefer worker_features context_labels keeps_merged_key"},
-      {"TaskSpec", outside, "retention"},
       {"Label", inside, "key value"},
       {"FileInput", inside, "path external"},
       {"FileInput", by_field, "file"},  // also a plan's local files
@@ -56,16 +49,13 @@ const std::vector<declared_fields>& key_declarations() {
       {"FileRef", indirect, "bytes has_parts"},
       {"OutputSpec", inside, "name path is_optional is_glob"},
       {"OutputSpec", indirect, "path_template"},
-      {"OutputSpec", outside, "is_always"},
       {"CachePolicy", inside, "version source_hash"},
-      {"CachePolicy", indirect, "vary"},
-      {"CachePolicy", outside, "ttl_ms"},
       {"ScheduledTime", if_named, "schedule fire_time"},
       {"ScheduledTime", indirect, "fire_unix_ms"},
       {"ScheduledTime", outside, "schedule_id takes_turns"},
       {"FanOut", indirect, "items axes exclude include range_first range_last range_digits number_spellings"},
       {"FanOut", indirect, "name_by items_of group_by order_by"},
-      {"FanOut", outside, "max_parallel max_failures max_failures_percent"},
+      {"FanOut", outside, "max_failures max_failures_percent"},
 
       {"PlanStepSpec", inside, "needs on_exit"},
       {"PlanStepSpec", if_named, "name"},
@@ -74,12 +64,10 @@ const std::vector<declared_fields>& key_declarations() {
       {"PlanStepSpec", outside, "condition trigger allow_failure failure_condition is_finally ends_plan fails_plan"},
       {"PlanStepSpec", outside, "retry_condition retry_time_ms"},
       {"StepPlacement", indirect, "type"},
-      {"StepPlacement", outside, "queue priority fairness_key fairness_weight same_worker_as is_same_worker_soft"},
       {"PlanDocument", by_field, "steps"},
       {"PlanDocument", indirect, "name parameters arguments number_spellings is_strict sub_plans result outputs"},
       {"PlanDocument", indirect, "has_guarded_steps has_hermetic_cache"},
-      {"PlanDocument", outside, "failure_policy deadline_ms max_parallel targets limits finally_timeout_ms"},
-      {"PlanDocument", outside, "description labels no_cache"},
+      {"PlanDocument", outside, "targets labels no_cache"},
 
       {"TaskAssignment", inside, "item item_text marker_offsets has_marker_lookalikes"},
       {"TaskAssignment", if_named, "step_name item_index item_count"},
@@ -105,6 +93,14 @@ std::map<std::string, key_role> roles_by_field() {
     for (std::string name; words >> name;) REQUIRE(roles.emplace("hive.v1." + (message + ("." + name)), role).second);
   }
   return roles;
+}
+
+std::optional<key_role> key_role_of(const FieldDescriptor& field) {
+  static const auto declared = roles_by_field();
+  if (const auto found = declared.find(field.full_name()); found != declared.end()) return found->second;
+  const auto role = field.options().GetExtension(v1::role);
+  if (role == v1::FieldFacts::ROLE_UNSPECIFIED || role == v1::FieldFacts::WORK) return std::nullopt;
+  return key_role::outside;
 }
 
 Message& inner_message(Message& outer, const FieldDescriptor* field) {
@@ -133,14 +129,13 @@ void set_some_value(Message& message, const FieldDescriptor* field) {
 
 /// Changes each field of `part`, which lies within `spec`, and compares the keys.
 void check_key_roles(const v1::TaskSpec& spec, Message& part, bool are_variables_named) {
-  static const auto roles = roles_by_field();
   const auto current_key = [&spec] { return cache_key_of(memory_tables{}, task_id{1}, {}, spec, {}).key(); };
   const std::string unchanged = part.SerializeAsString();
   const std::string before = current_key();
   for (int i = 0; i < part.GetDescriptor()->field_count(); ++i) {
     const FieldDescriptor* const field = part.GetDescriptor()->field(i);
     INFO(field->full_name());
-    const key_role role = roles.at(field->full_name());
+    const std::optional<key_role> role = key_role_of(*field);
     if (role == key_role::by_field) {
       check_key_roles(spec, inner_message(part, field), are_variables_named);
     } else {
@@ -156,17 +151,16 @@ void check_key_roles(const v1::TaskSpec& spec, Message& part, bool are_variables
 }  // namespace
 
 TEST_CASE("every field of a task, step and assignment is declared as inside or outside the cache key") {
-  const auto roles = roles_by_field();
-  auto unseen = roles;
+  auto unseen = roles_by_field();
   std::vector messages{v1::PlanDocument::descriptor(), v1::TaskAssignment::descriptor()};
   while (!messages.empty()) {
     const auto* const message = messages.back();
     messages.pop_back();
     for (int i = 0; i < message->field_count(); ++i) {
       const std::string& name = message->field(i)->full_name();
-      if (!roles.contains(name)) FAIL_CHECK(name << " is not declared in key_declarations()");
-      if (unseen.erase(name) != 0 && roles.at(name) == key_role::by_field)
-        messages.push_back(message->field(i)->message_type());
+      const auto role = key_role_of(*message->field(i));
+      if (!role) FAIL_CHECK(name << " is not declared in key_declarations()");
+      if (unseen.erase(name) != 0 && role == key_role::by_field) messages.push_back(message->field(i)->message_type());
     }
   }
   for (const auto& [name, role] : unseen) FAIL_CHECK(name << " is declared, but does not exist");

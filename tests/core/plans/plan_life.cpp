@@ -3,7 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/spec_hints.hpp"
+#include "base/message_parts.hpp"
+#include "base/spec_edits.hpp"
 #include "core/scope/array_rows.hpp"
 #include "core/state/rules_level.hpp"
 
@@ -44,7 +45,7 @@ plan_life::plan_life(random_source& random, const random_plan& plan, bool is_dis
   story_.steps.resize(plan.steps.size());
   begun_ms_ = on_.now;
   v1::Command creation = core::plan_fixture::create_command(plan.document());
-  if (level < core::level_22) for_each_task_spec(creation, clear_attempts_mark);  // as the leader does
+  if (level < core::level_22) for_each_part<v1::TaskSpec>(creation, clear_attempts_mark);  // as the leader does
   on_.adopt(on_.applied(std::move(creation)));
 }
 
