@@ -95,7 +95,8 @@ v1::Outcome apply_hold_tasks(context& on, const v1::HoldTasks& command) {
   }
   close_or_open(on, *what);
   v1::Event event;
-  event.mutable_hold()->set_name(command.is_held() ? "hold.created" : "hold.released");
+  const event_name change = command.is_held() ? event_name::hold_created : event_name::hold_released;
+  event.mutable_hold()->set_name(std::string{event_text(change)});
   event.mutable_hold()->set_hold_name(command.name());
   event.mutable_hold()->set_message(command.message());
   emit(on, std::move(event));

@@ -28,10 +28,10 @@ void look_again(context& on, const std::string& row, v1::LimitKey& state, std::i
   state.set_looked_at_unix_ms(due_unix_ms);
 }
 
-void emit_hold(context& on, const char* name, const std::string& row, const v1::LimitKey& state) {
+void emit_hold(context& on, event_name name, const std::string& row, const v1::LimitKey& state) {
   v1::Event event;
   v1::LimitEvent& limit = *event.mutable_limit();
-  limit.set_name(name);
+  limit.set_name(std::string{event_text(name)});
   limit.set_limit_name(limit_part(row));
   limit.set_key(std::string{key_part(row)});
   limit.set_until_unix_ms(state.held_until_unix_ms());
@@ -41,7 +41,7 @@ void emit_hold(context& on, const char* name, const std::string& row, const v1::
 
 void end_hold(context& on, const std::string& row, v1::LimitKey& state) {
   if (state.held_until_unix_ms() == 0) return;
-  emit_hold(on, "limit.released", row, state);
+  emit_hold(on, event_name::limit_released, row, state);
   state.clear_held_until_unix_ms();
   state.clear_held_by();
   state.clear_hold_text();
@@ -136,7 +136,7 @@ std::int64_t hold_key(context& on, const std::string& row, std::int64_t until_un
     state.set_held_until_unix_ms(until_unix_ms);
     state.set_held_by(std::string{on.by});
     state.set_hold_text(std::string{text});
-    emit_hold(on, "limit.held", row, state);
+    emit_hold(on, event_name::limit_held, row, state);
   }
   settle(on, row, state);
   return state.held_until_unix_ms();

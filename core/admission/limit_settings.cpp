@@ -19,16 +19,16 @@ namespace {
 
 constexpr std::size_t settings_max = 10'000;
 
-void emit_limit(context& on, const char* name, const v1::Limit& limit) {
+void emit_limit(context& on, event_name name, const v1::Limit& limit) {
   v1::Event event;
-  event.mutable_limit()->set_name(name);
+  event.mutable_limit()->set_name(std::string{event_text(name)});
   event.mutable_limit()->set_limit_name(limit.name());
   emit(on, std::move(event));
 }
 
-void emit_queue(context& on, const char* name, const v1::Queue& queue) {
+void emit_queue(context& on, event_name name, const v1::Queue& queue) {
   v1::Event event;
-  event.mutable_queue()->set_name(name);
+  event.mutable_queue()->set_name(std::string{event_text(name)});
   event.mutable_queue()->set_queue_name(queue.name());
   event.mutable_queue()->set_is_paused(queue.is_paused());
   event.mutable_queue()->set_message(queue.pause_text());
@@ -63,7 +63,7 @@ void apply_queue(context& on, const std::string& name, const limit_bounds& befor
   apply_bounds(on, own, [&](std::string_view row) { return row == own ? before : limits.bounds_of_row(row); });
 }
 
-void store_queue(context& on, const v1::Queue& queue, const char* event) {
+void store_queue(context& on, const v1::Queue& queue, event_name event) {
   emit_queue(on, event, queue);
   v1::Queue kept = queue;
   if (!kept.is_paused()) kept.clear_pause_text();  // why it goes on is for the event
@@ -127,7 +127,7 @@ v1::Outcome apply_set_limit(context& on, const v1::SetLimit& command) {
   put_message(on, table::limit, limit_settings_row(name), limit);
   limits.set(limit);
   apply_limit(on, name, earlier);
-  emit_limit(on, "limit.set", limit);
+  emit_limit(on, event_name::limit_set, limit);
   return outcome;
 }
 
@@ -140,7 +140,7 @@ v1::Outcome apply_delete_limit(context& on, const v1::DeleteLimit& command) {
   on.tables.erase(table::limit, limit_settings_row(command.name()));
   limits.erase_limit(command.name());
   apply_limit(on, command.name(), outcome.limit());
-  emit_limit(on, "limit.deleted", outcome.limit());
+  emit_limit(on, event_name::limit_deleted, outcome.limit());
   return outcome;
 }
 
@@ -191,7 +191,7 @@ v1::Outcome apply_set_queue(context& on, const v1::SetQueue& command) {
   queue.set_changed_by(std::string{on.by});
   if (before != nullptr && warns_of_drops(on, command.queue()))
     outcome.set_warning(warn_of_dropped_settings(*before, queue));
-  store_queue(on, queue, "queue.set");
+  store_queue(on, queue, event_name::queue_set);
   if (is_sorted_anew) start_sorting(on, name);
   return outcome;
 }
@@ -212,7 +212,7 @@ v1::Outcome apply_pause_queue(context& on, const v1::PauseQueue& command) {
     outcome.set_is_replay(true);
     if (command.is_paused() && !command.message().empty() && command.message() != queue.pause_text()) {
       queue.set_pause_text(command.message());  // who has paused it, and since when, stays
-      store_queue(on, queue, "queue.paused");
+      store_queue(on, queue, event_name::queue_paused);
       outcome.set_is_replay(false);
     }
     return outcome;
@@ -222,7 +222,7 @@ v1::Outcome apply_pause_queue(context& on, const v1::PauseQueue& command) {
   queue.set_paused_unix_ms(command.is_paused() ? on.now : 0);
   queue.set_paused_by(command.is_paused() ? std::string{on.by} : std::string{});
   if (!command.is_paused()) note_resumed(on, *before);
-  store_queue(on, queue, command.is_paused() ? "queue.paused" : "queue.resumed");
+  store_queue(on, queue, command.is_paused() ? event_name::queue_paused : event_name::queue_resumed);
   if (!command.is_paused()) queue.clear_pause_text();
   return outcome;
 }
@@ -242,7 +242,7 @@ v1::Outcome apply_delete_queue(context& on, const v1::DeleteQueue& command) {
   apply_queue(on, command.name(), bounds_of(outcome.queue()));
   if (had_weights && !limits.has_weights()) forget_shares(on);
   if (outcome.queue().aging_ms() != 0) start_sorting(on, command.name());
-  emit_queue(on, "queue.deleted", outcome.queue());
+  emit_queue(on, event_name::queue_deleted, outcome.queue());
   return outcome;
 }
 

@@ -199,7 +199,7 @@ std::optional<started_item> item_source::start_next() {
       if (spec.payload() != common_.spec().payload()) list_markers(common_.spec().payload(), started.message);
       if (was) enter_ready(on_, id, started.status, v1::REASON_WAITS_FOR_WORKER, {}, nullptr);
       if (!started.status.journal().is_reopening() || array_.row.are_items_queued()) return started;
-      emit_task(on_, "task.queued", id, started.status);  // it waits in the queue until its journal is ready
+      emit_task(on_, event_name::task_queued, id, started.status);  // it waits in the queue until its journal is ready
       store_status(on_, id, started.status);
       continue;
     }
@@ -244,7 +244,8 @@ void queue_items(context& on, const array_record& array) {
     if (item->status.state() == v1::TASK_STATE_UNSPECIFIED) {
       enter_ready(on, item->id, item->status, v1::REASON_WAITS_FOR_WORKER, {}, &item->message.spec());
     }
-    emit_task(on, item->status.has_sub_plan() ? "task.started" : "task.queued", item->id, item->status);
+    emit_task(on, item->status.has_sub_plan() ? event_name::task_started : event_name::task_queued, item->id,
+              item->status);
     store_status(on, item->id, item->status);
   }
   items.store();

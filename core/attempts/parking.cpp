@@ -43,7 +43,7 @@ void pause_for_bug(context& on, task_id id, v1::TaskStatus& status, const std::s
   status.mutable_journal()->set_is_waking(true);
   status.set_due_unix_ms(due_after(on.now, parked_pause_ms(parking.count())));
   arm_timer(on, status.due_unix_ms(), timer_kind::ready, id.value);
-  emit_task(on, "task.parked", id, status,
+  emit_task(on, event_name::task_parked, id, status,
             {.message = reason_text_of(status), .due_unix_ms = status.due_unix_ms(), .wait_ms = status.ran_ms()});
   mark_attempt_end(on, status);
   store_status(on, id, status);

@@ -45,7 +45,7 @@ void pause_step(context& on, task_id id, v1::TaskStatus& status, std::int64_t pa
   status.set_returns(0);
   status.set_due_unix_ms(due_after(on.now, pause_ms));
   arm_timer(on, status.due_unix_ms(), timer_kind::ready, id.value);
-  emit_task(on, "task.repeated", id, status, {.due_unix_ms = status.due_unix_ms()});
+  emit_task(on, event_name::task_repeated, id, status, {.due_unix_ms = status.due_unix_ms()});
   if (was_on_worker) mark_attempt_end(on, status);
   if (is_item(status)) {
     store_status(on, id, status);

@@ -28,9 +28,9 @@ v1::Outcome accept_definition(const v1::Definition& definition, bool is_replay) 
   return outcome;
 }
 
-void emit_definition(context& on, const char* name, const v1::Definition& definition) {
+void emit_definition(context& on, event_name name, const v1::Definition& definition) {
   v1::Event event;
-  event.mutable_definition()->set_name(name);
+  event.mutable_definition()->set_name(std::string{event_text(name)});
   event.mutable_definition()->set_definition_name(definition.name());
   event.mutable_definition()->set_version(definition.version());
   emit(on, std::move(event));
@@ -84,7 +84,7 @@ v1::Outcome keep_newest_version(context& on, const v1::DefinePlan& command, v1::
   if (set == newest.apply_set()) return accept_definition(newest, true);
   head.mutable_newest()->set_apply_set(set);
   put_message(on, table::definition, command.name(), head);
-  emit_definition(on, "definition.set", head.newest());
+  emit_definition(on, event_name::definition_set, head.newest());
   return accept_definition(head.newest(), false);
 }
 
@@ -128,7 +128,7 @@ v1::Outcome apply_define_plan(context& on, const v1::DefinePlan& command) {
   drop_old_versions(on, head);
   put_message(on, table::definition, name, head);
   if (!newest) on.state.counters.add(definitions_counter, 1);
-  emit_definition(on, "definition.set", definition);
+  emit_definition(on, event_name::definition_set, definition);
   return accept_definition(definition, false);
 }
 
@@ -154,7 +154,7 @@ v1::Outcome apply_delete_definition(context& on, const v1::DeleteDefinition& com
   head->mutable_newest()->set_version(deleted.version());
   put_message(on, table::definition, name, *head);
   on.state.counters.add(definitions_counter, -1);
-  emit_definition(on, "definition.deleted", deleted);
+  emit_definition(on, event_name::definition_deleted, deleted);
   return accept_definition(deleted, false);
 }
 

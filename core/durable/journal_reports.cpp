@@ -110,7 +110,7 @@ void suspend(const open_journal& journal, const v1::JournalSuspension& suspensio
   block(journal);
   journal.summary().set_needed(needed);
   journal.summary().set_first_new_number(std::min(suspension.seen_number(), journal.summary().last_number()) + 1);
-  emit_task(journal.on, "task.suspended", journal.id, journal.status, {.wait_ms = journal.status.ran_ms()});
+  emit_task(journal.on, event_name::task_suspended, journal.id, journal.status, {.wait_ms = journal.status.ran_ms()});
   const bool is_for_retry = suspends_for_retry(journal.status, suspension);
   // Such an attempt is no success, and the event of the step's try has reported the failure already.
   const bool has_failed = is_for_retry && journal.status.failed_try().attempt() == journal.status.attempt();
@@ -195,7 +195,7 @@ void restart(const open_journal& journal, const v1::JournalRestart& restarted) {
   } else {
     renew_journal(on, journal.id, journal.status);
   }
-  emit_task(on, "task.restarted", journal.id, journal.status);
+  emit_task(on, event_name::task_restarted, journal.id, journal.status);
   mark_attempt_end(on, journal.status);
   wake(journal);
   queue_entity_last(on, journal.id, journal.status);
@@ -226,10 +226,12 @@ void end_attempt(const open_journal& journal, const v1::TaskReport& report) {
 v1::Outcome apply_journal_report(context& on, const v1::Command& command) {
   const v1::TaskReport& report = command.report();
   const worker_id worker{command.reporting_worker_id()};
-  if (const auto field = on.has(feature::journal_digests) ? "" : find_level_21_journal_field(report); !field.empty())
-    return refuse(invalid(std::string{field}, "needs rules level 21: upgrade all nodes first"));
-  if (const auto field = on.has(feature::deliveries) ? "" : find_level_22_journal_field(report); !field.empty())
-    return refuse(invalid(std::string{field}, "needs rules level 22: upgrade all nodes first"));
+  for (const feature newer : {feature::journal_digests, feature::deliveries}) {
+    if (on.has(newer)) continue;
+    const std::uint32_t level = first_level_of(newer);
+    if (const std::string field = find_report_field(report, level); !field.empty())
+      return refuse(invalid(field, "needs rules level " + std::to_string(level) + ": upgrade all nodes first"));
+  }
   const bool is_last = report.has_suspended() || report.has_restarted();
   if (!is_last && !report.has_record() && !report.has_emit()) return apply_report(on, worker, report);
   if (!worker.is_set()) return refuse(errc::invalid_argument, "is missing", "reporting_worker_id");

@@ -175,7 +175,7 @@ void emit_dropped(const open_journal& journal, const std::map<std::string, std::
     }
     text += (named++ == 0 ? "" : ", ") + name + ": " + std::to_string(count);
   }
-  emit_task(journal.on, "task.signals_dropped", journal.id, journal.status, {.message = user_text(text)});
+  emit_task(journal.on, event_name::task_signals_dropped, journal.id, journal.status, {.message = user_text(text)});
   if (!is_guarded_entity(journal.on.tables, journal.id, journal.status)) return;
   const stored_text why = hive_text(journal.on, "the entity has ended without taking signals", "untaken");
   note_lost_work(journal.on, journal.id, journal.status, v1::REASON_MESSAGE_DROPPED,

@@ -38,7 +38,7 @@ void count_question(v1::QuestionHistory& history, const v1::JournalKey& approval
 
 void announce_question(const open_journal& journal, const v1::JournalEntry& approval) {
   context& on = journal.on;
-  emit_task(on, "task.approval_requested", journal.id, journal.status,
+  emit_task(on, event_name::task_approval_requested, journal.id, journal.status,
             {.message = user_text(counted_name(approval.key())), .due_unix_ms = approval.due_unix_ms()});
   if (!on.has(feature::question_ids)) return;
   on.out.events.back().mutable_task()->set_question_id(question_id(on.tables, approval));

@@ -174,7 +174,7 @@ void park_for_step(const open_journal& journal, const v1::JournalEntry& step) {
   parking.set_count(step.tries());
   set_message(parking, failure_of_entry(step).cut(on.state.limits.reason_text_bytes_max));
   if (is_new)
-    emit_task(on, "task.parked", journal.id, journal.status,
+    emit_task(on, event_name::task_parked, journal.id, journal.status,
               {.message = message_of(parking), .due_unix_ms = step.due_unix_ms()});
 }
 
@@ -336,7 +336,7 @@ void emit_diverged(const open_journal& journal, const v1::JournalRecord& record)
     names += cut_text(record.passed_by(i), 2 * entry_name_bytes_max);
   }
   if (record.passed_by_size() > passed_by_named_max) names += ", ...";
-  emit_task(journal.on, "task.diverged", journal.id, journal.status, {.message = user_text(names)});
+  emit_task(journal.on, event_name::task_diverged, journal.id, journal.status, {.message = user_text(names)});
 }
 
 void list_news(const open_journal& journal, const v1::JournalRecord& record, v1::JournalAnswer& answer) {

@@ -263,7 +263,7 @@ void continue_copy(const open_journal& journal) {
     arm_timer(on, on.now, timer_kind::journal_due, journal.id.value);
     if (!is_blocked) {
       transition(on, journal.id, status, v1::TASK_STATE_BLOCKED, v1::REASON_COPYING_JOURNAL);
-      emit_task(on, "task.blocked", journal.id, status);
+      emit_task(on, event_name::task_blocked, journal.id, status);
     }
   }
   store_status(on, journal.id, status);

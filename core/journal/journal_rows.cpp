@@ -43,7 +43,7 @@ void warn_if_large(const open_journal& journal) {
   if (summary.is_large() || (summary.entries() < journal_entries_max / 2 && summary.bytes() < journal_bytes_max / 2))
     return;
   summary.set_is_large(true);
-  emit_task(journal.on, "task.journal_large", journal.id, journal.status,
+  emit_task(journal.on, event_name::task_journal_large, journal.id, journal.status,
             {.message = hive_text(journal.on, "the journal is half full: restart the function before it fills up")});
 }
 
@@ -145,7 +145,7 @@ void emit_recorded(const open_journal& journal, const v1::JournalEntry& entry) {
   constexpr std::array outcomes{"open", "completed", "failed", "timed_out", "canceled", "withdrawn"};
   // Programs read this message, so it is not hive's wording, and never changes.
   const std::string text = describe_key(entry.key()) + " " + outcomes.at(static_cast<std::size_t>(entry.outcome()));
-  emit_task(journal.on, "task.recorded", journal.id, journal.status,
+  emit_task(journal.on, event_name::task_recorded, journal.id, journal.status,
             {.message = user_text(text), .due_unix_ms = is_closed(entry) ? 0 : entry.due_unix_ms()});
 }
 
@@ -223,7 +223,7 @@ void queue_waking(const open_journal& journal) {
   enter_ready(journal.on, journal.id, status, v1::REASON_RESUMED, {}, nullptr);
   status.set_progress_ppm(progress_ppm);
   status.set_progress_message(progress_message);
-  if (status.state() == v1::TASK_STATE_QUEUED) emit_task(journal.on, "task.queued", journal.id, status);
+  if (status.state() == v1::TASK_STATE_QUEUED) emit_task(journal.on, event_name::task_queued, journal.id, status);
 }
 
 std::optional<std::string> take_cursor(const open_journal& journal, journal_part sweep) {

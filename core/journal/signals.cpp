@@ -187,7 +187,8 @@ void reject_untaken(const open_journal& journal, const v1::JournalKey& name, sen
   write_entry(journal, signal, nullptr);
   require_journal_level(on, journal.status);
   answer_sender(journal, signal, outcome, cut_text(why, on.state.limits.reason_text_bytes_max));
-  emit_task(on, "task.signal_rejected", journal.id, journal.status, {.message = user_text(counted_name(signal.key()))});
+  emit_task(on, event_name::task_signal_rejected, journal.id, journal.status,
+            {.message = user_text(counted_name(signal.key()))});
 }
 
 bool reject_signal(context& on, task_id id, v1::TaskStatus& status, const v1::JournalNote& note) {
@@ -225,7 +226,7 @@ v1::JournalEntry send_signal(const open_journal& receiver, const v1::SignalTaskR
     *signal.mutable_origin() = origin_of_signal(receiver, request);
     signal.mutable_origin()->set_is_initial(is_initial);
   }
-  emit_task(on, "task.signaled", receiver.id, receiver.status, {.message = user_text(request.name())});
+  emit_task(on, event_name::task_signaled, receiver.id, receiver.status, {.message = user_text(request.name())});
   deliver_signal(receiver, signal);
   if (has_sender_key(request)) {
     remember_sender(receiver, signal);

@@ -148,8 +148,8 @@ bool begin_undo(context& on, task_id id, v1::TaskStatus& status, const ending& h
   set_stop(journal, how);
   end_grace_at(journal, due);
   status.clear_not_before_unix_ms();
-  emit_task(on, how.state == v1::TASK_STATE_FAILED ? "task.timed_out" : "task.cancel_requested", id, status,
-            {.message = ending_of_undo(status).text, .due_unix_ms = due});
+  emit_task(on, how.state == v1::TASK_STATE_FAILED ? event_name::task_timed_out : event_name::task_cancel_requested, id,
+            status, {.message = ending_of_undo(status).text, .due_unix_ms = due});
   if (is_held(status.state())) {
     revoke(on, id, status, v1::REASON_CANCEL_REQUESTED);
   } else if (is_suspended(status)) {

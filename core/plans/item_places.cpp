@@ -30,7 +30,7 @@ void set_item_aside(context& on, array_record& array, task_id id, v1::TaskStatus
   if (had_place) leave_item_place(on, array.row, plan_id{status.plan_id()});
   transition(on, id, status, v1::TASK_STATE_BLOCKED, reason);
   store_status(on, id, status);
-  emit_task(on, "task.blocked", id, status);
+  emit_task(on, event_name::task_blocked, id, status);
 }
 
 void suspend_item(context& on, task_id id, const v1::TaskStatus& status) {

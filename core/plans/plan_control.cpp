@@ -29,7 +29,7 @@ v1::Outcome pause(context& on, plan_record& plan, const stored_text& message) {
   plan.status.clear_is_paused_by_parent();
   set_reason_text(plan.status, message.cut(on.state.limits.reason_text_bytes_max));
   if (plan.status.sweep() == v1::PlanStatus::SWEEP_RESUME) plan.status.set_sweep(v1::PlanStatus::SWEEP_UNSPECIFIED);
-  emit_plan(on, "plan.paused", plan, reason_text_of(plan.status));
+  emit_plan(on, event_name::plan_paused, plan, reason_text_of(plan.status));
   store_plan(on, plan);
   return accept_plan(plan);
 }
@@ -44,7 +44,7 @@ v1::Outcome unpause(context& on, plan_record& plan, const stored_text& message) 
   }
   set_plan_state(on, plan, v1::PLAN_STATE_RUNNING);
   set_reason_text(plan.status, {});
-  emit_plan(on, "plan.resumed", plan, message.cut(on.state.limits.reason_text_bytes_max));
+  emit_plan(on, event_name::plan_resumed, plan, message.cut(on.state.limits.reason_text_bytes_max));
   // A walk that is under way (start, retry) goes on and leads to the resuming of what is parked.
   if (plan.status.sweep() == v1::PlanStatus::SWEEP_UNSPECIFIED) {
     start_sweep(on, plan, v1::PlanStatus::SWEEP_RESUME);
@@ -187,7 +187,7 @@ bool reopen_plan(context& on, plan_record& plan, v1::TaskStatus& parent, const s
   plan.status.clear_finally_due_unix_ms();
   plan.status.clear_is_cut_short();
   arm_deadline(on, plan);
-  emit_plan(on, "plan.retried", plan, message.cut(on.state.limits.reason_text_bytes_max));
+  emit_plan(on, event_name::plan_retried, plan, message.cut(on.state.limits.reason_text_bytes_max));
   if (parent.has_timeouts()) arm_total_timeout(on, plan.id, parent, require_spec_without_payload(on, plan.id));
   if (has_completed || plan.spec.has_guarded_steps()) put_result(on, plan.id, parent, {}, {});
   if (has_completed) parent.set_progress_ppm(0);
@@ -207,7 +207,7 @@ void begin_failing(context& on, plan_record& plan, v1::Reason reason, const stor
   set_plan_state(on, plan, v1::PLAN_STATE_FAILING);
   plan.status.set_reason(reason);
   set_reason_text(plan.status, text.cut(on.state.limits.reason_text_bytes_max));
-  emit_plan(on, "plan.failing", plan, reason_text_of(plan.status));
+  emit_plan(on, event_name::plan_failing, plan, reason_text_of(plan.status));
   start_ending(on, plan, v1::PlanStatus::SWEEP_FAIL);
 }
 
@@ -222,7 +222,7 @@ void begin_canceling(context& on, plan_record& plan, v1::Reason reason, const st
   if (reason == v1::REASON_CANCELED_BY_CLIENT) plan.status.clear_is_paused();
   plan.status.set_reason(reason);
   set_reason_text(plan.status, text.cut(on.state.limits.reason_text_bytes_max));
-  emit_plan(on, "plan.canceling", plan, reason_text_of(plan.status));
+  emit_plan(on, event_name::plan_canceling, plan, reason_text_of(plan.status));
   start_ending(on, plan, v1::PlanStatus::SWEEP_CANCEL);
 }
 
@@ -277,7 +277,7 @@ void adopt_parent(context& on, task_id id, v1::TaskStatus& status) {
   status.set_finished_unix_ms(0);
   status.set_cancel_requested(false);
   store_status(on, id, status);
-  emit_task(on, "task.started", id, status);
+  emit_task(on, event_name::task_started, id, status);
 }
 
 v1::Outcome control_plan(context& on, plan_record& plan, v1::ControlPlan::Action action, const stored_text& message) {

@@ -49,10 +49,10 @@ bool finish(context& on, plan_record& plan) {
 struct plan_ending {
   v1::PlanState plan;
   v1::TaskState parent;
-  const char* event;
+  event_name event;
 };
 
-constexpr plan_ending failed_ending{v1::PLAN_STATE_FAILED, v1::TASK_STATE_FAILED, "plan.failed"};
+constexpr plan_ending failed_ending{v1::PLAN_STATE_FAILED, v1::TASK_STATE_FAILED, event_name::plan_failed};
 
 /// Its steps have ended.
 plan_ending ending_of(const plan_record& plan) {
@@ -62,9 +62,9 @@ plan_ending ending_of(const plan_record& plan) {
       !is_decided && bad_steps(plan.status) == 0 ? v1::PLAN_STATE_COMPLETED : state_to_be(plan.status);
   switch (state) {
     case v1::PLAN_STATE_COMPLETED:
-      return {state, v1::TASK_STATE_COMPLETED, "plan.completed"};
+      return {state, v1::TASK_STATE_COMPLETED, event_name::plan_completed};
     case v1::PLAN_STATE_CANCELED:
-      return {state, v1::TASK_STATE_CANCELED, "plan.canceled"};
+      return {state, v1::TASK_STATE_CANCELED, event_name::plan_canceled};
     default:
       return failed_ending;
   }

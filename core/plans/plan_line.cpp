@@ -36,7 +36,7 @@ void begin(context& on, plan_record& plan, v1::TaskStatus& parent) {
   adopt_parent(on, plan.id, parent);
   set_plan_state(on, plan, plan.status.is_paused() ? v1::PLAN_STATE_PAUSED : v1::PLAN_STATE_RUNNING);
   if (!plan.status.retries_items_only()) plan.status.clear_early_end();
-  emit_plan(on, "plan.started", plan);
+  emit_plan(on, event_name::plan_started, plan);
   // Of one that is run again what did not end well is set back first.
   start_sweep(on, plan, plan.status.steps_final() != 0 ? v1::PlanStatus::SWEEP_RETRY : v1::PlanStatus::SWEEP_START);
   settle(on, plan);

@@ -221,7 +221,7 @@ std::uint64_t retry_step(context& on, plan_record& plan, std::uint32_t index) {
   if (is_revived && !is_for_items && status.array_id() != 0 && has_new_need(on, plan, step)) drop_array(on, status);
   if (is_revived && status.has_sub_plan() && has_new_need(on, plan, step)) drop_sub_plan(on, status);
   store_status(on, id, status);
-  if (is_revived) emit_task(on, "task.blocked", id, status);
+  if (is_revived) emit_task(on, event_name::task_blocked, id, status);
   return rows;
 }
 
@@ -367,7 +367,7 @@ void purge_plan(context& on, plan_id id) {
   if (!plan || !is_final(plan->status.state()) || plan->status.sweep() != v1::PlanStatus::SWEEP_UNSPECIFIED) return;
   plan->status.set_sweep(v1::PlanStatus::SWEEP_PURGE);
   plan->status.set_sweep_next(0);
-  if (const auto parent = load_status(on, id)) emit_task(on, "task.purged", id, *parent);
+  if (const auto parent = load_status(on, id)) emit_task(on, event_name::task_purged, id, *parent);
   run_erasure(on, *plan);
 }
 

@@ -208,7 +208,7 @@ void hold_back(context& on, const plan_record& plan, std::uint32_t index, v1::Ta
   }
   on.tables.put(where, step_key(plan.id, index), {});
   store_status(on, id, status);
-  emit_task(on, "task.blocked", id, status);
+  emit_task(on, event_name::task_blocked, id, status);
 }
 
 void decide_step(context& on, plan_record& plan, std::uint32_t index, v1::TaskStatus& status,

@@ -1,5 +1,4 @@
 #include <algorithm>
-#include <array>
 #include <vector>
 
 #include "base/nearest_name.hpp"
@@ -7,6 +6,7 @@
 #include "core/queries/webhook_views.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/validation/text_rules.hpp"
+#include "hive/v1/schema_constants.hpp"
 
 namespace hive::core {
 namespace {
@@ -19,7 +19,7 @@ std::string warning_about(std::string_view pattern) {
   const std::string_view entity = text.substr(0, text.find('.'));
   std::vector<std::string> candidates;
   bool resembles = false;
-  for (const std::string_view name : built_in_event_names()) {
+  for (const std::string_view name : built_in_event_names) {
     if (is_prefix ? name.starts_with(text) : name == text) return {};
     const std::string_view own_entity = name.substr(0, name.find('.'));
     candidates.push_back(is_prefix ? std::string{own_entity} + ".*" : std::string{name});
@@ -38,88 +38,6 @@ void mask_url(v1::Webhook& webhook) {
   if (path == std::string::npos || url.substr(path) == "/") return;
   webhook.set_url(url.substr(0, path) + "/***");
   webhook.set_is_url_masked(true);
-}
-
-std::span<const std::string_view> built_in_event_names() {
-  static constexpr auto names = std::to_array<std::string_view>({"task.created",
-                                                                 "task.queued",
-                                                                 "task.blocked",
-                                                                 "task.leased",
-                                                                 "task.started",
-                                                                 "task.progressed",
-                                                                 "task.logged",
-                                                                 "task.returned",
-                                                                 "task.retry_scheduled",
-                                                                 "task.repeated",
-                                                                 "task.answered",
-                                                                 "task.moved",
-                                                                 "task.cancel_requested",
-                                                                 "task.completed",
-                                                                 "task.failed",
-                                                                 "task.canceled",
-                                                                 "task.skipped",
-                                                                 "task.purged",
-                                                                 "task.timed_out",
-                                                                 "task.annotated",
-                                                                 "task.recorded",
-                                                                 "task.signaled",
-                                                                 "task.signal_rejected",
-                                                                 "task.signals_dropped",
-                                                                 "task.approval_requested",
-                                                                 "task.suspended",
-                                                                 "task.parked",
-                                                                 "task.cleanup_failed",
-                                                                 "task.message_dropped",
-                                                                 "task.restarted",
-                                                                 "task.diverged",
-                                                                 "task.journal_large",
-                                                                 "definition.set",
-                                                                 "definition.deleted",
-                                                                 "plan.created",
-                                                                 "plan.started",
-                                                                 "plan.paused",
-                                                                 "plan.resumed",
-                                                                 "plan.failing",
-                                                                 "plan.canceling",
-                                                                 "plan.retried",
-                                                                 "plan.completed",
-                                                                 "plan.failed",
-                                                                 "plan.canceled",
-                                                                 "worker.registered",
-                                                                 "worker.draining",
-                                                                 "worker.undrained",
-                                                                 "worker.lost",
-                                                                 "worker.deregistered",
-                                                                 "worker.purged",
-                                                                 "token.created",
-                                                                 "token.revoked",
-                                                                 "token.expired",
-                                                                 "limit.set",
-                                                                 "limit.held",
-                                                                 "limit.released",
-                                                                 "limit.deleted",
-                                                                 "queue.set",
-                                                                 "queue.paused",
-                                                                 "queue.resumed",
-                                                                 "queue.deleted",
-                                                                 "hold.created",
-                                                                 "hold.released",
-                                                                 "webhook.set",
-                                                                 "webhook.paused",
-                                                                 "webhook.resumed",
-                                                                 "webhook.deleted",
-                                                                 "definition.set",
-                                                                 "definition.deleted",
-                                                                 "rule.failed",
-                                                                 "schedule.created",
-                                                                 "schedule.changed",
-                                                                 "schedule.paused",
-                                                                 "schedule.resumed",
-                                                                 "schedule.fired",
-                                                                 "schedule.skipped",
-                                                                 "schedule.ended",
-                                                                 "schedule.deleted"});
-  return names;
 }
 
 void add_filter_warnings(v1::Webhook& webhook) {

@@ -1,8 +1,6 @@
 #pragma once
 
-#include <span>
 #include <string>
-#include <string_view>
 
 #include "core/tables/table.hpp"
 #include "hive/v1/api.pb.h"
@@ -19,9 +17,6 @@ void mask_url(v1::Webhook& webhook);
 
 /// Adds a summary of every webhook.
 void add_webhooks(const table_reader& tables, v1::StatusResponse& status);
-
-/// The names of the events that hive itself emits.
-std::span<const std::string_view> built_in_event_names();
 
 /// Warns of each of the first 32 names in the filter that matches no built-in event but resembles one. Clients may
 /// publish events under any name, so such a name cannot be refused.

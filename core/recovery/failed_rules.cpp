@@ -176,7 +176,7 @@ void note_failed_rule(context& on, const v1::Command& command, std::string_view 
   }
   if (!on.has_level_19()) return;
   v1::Event event;
-  event.mutable_rule()->set_name("rule.failed");
+  event.mutable_rule()->set_name(std::string{event_text(event_name::rule_failed)});
   if (const auto* kind = v1::Command::descriptor()->FindFieldByNumber(command.body_case()))
     event.mutable_rule()->set_command(kind->name());
   event.mutable_rule()->set_task_id(failing.value);

@@ -49,7 +49,7 @@ void fail_plan_record(context& on, plan_id id, const ending& how) {
   plan.status.clear_sweep();
   plan.status.clear_sweep_next();
   plan.status.clear_releases_open();
-  emit_plan(on, "plan.failed", plan, how.text);
+  emit_plan(on, event_name::plan_failed, plan, how.text);
   store_plan(on, plan);
 }
 
@@ -110,7 +110,7 @@ task_id fail_status_only(context& on, task_id id) {
   if (is_held(status->state())) revoke(on, id, *status, how.reason);
   transition(on, id, *status, how.state, how.reason, how.text);
   status->set_finished_unix_ms(on.now);
-  emit_task(on, "task.failed", id, *status, {.message = how.text});
+  emit_task(on, event_name::task_failed, id, *status, {.message = how.text});
   store_status(on, id, *status);
   // The timer finds the real end of the retention, and ignores steps and items.
   if (!status->is_sub_plan()) arm_timer(on, on.now, timer_kind::retention, id.value);

@@ -120,7 +120,7 @@ void put_item_back(context& on, task_id id, v1::TaskStatus& item, bool is_array_
   item.set_finished_unix_ms(0);
   forget_attempts(on, id, item);
   store_status(on, id, item);
-  emit_task(on, "task.blocked", id, item);
+  emit_task(on, event_name::task_blocked, id, item);
 }
 
 v1::Outcome retry_item(context& on, task_id id, v1::TaskStatus& item) {

@@ -281,10 +281,10 @@ bool create_parent(context& on, const plan_record& plan, task_id after) {
   count_task(on, status, 1);
   if (status.schedule_id() != 0) on_scheduled_task_changed(on, id, status, v1::TASK_STATE_UNSPECIFIED);
   if (on.has_level_19() && spec.has_unique()) take_unique_key(on, id, status, spec);
-  status.set_created_seq(emit_task(on, "task.created", id, status).value);
+  status.set_created_seq(emit_task(on, event_name::task_created, id, status).value);
   arm_total_timeout(on, id, status, spec);
   store_status(on, id, status);
-  if (runs) emit_task(on, "task.started", id, status);
+  if (runs) emit_task(on, event_name::task_started, id, status);
   return runs;
 }
 
@@ -315,7 +315,7 @@ v1::Outcome start_plan(context& on, plan_record& plan, task_id after) {
   index_definition_run(on, plan.id, plan.spec);
   if (!takes_turns(on)) arm_deadline(on, plan);
   set_plan_state(on, plan, runs ? v1::PLAN_STATE_RUNNING : v1::PLAN_STATE_WAITING);
-  emit_plan(on, "plan.created", plan);
+  emit_plan(on, event_name::plan_created, plan);
   if (runs) {
     start_sweep(on, plan, v1::PlanStatus::SWEEP_START);
     settle(on, plan);

@@ -220,7 +220,7 @@ v1::Outcome apply_move_task(context& on, const v1::MoveTask& command) {
   if (is_retry || !changes_place(command)) {
     if (has_version) {
       change_version(on, id, *status, command.to_version());
-      emit_task(on, "task.moved", id, *status, {.message = hive_text(on, describe(on, command))});
+      emit_task(on, event_name::task_moved, id, *status, {.message = hive_text(on, describe(on, command))});
     }
     v1::Outcome outcome = is_retry ? retry_parked(on, id, *status) : accept(id, *status);
     if (has_version) outcome.clear_is_replay();
@@ -244,7 +244,7 @@ v1::Outcome apply_move_task(context& on, const v1::MoveTask& command) {
   change_spec(on, id, *status, spec);
   note_moved_run(on, command, *status);
   if (has_version) change_version(on, id, *status, command.to_version());
-  emit_task(on, "task.moved", id, *status, {.message = hive_text(on, describe(on, command))});
+  emit_task(on, event_name::task_moved, id, *status, {.message = hive_text(on, describe(on, command))});
   if (command.has_delay_ms()) {
     change_start(on, id, *status, not_before_unix_ms);
     store_status(on, id, *status);

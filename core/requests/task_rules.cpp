@@ -1,6 +1,5 @@
 #include "core/requests/task_rules.hpp"
 
-#include "base/level_20_fields.hpp"
 #include "base/task_scope.hpp"
 #include "base/wording.hpp"
 #include "core/admission/admission.hpp"
@@ -111,7 +110,7 @@ void drive_task(context& on, task_id id, v1::TaskStatus& status, const v1::Updat
   if (update.state() == v1::TASK_STATE_RUNNING) {
     take_lease(on, id, status, worker_id{}, v1::TASK_STATE_RUNNING, v1::REASON_DRIVEN_BY_CLIENT);
     if (status.has_timeouts()) arm_run_timeout(on, id, status, require_spec_without_payload(on, id));
-    emit_task(on, "task.started", id, status, {.wait_ms = on.now - status.queued_unix_ms()});
+    emit_task(on, event_name::task_started, id, status, {.wait_ms = on.now - status.queued_unix_ms()});
     return;
   }
   if (update.state() == v1::TASK_STATE_QUEUED) {
@@ -180,7 +179,7 @@ v1::Outcome update_state(context& on, const v1::UpdateTaskStatus& update) {
   }
   if (update.has_progress() && update.state() == v1::TASK_STATE_UNSPECIFIED) {
     set_progress(on, *status, update);
-    emit_task(on, "task.progressed", id, *status, {.message = user_text(status->progress_message())});
+    emit_task(on, event_name::task_progressed, id, *status, {.message = user_text(status->progress_message())});
     store_status(on, id, *status);
   } else {
     if (update.has_progress()) set_progress(on, *status, update);
@@ -194,7 +193,7 @@ v1::Outcome update_state(context& on, const v1::UpdateTaskStatus& update) {
 std::optional<error> check_task_form(const context& on, const v1::TaskSpec& spec, const char* path) {
   if (auto failure = check_spec(on.state.limits, spec, path)) return failure;
   if (auto failure = check_items(on, spec, path)) return failure;
-  if (on.has_level_20() && uses_level_20(spec)) {
+  if (on.has_level_20() && (!spec.description().empty() || !spec.stage().empty() || !spec.annotations().empty())) {
     if (const auto checked = check_spec_annotations(spec, path); !checked) return checked.failure();
   }
   if (const auto checked = check_resources(spec, /*allows_templates=*/false); !checked)
@@ -371,7 +370,7 @@ v1::Outcome apply_retry_task(context& on, const v1::RetryTask& command) {
 }
 
 void purge_single_task(context& on, task_id id, const v1::TaskStatus& status) {
-  emit_task(on, "task.purged", id, status);
+  emit_task(on, event_name::task_purged, id, status);
   erase_task(on, id, status);
 }
 

@@ -139,7 +139,7 @@ v1::Outcome start_firing(context& on, v1::Schedule& schedule, const v1::Schedule
 void note_fired(context& on, v1::Schedule& schedule, v1::ScheduleFiring firing, std::uint64_t task,
                 const stored_text& message) {
   v1::Event event;
-  v1::ScheduleEvent& body = begin_event(event, "schedule.fired", schedule);
+  v1::ScheduleEvent& body = begin_event(event, event_name::schedule_fired, schedule);
   body.set_fire_unix_ms(firing.fire_unix_ms());
   body.set_task_id(task);
   set_message(body, message);
@@ -155,7 +155,7 @@ void note_fired(context& on, v1::Schedule& schedule, v1::ScheduleFiring firing, 
 void end_schedule(context& on, v1::Schedule& schedule) {
   if (schedule.status().next_fire_unix_ms() == 0) return;
   set_next(on, schedule, 0, 0);
-  emit_schedule(on, "schedule.ended", schedule);
+  emit_schedule(on, event_name::schedule_ended, schedule);
 }
 
 void skip_refused(context& on, v1::Schedule& schedule, const v1::ScheduleFiring& firing, const error& failure) {
@@ -363,7 +363,7 @@ v1::Outcome apply_fire_schedule(context& on, const v1::FireSchedule& command) {
   move_waiting_runs(on, *schedule);  // an update moves only the oldest ones
   if (command.fire_unix_ms() != 0) fire_by_policy(on, *schedule, firing);
   if (command.fire_unix_ms() == 0 && command.missed() == 0)
-    emit_schedule(on, "schedule.changed", *schedule,
+    emit_schedule(on, event_name::schedule_changed, *schedule,
                   hive_text(on, reworded("the next run time changed because the time zone's rules changed",
                                          "the rules of its time zone have changed, and so has its next time")));
   if (command.next_fire_unix_ms() == 0) end_schedule(on, *schedule);

@@ -42,15 +42,15 @@ task_id first_run(const context& on, std::uint64_t schedule) {
   return find_run(on.tables, schedule, /*is_waiting=*/false);
 }
 
-v1::ScheduleEvent& begin_event(v1::Event& event, const char* name, const v1::Schedule& schedule) {
+v1::ScheduleEvent& begin_event(v1::Event& event, event_name name, const v1::Schedule& schedule) {
   v1::ScheduleEvent& body = *event.mutable_schedule();
-  body.set_name(name);
+  body.set_name(std::string{event_text(name)});
   body.set_schedule_id(schedule.id());
   body.set_schedule_name(schedule.spec().name());
   return body;
 }
 
-void emit_schedule(context& on, const char* name, const v1::Schedule& schedule, const stored_text& message) {
+void emit_schedule(context& on, event_name name, const v1::Schedule& schedule, const stored_text& message) {
   v1::Event event;
   set_message(begin_event(event, name, schedule), message);
   emit(on, std::move(event));
@@ -68,7 +68,7 @@ void remember(v1::Schedule& schedule, v1::ScheduleFiring&& firing) {
 void skip_times(context& on, v1::Schedule& schedule, v1::ScheduleFiring first, std::uint64_t count,
                 const stored_text& why) {
   v1::Event event;
-  v1::ScheduleEvent& body = begin_event(event, "schedule.skipped", schedule);
+  v1::ScheduleEvent& body = begin_event(event, event_name::schedule_skipped, schedule);
   body.set_fire_unix_ms(first.fire_unix_ms());
   body.set_skipped(count);
   set_message(body, why);

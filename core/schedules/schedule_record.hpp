@@ -21,8 +21,8 @@ void set_next(context& on, v1::Schedule& schedule, std::int64_t fire_unix_ms, st
 task_id first_run(const context& on, std::uint64_t schedule);
 
 /// An event about it, with the fields that all have.
-v1::ScheduleEvent& begin_event(v1::Event& event, const char* name, const v1::Schedule& schedule);
-void emit_schedule(context& on, const char* name, const v1::Schedule& schedule, const stored_text& message = {});
+v1::ScheduleEvent& begin_event(v1::Event& event, event_name name, const v1::Schedule& schedule);
+void emit_schedule(context& on, event_name name, const v1::Schedule& schedule, const stored_text& message = {});
 
 /// `count` times, from this one on, start nothing: told in one event, and counted. Does not store.
 void skip_times(context& on, v1::Schedule& schedule, v1::ScheduleFiring first, std::uint64_t count,

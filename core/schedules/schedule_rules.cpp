@@ -174,7 +174,7 @@ v1::Outcome apply_set_schedule(context& on, const v1::SetSchedule& command) {
   on.tables.put(table::schedule_work, key{}.u64(schedule.id()), content.work.SerializeAsString());
   if (known) unindex_by_definition(on, *known);
   index_by_definition(on, schedule);
-  emit_schedule(on, known ? "schedule.changed" : "schedule.created", schedule);
+  emit_schedule(on, known ? event_name::schedule_changed : event_name::schedule_created, schedule);
   hold_schedule_files(on, name, command);
   update_next(on, schedule, known ? known->spec() : schedule.spec(), command);
   move_waiting_runs(on, schedule);
@@ -197,7 +197,7 @@ v1::Outcome apply_delete_schedule(context& on, const v1::DeleteSchedule& command
   release_files(on, named_owner(owner_kind::schedule, command.name()));
   unindex_by_definition(on, *schedule);
   on.state.counters.add(schedules_counter, -1);
-  emit_schedule(on, "schedule.deleted", *schedule);
+  emit_schedule(on, event_name::schedule_deleted, *schedule);
   return accept(*schedule);
 }
 
@@ -215,7 +215,8 @@ v1::Outcome apply_pause_schedule(context& on, const v1::PauseSchedule& command) 
   status.set_is_paused(command.is_paused());
   status.set_pause_text(command.is_paused() ? std::string{why} : "");
   status.set_paused_by(command.is_paused() ? std::string{on.by} : "");
-  emit_schedule(on, command.is_paused() ? "schedule.paused" : "schedule.resumed", *schedule, user_text(why));
+  emit_schedule(on, command.is_paused() ? event_name::schedule_paused : event_name::schedule_resumed, *schedule,
+                user_text(why));
   if (command.is_paused() && !is_repeat) {
     const stored_text paused = hive_text(on, "the schedule was paused", "paused");
     drop_waiting(on, *schedule, paused);

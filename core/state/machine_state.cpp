@@ -185,10 +185,10 @@ event_seq emit(context& on, v1::Event&& event) {
   return seal_newest_event(on);
 }
 
-event_seq emit_task(context& on, std::string_view name, task_id id, const v1::TaskStatus& status,
+event_seq emit_task(context& on, event_name name, task_id id, const v1::TaskStatus& status,
                     const event_details& details) {
   v1::TaskEvent& task = *on.out.events.emplace_back().mutable_task();
-  task.set_name(name.data(), name.size());
+  task.set_name(event_text(name).data(), event_text(name).size());
   task.set_task_id(id.value);
   task.set_state(status.state());
   task.set_attempt(status.attempt());

@@ -23,6 +23,7 @@
 #include "core/tables/undo_log.hpp"
 #include "core/validation/field_path.hpp"
 #include "core/validation/limits.hpp"
+#include "hive/v1/schema_constants.hpp"
 
 /// Internal to core: the state that all rules share, and the basic operations on it.
 namespace hive::core {
@@ -209,7 +210,7 @@ bool has_excess_events(const context& on);
 /// effects. Returns the sequence.
 event_seq emit(context& on, v1::Event&& event);
 /// A task's event with everything that its status and signature say.
-event_seq emit_task(context& on, std::string_view name, task_id id, const v1::TaskStatus& status,
+event_seq emit_task(context& on, event_name name, task_id id, const v1::TaskStatus& status,
                     const event_details& details = {});
 
 // ---- counters -------------------------------------------------------------------------------

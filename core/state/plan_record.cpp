@@ -88,10 +88,10 @@ void set_plan_state(context& on, plan_record& plan, v1::PlanState to) {
   if (is_counted(to)) count_plan(on, to, 1);
 }
 
-void emit_plan(context& on, std::string_view name, const plan_record& plan, const stored_text& message) {
+void emit_plan(context& on, event_name name, const plan_record& plan, const stored_text& message) {
   v1::Event event;
   v1::WorkflowEvent& body = *event.mutable_workflow();
-  body.set_name(std::string{name});
+  body.set_name(std::string{event_text(name)});
   body.set_plan_id(plan.id.value);
   body.set_state(plan.status.state());
   body.set_plan_name(plan.spec.name());

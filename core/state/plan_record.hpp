@@ -76,7 +76,7 @@ v1::PlanStep require_plan_step(const context& on, plan_id plan, std::uint32_t in
 v1::Outcome accept_plan(const plan_record& plan, bool is_replay = false);
 /// Moves the plan's counters and sets the state. A staged plan is not counted.
 void set_plan_state(context& on, plan_record& plan, v1::PlanState to);
-void emit_plan(context& on, std::string_view name, const plan_record& plan, const stored_text& message = {});
+void emit_plan(context& on, event_name name, const plan_record& plan, const stored_text& message = {});
 
 // ---- steps ----------------------------------------------------------------------------------
 

@@ -73,7 +73,7 @@ void wait_for_twin(context& on, task_id id, v1::TaskStatus& status, std::uint64_
   }
   on.tables.put(table::cache, waiter_row(status.cache().key(), id), {});
   store_status(on, id, status);
-  emit_task(on, "task.blocked", id, status);
+  emit_task(on, event_name::task_blocked, id, status);
   if (!claims_key_at_lease(status)) return;
   on.tables.erase(table::cache, candidate_row(status.cache().key(), id));
   release_stalled_runner(on, status.cache().key());

@@ -110,13 +110,13 @@ void begin_wait(context& on, task_id id, v1::TaskStatus& status, const v1::PlanS
     if (is_answered_early(step) || store_kept_answer(on, id, status)) {
       status.set_due_unix_ms(on.now);
     } else {
-      emit_task(on, "task.blocked", id, status, {.due_unix_ms = status.due_unix_ms()});
+      emit_task(on, event_name::task_blocked, id, status, {.due_unix_ms = status.due_unix_ms()});
     }
   } else if (!wait.signal().empty()) {
     status.set_reason(v1::REASON_WAITS_FOR_SIGNAL);
     if (wait.timeout_ms() > 0) status.set_due_unix_ms(due_after(on.now, wait.timeout_ms()));
     enter_signal_wait(on, id, status, wait.signal());
-    emit_task(on, "task.blocked", id, status, {.due_unix_ms = status.due_unix_ms()});
+    emit_task(on, event_name::task_blocked, id, status, {.due_unix_ms = status.due_unix_ms()});
   } else {
     transition(on, id, status, v1::TASK_STATE_SCHEDULED, v1::REASON_WAITS_FOR_TIME);
     status.set_due_unix_ms(end_of_wait(step, on.now));
@@ -177,7 +177,7 @@ v1::Outcome apply_answer(context& on, task_id id, v1::TaskStatus& status, const 
   store_step(on, status, step);
   set_reason_text(status, text_of(*answer));
   store_status(on, id, status);
-  emit_task(on, "task.answered", id, status, {.message = text_of(*answer)});
+  emit_task(on, event_name::task_answered, id, status, {.message = text_of(*answer)});
   return accept(id, status);
 }
 

@@ -50,7 +50,7 @@ bool annotate(context& on, task_id id, v1::TaskStatus& status, const v1::UpdateT
   if (keeps_stage && std::equal(merged.begin(), merged.end(), before.begin(), before.end(), is_same)) return false;
   if (update.has_stage()) status.set_stage(update.stage());
   status.mutable_annotations()->Swap(&merged);
-  emit_task(on, "task.annotated", id, status, {.message = user_text(status.stage())});
+  emit_task(on, event_name::task_annotated, id, status, {.message = user_text(status.stage())});
   store_status(on, id, status);
   return true;
 }

@@ -137,7 +137,7 @@ void cancel_array(context& on, task_id id, v1::TaskStatus& status, const array_s
   if (stop_array(on, status, stop)) return finish_task(on, id, status, stop.how);
   set_reason_text(status, stop.how.text.cut(on.state.limits.reason_text_bytes_max));
   store_status(on, id, status);
-  emit_task(on, "task.cancel_requested", id, status, {.message = reason_text_of(status)});
+  emit_task(on, event_name::task_cancel_requested, id, status, {.message = reason_text_of(status)});
 }
 
 void release_array(context& on, const v1::TaskStatus& status) {

@@ -22,8 +22,9 @@ void note_lost_work(context& on, task_id id, v1::TaskStatus& status, v1::Reason 
     lost.set_time_unix_ms(on.now);
     set_message(lost, message);
   }
-  emit_task(on, reason == v1::REASON_CLEANUP_FAILED ? "task.cleanup_failed" : "task.message_dropped", id, status,
-            {.message = message});
+  emit_task(on,
+            reason == v1::REASON_CLEANUP_FAILED ? event_name::task_cleanup_failed : event_name::task_message_dropped,
+            id, status, {.message = message});
 }
 
 void forget_lost_work(context& on, task_id id, v1::TaskStatus& status, std::uint32_t count) {

@@ -24,7 +24,7 @@ bool stop_for_timeout(context& on, task_id id, v1::TaskStatus& status, v1::Reaso
     status.set_reason(v1::REASON_TIMED_OUT);
     set_reason_text(status, text);
     revoke(on, id, status, timeout);
-    emit_task(on, "task.timed_out", id, status, {.message = text, .due_unix_ms = status.due_unix_ms()});
+    emit_task(on, event_name::task_timed_out, id, status, {.message = text, .due_unix_ms = status.due_unix_ms()});
   }
   store_status(on, id, status);
   return true;

@@ -28,7 +28,7 @@ void stop_sub_plan(context& on, task_id id, v1::TaskStatus& status, v1::Reason r
   status.mutable_sub_plan()->set_stop_reason(reason);
   set_reason_text(status, text.cut(on.state.limits.reason_text_bytes_max));
   store_status(on, id, status);
-  emit_task(on, is_timeout(reason) ? "task.timed_out" : "task.cancel_requested", id, status,
+  emit_task(on, is_timeout(reason) ? event_name::task_timed_out : event_name::task_cancel_requested, id, status,
             {.message = reason_text_of(status)});
 }
 

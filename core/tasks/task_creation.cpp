@@ -225,10 +225,10 @@ v1::TaskStatus create_task(context& on, task_id id, const v1::TaskSpec& spec, st
     enter_ready(on, id, status, v1::REASON_WAITS_FOR_WORKER, {}, &spec);
   }
   if (!takes_turns) arm_total_timeout(on, id, status, spec);
-  const event_seq created = emit_task(on, "task.created", id, status, {.due_unix_ms = status.due_unix_ms()});
+  const event_seq created = emit_task(on, event_name::task_created, id, status, {.due_unix_ms = status.due_unix_ms()});
   status.set_created_seq(created.value);
-  if (status.state() == v1::TASK_STATE_QUEUED) emit_task(on, "task.queued", id, status);
-  if (status.state() == v1::TASK_STATE_RUNNING) emit_task(on, "task.started", id, status);  // an array
+  if (status.state() == v1::TASK_STATE_QUEUED) emit_task(on, event_name::task_queued, id, status);
+  if (status.state() == v1::TASK_STATE_RUNNING) emit_task(on, event_name::task_started, id, status);  // an array
   on.state.moved.note_stored(id);
   append_message(on, table::task_status, row, status);
   return status;

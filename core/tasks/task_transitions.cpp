@@ -53,16 +53,16 @@
 namespace hive::core {
 namespace {
 
-std::string_view event_name(v1::TaskState state) {
+event_name final_event(v1::TaskState state) {
   switch (state) {
     case v1::TASK_STATE_COMPLETED:
-      return "task.completed";
+      return event_name::task_completed;
     case v1::TASK_STATE_FAILED:
-      return "task.failed";
+      return event_name::task_failed;
     case v1::TASK_STATE_SKIPPED:
-      return "task.skipped";
+      return event_name::task_skipped;
     default:
-      return "task.canceled";
+      return event_name::task_canceled;
   }
 }
 
@@ -270,11 +270,11 @@ void make_ready(context& on, task_id id, v1::TaskStatus& status, v1::Reason reas
   const bool was_on_worker = is_on_worker(status);
   enter_ready(on, id, status, reason, text, spec);
   if (status.state() == v1::TASK_STATE_QUEUED) {
-    emit_task(on, "task.queued", id, status, {.message = reason_text_of(status)});
+    emit_task(on, event_name::task_queued, id, status, {.message = reason_text_of(status)});
     if (was_on_worker) mark_attempt_end(on, status);
   }
   const bool is_open_array = status.state() == v1::TASK_STATE_RUNNING;
-  if (is_open_array) emit_task(on, "task.started", id, status);
+  if (is_open_array) emit_task(on, event_name::task_started, id, status);
   store_status(on, id, status);
   // It was canceled when its last item had all but completed.
   if (is_open_array && status.is_array() && is_done(require_array(on, status.array_id()).row)) {
@@ -321,7 +321,7 @@ void end_task(context& on, task_id id, v1::TaskStatus& status, const ending& how
     status.set_progress_ppm(1'000'000);
     status.clear_error();
   }
-  emit_task(on, event_name(how.state), id, status,
+  emit_task(on, final_event(how.state), id, status,
             {.message = reason_text_of(status),
              .wait_ms = was_held ? run_time(on, id, status) : 0,
              .total_ms = on.now - status.created_unix_ms()});
@@ -356,7 +356,7 @@ void fail_or_stall(context& on, task_id id, v1::TaskStatus& status, const ending
   status.set_returns(0);
   status.clear_failure_reason();
   set_failure_text(status, {});
-  emit_task(on, "task.parked", id, status, {.message = reason_text_of(status)});
+  emit_task(on, event_name::task_parked, id, status, {.message = reason_text_of(status)});
   mark_attempt_end(on, status);
   store_status(on, id, status);
   admit_task(on, id, status);
@@ -441,7 +441,7 @@ void return_task(context& on, task_id id, v1::TaskStatus& status, const stored_t
   status.set_workers_lost(0);
   status.set_due_unix_ms(due_after(on.now, return_backoff_ms(on.state.limits, status.returns())));
   arm_timer(on, status.due_unix_ms(), timer_kind::ready, id.value);
-  emit_task(on, "task.returned", id, status,
+  emit_task(on, event_name::task_returned, id, status,
             {.message = reason_text_of(status), .due_unix_ms = status.due_unix_ms(), .wait_ms = run_ms});
   mark_attempt_end(on, status);
   store_status(on, id, status);
@@ -481,7 +481,7 @@ void fail_attempt(context& on, task_id id, v1::TaskStatus& status, const attempt
       status.set_workers_lost(0);
       status.set_due_unix_ms(due);
       arm_timer(on, status.due_unix_ms(), timer_kind::ready, id.value);
-      emit_task(on, "task.retry_scheduled", id, status,
+      emit_task(on, event_name::task_retry_scheduled, id, status,
                 {.message = reason_text_of(status), .due_unix_ms = status.due_unix_ms(), .wait_ms = run_ms});
       if (was_on_worker) mark_attempt_end(on, status);
       store_status(on, id, status);
@@ -513,7 +513,7 @@ void request_cancel(context& on, task_id id, v1::TaskStatus& status, v1::Reason 
   status.set_reason(v1::REASON_CANCEL_REQUESTED);
   set_reason_text(status, text.cut(on.state.limits.reason_text_bytes_max));
   revoke(on, id, status, v1::REASON_CANCEL_REQUESTED);
-  emit_task(on, "task.cancel_requested", id, status,
+  emit_task(on, event_name::task_cancel_requested, id, status,
             {.message = reason_text_of(status), .due_unix_ms = status.due_unix_ms()});
   store_status(on, id, status);
 }
@@ -582,7 +582,7 @@ void start_task(context& on, task_id id, v1::TaskStatus& status) {
              text);
   status.set_due_unix_ms(due);
   status.set_started_unix_ms(on.now);
-  emit_task(on, "task.started", id, status, {.wait_ms = on.now - status.leased_unix_ms()});
+  emit_task(on, event_name::task_started, id, status, {.wait_ms = on.now - status.leased_unix_ms()});
 }
 
 }  // namespace hive::core

@@ -46,9 +46,9 @@ result<v1::TaskScope> scope_of_token(const context& on, const v1::CreateToken& c
   return make_scope(command.scope());
 }
 
-void emit_token(context& on, const char* name, const v1::Token& token) {
+void emit_token(context& on, event_name name, const v1::Token& token) {
   v1::Event event;
-  event.mutable_token()->set_name(name);
+  event.mutable_token()->set_name(std::string{event_text(name)});
   event.mutable_token()->set_token_name(token.name());
   event.mutable_token()->set_role(token.role());
   emit(on, std::move(event));
@@ -95,7 +95,7 @@ v1::Outcome apply_create_token(context& on, const v1::CreateToken& command) {
     arm_expiry(on, token.expires_unix_ms(), row);
   }
   put_message(on, table::token, row, token);
-  emit_token(on, "token.created", token);
+  emit_token(on, event_name::token_created, token);
   return outcome;
 }
 
@@ -104,7 +104,7 @@ v1::Outcome apply_revoke_token(context& on, const v1::RevokeToken& command) {
   if (!found)
     return refuse(errc::not_found, "there is no token " + in_quotes(command.name()) + ", or it has expired", "name");
   on.tables.erase(table::token, found->hash);
-  emit_token(on, "token.revoked", found->record);
+  emit_token(on, event_name::token_revoked, found->record);
   v1::Outcome outcome;
   *outcome.mutable_token() = std::move(found->record);
   return outcome;
@@ -114,7 +114,7 @@ void on_token_expiry(context& on, std::string_view hash) {
   v1::Token token;
   if (!read_message(on.tables, table::token, hash, token)) return;  // revoked meanwhile
   on.tables.erase(table::token, hash);
-  emit_token(on, "token.expired", token);
+  emit_token(on, event_name::token_expired, token);
 }
 
 std::optional<v1::Token> find_token(const table_reader& tables, std::string_view secret_hash,

@@ -47,9 +47,9 @@ v1::Outcome no_such_webhook(const std::string& name) {
   return refuse(errc::not_found, "there is no webhook " + in_quotes(name), "name");
 }
 
-void emit_webhook(context& on, const char* name, const v1::Webhook& webhook, const stored_text& message = {}) {
+void emit_webhook(context& on, event_name name, const v1::Webhook& webhook, const stored_text& message = {}) {
   v1::Event event;
-  event.mutable_webhook()->set_name(name);
+  event.mutable_webhook()->set_name(std::string{event_text(name)});
   event.mutable_webhook()->set_webhook_name(webhook.name());
   set_message(*event.mutable_webhook(), message);
   emit(on, std::move(event));
@@ -77,7 +77,7 @@ void begin_anew(v1::Webhook& webhook) {
 void pause(context& on, v1::Webhook& webhook, const stored_text& why) {
   webhook.set_is_paused(true);
   set_pause_text(webhook, why);
-  emit_webhook(on, "webhook.paused", webhook, why);
+  emit_webhook(on, event_name::webhook_paused, webhook, why);
 }
 
 /// The last posts, as far as they are failures of now.
@@ -161,7 +161,7 @@ v1::Outcome apply_set_webhook(context& on, const v1::SetWebhook& command) {
   *webhook->mutable_filter() = asked.filter();
   if (!asked.secret().empty()) webhook->set_secret(asked.secret());
   begin_anew(*webhook);  // what was wrong with the old address does not hold up the new one
-  emit_webhook(on, "webhook.set", *webhook);
+  emit_webhook(on, event_name::webhook_set, *webhook);
   return keep(on, *std::move(webhook));
 }
 
@@ -169,7 +169,7 @@ v1::Outcome apply_delete_webhook(context& on, const v1::DeleteWebhook& command) 
   auto webhook = find_webhook(on, command.name());
   if (!webhook) return no_such_webhook(command.name());
   on.tables.erase(table::webhook, webhook->name());
-  emit_webhook(on, "webhook.deleted", *webhook);
+  emit_webhook(on, event_name::webhook_deleted, *webhook);
   v1::Outcome outcome;
   *outcome.mutable_webhook() = *std::move(webhook);
   return outcome;
@@ -192,7 +192,7 @@ v1::Outcome apply_pause_webhook(context& on, const v1::PauseWebhook& command) {
   webhook->set_is_paused(false);
   set_pause_text(*webhook, {});
   begin_anew(*webhook);
-  emit_webhook(on, "webhook.resumed", *webhook);
+  emit_webhook(on, event_name::webhook_resumed, *webhook);
   return keep(on, *std::move(webhook));
 }
 

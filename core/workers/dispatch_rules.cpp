@@ -100,7 +100,7 @@ void lease(context& on, task_id id, v1::TaskStatus& status, receiver& to, v1::Ta
       message.set_run_deadline_unix_ms(on.now + message.run_limit_ms());
     }
   }
-  emit_task(on, "task.leased", id, status, {.wait_ms = on.now - status.queued_unix_ms()});
+  emit_task(on, event_name::task_leased, id, status, {.wait_ms = on.now - status.queued_unix_ms()});
   if (!status.worker_version().empty())
     on.out.events.back().mutable_task()->set_worker_version(status.worker_version());
 }
@@ -117,7 +117,7 @@ std::uint32_t lease_items(context& on, task_id id, v1::TaskStatus& array, receiv
     if (!item) break;
     if (item->status.has_run() &&
         !core::fits(worker_signature_of(on.state, item->status.signature_id()).record, to.worker.spec())) {
-      emit_task(on, "task.queued", item->id, item->status);
+      emit_task(on, event_name::task_queued, item->id, item->status);
       store_status(on, item->id, item->status);
       to.has_passed_item = true;
       break;

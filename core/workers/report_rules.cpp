@@ -92,7 +92,7 @@ void add_progress(context& on, task_id id, v1::TaskStatus& status, const v1::Tas
   status.set_progress_ppm(progress.ppm());
   const auto text = cut_text(progress.message(), on.state.limits.progress_message_bytes_max);
   status.set_progress_message(text.data(), text.size());
-  emit_task(on, "task.progressed", id, status, {.message = user_text(status.progress_message())});
+  emit_task(on, event_name::task_progressed, id, status, {.message = user_text(status.progress_message())});
 }
 
 /// What of these log lines has not been reported before. What lies between the last ones and these was lost on the way.
@@ -143,7 +143,7 @@ void add_log(context& on, task_id id, v1::TaskStatus& status, const v1::TaskRepo
   chunk.set_time_unix_ms(on.now);
   put_log_chunk(on, id, chunk);
   status.set_log_bytes(status.log_bytes() + chunk.data().size());
-  emit_task(on, "task.logged", id, status);
+  emit_task(on, event_name::task_logged, id, status);
 }
 
 /// What it called has told it to come back later: that is for all that ask for the same.

@@ -149,10 +149,10 @@ bool take_away(context& on, worker_id worker, task_id id, bool is_lost, bool was
   return true;
 }
 
-void emit_worker(context& on, std::string_view name, const v1::Worker& record, std::uint32_t tasks_requeued) {
+void emit_worker(context& on, event_name name, const v1::Worker& record, std::uint32_t tasks_requeued) {
   v1::Event event;
   v1::WorkerEvent& worker = *event.mutable_worker();
-  worker.set_name(name.data(), name.size());
+  worker.set_name(std::string{event_text(name)});
   worker.set_worker_id(record.id());
   worker.set_worker_name(record.spec().name());
   worker.set_state(record.state());
@@ -191,7 +191,7 @@ void purge_worker(context& on, const v1::Worker& record) {
   count_worker(on, record.state(), -1);
   on.tables.erase(table::worker_name, record.spec().name());
   on.tables.erase(table::worker, key{}.u64(record.id()));
-  emit_worker(on, "worker.purged", record, 0);
+  emit_worker(on, event_name::worker_purged, record, 0);
 }
 
 /// A worker that only reconnects keeps its version, however many others there are by now.
@@ -296,7 +296,7 @@ v1::Outcome register_worker(context& on, const v1::RegisterWorker& command) {
       is_same_process ? command.running() : google::protobuf::RepeatedPtrField<v1::TaskAttempt>{};
   end_lingering(on, id, still_running);
   release_abandoned(on, id, still_running);
-  emit_worker(on, "worker.registered", record, outcome.count());
+  emit_worker(on, event_name::worker_registered, record, outcome.count());
   outcome.set_id(id.value);
   *outcome.mutable_worker() = std::move(record);
   return outcome;
@@ -330,7 +330,7 @@ v1::Outcome apply_drain_worker(context& on, const v1::DrainWorker& command) {
     record->set_state(wanted);
     count_worker(on, wanted, 1);
     store_worker(on, *record);
-    emit_worker(on, command.undrain() ? "worker.undrained" : "worker.draining", *record, 0);
+    emit_worker(on, command.undrain() ? event_name::worker_undrained : event_name::worker_draining, *record, 0);
   }
   *outcome.mutable_worker() = std::move(*record);
   return outcome;
@@ -395,7 +395,8 @@ v1::Outcome apply_end_worker(context& on, const v1::EndWorker& command) {
   }
   end_lingering(on, id, {});
   if (!command.is_lost()) release_abandoned(on, id, {});
-  emit_worker(on, command.is_lost() ? "worker.lost" : "worker.deregistered", *record, outcome.count());
+  emit_worker(on, command.is_lost() ? event_name::worker_lost : event_name::worker_deregistered, *record,
+              outcome.count());
   *outcome.mutable_worker() = std::move(*record);
   return outcome;
 }
