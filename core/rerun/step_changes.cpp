@@ -9,6 +9,7 @@
 
 #include "base/item_only.hpp"
 #include "base/plan_flags.hpp"
+#include "base/schema_fields.hpp"
 #include "core/expr/expression.hpp"
 #include "core/expr/json.hpp"
 #include "core/expr/json_template.hpp"
@@ -16,6 +17,8 @@
 #include "core/expr/spelling.hpp"
 #include "core/expr/text_template.hpp"
 #include "core/plan_validation/template_references.hpp"
+#include "core/records/lineage_digest.hpp"
+#include "core/tables/features.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -58,60 +61,78 @@ class named_values {
   std::set<std::string> names_;
 };
 
-/// Clears the fields that only describe a task, or say when and with what means it runs.
-void keep_work_of_task(v1::TaskSpec& task) {
-  task.clear_priority();
-  task.clear_labels();
-  task.clear_not_before_unix_ms();
-  task.clear_delay_ms();
-  task.clear_retry();
-  task.clear_timeouts();
-  task.clear_limits();
-  task.clear_queue();
-  task.clear_fairness();
-  task.clear_description();
-  task.clear_stage();
-  task.clear_annotations();
-  task.clear_trace_parent();
-  task.clear_trace_state();
-  task.clear_files();  // follows from the payload
-  task.clear_resources();
-  task.clear_resource_variants();
-  task.clear_prefer();
-  task.clear_type_module();
-  task.clear_keeps_merged_key();
-  task.clear_worker_features();
-  task.mutable_fan_out()->clear_max_parallel();
-  task.mutable_cache()->clear_ttl_ms();
-  task.mutable_cache()->clear_vary();
-  task.mutable_cache()->clear_source_hash();  // compared only if both steps have one
-  for (v1::OutputSpec& output : *task.mutable_outputs()) output.clear_is_always();
-}
-
-/// The step without its payload, needs and sub-plan, and without the fields that cannot change its outcome. A new field
-/// counts as a change until it is cleared here.
+/// The step without its payload, needs and sub-plan, and without the fields that cannot change its outcome.
 v1::PlannedStep work_of_step(const v1::PlannedStep& planned) {
   v1::PlannedStep work = planned;
-  keep_work_of_task(*work.mutable_task());
-  work.mutable_task()->clear_payload();
+  keep_only_work(work);
+  v1::TaskSpec& task = *work.mutable_task();
   v1::PlanStep& step = *work.mutable_step();
-  if (!step.wait().is_approval()) work.mutable_task()->clear_title();  // an approval answers its prompt
-  step.clear_name();
+  task.clear_payload();
+  if (step.wait().is_approval()) task.set_title(planned.task().title());  // an approval answers its prompt
   step.clear_needs();
-  step.clear_position();
   step.clear_has_templates();
-  step.clear_retry_condition();
-  step.clear_retry_time_ms();
   step.clear_fails_plan();
   step.clear_is_left_out();
-  step.clear_zone_offsets();
   step.clear_sub_plan();
   step.clear_reuse();
-  step.clear_is_cached();
-  step.mutable_repeat()->clear_every_ms();
-  step.clear_placement();
-  step.mutable_placement()->set_type(planned.step().placement().type());
+  // A part without work counts as a missing one.
+  task.mutable_fan_out();
+  task.mutable_cache();
+  step.mutable_repeat();
+  step.mutable_placement();
   return work;
+}
+
+/// Why the source hashes of two steps keep the earlier result from being reused; empty if they do not.
+std::string find_source_change(const v1::PlannedStep& was, const v1::PlannedStep& is) {
+  const std::string& old_hash = was.task().cache().source_hash();
+  const std::string& new_hash = is.task().cache().source_hash();
+  if ((old_hash.starts_with(item_only_prefix) && !new_hash.starts_with(item_only_prefix)) ||
+      (new_hash.starts_with(whole_list_prefix) && !old_hash.starts_with(whole_list_prefix)))
+    return "its items may now read the whole list";
+  const std::string_view old_source = without_lister_prefix(old_hash);
+  const std::string_view new_source = without_lister_prefix(new_hash);
+  return !old_source.empty() && !new_source.empty() && old_source != new_source ? "its function has changed" : "";
+}
+
+bool has_other_queue(const v1::PlannedStep& was, const v1::PlannedStep& is) {
+  return was.task().queue() != is.task().queue() || was.step().placement().queue() != is.step().placement().queue();
+}
+
+/// The bytes by which a sub-plan's head is compared. With `is_work_only`, only the work counts.
+std::string comparable_head(const v1::PreparedPlan& plan, bool is_work_only) {
+  v1::PreparedPlan head;
+  *head.mutable_head() = plan.head();
+  head.set_definition(plan.definition());
+  if (is_work_only) keep_only_work(*head.mutable_head());
+  return head.SerializeAsString();
+}
+
+/// The bytes by which a step of a sub-plan is compared. A sub-plan is reused whole, so they also cover what a rerun
+/// checks by itself for the plan's own steps.
+std::string comparable_step(const v1::PreparedPlan& plan, const v1::PlannedStep& planned, bool is_work_only) {
+  v1::PlannedStep kept = is_work_only ? work_of_step(planned) : planned;
+  v1::PlanStep& step = *kept.mutable_step();
+  v1::TaskSpec& task = *kept.mutable_task();
+  clear_hints(task);
+  task.mutable_retry();  // a missing policy counts as an empty one
+  task.clear_worker_features();
+  task.set_payload(planned.task().payload());
+  step.clear_sub_plan();
+  step.clear_zone_offsets();
+  if (is_work_only) step.set_has_templates(planned.step().has_templates() && expr::may_have_templates(task.payload()));
+  step.set_fails_plan(planned.step().fails_plan());
+  std::string bytes;
+  add_sized(bytes, kept.SerializeAsString());
+  for (const std::uint32_t need : planned.step().needs())
+    add_sized(bytes, plan.steps(static_cast<int>(need)).step().name());
+  return bytes;
+}
+
+const v1::PreparedPlan* find_document(const plan_draft& plan, std::uint32_t number) {
+  const auto& documents = plan.begin.documents().plans();
+  const bool exists = number != 0 && number <= static_cast<std::uint32_t>(documents.size());
+  return exists ? &documents[static_cast<int>(number) - 1] : nullptr;
 }
 
 /// Nothing if the payload cannot be filled in once for the whole step, because it names the item or the round.
@@ -152,13 +173,6 @@ std::map<std::string, std::string> given_values(const v1::BeginPlan& begin, plan
   return values;
 }
 
-bool has_source_hashes(const v1::PlanDocuments& documents) {
-  return std::any_of(documents.plans().begin(), documents.plans().end(), [](const v1::PreparedPlan& plan) {
-    return std::any_of(plan.steps().begin(), plan.steps().end(),
-                       [](const v1::PlannedStep& one) { return !one.task().cache().source_hash().empty(); });
-  });
-}
-
 v1::PlanSpec spec_with_head(v1::PlanSpec spec, const v1::PlanDocument& head) {
   spec.set_arguments(head.arguments());
   *spec.mutable_number_spellings() = head.number_spellings();
@@ -182,8 +196,7 @@ step_changes::version::version(const table_reader& tables, const stored_plan& ea
 step_changes::step_changes(const table_reader& tables, const stored_plan& earlier, const plan_draft& next)
     : old_(tables, earlier, earlier.draft),
       new_(tables, earlier, next),
-      compares_sub_plan_sources_(has_source_hashes(earlier.draft.begin.documents()) &&
-                                 has_source_hashes(next.begin.documents())) {
+      compares_only_nested_work_(has_feature(tables, feature::nested_step_changes)) {
   auto was = given_values(earlier.draft.begin, old_.scope);
   for (const auto& [name, value] : given_values(next.begin, new_.scope)) {
     if (was[name] != value) changed_values_.insert(name);
@@ -192,26 +205,38 @@ step_changes::step_changes(const table_reader& tables, const stored_plan& earlie
   for (const auto& removed : was) changed_values_.insert(removed.first);
 }
 
-// NOLINTNEXTLINE(misc-no-recursion): linked documents have no cycle, and a bounded depth
-std::size_t step_changes::document_id(version& plan, std::uint32_t number) {
-  const auto& documents = plan.draft.begin.documents().plans();
-  if (number == 0 || number > static_cast<std::uint32_t>(documents.size())) return 0;
-  if (const auto known = plan.document_ids.find(number); known != plan.document_ids.end()) return known->second;
-  v1::PreparedPlan content = documents[static_cast<int>(number) - 1];
-  content.clear_reference();
-  content.clear_version();
-  for (v1::PlannedStep& planned : *content.mutable_steps()) {
-    v1::PlanStep& step = *planned.mutable_step();
-    step.set_sub_plan(static_cast<std::uint32_t>(document_id(plan, step.sub_plan())));
-    step.clear_zone_offsets();
-    planned.mutable_task()->clear_type_module();
-    planned.mutable_task()->mutable_retry()->clear_fallback_attempts();
-    planned.mutable_task()->clear_worker_features();
-    if (!compares_sub_plan_sources_) planned.mutable_task()->mutable_cache()->clear_source_hash();
-  }
-  const std::size_t next = ids_by_content_.size() + 1;
-  return plan.document_ids[number] = ids_by_content_.emplace(content.SerializeAsString(), next).first->second;
+// NOLINTBEGIN(misc-no-recursion): linked documents have no cycle, and a bounded depth
+step_changes::difference step_changes::compare_sub_plans(const v1::PlanStep& was, const v1::PlanStep& is) const {
+  const v1::PreparedPlan* const earlier = find_document(old_.draft, was.sub_plan());
+  const v1::PreparedPlan* const next = find_document(new_.draft, is.sub_plan());
+  if (earlier == nullptr || next == nullptr) return earlier == next ? difference::none : difference::work;
+  const auto [known, is_new] = differences_.try_emplace({was.sub_plan(), is.sub_plan()});
+  if (is_new) known->second = compare_documents(*earlier, *next);
+  return known->second;
 }
+
+step_changes::difference step_changes::compare_documents(const v1::PreparedPlan& earlier,
+                                                         const v1::PreparedPlan& next) const {
+  if (earlier.steps_size() != next.steps_size() ||
+      comparable_head(earlier, compares_only_nested_work_) != comparable_head(next, compares_only_nested_work_))
+    return difference::work;
+  std::map<std::string_view, const v1::PlannedStep*> by_name;
+  for (const v1::PlannedStep& was : earlier.steps()) by_name.emplace(was.step().name(), &was);
+  difference found = difference::none;
+  for (const v1::PlannedStep& is : next.steps()) {
+    const auto same = by_name.find(is.step().name());
+    if (same == by_name.end()) return difference::work;
+    const v1::PlannedStep& was = *same->second;
+    if (comparable_step(earlier, was, compares_only_nested_work_) !=
+            comparable_step(next, is, compares_only_nested_work_) ||
+        !find_source_change(was, is).empty())
+      return difference::work;
+    if (has_other_queue(was, is)) found = std::max(found, difference::queue);
+    found = std::max(found, compare_sub_plans(was.step(), is.step()));
+  }
+  return found;
+}
+// NOLINTEND(misc-no-recursion)
 
 std::string step_changes::find(std::uint32_t earlier_index, std::uint32_t next_index) {
   const v1::PlannedStep& was = old_.draft.steps[earlier_index];
@@ -235,16 +260,8 @@ std::string step_changes::find(std::uint32_t earlier_index, std::uint32_t next_i
   const bool depends_on_guards = is.task().type() == "process" || is.task().has_fan_out();
   if (depends_on_guards && old_.spec.has_guarded_steps() != new_.spec.has_guarded_steps())
     return "the plan's edition has changed";
-  const std::string& old_hash = was.task().cache().source_hash();
-  const std::string& new_hash = is.task().cache().source_hash();
-  if ((old_hash.starts_with(item_only_prefix) && !new_hash.starts_with(item_only_prefix)) ||
-      (new_hash.starts_with(whole_list_prefix) && !old_hash.starts_with(whole_list_prefix)))
-    return "its items may now read the whole list";
-  const std::string_view old_source = without_lister_prefix(old_hash);
-  const std::string_view new_source = without_lister_prefix(new_hash);
-  if (!old_source.empty() && !new_source.empty() && old_source != new_source) return "its function has changed";
-  const bool has_same_document = document_id(old_, was.step().sub_plan()) == document_id(new_, is.step().sub_plan());
-  return has_same_document ? "" : "its sub-plan has changed";
+  if (std::string why = find_source_change(was, is); !why.empty()) return why;
+  return compare_sub_plans(was.step(), is.step()) == difference::work ? "its sub-plan has changed" : "";
 }
 
 bool step_changes::may_differ(std::uint32_t earlier_index, std::uint32_t next_index) const {
@@ -259,8 +276,8 @@ bool step_changes::has_moved(std::uint32_t earlier_index, std::uint32_t next_ind
   const v1::PlannedStep& is = new_.draft.steps[next_index];
   named_values names;
   names.add_text(is.step().placement().queue());
-  return was.task().queue() != is.task().queue() || was.step().placement().queue() != is.step().placement().queue() ||
-         !names.find_in(changed_values_).empty();
+  return has_other_queue(was, is) || !names.find_in(changed_values_).empty() ||
+         compare_sub_plans(was.step(), is.step()) == difference::queue;
 }
 
 }  // namespace hive::core

@@ -4,6 +4,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
 
 #include "core/rerun/stored_plan.hpp"
 #include "core/scope/plan_scope.hpp"
@@ -27,7 +28,7 @@ class step_changes {
   std::string find(std::uint32_t earlier_index, std::uint32_t next_index);
   /// Whether the two payloads could differ with other inputs than the earlier ones.
   [[nodiscard]] bool may_differ(std::uint32_t earlier_index, std::uint32_t next_index) const;
-  /// Whether the new step may go to another queue.
+  /// Whether the new step, or a step of its sub-plan, may go to another queue.
   [[nodiscard]] bool has_moved(std::uint32_t earlier_index, std::uint32_t next_index) const;
 
  private:
@@ -38,17 +39,18 @@ class step_changes {
     const plan_draft& draft;
     v1::PlanSpec spec;  // the earlier plan's, with this version's arguments
     plan_scope scope;
-    std::map<std::uint32_t, std::size_t> document_ids;
   };
 
-  /// Equal for documents that have the same content, including the documents that they run.
-  std::size_t document_id(version& plan, std::uint32_t number);
+  /// The largest difference between two sub-plans, at any depth.
+  enum class difference : std::uint8_t { none, queue, work };
+  [[nodiscard]] difference compare_sub_plans(const v1::PlanStep& was, const v1::PlanStep& is) const;
+  [[nodiscard]] difference compare_documents(const v1::PreparedPlan& earlier, const v1::PreparedPlan& next) const;
 
   version old_;
   version new_;
   std::set<std::string> changed_values_;  // such as "params.size" and "plan.name"
-  bool compares_sub_plan_sources_;
-  std::map<std::string, std::size_t> ids_by_content_;
+  bool compares_only_nested_work_;
+  mutable std::map<std::pair<std::uint32_t, std::uint32_t>, difference> differences_;  // by the documents' numbers
 };
 
 }  // namespace hive::core

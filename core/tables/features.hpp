@@ -60,6 +60,7 @@ enum class feature : std::uint32_t {
   merged_keys = 22,           // an idempotency key can lead to the task that a unique key returned
   moved_runs = 22,            // a schedule takes its waiting runs along to another queue or type
   named_items = 21,           // an array can name its items, and take the items of an earlier array
+  nested_step_changes = 23,   // a rerun compares the steps of a sub-plan as it does the plan's own
   newer_syntax = 21,          // more units, counts and shell launchers are understood (base/syntax_scope.hpp)
   outcome_retention = 22,     // a task or queue can have a retention for each outcome
   output_patterns = 21,       // an output's path can be a template or a glob

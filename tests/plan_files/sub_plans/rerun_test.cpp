@@ -173,6 +173,74 @@ steps:
   CHECK(run() == step_paths{"child/a", "last"});
 }
 
+namespace {
+
+constexpr const char* nested_pipeline = R"(
+steps:
+- name: child
+  plan:
+    defaults: {type: t, retry: {max_attempts: 1}, timeouts: {run: 4s}}
+    max_parallel: 5
+    steps:
+    - {name: a, title: First, payload: 1}
+    - {name: b, needs: a, queue: staging, priority: 1}
+    - {name: inner, plan: {steps: [{name: c, type: t, payload: 3, timeouts: {total: 1h}}]}}
+    finally: [{name: tidy, fails_plan: false}]
+- {name: last, needs: child, type: t, retry: {max_attempts: 1}}
+)";
+
+}  // namespace
+
+TEST_CASE("from level 23, a rerun repeats a sub-plan only if the work of one of its steps has changed") {
+  const auto [old, now, is_work] = GENERATE(Catch::Generators::table<std::string, std::string, bool>({
+      {"run: 4s", "run: 1m", false},
+      {"max_attempts: 1", "max_attempts: 2", false},
+      {"max_parallel: 5", "max_parallel: 6", false},
+      {"First", "Second", false},
+      {"priority: 1", "priority: 2", false},
+      {"timeouts: {total: 1h}", "labels: {team: web}", false},
+      {"payload: 1", "payload: 2", true},
+      {"payload: 3", "payload: 4", true},
+      {"needs: a", "needs: inner", true},
+      {"name: c,", "name: d,", true},
+      {"fails_plan: false", "fails_plan: true", true},
+  }));
+  const std::uint32_t level = GENERATE(level_22, level_23);
+  INFO(now << " at level " << level);
+  nested_plans plans{{}, level};
+  plans.failing = {"last"};
+  plans.submit(nested_pipeline);
+  REQUIRE(plans.run().size() == 5);
+  v1::RerunPlanRequest request = rerun_failed();
+  request.set_dry_run(true);
+  const auto response = plans.rerun(request, with_text_replaced(nested_pipeline, old, now));
+  CHECK((reason_for(response, "child") == "its sub-plan has changed") == (is_work || level == level_22));
+  CHECK(response->reused_count() == (is_work || level == level_22 ? 0 : 1));
+}
+
+TEST_CASE_METHOD(nested_plans, "a rerun asks again for an approval if a step of a sub-plan goes to another queue") {
+  const std::string yaml = R"(
+steps:
+- {name: gate, wait: {approval: {prompt: Deploy}}}
+- name: deploy
+  needs: gate
+  plan: {steps: [{name: push, type: t, queue: staging, priority: 1, retry: {max_attempts: 1}}]}
+)";
+  failing = {"deploy/push"};
+  submit(yaml);
+  REQUIRE(run().empty());
+  v1::Command approve;
+  approve.mutable_update_task_status()->set_task_id(id_of("gate"));
+  approve.mutable_update_task_status()->set_state(v1::TASK_STATE_COMPLETED);
+  REQUIRE(is_ok(apply(approve).status()));
+  REQUIRE(run() == step_paths{"deploy/push"});
+  v1::RerunPlanRequest request = rerun_failed();
+  request.set_dry_run(true);
+  CHECK(rerun(request, with_text_replaced(yaml, "priority: 1", "priority: 2"))->reused_count() == 1);
+  CHECK_THAT(reason_for(rerun(request, with_text_replaced(yaml, "staging", "production")), "gate"),
+             Contains(R"(it guards "deploy", which has changed)"));
+}
+
 TEST_CASE("items are copied in portions before the rerun starts, so the earlier plan can be purged") {
   core_limits limits;
   limits.sweep_steps_max = 2;
