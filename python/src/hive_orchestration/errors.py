@@ -9,6 +9,8 @@ from __future__ import annotations
 import re
 from typing import Any, ClassVar, Dict, Mapping, Optional, Type
 
+from .newer_fields import FIELD_LEVELS
+
 
 class HiveError(Exception):
     """A call that failed. ``code`` is the canonical code, the same in every language and over HTTP."""
@@ -212,21 +214,21 @@ _CODE_BY_STATUS = {
 # Any other status of a proxy, such as 404, says nothing about the request, and counts as an outage.
 _PROXY_REFUSALS = {400: InvalidArgumentError, 401: PermissionDeniedError, 403: PermissionDeniedError}
 
-_FIELD_OF_1_2 = re.compile(
-    r"(^|\.)(cache\.(vary|source_hash)|fan_out\.(name_by|items_of)|outputs\[\d+\]\.(is_glob|path_template)"
-    r"|(document|plan)\.is_strict|parameters\[\d+\]\.columns|keep_approvals|with_forecast)$"
-)
-_FIELD_OF_1_3 = re.compile(
-    r"(^|\.)(retention|context_labels|keeps_merged_key|retry\.fallback_attempts|unique\.(keeps_signals|is_type_checked)"
-    r"|has_guarded_steps|has_hermetic_cache"
-    r"|reasons?|error_contains|ran_on_version|min_failures|slowest_first|with_retried|unique_key|is_automatic)$"
-)
+
+def release_of_level(level: int) -> str:
+    """The release that introduced a rules level. Each release has one."""
+    return f"1.{level - 19}.0"
+
+
+def _level_of_field(path: str) -> int:
+    """The rules level of the field that a refusal names; 0 unless it is a newer field."""
+    *_, holder, name = "", *re.sub(r"\[\d+\]", "[]", path).split(".")
+    return FIELD_LEVELS.get(holder, {}).get(name, 0)
 
 
 def is_newer_field(failure: HiveError) -> bool:
     """Whether an older node has refused a field of a later release. Only its words tell that from an invalid value."""
-    is_newer = _FIELD_OF_1_2.search(failure.field) or _FIELD_OF_1_3.search(failure.field)
-    return "unknown field" in failure.message and is_newer is not None
+    return "unknown field" in failure.message and _level_of_field(failure.field) != 0
 
 
 def cache_remedy(message: str) -> str:
@@ -260,7 +262,7 @@ def error_of(problem: Mapping[str, Any], http_status: int = 0, retry_after: floa
     if kind is DeadlineExceededError and not problem.get("code"):
         failure.is_from_proxy = True
     elif is_newer_field(failure):
-        release = "1.2.0" if _FIELD_OF_1_2.search(field) else "1.3.0"
+        release = release_of_level(_level_of_field(failure.field))
         subject = "in an app, a unique key without a prefix" if field.endswith("is_type_checked") else "this option"
         failure.next_step = f"{subject} needs release {release} or later on all nodes"
     return failure

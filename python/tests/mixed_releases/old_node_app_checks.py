@@ -10,7 +10,7 @@ from release_scene import Scene
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import Hive, InvalidArgumentError, outbox, workflow
-from hive_orchestration.messages import app_fields
+from hive_orchestration.messages import older_nodes
 
 
 @pytest.fixture
@@ -49,7 +49,7 @@ def test_an_app_runs_tasks_at_once_and_workflows_after_an_upgrade(scene, caplog,
 
 
 def test_an_app_does_without_the_fields_that_it_adds_by_itself(scene, tmp_path, caplog):
-    app_fields._warn_once.cache_clear()
+    older_nodes._warn_once.cache_clear()
     app, database = Hive("shop", edition=2027, url=scene.node.url), Database("sqlite", tmp_path)
     app.on_submit(lambda submission: submission.labels.update(tenant="acme"))
     ship = app.task("ship")(lambda ctx: ctx.labels["tenant"])
@@ -67,7 +67,8 @@ def test_an_app_does_without_the_fields_that_it_adds_by_itself(scene, tmp_path, 
         handles = ship.submit(), plan.submit(), released.submit(), database.call(outbox.find, key, ship)
         assert [handle.result(SECONDS) for handle in handles] == ["acme"] * 4
     app.workflow("order")(lambda ctx: ctx.signal("paid")).keyed("17").signal("paid")
-    assert [caplog.text.count(consequence) for consequence in app_fields.FIELDS.values()] == [1] * 4
+    consequences = "the same labels", "the node's default", "may run again", "drops its signals"
+    assert [caplog.text.count(consequence) for consequence in consequences] == [1] * 4
     for call in (lambda: ship.find("17"), ship.with_options(retention="1h").submit, with_edition.submit):
         with pytest.raises(InvalidArgumentError, match=r"needs release 1\.3\.0"):
             call()

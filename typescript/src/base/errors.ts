@@ -1,4 +1,5 @@
 import type * as Api from "../generated/api.js";
+import { FIELD_LEVELS } from "../generated/newer_fields.js";
 
 /** The API's error codes, and those of failed work. */
 export type ErrorCode =
@@ -259,32 +260,27 @@ export interface Refusal {
   next?: string;
 }
 
-const FIELDS_OF_1_2 = [
-  /\bcache\.(vary|source_hash)$/,
-  /\bfan_out\.(name_by|items_of)$/,
-  /\boutputs\[\d+\]\.(is_glob|path_template)$/,
-  /\b(document|plan)\.(is_strict|parameters\[\d+\]\.columns)$/,
-  /^(keep_approvals|with_forecast)$/,
-];
-/** The fields that an app adds to its tasks without being asked. */
-const APP_FIELDS = /\b(context_labels|keeps_merged_key|retry\.fallback_attempts|unique\.keeps_signals)$/;
-const FIELDS_OF_1_3 = [APP_FIELDS, /\b(retention|has_guarded_steps|has_hermetic_cache|unique\.is_type_checked)$/, /^(unique_key|idempotency_key)$/];
+/** The release that introduced a rules level. Each release has one. */
+export function releaseOfLevel(level: number): string {
+  return `1.${level - 19}.0`;
+}
+
+/** The rules level of the field that a refusal names; 0 unless it is a newer field. */
+function levelOfField(path: string): number {
+  const [name = "", holder = ""] = path.replace(/\[\d+\]/g, "[]").split(".").reverse();
+  const level = FIELD_LEVELS[holder]?.[name];
+  return typeof level === "number" ? level : 0; // the path may name a member of every object
+}
 
 /** Whether an older node has refused a field of a later release. Only its words tell that from an invalid value. */
 export function isNewerField({ field = "", message }: { field?: string; message: string }): boolean {
-  return message.includes("unknown field") && [...FIELDS_OF_1_2, ...FIELDS_OF_1_3].some((one) => one.test(field));
-}
-
-/** Whether that is a field which an app's tasks can do without. */
-export function refusesAppField(error: unknown): boolean {
-  return hasCode(error, "invalid_argument") && isNewerField(error) && APP_FIELDS.test(error.field);
+  return message.includes("unknown field") && levelOfField(field) !== 0;
 }
 
 function neededRelease(field: string, message: string): string | undefined {
   if (!isNewerField({ field, message })) return undefined;
   const subject = field.endsWith("unique.is_type_checked") ? "in an app, a unique key without a prefix" : "this option";
-  const release = FIELDS_OF_1_2.some((one) => one.test(field)) ? "1.2.0" : "1.3.0";
-  return `${subject} needs release ${release} or later on all nodes`;
+  return `${subject} needs release ${releaseOfLevel(levelOfField(field))} or later on all nodes`;
 }
 
 /** The node's text often has no subject, as in "must be an integer", or only the last part of the field. */

@@ -1,33 +1,42 @@
-// An app adds fields to its tasks that a node of release 1.2.0 refuses. Its tasks can run without them.
+// Removes the fields that the package adds to its tasks unasked, for a node that is too old to know them.
 import type * as Api from "../generated/api.js";
+import { DROPPED_FIELDS, HOLDERS } from "../generated/newer_fields.js";
+import { hasCode, isNewerField, releaseOfLevel } from "./errors.js";
 import { isRecord, parse, Raw } from "./json.js";
 import { type Logger, warnOnce } from "./logger.js";
-import { ifAny } from "./options.js";
+import { IGNORED_SOURCE } from "./source_hashes.js";
 
-/** These fields, each with what happens without it. */
-const FIELDS = {
-  context_labels: "a repeated idempotency key needs the same labels from the submit hooks",
-  fallback_attempts: "a task without maxAttempts gets the node's default instead of the app's",
-  keeps_merged_key: "an outbox row that meets the holder of its unique key cannot be found, and may run again",
-  keeps_signals: "a run that is canceled before it starts drops its signals",
-};
-/** The fields that lead from a request's body to them. No payload is among these. */
-const HOLDERS = ["spec", "start", "plan", "document", "steps", "sub_plan", "sub_plans", "task", "retry", "unique"];
+/** The highest rules level that a node can have if it has refused such a field. Undefined for any other error. */
+export function levelOfOlderNode(error: unknown): number | undefined {
+  if (!hasCode(error, "invalid_argument") || !isNewerField(error)) return undefined;
+  const field = DROPPED_FIELDS[error.field.slice(error.field.lastIndexOf(".") + 1)];
+  return field && field.since - 1;
+}
 
-/** A copy of a request's body or a child, without these fields. The labels of hooks become ordinary ones. */
-export function withoutAppFields<Value>(value: Value, logger: Logger): Value {
-  if (value instanceof Raw) return withoutAppFields(parse(value.text) as Value, logger);
-  if (Array.isArray(value)) return value.map((one) => withoutAppFields(one, logger)) as Value;
+/**
+ * A copy of a request's body or a child, without those of these fields that came after the rules level `level`. Logs
+ * once what each removal means. The labels of hooks become ordinary ones.
+ */
+export function fitToLevel<Value>(value: Value, level: number, logger: Logger): Value {
+  if (value instanceof Raw) return fitToLevel(parse(value.text) as Value, level, logger);
+  if (Array.isArray(value)) return value.map((one) => fitToLevel(one, level, logger)) as Value;
   if (!isRecord(value) || "toJSON" in value) return value;
   const copy: Record<string, unknown> = { ...value };
-  for (const [name, consequence] of Object.entries(FIELDS)) {
-    if (copy[name]) warnOnce(logger, `a node is older than release 1.3.0, so ${consequence}`);
+  for (const [name, { since, if_dropped }] of Object.entries(DROPPED_FIELDS)) {
+    if (since <= level) continue;
+    const dropped = copy[name];
     delete copy[name];
+    if (!dropped) continue;
+    if (if_dropped) warnOnce(logger, `a node is older than release ${releaseOfLevel(since)}, so ${if_dropped}`);
+    if (name === "source_hash") warnOnce(logger, IGNORED_SOURCE);
+    if (name === "context_labels") copy.labels = { ...dropped, ...(value as Api.TaskSpec).labels };
   }
-  for (const name of HOLDERS) if (name in copy) copy[name] = withoutAppFields(copy[name], logger);
-  const { labels, context_labels, retry } = value as Api.TaskSpec;
-  if (context_labels) copy.labels = { ...context_labels, ...labels };
-  // An empty one would make it another request for the idempotency key.
-  if (retry?.fallback_attempts) copy.retry = ifAny(copy.retry as Api.RetryPolicy);
+  for (const name of HOLDERS) if (name in copy) copy[name] = fitToLevel(copy[name], level, logger);
+  // An emptied policy would make it another request for the idempotency key.
+  if (hasFields(value.retry) && !hasFields(copy.retry)) copy.retry = undefined;
   return copy as Value;
+}
+
+function hasFields(policy: unknown): boolean {
+  return isRecord(policy) && Object.values(policy).some((one) => one !== undefined);
 }

@@ -9,3 +9,6 @@ export const UNREAD_INPUTS = "unread:";
 export const READ_INPUTS = "inputs";
 /** The start of a hash that also covers the handler's closure. It follows any prefix, and is a part of the hash. */
 export const WITH_CLOSURE = "closure:";
+
+export const VERSION_ADVICE = "set cache.version, and change it with the handler";
+export const IGNORED_SOURCE = `the cache ignores edits to handlers until all nodes run release 1.2.0; ${VERSION_ADVICE}`;

@@ -4,9 +4,10 @@ import { optionsOf } from "../base/arguments.js";
 import { type Duration, milliseconds } from "../base/duration.js";
 import { invalid } from "../base/errors.js";
 import { isRecord } from "../base/json.js";
-import { WITH_CLOSURE } from "../base/source_hashes.js";
+import { VERSION_ADVICE, WITH_CLOSURE } from "../base/source_hashes.js";
 import type { Target, TaskRef } from "../base/target.js";
 import type * as Api from "../generated/api.js";
+import { HOLDERS } from "../generated/newer_fields.js";
 import { consoleLogger } from "../http/settings.js";
 import { closureHashOf, UnhashableValue } from "./closure_hash.js";
 
@@ -28,12 +29,7 @@ export interface CacheOptions {
 
 export const CACHE_OPTIONS = optionsOf<CacheOptions>()(["ttl", "version", "vary", "itemOnly"], { hasOtherForms: true });
 
-const VERSION_ADVICE = "set cache.version, and change it with the handler";
-export const IGNORED_SOURCE = `the cache ignores edits to handlers until all nodes run release 1.2.0; ${VERSION_ADVICE}`;
-
 const VARIABLES = { itemIndex: "HIVE_ITEM_INDEX", itemCount: "HIVE_ITEM_COUNT", stepName: "HIVE_STEP" } as const;
-/** The members of a request that lead to cache policies. */
-const HOLDERS = ["spec", "plan", "document", "steps", "sub_plan", "sub_plans", "task", "cache"];
 
 /** Leaves room in the field for the hashes of the step's needs. */
 const CLOSURE_DIGITS = 40;

@@ -16,7 +16,7 @@ import {
 import { checkCreate } from "../base/creates.js";
 import { type Duration, milliseconds } from "../base/duration.js";
 import { checkUniqueKey, optionsFor, shortened } from "../base/edition.js";
-import { HiveError, hasCode, invalid, isNewerField } from "../base/errors.js";
+import { HiveError, hasCode, invalid } from "../base/errors.js";
 import { showsAdvice } from "../base/logger.js";
 import { isIdempotencyKey, isPart } from "../base/hazards.js";
 import { decodeText } from "../base/text.js";
@@ -41,7 +41,6 @@ import {
 import { runSubmitHooks } from "../base/submit_hooks.js";
 import { APP, type AppSender, refOf, type Target, type TaskRef } from "../base/target.js";
 import { encodeJson, roundTrip, validate } from "../base/values.js";
-import { IGNORED_SOURCE, withoutSourceHashes } from "./cache.js";
 import { Creator } from "./creator.js";
 import { EVENT_OPTIONS, type EventOptions, followEvents, type HiveEvent } from "./events.js";
 import { CONNECTION, Handle, PlanHandle, TOKEN_OPTIONS } from "./handle.js";
@@ -184,12 +183,7 @@ export class Client {
 
   /** Calls any route below `/api/v1`, and logs the response's warnings. The type `Api` has the bodies. */
   async request<Body = unknown>(method: string, path: string, options?: RequestOptions): Promise<Body> {
-    const body = await this.#connection.json<Body>(method, path, options).catch((error) => {
-      const isHash = hasCode(error, "invalid_argument") && error.field.endsWith("cache.source_hash");
-      if (!isHash || !isNewerField(error)) throw error;
-      this.#connection.logger.warn(IGNORED_SOURCE);
-      return this.#connection.json<Body>(method, path, { ...options, body: withoutSourceHashes(options?.body) });
-    });
+    const body = await this.#connection.json<Body>(method, path, options);
     if (method === "GET") return body;
     const { plan_id, task_id, warning, warnings, notes, warning_codes: codes, advice } = (body ?? {}) as Warned;
     const subject = plan_id ? `plan ${plan_id}` : (task_id ?? `${method} ${path}`);

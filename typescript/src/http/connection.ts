@@ -3,11 +3,11 @@ import { randomUUID } from "node:crypto";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { optionsOf } from "../base/arguments.js";
 import { startTimer } from "../base/duration.js";
-import { errorOf, HiveError, hasCode, invalid, ProxyError, type Refusal, refusesAppField } from "../base/errors.js";
+import { errorOf, HiveError, hasCode, invalid, ProxyError, type Refusal } from "../base/errors.js";
 import { isIdempotencyKey, isRejectFlag } from "../base/hazards.js";
 import { isRecord, parse, stringify } from "../base/json.js";
 import { warnOnce } from "../base/logger.js";
-import { withoutAppFields } from "../base/older_nodes.js";
+import { fitToLevel, levelOfOlderNode } from "../base/older_nodes.js";
 import { awaitsRegistration, awaitsRenewal } from "./rotation.js";
 import { hasProxy, type Incoming, type RequestSignal, type Send, sendWithFetch } from "./send.js";
 import { type Logger, type Settings, watchedFile } from "./settings.js";
@@ -257,11 +257,15 @@ export class Connection {
   /** Sends a request to any node, repeats it while that is safe, and parses the response. */
   async json<Body>(method: string, path: string, options: Partial<Request> = {}): Promise<Body> {
     const request = { method, path, ...options };
-    try {
-      return jsonOf(await this.bytes(request), this.url);
-    } catch (error) {
-      if (!refusesAppField(error)) throw error;
-      return jsonOf(await this.bytes({ ...request, body: withoutAppFields(request.body, this.logger) }), this.url);
+    for (let level = Number.POSITIVE_INFINITY; ; ) {
+      try {
+        return jsonOf(await this.bytes(request), this.url);
+      } catch (error) {
+        const older = levelOfOlderNode(error) ?? level;
+        if (older >= level) throw error;
+        level = older;
+        request.body = fitToLevel(request.body, level, this.logger);
+      }
     }
   }
 

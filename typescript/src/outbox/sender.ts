@@ -1,7 +1,7 @@
 // A relay's requests to the nodes, and what each answer means for a row.
-import { errorOf, HiveError, hasCode, isNewerField, type Refusal, refusesAppField } from "../base/errors.js";
+import { errorOf, HiveError, hasCode, isNewerField, type Refusal } from "../base/errors.js";
 import { isRecord, parse, Raw, stringify } from "../base/json.js";
-import { withoutAppFields } from "../base/older_nodes.js";
+import { fitToLevel, levelOfOlderNode } from "../base/older_nodes.js";
 import type * as Api from "../generated/api.js";
 import { Connection, type Request } from "../http/connection.js";
 import { type Send, senderFor } from "../http/send.js";
@@ -22,7 +22,8 @@ class ListRefusal extends HiveError {
 
   constructor(error: HiveError, rawField = "") {
     super(error.code, error.message, { field: error.field });
-    this.blamesFirstRow = error.code === "invalid_argument" && rawField.startsWith("[0]") && !isNewerField(error);
+    const isNewer = isNewerField({ field: rawField, message: error.message });
+    this.blamesFirstRow = error.code === "invalid_argument" && rawField.startsWith("[0]") && !isNewer;
   }
 }
 
@@ -63,11 +64,11 @@ function defectOf({ key, request }: Row): string | undefined {
 }
 
 /** A row that JavaScript cannot rewrite exactly, such as one with Python's `1.0`, stays as it is and is postponed. */
-function forOlderNode(row: Row, logger: Logger): Row {
+function forOlderNode(row: Row, level: number, logger: Logger): Row {
   try {
     const spec = parse(row.request as string);
     if (stringify(spec, "request") !== row.request) return row;
-    return { ...row, request: stringify(withoutAppFields(spec, logger), "request") };
+    return { ...row, request: stringify(fitToLevel(spec, level, logger), "request") };
   } catch {
     return row;
   }
@@ -118,7 +119,8 @@ export class Sender {
       yield rows.map((row, index) => outcomeOf(row, items[index]));
     } catch (error) {
       if (!(error instanceof ListRefusal)) throw error;
-      const fitted = refusesAppField(error) ? rows.map((row) => forOlderNode(row, this.#connection.logger)) : rows;
+      const level = levelOfOlderNode(error);
+      const fitted = level ? rows.map((row) => forOlderNode(row, level, this.#connection.logger)) : rows;
       if (fitted.some(({ request }, index) => request !== rows[index]?.request)) {
         yield [];
         yield* this.#sendList(fitted, signal);

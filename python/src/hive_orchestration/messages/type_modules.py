@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from typing import Any, Union
 
 from .exchange import API, Request, encode
+from .older_nodes import without_fields
 
 FIELD = "type_module"
 MODULE_BYTES_MAX = 256
@@ -15,7 +16,6 @@ StepModules = Mapping[str, Union[str, "StepModules"]]
 """By the name of a step: its function's module, or the modules of the plan that it runs."""
 
 _PATHS = (f"{API}/tasks", f"{API}/plans", f"{API}/schedules")
-_HOLDERS = ("spec", "task", "plan", "document", "steps", "sub_plan")  # the members that lead to task specs
 
 
 def with_module(spec: dict[str, Any], module: str) -> dict[str, Any]:
@@ -44,16 +44,4 @@ def body_without_modules(request: Request) -> bytes | None:
     """The request's body for a node of release 1.1.0 or older, which refuses the field."""
     if request.path not in _PATHS or request.body is None or FIELD.encode() not in request.body:
         return request.body
-    body = json.loads(request.body)
-    _remove_modules(body)
-    return encode(body)
-
-
-def _remove_modules(value: Any) -> None:
-    if isinstance(value, list):
-        for one in value:
-            _remove_modules(one)
-    elif isinstance(value, dict):
-        value.pop(FIELD, None)
-        for name in value.keys() & _HOLDERS:
-            _remove_modules(value[name])
+    return encode(without_fields(json.loads(request.body), [FIELD]))

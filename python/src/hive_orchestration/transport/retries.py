@@ -20,8 +20,10 @@ from ..errors import (
     UnavailableError,
     is_newer_field,
 )
-from ..messages import app_fields, source_hashes, type_modules
+from ..messages import type_modules
 from ..messages.exchange import Request, encode, new_call_id, seconds_text
+from ..messages.older_nodes import fit_to_level
+from ..newer_fields import DROPPED_FIELDS
 
 _log = logging.getLogger("hive_orchestration")
 
@@ -164,12 +166,10 @@ class Tries:
 
     def _omit_field(self, field: str) -> bool:
         """The refusal is not remembered, so that the first request after an upgrade has all its fields."""
-        body = json.loads(self.request.body or b"{}")
-        if field.rpartition(".")[2] in app_fields.FIELDS:
-            return self._replace_body(encode(app_fields.without_app_fields(body)))
-        if field.endswith(source_hashes.FIELD):
-            return self._replace_body(encode(source_hashes.without_source_hashes(body)))
-        return False
+        dropped = DROPPED_FIELDS.get(field.rpartition(".")[2])
+        if dropped is None:
+            return False
+        return self._replace_body(encode(fit_to_level(json.loads(self.request.body or b"{}"), dropped["since"] - 1)))
 
     def _replace_body(self, body: bytes | None) -> bool:
         if body == self.request.body:

@@ -4,12 +4,13 @@ import { type Duration, requireUnit, type WithUnits } from "../../base/duration.
 import { ApprovalRejectedError, HiveError, invalid, SignalTimeoutError, TaskStoppedError } from "../../base/errors.js";
 import { Raw, stringify } from "../../base/json.js";
 import { consoleLogger } from "../../base/logger.js";
-import { withoutAppFields } from "../../base/older_nodes.js";
+import { fitToLevel } from "../../base/older_nodes.js";
 import * as options from "../../base/options.js";
+import { IGNORED_SOURCE } from "../../base/source_hashes.js";
 import { runSubmitHooks } from "../../base/submit_hooks.js";
 import type { Target } from "../../base/target.js";
 import { encode, encodeJson, JSON_TYPE, type Schema, type Stored } from "../../base/values.js";
-import { IGNORED_SOURCE, withoutSourceHashes } from "../../client/cache.js";
+import { withoutSourceHashes } from "../../client/cache.js";
 import { fingerprintOf, MARKER_FINGERPRINT } from "../digests.js";
 import { type Activity, currentScope, type StepTry, unscoped } from "../drivers/places.js";
 import type { Replayer } from "../drivers/replayer.js";
@@ -573,7 +574,7 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
     const fingerprint = link.policy.hasDigests ? fingerprintOf(args) : undefined;
     if (call.task && task?.app?.submitHooks.length && !machine.isRecorded({ kind: "call", name, fingerprint }))
       body = snapshotOf({ call: { ...call, task: runSubmitHooks(task.app, call.task, child.payload) } });
-    if (!link.policy.hasUndo) body = { call: withoutAppFields(body.call, consoleLogger) };
+    if (!link.policy.hasUndo) body = { call: fitToLevel(body.call, link.policy.hasLevel ? 21 : 20, consoleLogger) };
     const spec: CallSpec = { kind: "call", name, body, fingerprint, isDetached: call.is_detached, isQuiet: true };
     return Pending.of(this.#replayer, this.#replayer.call(spec), (entry) => {
       const result = outcome(entry);

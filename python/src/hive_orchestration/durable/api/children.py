@@ -12,7 +12,6 @@ from ...client.definition_calls import definition_call
 from ...client.task_calls import task_spec
 from ...errors import InvalidArgumentError
 from ...messages.entries import COMPLETED, Entry
-from ...messages.source_hashes import without_source_hashes
 from ...messages.type_modules import with_module
 from ...values.codec import Codec
 from ..results.values import Outcome
@@ -29,11 +28,9 @@ class Child(NamedTuple):
     is_detached: bool
 
 
-def child_of(target: Any, args: Sequence[Any], kwargs: dict[str, Any], *, has_modules: bool = False) -> Child:
+def child_of(target: Any, args: Sequence[Any], kwargs: dict[str, Any]) -> Child:
     """The child that the arguments of ``ctx.call`` ask for. Raises InvalidArgumentError if ``target`` is no task
-    function, type or plan, and no definition is named.
-
-    ``has_modules``: the call names the modules and source hashes of its functions."""
+    function, type or plan, and no definition is named."""
     is_parameter = isinstance(target, TaskFunction) and target.signature.accepts("detach")
     flags = {"is_detached": True} if not is_parameter and kwargs.pop("detach", False) else {}
     if isinstance(target, TaskFunction):
@@ -41,7 +38,7 @@ def child_of(target: Any, args: Sequence[Any], kwargs: dict[str, Any], *, has_mo
         def call() -> dict[str, Any]:
             payload, options = target._parts_to_send(tuple(args), kwargs)
             made = _task(target.task_type, payload, **options)
-            with_module(made["task"], target.type_module if has_modules else "")
+            with_module(made["task"], target.type_module)
             return {**made, **flags}
 
         arguments = args, _with_items(kwargs, target.options)
@@ -50,7 +47,7 @@ def child_of(target: Any, args: Sequence[Any], kwargs: dict[str, Any], *, has_mo
         arguments = args or [kwargs.get("payload")], _with_items({}, kwargs)
         return Child(target, None, lambda: {**_task(target, *args, **kwargs), **flags}, arguments, bool(flags))
     if isinstance(target, PlanBuilder) and not args and not kwargs:
-        document = target._document_with_modules() if has_modules else without_source_hashes(target.document())
+        document = target._document_with_modules()
         arguments = [step["payload"] for step in target._steps if step.get("payload") is not None], {}
         return Child(document.get("name") or "plan", None, lambda: {"plan": document, **flags}, arguments, bool(flags))
     if target is None and not args and kwargs.keys() - {"params"} == {"definition"}:

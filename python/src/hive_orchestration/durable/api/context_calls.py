@@ -16,7 +16,6 @@ from ...context import Context
 from ...context.durable_calls import NO_DEFAULT
 from ...errors import FailedPreconditionError, InvalidArgumentError
 from ...files.renewal import renew_for_journal
-from ...messages.app_fields import without_app_fields
 from ...messages.durations import Duration
 from ...messages.entries import (
     APPROVAL,
@@ -35,6 +34,7 @@ from ...messages.entries import (
     time_of,
 )
 from ...messages.exchange import encode, signed_milliseconds
+from ...messages.older_nodes import fit_to_level
 from ...messages.specs import _names, _put_payload, _time_text
 from ...reports.failures import sendable
 from ...values.losses import check_losses
@@ -310,10 +310,8 @@ class ContextCalls:
     def call(self, target: Any, args: Sequence[Any], kwargs: dict[str, Any], *, waits: bool) -> Any:
         """See :meth:`Context.call`."""
         replayer, driver = self.replayer, self.caller.driver()
-        # A cluster that counts the attempts left has no member of release 1.1.0, which would refuse a module.
-        has_modules = bool(replayer.context._assignment.get("attempts_left"))
         kwargs, expects_result = checked_options(target, kwargs) if replayer.policy.has_edition else (kwargs, False)
-        child = child_of(target, args, kwargs, has_modules=has_modules)
+        child = child_of(target, args, kwargs)
         outcome = stable(replayer, child.codec, functools.partial(values.call_outcome, child.codec))
         if isinstance(target, str):
             self._check_losses(child.arguments, f"the child {target}", "payload")
@@ -324,10 +322,7 @@ class ContextCalls:
         body = None
         if self.caller.begin(driver, call, spellings_of(replayer, target, *child.arguments)):
             try:
-                request = (
-                    child.call() if replayer.policy.has_undo else without_app_fields(child.call())
-                )  # an older node
-                body = {"call": _snapshot(request, replayer)}
+                body = {"call": _snapshot(fit_to_level(child.call(), replayer.policy.node_level), replayer)}
             except Exception:
                 with replayer as machine:  # a recorded call needs no encoding, and its files may be long gone
                     if machine.match_now(call):

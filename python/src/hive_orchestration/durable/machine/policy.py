@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import math
 from typing import Any, NamedTuple, Protocol
 
 from . import findings as kinds
@@ -68,6 +69,11 @@ class Policy(NamedTuple):
     def finding(self, kind: str, message: str) -> Finding:
         """Makes a finding, which is a bug if ``kind`` is among :attr:`bugs`, and otherwise a warning."""
         return Finding(message, kind in self.bugs, kind)
+
+    @property
+    def node_level(self) -> float:
+        """The cluster's rules level, if the journal shows it to be an older one. Otherwise infinite."""
+        return math.inf if self.has_undo else 21 if self.has_level else 20
 
 
 class HasPolicy(Protocol):
