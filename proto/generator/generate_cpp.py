@@ -192,13 +192,14 @@ def header_text(schema: Schema) -> str:
     hints = " || ".join(f"number == {one.number}" for one in schema.messages["TaskSpec"] if one.role == "HINT")
     events = re.findall(r"^// - (\w+\.\w+):", (PROTO / "hive/v1/event.proto").read_text("utf-8"), re.MULTILINE)
     texts = ", ".join(f'"{name}"' for name in events)
+    value_levels = [level for values in schema.value_levels.values() for level in values.values()]
     return f"""{NOTICE}#pragma once
 #include <array>
 #include <cstdint>
 #include <string_view>
 namespace hive {{
-/// The highest `since` of any field.
-inline constexpr std::uint32_t newest_field_level = {max(field.since for field in schema.fields())};
+/// The highest `since` of any field or enum value.
+inline constexpr std::uint32_t newest_field_level = {max(*value_levels, *(field.since for field in schema.fields()))};
 /// Whether the field of TaskSpec that has this number is a hint.
 constexpr bool is_task_hint(int number) {{ return {hints}; }}
 /// The events that event.proto describes.
