@@ -104,7 +104,8 @@ figures run_sse(const bench_options& options, const progress& tell) {
     tell(streams.size(), options.subscribers);
   }
   taken["sse_server_bytes_per_stream"] =
-      static_cast<double>(cluster.server_memory_bytes() - memory_before) / static_cast<double>(options.subscribers);
+      (static_cast<double>(cluster.server_memory_bytes()) - static_cast<double>(memory_before)) /
+      static_cast<double>(options.subscribers);
   add_latencies(taken, "sse_dispatch_latency", dispatch());
   taken["sse_dispatch_p99_ratio"] = taken["sse_dispatch_latency_p99_us"] / taken["sse_alone_dispatch_latency_p99_us"];
   return taken;
