@@ -2,6 +2,7 @@
 #include <cmath>
 #include <thread>
 
+#include "apps/hive-bench/load/http_client.hpp"
 #include "apps/hive-bench/load/load.hpp"
 
 namespace hive::bench {
@@ -31,16 +32,32 @@ void probe(bench_cluster& cluster, const bench_options& options, const std::stri
   cluster.stop_workers();
 }
 
+// The node's used bytes after its next checkpoint. Before that, they include an estimate for the rows in memory.
+std::uint64_t checkpointed_bytes(const bench_node& node) {
+  std::string metrics;
+  const auto value_of = [&](const std::string& name) {
+    return static_cast<std::uint64_t>(std::stod(metrics.substr(metrics.find('\n' + name + ' ') + name.size() + 2)));
+  };
+  const auto is_written = [&] {
+    std::this_thread::sleep_for(100ms);  // asking costs the node time too
+    metrics = http_client{node.metrics_port()}.ask_at("GET", "/metrics");
+    return value_of("hive_storage_recent_bytes") == 0;
+  };
+  if (!poll_until(is_written, 1min)) throw std::runtime_error("a node wrote no checkpoint within a minute");
+  return value_of("hive_storage_used_bytes");
+}
+
 // Pages in use, of all nodes together, once all that was committed stands in them.
-std::uint64_t storage_bytes(const bench_cluster& cluster) {
-  constexpr std::chrono::milliseconds checkpoint_max{500};
-  std::this_thread::sleep_for(checkpoint_max);
+std::uint64_t storage_bytes(bench_cluster& cluster) {
   const auto connection = cluster.connect();
-  if (cluster.size() < 2) return take(connection->status()).storage_used_bytes();
-  cluster.wait_caught_up(*connection);
+  if (cluster.size() == 0) {             // --connect does not name the port of the metrics
+    constexpr auto checkpoint_max = 6s;  // a node starts one 5 s after a change
+    std::this_thread::sleep_for(checkpoint_max);
+    return take(connection->status()).storage_used_bytes();
+  }
+  if (cluster.size() > 1) cluster.wait_caught_up(*connection);
   std::uint64_t sum = 0;
-  for (std::size_t index = 0; index < cluster.size(); ++index)
-    sum += take(cluster.connect_to(index)->status()).storage_used_bytes();
+  for (std::size_t index = 0; index < cluster.size(); ++index) sum += checkpointed_bytes(cluster.node(index));
   return sum;
 }
 

@@ -2,6 +2,7 @@
 #include <signal.h>
 
 #include <catch2/catch.hpp>
+#include <cmath>
 #include <fstream>
 #include <map>
 #include <nlohmann/json.hpp>
@@ -107,12 +108,12 @@ nlohmann::json report_of(const std::string& scenario, std::vector<std::string> m
   return nlohmann::json::parse(done.output.substr(start));
 }
 
-void check_scenario(const std::string& name, const std::vector<std::string>& more = {}) {
+nlohmann::json check_scenario(const std::string& name, const std::vector<std::string>& more = {}) {
   const temporary_folder folder;
   auto arguments = tiny_runs().at(name).arguments;
   arguments.insert(arguments.end(), {"--folder", folder.path().string()});
   arguments.insert(arguments.end(), more.begin(), more.end());
-  const auto report = report_of(name, arguments);
+  auto report = report_of(name, arguments);
   CHECK(report.at("scenario") == name);
   for (const auto& figure : tiny_runs().at(name).figures) {
     INFO(figure);
@@ -124,6 +125,7 @@ void check_scenario(const std::string& name, const std::vector<std::string>& mor
     CHECK(value.is_number());
   }
   CHECK(std::filesystem::is_empty(folder.path()));
+  return report;
 }
 
 }  // namespace
@@ -139,7 +141,10 @@ TEST_CASE("plan-forkjoin runs") { check_scenario("plan-forkjoin"); }
 TEST_CASE("plan-chain runs") { check_scenario("plan-chain"); }
 TEST_CASE("plan-random runs") { check_scenario("plan-random"); }
 TEST_CASE("events-fanout runs") { check_scenario("events-fanout"); }
-TEST_CASE("backlog runs") { check_scenario("backlog"); }
+TEST_CASE("backlog runs") {
+  const double bytes = check_scenario("backlog").at("figures").at("backlog_storage_bytes_per_task");
+  CHECK(std::llround(bytes * 60) % 4096 == 0);  // whole pages, without an estimate for rows in memory
+}
 TEST_CASE("workers runs") { check_scenario("workers"); }
 TEST_CASE("restart runs") { check_scenario("restart"); }
 TEST_CASE("mixed runs") { check_scenario("mixed"); }
