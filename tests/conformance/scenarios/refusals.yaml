@@ -39,6 +39,10 @@ x-all-slots-work: &all_slots_work
   - expect: {task: c, state: running}
   - expect: {task: d, state: running}
   - open: done
+  - expect: {task: a, state: completed}
+  - expect: {task: b, state: completed}
+  - expect: {task: c, state: completed}
+  - expect: {task: d, state: completed}
 
 scenarios:
   - name: a result that is too large fails the task for good
