@@ -9,7 +9,7 @@ _END = re.compile(r"(\S+) (completed|failed|canceled) (\{.*)")
 # Release 1.2.0 was silent in these cases.
 _NEW_WARNING = re.compile(
     "has not awaited these children|returned without awaiting it|which counts as its result|without any cleanup step"
-    "|has left behind has taken it|the call stays canceled"
+    "|has left behind has taken it|the call stays canceled|although the entity lives on"
 )
 _NEW_ADVICE = "; a field's changed default, a default_factory and a new keyword count as differences too"
 _JOURNAL_FIELDS = ("generation", "untaken_signals", "needed")
