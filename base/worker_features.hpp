@@ -24,6 +24,8 @@ inline constexpr std::string_view output_globs = "output_globs";
 inline constexpr std::string_view memory_limits = "memory_limits";
 /// No task needs this. The node gives no MIG slice of such a worker to a task that asks for several GPUs.
 inline constexpr std::string_view lone_mig_slices = "lone_mig_slices";
+/// No task needs this. Only the worker's `workflows` read signals, so a signal to its other types gets a warning.
+inline constexpr std::string_view declared_workflows = "declared_workflows";
 }  // namespace worker_feature
 
 /// The most entries in a task's `worker_features`.

@@ -109,6 +109,11 @@ std::uint64_t row_hash_of(std::string_view bytes) {
 }
 
 std::uint64_t content_hash_of(const v1::TaskSpec& spec, const v1::RetryPolicy& asked) {
+  if (spec.unique().is_serial()) {  // the only hint in `unique`
+    v1::TaskSpec plain = spec;
+    plain.mutable_unique()->clear_is_serial();
+    return content_hash_of(plain, asked);
+  }
   std::string scratch = spec.SerializeAsString();
   keep_hashed_fields(scratch);
   content_hash hash;

@@ -89,6 +89,7 @@ enum class feature : std::uint32_t {
   row_checksums = 22,         // the store adds a checksum to each row that it writes; no command depends on this
   row_file_holds = 21,        // a row holds the files that it names, without the help of a rule
   scopes = 21,                // a caller, worker, plan or schedule can be limited to some types and queues
+  serial_keys = 23,           // a task can wait for the previous holder of a unique key that lasts while waiting
   setting_warnings = 22,      // an outcome names limits that are not set, and settings that were dropped
   signal_starts = 21,         // a signal can start its task, and a successor gets it if that task does not take it
   signature_budgets = 21,     // signatures are charged to their owners, instead of sharing one limit
@@ -100,6 +101,7 @@ enum class feature : std::uint32_t {
   timer_lanes = 21,           // the owners of overdue timers take turns
   type_modules = 21,          // a task keeps the module of the function that its caller meant
   unfinished_work = 21,       // a completed function's message names its unfinished steps and children
+  useless_calls = 23,         // a move without an effect is refused, and a signal that no worker reads gets a warning
   worker_features = 21,       // a task goes only to workers that declare the features that it needs
   worker_versions = 21,       // a run is pinned to the version of the worker that began it
 };

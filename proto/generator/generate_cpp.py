@@ -34,7 +34,7 @@ def find_mistakes(schema: Schema) -> Iterator[str]:
             yield f"{name} is a field of a task, so it needs (role)"
         elif field.on_older == "DROP" and field.role != "HINT":
             yield f"{name} must be a HINT, because dropping any other field changes the hash of an idempotency key"
-        elif field.role == "HINT" and field.message not in ("TaskSpec", "RetryPolicy", "CachePolicy"):
+        elif field.role == "HINT" and field.message not in ("TaskSpec", "RetryPolicy", "CachePolicy", "Unique"):
             yield f"{name} cannot be a HINT until core/tables/content_hash.cpp leaves out the hints of its message"
 
 
