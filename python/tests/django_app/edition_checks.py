@@ -222,19 +222,6 @@ def test_a_wrong_option_is_named(options, message):
         HiveBackend("default", {"OPTIONS": options})
 
 
-@pytest.mark.parametrize(("alias", "advice"), [("default", "outbox"), ("other", "outbox.using('other')")])
-def test_an_apps_function_is_not_sent_from_inside_a_transaction(node, alias, advice):
-    function = double.with_options(client=node.client)
-    with transaction.atomic(alias):
-        for send in (lambda: function.submit(1), lambda: function.map([1])):
-            with pytest.raises(hive.FailedPreconditionError) as refusal:
-                send()
-            assert f"{advice}.submit(double, ...)" in str(refusal.value)
-        transaction.on_commit(lambda: function.submit(1), alias)
-        hive.task("released")(double.function).submit(1)
-    assert [one.task_type for one in sent()] == ["released", "store.double"]
-
-
 def begins_with_write_lock(alias="default"):
     connection = connections[alias]
     connection.close()
@@ -256,11 +243,9 @@ def test_the_relay_cannot_take_sqlites_lock_during_a_transaction(monkeypatch):
     assert not begins_with_write_lock()
 
 
-def test_eager_mode_runs_an_apps_function_from_the_outbox_and_refuses_its_submit(hive_eager):
+def test_eager_mode_runs_an_apps_function_from_the_outbox(hive_eager):
     with transaction.atomic():
         keys = [outbox.submit(delegate, number) for number in (1, 2)]
-        with pytest.raises(hive.FailedPreconditionError, match="inside a transaction"):
-            double.submit(1)
     assert [outbox.find(key).result() for key in keys] == [2, 4]
     assert outbox.status().waiting == 0
 

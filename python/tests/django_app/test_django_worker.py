@@ -7,6 +7,7 @@ from contextlib import closing
 import pytest
 from django_project import SECONDS, Project, wait_for
 from postgres_server import PostgresServer
+from run_length import long_case
 
 from hive_orchestration import Client, get_client
 
@@ -147,7 +148,7 @@ def test_dev_starts_a_node_and_reloads_even_after_broken_models(project):
         url = wait_for(lambda: re.search(r"dashboard are at (\S+)/", project.log()))[1]
         with closing(Client(url)) as client:
             assert result_of("async_query", client, sql="SELECT 1") == 1
-            assert ("hive.W001" if sys.version_info >= (3, 10) else "hive.W002") in project.log()
+            assert "hive.W00" not in project.log()
             project.append("billing/models.py", "if True:")
             wait_for(lambda: "Waiting for a change" in project.log())
             project.append("billing/tasks/queries.py", "@task\ndef added(): return 'new'")
@@ -203,6 +204,68 @@ def test_with_an_edition_the_worker_waits_for_a_node_to_check_its_rights(project
         hive_server.start()
         assert refused.wait(SECONDS) == 1
     assert "HIVE_SUBMITTER_TOKEN" in project.log()
+
+
+ATOMIC_REQUESTS = """
+del TASKS
+INSTALLED_APPS.remove("shop")
+DATABASES["default"]["ATOMIC_REQUESTS"] = True
+ALLOWED_HOSTS, ROOT_URLCONF, SECRET_KEY = ["testserver"], "billing.tasks", "test"
+"""
+VIEWS = """
+from django.http import HttpResponse
+from django.urls import path
+from hive_orchestration import Hive
+
+app = Hive("billing", edition=2027)
+
+@app.task
+def export(number: int) -> int:
+    return 2 * number
+
+def start(request, number):
+    handle = export.submit(number)
+    assert number, "the request fails after its submit"
+    return HttpResponse(handle.task_id)
+
+urlpatterns = [
+    path("start/<int:number>", start),
+    path("result/<task_id>", lambda _, task_id: HttpResponse(str(export.handle(task_id).result(60)))),
+]
+"""
+GET = """
+from django.test import Client
+get = Client(raise_request_exception=False).get
+"""
+
+
+@pytest.mark.parametrize("vendor", ["sqlite", long_case("postgresql")])
+def test_without_the_tasks_setting_the_worker_relays_what_a_view_has_submitted(project, request, vendor):
+    if vendor == "postgresql":
+        use_postgres(project, request.getfixturevalue("postgres"))
+    project.append("settings.py", ATOMIC_REQUESTS)
+    project.append("billing/tasks/__init__.py", VIEWS)
+    start = "assert get('/start/0').status_code == 500; open('id', 'wb').write(get('/start/4').content)"
+    assert project.run("manage.py", "migrate") == project.run("manage.py", "shell", "-c", GET + start) == 0
+    assert get_client().list_tasks() == []
+    with project.worker():
+        wait_for(lambda: get_client().list_tasks(status="completed"))
+    read = "assert get('/result/' + open('id').read()).content == b'8'"
+    assert project.run("manage.py", "shell", "-c", GET + read) == 0
+    assert len(get_client().list_tasks()) == 1
+    assert "hive.W00" not in project.log()
+
+
+@needs_tasks_api
+def test_the_check_finds_djangos_tasks_and_survives_a_broken_module(project):
+    project.append("settings.py", "del TASKS")
+    tasks = project.folder / "shop/tasks.py"
+    tasks.write_text(tasks.read_text().partition("@task(")[0])  # the later tasks need queues and backends
+    assert project.run("manage.py", "check") == 0
+    assert project.log().count("hive.W001") == 1
+    project.append("shop/tasks.py", "raise KeyError('broken')")
+    assert project.run("manage.py", "check") == 0
+    assert "raised KeyError('broken')" in project.log()
 
 
 SMALL_APP = """

@@ -160,17 +160,19 @@ class TaskFunction(Generic[P, Returned, Result]):
     def submit(self, *args: P.args, **kwargs: P.kwargs) -> Handle[Result]:
         """Creates a task of this call. Blocks until it is on disk; in ``async def`` use :meth:`submit_async`.
 
-        Inside Django's ``atomic``, an app's function raises FailedPreconditionError: use the outbox there."""
-        self._check_transaction()
+        Inside Django's ``atomic``, a call of an app's function is committed or rolled back with the block. It raises
+        FailedPreconditionError if the outbox cannot take the call."""
         clock = SubmitClock(self.submit_timeout)
         spec = self._timed_spec(args, kwargs, clock)
-        return self.submit_spec(spec, clock)
+        joined = self._join([spec])
+        return joined[0] if joined else self.submit_spec(spec, clock)
 
     async def submit_async(self, *args: P.args, **kwargs: P.kwargs) -> Handle[Result]:
         """The same for ``async def``."""
         clock = SubmitClock(self.submit_timeout)
         spec = self._timed_spec(args, kwargs, clock)
-        return await self.submit_spec_async(spec, clock)
+        joined = await self._join_async([spec])
+        return joined[0] if joined else await self.submit_spec_async(spec, clock)
 
     def submit_spec(self, spec: Spec, clock: Optional[SubmitClock] = None) -> Handle[Result]:
         """Creates a task that :meth:`spec_of` has prepared. ``clock`` has counted the time of its uploads."""
@@ -192,9 +194,10 @@ class TaskFunction(Generic[P, Returned, Result]):
     def map(self, *iterables: Iterable[Any]) -> List[Handle[Result]]:
         """A task for each element, as the builtin ``map`` makes a call for each. The tasks are sent in batches, so
         some may have been created if this raises."""
-        self._check_transaction()
         clock = SubmitClock(self.submit_timeout)
         specs = self._specs(iterables, clock)
+        if joined := self._join(specs):
+            return list(joined)
         if submit_hook is not None:
             return [submit_hook(self, spec) for spec in specs]
         client = self._sender()
@@ -205,6 +208,8 @@ class TaskFunction(Generic[P, Returned, Result]):
         """The same for ``async def``."""
         clock = SubmitClock(self.submit_timeout)
         specs = self._specs(iterables, clock)
+        if joined := await self._join_async(specs):
+            return list(joined)
         if submit_hook_async is not None:
             return [await submit_hook_async(self, spec) for spec in specs]
         client = self._sender()
@@ -215,7 +220,9 @@ class TaskFunction(Generic[P, Returned, Result]):
     def handle(self, task_id: str, client: Optional[Client] = None) -> Handle[Result]:
         """The handle of an existing task of this function, whose result has the annotated type."""
         if self._app is not None:
-            return AppHandle(task_id, client or self._sender(), self.signature.result_codec, self.submit_timeout)
+            client = client or self._sender()
+            joined = framework.installed.joined_handle(self, task_id, client) if framework.installed else None
+            return joined or AppHandle(task_id, client, self.signature.result_codec, self.submit_timeout)
         return Handle(task_id, client or self._sender(), self.signature.result_codec)
 
     def find(self, key: str, /) -> Optional[Handle[Result]]:
@@ -315,12 +322,11 @@ class TaskFunction(Generic[P, Returned, Result]):
     def _note_journal_use(self) -> None:
         self.has_used_journal = self.may_use_journal = True
 
-    def _check_transaction(self) -> None:
-        if framework.installed is None or not self.durable.has_edition:
-            return
-        # An eager task runs inside its caller's transaction, which it would not have on a worker.
-        if submit_hook is None or not context_for_call().task_id:
-            framework.installed.check_submit(getattr(self, "__name__", self._name))
+    def _join(self, specs: Sequence[Spec]) -> Optional[Sequence[Handle[Result]]]:
+        return framework.installed.join(self, specs) if framework.installed and self._app else None
+
+    async def _join_async(self, specs: Sequence[Spec]) -> Optional[Sequence[Handle[Result]]]:
+        return await framework.installed.join_async(self, specs) if framework.installed and self._app else None
 
     def _refuse_call_name(self) -> None:
         if self.call_name:

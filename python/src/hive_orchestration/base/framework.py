@@ -5,7 +5,7 @@ Such connections belong to a thread. Besides its slots, a worker has threads for
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Collection
+from collections.abc import Awaitable, Callable, Collection, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from typing import Any, NamedTuple, TypeVar
 
@@ -31,8 +31,15 @@ class Framework(NamedTuple):
     """The databases on which this thread is in a transaction."""
     capture_locale: Callable[[], Callable[[], None]]
     """Returns a function that activates the caller's language and time zone on another thread."""
-    check_submit: Callable[[str], None]
-    """Raises if a task of the named function, sent now, would miss this thread's transaction."""
+    join: Callable[[Any, Sequence[Any]], Sequence[Any] | None]
+    """Saves these specs of an app's function in this thread's transaction, and returns their handles. Returns None if
+    they are to be sent at once."""
+    join_async: Callable[[Any, Sequence[Any]], Awaitable[Sequence[Any] | None]]
+    """The same for ``async def``."""
+    joined_handle: Callable[[Any, str, Any], Any]
+    """Takes a function, an id and a client. Returns a handle if the id is from :attr:`join`, and otherwise None."""
+    is_lazy_text: Callable[[object], bool]
+    """Whether the value stands for the text that ``str`` gives, as a lazy translation does."""
 
 
 installed: Framework | None = None
@@ -42,6 +49,11 @@ def install(framework: Framework) -> None:
     """Makes all workers of this process use the framework."""
     global installed
     installed = framework
+
+
+def is_lazy_text(value: object) -> bool:
+    """Whether the value is no string, but is to be sent as one."""
+    return installed is not None and installed.is_lazy_text(value)
 
 
 def call_in_scope(function: Callable[..., T], /, *args: Any, **kwargs: Any) -> T:

@@ -60,7 +60,7 @@ class Handle(Messaging, Generic[T]):
         if self._may_be_retried():
             self.client.blocking.run(self._notice_retry())
         if self.ended is None:
-            self.ended = self.client.blocking.run(end_of(self.task_id, timeout))
+            self.ended = self.client.blocking.run(end_of(self._hive_id(), timeout))
         if lacks_items(self.ended):
             self.client.blocking.run(add_items(self.ended, self._codec))
         with self.client._with_files():
@@ -74,7 +74,7 @@ class Handle(Messaging, Generic[T]):
         if self.ended is None:
             waiter = self.client.here(has_edition=self._has_edition).waiter
             try:
-                self.ended = await asyncio.wait_for(waiter.end_of(self.task_id), timeout)
+                self.ended = await asyncio.wait_for(waiter.end_of(self._hive_id()), timeout)
             except asyncio.TimeoutError:
                 raise DeadlineExceededError(f"{self.task_id} did not finish within {timeout:g} s") from None
         if lacks_items(self.ended):
@@ -90,7 +90,7 @@ class Handle(Messaging, Generic[T]):
         if self._may_be_retried():
             self.client.blocking.run(self._notice_retry())
         if self.ended is None:
-            path = f"/tasks/{in_path(self.task_id, 'task_id')}"
+            path = f"/tasks/{in_path(self._hive_id(), 'task_id')}"
             task = Task.of(self.client.blocking.run(once(get(path, {"with_payload": "false"}))))
             self.ended = task if task.is_final else None
         return self.ended is not None
@@ -118,44 +118,44 @@ class Handle(Messaging, Generic[T]):
 
     def cancel(self) -> TaskChange:
         """Asks the task to stop. Blocks until the node knows, or is awaited in ``async def``."""
-        return self.client.cancel_task(self.task_id)
+        return self.client.cancel_task(self._hive_id())
 
     def purge(self) -> TaskChange:
         """Deletes the finished task, which frees its keys. The next message to an entity's key then starts it with its
         initial state. Blocks, or is awaited. Raises :class:`FailedPreconditionError` if the task has not ended."""
         self.ended = None
-        return self.client.delete_task(self.task_id)
+        return self.client.delete_task(self._hive_id())
 
     def journal(self) -> Items[Record]:
         """The task's journal; see :meth:`Client.get_journal`. Blocks, or is awaited."""
-        return self.client.get_journal(self.task_id)
+        return self.client.get_journal(self._hive_id())
 
     def wait_until_asked(self, name: Optional[str] = None, timeout: Optional[Duration] = None) -> Record:
         """Waits until the task asks for an approval or a signal; see :meth:`Client.wait_until_asked`."""
-        return self.client.wait_until_asked(self.task_id, name, timeout)
+        return self.client.wait_until_asked(self._hive_id(), name, timeout)
 
     def signal(self, name: str, value: Any = None, *, idempotency_key: str = "") -> Record:
         """Sends the task a signal; see :meth:`Client.signal_task`."""
-        return self.client.signal_task(self.task_id, name, value, idempotency_key=idempotency_key)
+        return self.client.signal_task(self._hive_id(), name, value, idempotency_key=idempotency_key)
 
     def approve(self, name: str = "", *, reject: bool = False, data: Any = None, message: str = "") -> Record:
         """Answers an open approval. Pass the ``id`` of the question from :meth:`wait_until_asked`, so that a late or
         repeated answer cannot approve the next one; see :meth:`Client.approve_task`."""
-        return self.client.approve_task(self.task_id, name, reject=reject, data=data, message=message)
+        return self.client.approve_task(self._hive_id(), name, reject=reject, data=data, message=message)
 
     def create_token(self, *, lifetime: Duration = 0.0) -> TaskToken:
         """A token for a browser that follows the task; see :meth:`Client.create_task_token`. Blocks, or is awaited."""
-        return self.client.create_task_token(self.task_id, lifetime=lifetime)
+        return self.client.create_task_token(self._hive_id(), lifetime=lifetime)
 
     def rerun(self, start_at: str = "", *, keep_approvals: bool = False) -> Handle[T]:
         """Runs a finished task again from an entry, and returns the new task's handle; see :meth:`Client.rerun_task`.
         In ``async def`` use :meth:`rerun_async`."""
-        created = self.client.blocking.run(rerun_of(self.task_id, start_at, keep_approvals=keep_approvals))
+        created = self.client.blocking.run(rerun_of(self._hive_id(), start_at, keep_approvals=keep_approvals))
         return self._of_other_task(created["task_id"])
 
     async def rerun_async(self, start_at: str = "", *, keep_approvals: bool = False) -> Handle[T]:
         """The same for ``async def``."""
-        created = await self.client.here().run(rerun_of(self.task_id, start_at, keep_approvals=keep_approvals))
+        created = await self.client.here().run(rerun_of(self._hive_id(), start_at, keep_approvals=keep_approvals))
         return self._of_other_task(created["task_id"])
 
     def __repr__(self) -> str:
@@ -170,6 +170,10 @@ class Handle(Messaging, Generic[T]):
         """Pickles the id and the nodes' URLs, but no token."""
         return _unpickled, (str(self.task_id), self.client.settings.urls, self._codec), {"ended": self.ended}
 
+    def _hive_id(self) -> str:
+        """The id by which the node knows the task. A subclass may have to look it up."""
+        return self.task_id
+
     def _of_other_task(self, task_id: str) -> Handle[T]:
         return Handle(task_id, self.client, self._codec)
 
@@ -182,18 +186,18 @@ class Handle(Messaging, Generic[T]):
     def _notice_retry(self) -> Steps[None]:
         """Forgets an end that a retry has replaced. It stays if the task is purged, or no node answers soon."""
         with suppress(HiveError):
-            task = yield from _without_data(self.task_id, Deadline(LATE_SECONDS).ends_at)
+            task = yield from _without_data(self._hive_id(), Deadline(LATE_SECONDS).ends_at)
             if self.ended is not None and (task.state, task.attempt) != (self.ended.state, self.ended.attempt):
                 self.ended = None
 
     def _message_target(self) -> Target:
-        return Target.of(self.task_id)
+        return Target.of(self._hive_id())
 
     def _current(self, timeout: Optional[Duration]) -> Task:
         with time_limit(or_default(checked_timeout(timeout, "timeout"))):
             if self._may_be_retried():
                 self.client.blocking.run(self._notice_retry())
-            return self.ended or self.client.blocking.run(_without_data(self.task_id))
+            return self.ended or self.client.blocking.run(_without_data(self._hive_id()))
 
     async def _current_async(self, timeout: Optional[Duration]) -> Task:
         with time_limit(or_default(checked_timeout(timeout, "timeout"))):
@@ -201,7 +205,7 @@ class Handle(Messaging, Generic[T]):
                 await self.client.here().run(self._notice_retry())
             if self.ended is not None:
                 return self.ended
-            return await self.client.here().run(_without_data(self.task_id))
+            return await self.client.here().run(_without_data(self._hive_id()))
 
 
 def _unpickled(task_id: str, urls: Sequence[str], codec: Optional[Codec]) -> Handle[Any]:
@@ -259,7 +263,7 @@ def _first(handles: Sequence[Handle[T]], timeout: Optional[Duration]) -> Steps[H
             yield from handle._notice_retry()
         if handle.ended is not None:
             return handle
-    by_id = {handle.task_id: handle for handle in handles}
+    by_id = {handle._hive_id(): handle for handle in handles}
     for task in (yield from any_end_of(by_id, timeout)):
         by_id[task.id]._note_end(task)
     return next(handle for handle in handles if handle.ended is not None)
@@ -270,7 +274,7 @@ def _all(handles: Sequence[Handle[Any]], timeout: Optional[Duration]) -> Steps[N
     by_id: dict[str, List[Handle[Any]]] = {}
     for handle in handles:
         if handle.ended is None:
-            by_id.setdefault(handle.task_id, []).append(handle)
+            by_id.setdefault(handle._hive_id(), []).append(handle)
     line, deadline = deque(by_id), Deadline(timeout)
     while line:
         for task in (yield from next_ends(line, deadline)):

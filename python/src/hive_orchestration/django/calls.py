@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import copy
+import json
 from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple
 
@@ -69,6 +70,6 @@ def _has_other_backend(task: Any) -> bool:
 
 
 def snapshot(spec: Spec) -> Spec:
-    """A copy that later changes to the arguments do not reach. Raises for values that JSON cannot hold."""
-    encode(spec)
-    return copy.deepcopy(spec)
+    """A copy that later changes to the arguments or the language do not reach. Raises for what JSON cannot hold."""
+    copied: Spec = json.loads(encode(spec))
+    return copied

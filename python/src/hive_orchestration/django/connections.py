@@ -11,10 +11,13 @@ from asgiref.sync import SyncToAsync, ThreadSensitiveContext, async_to_sync, syn
 from django.core.cache import caches
 from django.db import connections, reset_queries
 from django.utils import timezone, translation
+from django.utils.functional import Promise
 
 from ..base.framework import Framework
 from ..errors import FailedPreconditionError
-from .transactions import check_submit, open_transactions, raise_if_rolled_back, roll_back_since
+from .joined_handles import joined_handle
+from .joining import join, join_async
+from .transactions import open_transactions, raise_if_rolled_back, roll_back_since
 
 _log = logging.getLogger("hive_orchestration.django")
 
@@ -147,6 +150,11 @@ def _close_before_fork() -> None:
     caches.close_all()
 
 
+def _is_lazy_text(value: object) -> bool:
+    """A promise has the methods of its result's class, which can also be a number or a list."""
+    return issubclass(type(value), Promise) and hasattr(value, "casefold")
+
+
 FRAMEWORK = Framework(
     _scope,
     _async_scope,
@@ -156,5 +164,8 @@ FRAMEWORK = Framework(
     inner_scope,
     open_transactions,
     _capture_locale,
-    check_submit,
+    join,
+    join_async,
+    joined_handle,
+    _is_lazy_text,
 )

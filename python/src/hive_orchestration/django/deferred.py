@@ -31,7 +31,7 @@ _READ_ONLY = Sql("SHOW transaction_read_only", has_rows=True)
 
 _migrated: set[tuple[str, str]] = set()
 # Only Django's on_commit lists keep an entry alive, so a rollback removes it.
-_uncommitted: weakref.WeakValueDictionary[str, _Countdown] = weakref.WeakValueDictionary()
+_uncommitted: weakref.WeakValueDictionary[str, Countdown] = weakref.WeakValueDictionary()
 
 
 class Unsent(NamedTuple):
@@ -41,15 +41,17 @@ class Unsent(NamedTuple):
     refusal: str = ""
 
 
-class _Countdown:
-    """Delivers a task when the last of its transactions has committed."""
+class Countdown:
+    """Calls ``deliver`` when the last of the open transactions of ``aliases`` has committed."""
 
-    def __init__(self, spec: Spec, deliver: Callable[[], object], transactions: int) -> None:
-        self.spec = spec
+    def __init__(self, deliver: Callable[[], object], aliases: Sequence[str], spec: Spec | None = None) -> None:
+        self.spec = spec or {}
         self._deliver = deliver
-        self.transactions_left = transactions
+        self.transactions_left = len(aliases)
+        for alias in aliases:
+            transaction.on_commit(self._note_commit, using=alias)
 
-    def note_commit(self) -> None:
+    def _note_commit(self) -> None:
         self.transactions_left -= 1
         if self.transactions_left == 0:
             self._deliver()
@@ -60,10 +62,8 @@ def defer(spec: Spec, aliases: Sequence[str], send: Callable[[Spec], object]) ->
 
     ``send`` takes it to the node if none of these databases has an outbox.
     """
-    writable = [alias for alias in aliases if not _is_read_only(alias)]
-    aliases = writable or aliases  # a read-only transaction has no rows that the task must wait for
-    home = next(filter(_has_outbox, writable), "")
-    key = _key_prefix(home) + secrets.token_hex(16)
+    home, aliases = choose_outbox(aliases)
+    key = key_prefix(home) + secrets.token_hex(16)
     spec = snapshot({**spec, "idempotency_key": key})
 
     def deliver() -> None:
@@ -76,10 +76,15 @@ def defer(spec: Spec, aliases: Sequence[str], send: Callable[[Spec], object]) ->
         deliver()
     else:  # with several transactions, a row in one of them could be relayed before the others commit
         check_request(encode(spec))
-        countdown = _uncommitted[key] = _Countdown(spec, deliver, len(aliases))
-        for alias in aliases:
-            transaction.on_commit(countdown.note_commit, using=alias)
+        _uncommitted[key] = Countdown(deliver, aliases, spec)
     return key
+
+
+def choose_outbox(aliases: Sequence[str]) -> tuple[str, Sequence[str]]:
+    """Of these open transactions, the one that gets a task's row (empty if none can), and those that must commit."""
+    writable = [alias for alias in aliases if not _is_read_only(alias)]
+    # A read-only transaction has no rows that the task must wait for.
+    return next(filter(has_outbox, writable), ""), writable or aliases
 
 
 def is_key(result_id: object) -> bool:
@@ -99,14 +104,14 @@ def find_unsent(key: str) -> Unsent | None:
     if countdown is not None and countdown.transactions_left:
         return Unsent(countdown.spec)
     for alias in connections:
-        if key.startswith(_key_prefix(alias)) and _has_outbox(alias):
+        if key.startswith(key_prefix(alias)) and has_outbox(alias):
             for request, due_ms, error in execute(connections[alias], _ROW_OF_KEY, key=key):
                 return Unsent(json.loads(request), error if due_ms is None else "")
     return None
 
 
-def _key_prefix(alias: str) -> str:
-    """Django limits an id to 63 characters, which an alias could exceed."""
+def key_prefix(alias: str) -> str:
+    """The start of the keys of a database. Django limits an id to 63 characters, which an alias could exceed."""
     return f"django-{zlib.crc32(alias.encode()):08x}-"
 
 
@@ -118,7 +123,7 @@ def _is_read_only(alias: str) -> bool:
     return bool(setting == "on")
 
 
-def _has_outbox(alias: str) -> bool:
+def has_outbox(alias: str) -> bool:
     """Looks for the table, because another app's migration can enqueue a task before ours has run."""
     if alias not in outbox_aliases():
         return False

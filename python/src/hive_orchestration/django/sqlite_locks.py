@@ -12,6 +12,15 @@ from django.db import connections
 
 from .relaying import required_aliases
 
+_joined: set[str] = set()
+
+
+def note_joined(connection: Any) -> None:
+    """Call this when an app's function has saved a row. Without ``TASKS``, nothing else shows that a relay writes."""
+    if connection.alias not in _joined:
+        _joined.add(connection.alias)
+        begin_immediately(connection)
+
 
 def begin_immediately(connection: Any, **_: object) -> None:
     """A receiver of ``connection_created``. Keeps a mode that the project has set. Needs Django 5.1 to have effect."""
@@ -20,6 +29,7 @@ def begin_immediately(connection: Any, **_: object) -> None:
         return
     # Only a file's first alias takes the lock. Otherwise, nested blocks on two aliases would wait for each other.
     path = str(settings["NAME"])
-    sharing = (one for one in required_aliases() if str(connections[one].settings_dict["NAME"]) == path)
+    relayed = required_aliases() or sorted(_joined)
+    sharing = (one for one in relayed if str(connections[one].settings_dict["NAME"]) == path)
     if connection.alias == next(sharing, None):
         connection.transaction_mode = "IMMEDIATE"

@@ -66,17 +66,6 @@ def check_default_is_meant(explicit_call: str) -> None:
         )
 
 
-def check_submit(name: str) -> None:
-    """Refuses to send a task of the function ``name`` from inside ``atomic``."""
-    if aliases := atomic_aliases():
-        outbox = "outbox" if DEFAULT_DB_ALIAS in aliases else f"outbox.using({aliases[0]!r})"
-        raise FailedPreconditionError(
-            f"{name} is submitted inside a transaction (atomic or ATOMIC_REQUESTS), so it could start before the "
-            "commit, and would run even after a rollback",
-            next_step=f"call {outbox}.submit({name}, ...) from hive_orchestration.django, or submit after the commit",
-        )
-
-
 def _depth(connection: Any) -> int:
     """Also asks the driver, because Django does not notice a BEGIN in raw SQL."""
     if connection.in_atomic_block:

@@ -11,6 +11,7 @@ from datetime import timedelta
 from typing import Any, Dict, Generator, Mapping, Optional, Sequence, TypeVar, Union
 from urllib.parse import quote, urlencode
 
+from ..base.framework import is_lazy_text
 from ..base.interpreter import json_encoder
 from ..errors import HiveError, InternalError, InvalidArgumentError, error_of
 from ..values.references import Referable
@@ -29,12 +30,14 @@ _ROUNDING = 1e-6
 """Of a millisecond: 1.1 s are 1100.0000000000002 of them."""
 
 
-def _file_to_json(value: Any) -> Any:
+def _other_to_json(value: Any) -> Any:
+    if is_lazy_text(value):
+        return str(value)
     return value.reference() if isinstance(value, Referable) else json.JSONEncoder().default(value)
 
 
 _decoder = json.JSONDecoder()
-_encode = json_encoder(_file_to_json)
+_encode = json_encoder(_other_to_json)
 
 
 @dataclass(frozen=True)

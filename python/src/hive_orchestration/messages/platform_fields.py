@@ -7,6 +7,7 @@ import json
 from collections.abc import Mapping, Sequence
 from typing import Any, Callable, TypeVar, cast
 
+from ..base.framework import is_lazy_text
 from ..errors import InvalidArgumentError
 from .exchange import encode
 
@@ -18,10 +19,16 @@ FIRST_PHASE = "start"
 def annotations_of(values: Mapping[str, Any], field: str) -> dict[str, str]:
     """The values as annotations: a string as it is, and anything else as JSON."""
     try:
-        return {key: value if isinstance(value, str) else encode(value).decode() for key, value in values.items()}
+        return {key: _text_of(value) for key, value in values.items()}
     except InvalidArgumentError as failure:
         failure._reword(field=field)
         raise
+
+
+def _text_of(value: Any) -> str:
+    if isinstance(value, str):
+        return value
+    return str(value) if is_lazy_text(value) else encode(value).decode()
 
 
 def fields_of(annotations: Mapping[str, str]) -> dict[str, Any]:

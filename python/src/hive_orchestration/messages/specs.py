@@ -9,6 +9,7 @@ from datetime import datetime
 from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Sequence, Union
 
 from ..base.forks import renew_in_children
+from ..base.framework import is_lazy_text
 from ..errors import InvalidArgumentError
 from ..resources import request_fields
 from ..values.references import Referable, file_refs_in, input_files, output_specs
@@ -88,7 +89,8 @@ def _put_fallback_attempts(spec: Spec, take: _Take) -> None:
 
 def check_label_values(labels: Mapping[str, object]) -> None:
     """Refuses the values that a node would refuse. They often come from a web request."""
-    for name, value in labels.items():
+    for name, given in labels.items():
+        value = str(given) if is_lazy_text(given) else given
         if not isinstance(value, str):
             raise InvalidArgumentError(f"must be a string, got {value!r:.200}", field=f"labels.{name}")
         if len(value.encode(errors="replace")) > _LABEL_BYTES_MAX:

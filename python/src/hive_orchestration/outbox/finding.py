@@ -61,14 +61,15 @@ def _search(key: str, function: TaskFunction[Any, Any, Any] | None, client: Clie
     return function.handle(task_id, client) if function else Handle(task_id, client)
 
 
-def task_of_key(key: str, *, with_values: bool = False) -> Steps[Any]:
-    """The task of a row's key, as the API has it. Raises NotFoundError."""
+def task_of_key(key: str, *, with_values: bool = False, shares_key: bool = False) -> Steps[Any]:
+    """The task of a row's key, as the API has it. Raises NotFoundError. With ``shares_key``, the task can also be that
+    of a direct submit."""
     parts = {"with_payload": with_values, "with_result": with_values}
     try:
         found = (yield from once(get("/tasks", {"idempotency_key": key, **parts})))["tasks"]
     except (InvalidArgumentError, FailedPreconditionError):  # a node is older than release 1.3.0
         found = yield from _tasks_by_label(key)
-    if not found or not _is_from_outbox(found[0]["spec"], key):
+    if not found or not (shares_key or _is_from_outbox(found[0]["spec"], key)):
         raise NotFoundError(
             f"no outbox row or task has the key {key!r}",
             field="key",

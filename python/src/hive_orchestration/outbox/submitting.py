@@ -49,7 +49,7 @@ def submit(connection: Any, function: TaskFunction[P, Any, Any], /, *args: P.arg
     neither commits nor needs a node, except to upload ``File`` arguments. Pass options with ``function.with_options``.
     InvalidArgumentError is raised before any SQL runs, so it leaves the transaction usable.
     """
-    return _insert(connection, *_request_of_call(function, args, kwargs))
+    return insert(connection, *_request_of_call(function, args, kwargs))
 
 
 async def submit_async(
@@ -63,7 +63,7 @@ async def submit_async(
 
 def submit_spec(connection: Any, spec: Spec, *, key: str = "", has_edition: bool = False) -> str:
     """:func:`submit` for a spec, whose generated idempotency key is replaced by ``key`` or a new one."""
-    return _insert(connection, *_request_of(spec, key, has_edition))
+    return insert(connection, *request_of(spec, key, has_edition=has_edition))
 
 
 def submit_eagerly(function: TaskFunction[Any, Any, Any], args: Any, kwargs: Any) -> str:
@@ -72,7 +72,8 @@ def submit_eagerly(function: TaskFunction[Any, Any, Any], args: Any, kwargs: Any
     return str(function.submit_spec(json.loads(request)).task_id)
 
 
-def _insert(connection: Any, key: str, request: str) -> str:
+def insert(connection: Any, key: str, request: str) -> str:
+    """Inserts a row from :func:`request_of`, and returns its key."""
     execute(connection, _INSERT, key=key, request=request, now=now_ms())
     return key
 
@@ -101,16 +102,19 @@ def _request_of_call(function: object, args: Any, kwargs: Any) -> tuple[str, str
         )
     with time_limit(or_default(function.submit_timeout)):  # for the upload of File arguments
         spec = function.spec_of(args, kwargs)
-        return _request_of(spec, function.options.get("idempotency_key", ""), function.durable.has_edition)
+        return request_of(spec, function.options.get("idempotency_key", ""), has_edition=function.durable.has_edition)
 
 
-def _request_of(spec: Spec, chosen_key: str, has_edition: bool) -> tuple[str, str]:
+def request_of(spec: Spec, chosen_key: str, *, has_edition: bool, shares_key: bool = False) -> tuple[str, str]:
+    """The key and the request of a row. Changes ``spec``. Raises InvalidArgumentError.
+
+    With ``shares_key``, a direct submit of the same call with this key gives the same task."""
     _check_on_conflict(spec, has_edition)
     # A node that needs room first purges tasks whose keys look generated. The prefix makes this one count as chosen.
     key = checked_key(chosen_key or f"outbox-{secrets.token_hex(16)}", "idempotency_key")
-    labels = spec.get("labels", {})
-    _check_labels({**spec.get("context_labels", {}), **labels})
-    spec.update(idempotency_key=key, labels={**labels, KEY_LABEL: key})
+    _check_labels({**spec.get("context_labels", {}), **spec.get("labels", {})})
+    labels = "context_labels" if shares_key else "labels"  # the former are no part of the content that a key stands for
+    spec.update({"idempotency_key": key, labels: {**spec.get(labels, {}), KEY_LABEL: key}})
     if has_edition and "unique" in spec:
         spec["keeps_merged_key"] = True
     _make_start_absolute(spec)

@@ -10,6 +10,7 @@ from contextlib import suppress
 from functools import cached_property, lru_cache
 from typing import Any, Callable, Optional
 
+from ..base.framework import is_lazy_text
 from ..errors import InvalidArgumentError
 from .change_warnings import error_of, warn_once
 from .comparison import Difference, Severity, differences, parts_of
@@ -244,6 +245,8 @@ def plain(value: Any) -> Any:
     """The ``default`` of a JSON encoder for results without an annotation: a dataclass becomes a dict."""
     if isinstance(value, Referable):
         return value.reference()
+    if is_lazy_text(value):
+        return str(value)
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
         return dataclasses.asdict(value)
     raise MissingAnnotationError(

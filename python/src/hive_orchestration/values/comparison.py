@@ -10,6 +10,7 @@ from collections.abc import Iterator, Mapping, Set
 from contextlib import suppress
 from typing import Any, Callable, NamedTuple, Optional, TypeVar
 
+from ..base.framework import is_lazy_text
 from .class_fields import ClassField, fields_of
 from .references import Referable
 from .step_refs import StepRef, StepResult
@@ -160,7 +161,7 @@ class _Comparison:
 
     def _compare_other_type(self, given: Any, rebuilt: Any, place: Place, limit: Severity) -> None:
         lower = min(limit, Severity.STRICT_TASK)
-        if isinstance(given, (StepRef, StepResult)):
+        if isinstance(given, (StepRef, StepResult)) or is_lazy_text(given):
             return
         if isinstance(given, (list, tuple)) and isinstance(rebuilt, (list, tuple)):
             if hasattr(given, "_fields") and self._is_ambiguous(place):  # a named tuple

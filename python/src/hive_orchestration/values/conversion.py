@@ -18,6 +18,7 @@ from typing import Annotated, Any, Literal, Optional, get_args, get_origin, get_
 
 import msgspec
 
+from ..base.framework import is_lazy_text
 from ..errors import InvalidArgumentError
 from .model_reader import keyword_of, path_of, read_model, write_model
 from .references import Referable
@@ -173,8 +174,10 @@ def _other_to_plain(value: Any) -> Any:
         if hasattr(value, "model_dump"):
             return write_model(value)
         return json.loads(value.json(by_alias=True))
-    for kinds, plain in (((str, PurePath), str), (float, float), (int, int), (abc.Mapping, dict), (abc.Set, list)):
-        if isinstance(value, kinds):  # type: ignore[arg-type]
+    if isinstance(value, (str, PurePath)) or is_lazy_text(value):
+        return str.__str__(str(value))  # str() alone can return a subclass, which would come back here
+    for kinds, plain in ((float, float), (int, int), (abc.Mapping, dict), (abc.Set, list)):
+        if isinstance(value, kinds):
             return plain(value)
     raise TypeError(f"the type {type(value).__name__} is not supported")
 

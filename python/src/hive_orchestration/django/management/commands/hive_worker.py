@@ -18,7 +18,7 @@ from ....errors import HiveError, InvalidArgumentError
 from ....worker import Worker
 from ... import outbox
 from ...loading import project_worker
-from ...relaying import require_rights, required_aliases
+from ...relaying import outbox_aliases, require_rights, required_aliases
 from ...reloading import repeat_arguments
 
 
@@ -34,7 +34,7 @@ class Command(BaseCommand):
         add("--dev", action="store_true", help="also run a local node, and restart the worker when its source changes")
         add_node_flags(parser)
         add_worker_flags(parser, version_flag="--code-version")
-        outbox_help = "relay this database's outbox even if TASKS has no edition (default: %(const)s); repeatable"
+        outbox_help = "relay this database's outbox even without an edition (default: %(const)s); repeatable"
         add("--outbox", action="append", nargs="?", const=DEFAULT_DB_ALIAS, metavar="ALIAS", help=outbox_help)
         add("--skip-checks", action="store_true", help="skip the system checks")
 
@@ -76,7 +76,9 @@ class Command(BaseCommand):
 def _add_relays(worker: Worker, options: dict[str, Any]) -> None:
     """``--outbox`` replaces the outboxes of the project's own Worker. Those that the edition needs are added."""
     named, required = options["outbox"] or [], required_aliases()
-    databases: list[Any] = [outbox.database(alias) for alias in dict.fromkeys([*named, *required])]
+    has_app = any(function._app for function in worker._functions.values())  # its submits can join a transaction
+    aliases = dict.fromkeys([*named, *(outbox_aliases() if has_app else required)])
+    databases: list[Any] = [outbox.database(alias) for alias in aliases]
     if not named and worker._outbox is not None:
         databases += worker._outbox if isinstance(worker._outbox, list) else [worker._outbox]
     worker._override(outbox=databases)

@@ -1,0 +1,122 @@
+"""Saves the calls of an app's function in the caller's transaction, as rows of the outbox."""
+
+from __future__ import annotations
+
+import json
+import logging
+import time
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import Any
+
+from asgiref.sync import AsyncToSync, sync_to_async
+from django.db import DatabaseError, connections
+
+from ..authoring import tasks
+from ..authoring.tasks import TaskFunction
+from ..client.handles import Handle
+from ..context import context_for_call
+from ..errors import FailedPreconditionError, InvalidArgumentError
+from ..messages.node_warnings import warn_once
+from ..messages.specs import Spec
+from ..outbox import maintenance, submitting
+from .deferred import Countdown, choose_outbox
+from .joined_handles import mark_uncommitted, new_id
+from .sqlite_locks import note_joined
+from .transactions import atomic_aliases
+
+_log = logging.getLogger("hive_orchestration.django")
+
+_OLD_ROW_SECONDS = 60.0
+
+_next_look: dict[str, float] = {}
+
+Function = TaskFunction[Any, Any, Any]
+
+
+def join(function: Function, specs: Sequence[Spec]) -> list[Handle[Any]] | None:
+    """The handles of the saved calls, or None outside a transaction. In eager mode, the calls run in place instead.
+
+    Checks all calls before it saves one, and raises FailedPreconditionError if the outbox cannot take them."""
+    aliases: Sequence[str] = _transactions_to_join()
+    if not aliases or not specs:
+        return None
+    home, aliases = choose_outbox(aliases)
+    if not home:
+        reason = "the outbox needs a writable PostgreSQL or SQLite database in which migrate has created its table"
+        raise _refusal(function, aliases[0], reason)
+    ids, rows = zip(*(_row_of(function, spec, home) for spec in specs))
+    if tasks.submit_hook is not None:
+        return [function.submit_spec(json.loads(request)) for _, request in rows]
+
+    def save() -> None:
+        for row in rows:
+            submitting.insert(connections[home], *row)
+        note_joined(connections[home])
+
+    def after_commit() -> None:
+        unmark()
+        if len(aliases) > 1:  # a row in one transaction could have been relayed before the others had committed
+            save()
+        _look_for_relay(home)
+
+    if len(aliases) == 1:
+        save()
+    unmark = mark_uncommitted(ids)
+    Countdown(after_commit, aliases)
+    return [function.handle(one) for one in ids]
+
+
+async def join_async(function: Function, specs: Sequence[Spec]) -> list[Handle[Any]] | None:
+    """:func:`join` for the transaction that the ORM's async methods use. Edition 2027 only warns of it."""
+    joins, aliases = function.durable.edition >= 2028, []
+    if joins or getattr(AsyncToSync.executors, "current", None):  # a warning is not worth a thread for every call
+        with suppress(RuntimeError):  # this asyncio task has outlived its blocking caller, and so its transaction
+            aliases = await sync_to_async(_transactions_to_join)()
+    if aliases and joins:
+        handles: list[Handle[Any]] | None = await sync_to_async(join)(function, specs)
+        return handles
+    if aliases:
+        warn_once(
+            f"{function.task_type} is submitted by async code inside a transaction, so it can start before the commit,"
+            " and runs even after a rollback; use edition 2028, or outbox.submit_async"
+        )
+    return None
+
+
+def _transactions_to_join() -> list[str]:
+    """An eager task runs inside its caller's transaction, which it would not have on a worker."""
+    return [] if tasks.submit_hook is not None and context_for_call().task_id else atomic_aliases()
+
+
+def _row_of(function: Function, spec: Spec, home: str) -> tuple[str, tuple[str, str]]:
+    """The id of the call's handle, and the key and the request of its row."""
+    if function._client is not None:
+        raise _refusal(function, home, "the call has its own client, but the outbox's relay chooses the node")
+    chosen_key = function.options.get("idempotency_key", "")
+    task_id = new_id(home, chosen_key)
+    try:
+        row = submitting.request_of(spec, chosen_key or task_id, has_edition=True, shares_key=bool(chosen_key))
+    except InvalidArgumentError as failure:
+        if failure.field != "unique.on_conflict":
+            raise
+        raise _refusal(function, home, f"{failure.field} {failure.message}") from None
+    return task_id, row
+
+
+def _refusal(function: Function, alias: str, reason: str) -> FailedPreconditionError:
+    name = getattr(function, "__name__", function.task_type)
+    return FailedPreconditionError(
+        f"{name} is submitted inside a transaction (atomic or ATOMIC_REQUESTS), and cannot join it: {reason}",
+        next_step=f"call submit_on_commit_of({alias!r}, {name}, ...) from hive_orchestration.django",
+    )
+
+
+def _look_for_relay(alias: str) -> None:
+    """Warns of old rows, at most once a minute. Whoever calls ``submit`` may not know that it needs a relay."""
+    now = time.monotonic()
+    if now >= _next_look.get(alias, now):
+        _next_look[alias] = now + _OLD_ROW_SECONDS
+        with suppress(DatabaseError):  # the caller's transaction has committed, so its block must not fail
+            if (age := maintenance.status(connections[alias]).oldest_age) >= _OLD_ROW_SECONDS:
+                _log.warning("a task has waited in the outbox for %.0f s; check that manage.py hive_worker runs", age)
