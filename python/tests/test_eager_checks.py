@@ -131,7 +131,7 @@ def test_a_refused_child_fails_its_call_as_on_a_node(app, alike):
 @pytest.mark.parametrize(
     ("options", "limit"),
     [
-        ({"items": "${{ x }}"}, "a dict of lists in eager mode"),
+        ({"items": [1], "include": [2]}, "a dict of lists in eager mode"),
         ({"unique": {"key": "k", "on_conflict": "restart"}}, "eager mode cannot cancel it"),
     ],
 )
@@ -197,8 +197,8 @@ def test_before_edition_2028_every_task_still_runs(declare, hive_eager, caplog):
     function = declare(echo)
     assert function.submit(LARGE).result() == LARGE
     assert function.with_options(items=[LARGE]).submit(1).result() == [1]
-    assert function.with_options(content_type="application/octet-stream").submit().is_done()
     assert "might not create" not in caplog.text
+    assert function.with_options(content_type="application/octet-stream").submit().is_done()
     for options in REFUSED.values():
         assert function.with_options(**options).submit(1).result() in (1, [1])
     once = function.with_options(unique={"key": "once", "lasting": "always"})

@@ -1,7 +1,8 @@
 // Checks a task's fields as a node with default limits would. For the outbox and direct calls, which have no node.
-import { invalid } from "../base/errors.js";
+import { type HiveError, invalid } from "../base/errors.js";
 import { isRecord, jsonBytes, parse } from "../base/json.js";
 import { SPEC_RULES } from "../generated/spec_rules.js";
+import { checkConditions } from "./condition_check.js";
 
 interface Rule {
   /** A kind of value, or the name of a message. */
@@ -21,12 +22,22 @@ const ASCII_CONTROL = /[^ -~\u0080-\uffff]/;
 export function checkRequest(request: string): void {
   const spec = parse(request) as Record<string, unknown>;
   const { payload, content_type = "application/json" } = spec;
-  if (!String(content_type).includes("json")) {
+  const isJson = String(content_type).includes("json");
+  if (!isJson) {
     const { base64 } = Object(payload);
-    if (typeof base64 === "string") spec.payload = Buffer.from(base64, "base64");
+    if (typeof base64 === "string" && !/[^\w+/=-]/.test(base64)) spec.payload = Buffer.from(base64, "base64");
     else if (typeof payload === "string") spec.payload = Buffer.from(payload);
   }
   checkMessage(spec, SPEC_RULES.TaskSpec, "");
+  if (!isJson && payload !== undefined && !(spec.payload instanceof Uint8Array)) {
+    throw invalid("content_type", "must have json in its name, unless the payload is bytes or text");
+  }
+  checkConditions(spec);
+}
+
+/** Whether a node with a higher limit accepts the task. */
+export function isAdjustable(refusal: HiveError): boolean {
+  return refusal.nextStep === SIZE_ADVICE;
 }
 
 function checkMessage(message: Record<string, unknown>, rules: Record<string, Rule>, prefix: string): void {
@@ -49,8 +60,9 @@ function check(value: unknown, rule: Rule, field: string): void {
   } else if (type === "boolean") {
     demand(typeof value === "boolean", "true or false");
   } else if (type === "integer") {
-    demand(Number.isInteger(value), "an integer");
-    checkSize(value as number, "", rule, field);
+    const takesDigits = (rule.max ?? 2 ** 64) >= 2 ** 32 && /^-?\d+$/.test(typeof value === "string" ? value : "");
+    demand(Number.isInteger(value) || takesDigits, "an integer");
+    checkSize(Number(value), "", rule, field);
   } else if (choices) {
     demand(typeof value === "string" && choices.includes(value.toLowerCase()), `one of ${choices.join(", ")}`);
   } else if (type === "string" || type === "name") {

@@ -15,7 +15,7 @@ import { type Client, clientOf } from "../client/client.js";
 import type { Handle } from "../client/handle.js";
 import type * as Api from "../generated/api.js";
 import { isPool, type Queryable, rowsOf } from "./database.js";
-import { checkRequest } from "./spec_check.js";
+import { checkRequest, isAdjustable } from "./spec_check.js";
 import { checkKey, REQUEST_BYTES_MAX } from "./table.js";
 
 const KEY_LABEL = "hive.outbox";
@@ -71,7 +71,12 @@ function requestOf(task: TaskRef, spec: Api.TaskSpec, key: string, nowMs: number
   }
   const start = { delay_ms: undefined, not_before_at: startOf(spec, nowMs) };
   const request = stringify({ ...spec, ...start, idempotency_key: key, labels }, "options");
-  if (hasEdition(task)) checkRequest(request);
+  try {
+    checkRequest(request);
+  } catch (error) {
+    if (hasEdition(task) || !(error instanceof HiveError)) throw error;
+    if (!isAdjustable(error)) warnOnce(consoleLogger, `${task.type}: the outbox row will be set aside: ${error.message}`);
+  }
   if (Buffer.byteLength(request) <= REQUEST_BYTES_MAX) return request;
   throw invalid("payload", "is larger than the outbox's limit of 16 MiB", "store the data elsewhere, and pass its id");
 }

@@ -81,6 +81,9 @@ describe("submit", () => {
     ["labels.key", 1, { labels: { "": "a" } }],
     ["limits", 1, { limits: [..."abcdefghi"] }],
     ["limits[0].units", 1, { limits: ["db=1000001"] }],
+    ["limits", 1, { limits: ["smtp", "smtp"] }],
+    ["retry.backoff_max_ms", 1, { backoff: "5m", backoffMax: "1m" }],
+    ["resources.memory", 1, { resources: { memory: "512m" } }],
     ["unique.key", 1, { unique: { lasting: "always" } }],
     ["unique.lasting", 1, { unique: { key: "7", lasting: "ever" } }],
     ["payload", "x".repeat((1 << 20) - 1), {}],
@@ -92,6 +95,14 @@ describe("submit", () => {
       expect(outbox.submit(db, ship, input, options as never)).rejects.toMatchObject({ field }),
     );
     expect(await rows()).toEqual([]);
+  });
+
+  test("outside an app, a row that a node will refuse gets a warning", async () => {
+    const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+    onTestFinished(() => warn.mockRestore());
+    await commit(1, { limits: ["smtp", "smtp"] });
+    expect(warn.mock.calls.join()).toContain("any: the outbox row will be set aside: ");
+    expect(await rows()).toHaveLength(1);
   });
 
   test("an app's row at the limits is relayed", async () => {

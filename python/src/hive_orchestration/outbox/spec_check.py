@@ -2,32 +2,51 @@
 
 from __future__ import annotations
 
-import base64
 import json
 import math
 import re
 from collections.abc import Mapping
-from contextlib import suppress
 from typing import Any
 
 from ..errors import InvalidArgumentError
 from ..messages.exchange import encode
+from .array_check import check_array
+from .condition_check import check_conditions
 from .spec_rules import SPEC_RULES
 
 Rule = Mapping[str, Any]
 
 _MAP_KEY: Rule = {"type": "name", "min": 1, "max": 128}
 _SIZE_ADVICE = "store the data in your database, and pass its id; a higher limit on the node does not apply here"
+_BASE64 = re.compile("[A-Za-z0-9+/_-]*=*")
 _CONTROL_CHARACTER = re.compile("[\x00-\x1f\x7f]")
 
 
-def check_request(request: bytes) -> None:
+def check_request(request: bytes, *, only_types_and_sizes: bool = False) -> None:
     """Raises InvalidArgumentError, which names the field as a node does."""
     spec = json.loads(request)
-    if spec.get("content_type") == "application/octet-stream":
-        with suppress(KeyError, TypeError, ValueError):  # the option content_type can come with any payload
-            spec["payload"] = base64.b64decode(spec["payload"]["base64"])
+    payload, is_json = spec.get("payload"), "json" in str(spec.get("content_type", "json"))
+    if not is_json:
+        digits = payload.get("base64") if isinstance(payload, dict) else None
+        if isinstance(digits, str) and _BASE64.fullmatch(digits):
+            payload = spec["payload"] = bytes(len(digits.rstrip("=")) * 3 // 4)  # only its size counts
+        elif isinstance(payload, str):
+            payload = spec["payload"] = payload.encode()
     _check_message(spec, SPEC_RULES["TaskSpec"], "")
+    if only_types_and_sizes:
+        return
+    if not is_json and not isinstance(payload, (bytes, type(None))):
+        raise InvalidArgumentError(
+            "must have json in its name, unless the payload is bytes or text", field="content_type"
+        )
+    check_conditions(spec)
+    if "fan_out" in spec:
+        check_array(spec)
+
+
+def is_adjustable(refusal: InvalidArgumentError) -> bool:
+    """Whether a node with a higher limit accepts the task."""
+    return refusal.next_step == _SIZE_ADVICE
 
 
 def _check_message(message: dict[str, Any], rules: Mapping[str, Rule], prefix: str) -> None:
@@ -50,6 +69,8 @@ def _check(value: Any, rule: Rule, field: str) -> None:
     elif kind == "boolean":
         require(isinstance(value, bool), "True or False")
     elif kind == "integer":
+        if rule.get("max", math.inf) >= 2**32 and isinstance(value, str) and re.fullmatch("-?[0-9]{1,20}", value):
+            value = int(value)  # a 64-bit field also takes its digits
         require(type(value) in (int, float) and value == int(value), "an integer")
         _check_size(value, "", rule, field)
     elif kind == "choice":

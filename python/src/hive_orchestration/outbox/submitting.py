@@ -17,7 +17,7 @@ from ..client.submit_timeout import or_default
 from ..errors import InvalidArgumentError
 from ..messages.specs import Spec
 from .connections import Sql, execute, execute_async
-from .spec_check import check_request
+from .spec_check import check_request, is_adjustable
 from .table import KEY_BYTES_MAX, KEY_LABEL, REQUEST_BYTES_MAX, now_ms
 
 if TYPE_CHECKING:
@@ -68,7 +68,7 @@ def submit_spec(connection: Any, spec: Spec, *, key: str = "", has_edition: bool
 
 def submit_eagerly(function: TaskFunction[Any, Any, Any], args: Any, kwargs: Any) -> str:
     """For eager mode: runs the request that :func:`submit` would insert. The task's id serves as its key."""
-    _, request = _request_of_call(function, args, kwargs)
+    _, request = _request_of_call(function, args, kwargs, is_eager=True)
     return str(function.submit_spec(json.loads(request)).task_id)
 
 
@@ -87,7 +87,7 @@ def checked_key(key: object, field: str) -> str:
     return key
 
 
-def _request_of_call(function: object, args: Any, kwargs: Any) -> tuple[str, str]:
+def _request_of_call(function: object, args: Any, kwargs: Any, *, is_eager: bool = False) -> tuple[str, str]:
     if not isinstance(function, TaskFunction):
         raise InvalidArgumentError(
             f"must be a function with @task or @workflow, got {function!r:.200}",
@@ -102,13 +102,17 @@ def _request_of_call(function: object, args: Any, kwargs: Any) -> tuple[str, str
         )
     with time_limit(or_default(function.submit_timeout)):  # for the upload of File arguments
         spec = function.spec_of(args, kwargs)
-        return request_of(spec, function.options.get("idempotency_key", ""), has_edition=function.durable.has_edition)
+        chosen_key = function.options.get("idempotency_key", "")
+        return request_of(spec, chosen_key, has_edition=function.durable.has_edition, is_eager=is_eager)
 
 
-def request_of(spec: Spec, chosen_key: str, *, has_edition: bool, shares_key: bool = False) -> tuple[str, str]:
+def request_of(
+    spec: Spec, chosen_key: str, *, has_edition: bool, shares_key: bool = False, is_eager: bool = False
+) -> tuple[str, str]:
     """The key and the request of a row. Changes ``spec``. Raises InvalidArgumentError.
 
-    With ``shares_key``, a direct submit of the same call with this key gives the same task."""
+    With ``shares_key``, a direct submit of the same call with this key gives the same task. With ``is_eager``, all
+    but types and sizes are left to eager mode, whose refusals depend on the edition."""
     _check_on_conflict(spec, has_edition)
     # A node that needs room first purges tasks whose keys look generated. The prefix makes this one count as chosen.
     key = checked_key(chosen_key or f"outbox-{secrets.token_hex(16)}", "idempotency_key")
@@ -119,8 +123,13 @@ def request_of(spec: Spec, chosen_key: str, *, has_edition: bool, shares_key: bo
         spec["keeps_merged_key"] = True
     _make_start_absolute(spec)
     request = Creation(spec).spec
-    if has_edition:
-        check_request(request)
+    try:
+        check_request(request, only_types_and_sizes=is_eager)
+    except InvalidArgumentError as refusal:
+        if has_edition:
+            raise
+        if not is_adjustable(refusal):
+            _warn_once(f"{spec['type']}: the outbox row will be set aside: {refusal.field} {refusal.message}")
     if len(request) > REQUEST_BYTES_MAX:
         raise InvalidArgumentError(
             f"makes a request of {len(request)} bytes, and the outbox takes at most {REQUEST_BYTES_MAX}",

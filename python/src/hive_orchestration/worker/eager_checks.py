@@ -12,8 +12,6 @@ from ..messages.node_warnings import shows_advice, warn_once
 from ..messages.specs import Spec
 from .eager_store import EagerStore, unsupported
 
-_ADJUSTABLE_FIELDS = ("payload", "fan_out.items")  # a node can raise their limit
-
 
 def follows_node(edition: int) -> bool:
     """Whether the checks refuse or merge tasks under this edition, instead of warning."""
@@ -22,14 +20,14 @@ def follows_node(edition: int) -> bool:
 
 def check_fields(task_type: str, request: bytes, edition: int) -> None:
     """Raises InvalidArgumentError for a field that a node with default limits refuses."""
-    from ..outbox.spec_check import check_request  # loads the whole outbox, which most direct calls never need
+    from ..outbox.spec_check import check_request, is_adjustable  # most direct calls never need the outbox
 
     try:
         check_request(request)
     except InvalidArgumentError as refusal:
         if follows_node(edition):
             raise
-        if refusal.field not in _ADJUSTABLE_FIELDS:
+        if not is_adjustable(refusal):
             _warn(task_type, f"{refusal.field} {refusal.message}")
 
 
