@@ -14,6 +14,7 @@
 #include <caf/typed_actor.hpp>
 
 #include "actors/context/admission.hpp"
+#include "actors/context/worker_health.hpp"
 #include "core/machine/machine.hpp"
 #include "hive/v1/cluster.pb.h"
 #include "hive/v1/replication.pb.h"
@@ -37,6 +38,13 @@ struct ledger_request {
     std::uint32_t tasks = 0;
   };
   std::optional<prefetch_wish> prefetch;
+  /// What a worker says about its hung handlers, from this batch on. Such a request needs no commands.
+  struct health_change {
+    worker_id worker;
+    session_number session;
+    worker_health_ptr health;
+  };
+  std::optional<health_change> health;
   /// The call that asks for the commands, if the client may repeat it. The ledger carries out one try only.
   std::optional<v1::CallIdentity> call;
   /// An idempotency key covers the commands, though they do not show it: only a refusal needs to be remembered.

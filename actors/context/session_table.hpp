@@ -12,7 +12,9 @@
 
 #include <caf/actor_control_block.hpp>
 
+#include "actors/context/worker_health.hpp"
 #include "base/ids.hpp"
+#include "hive/v1/worker.pb.h"
 
 namespace hive {
 
@@ -30,6 +32,7 @@ class session_table {
     std::uint32_t used = 0;  // leases held and slots stopping; more than slots if it asked for tasks ahead
     time_point last_seen;    // last report; heartbeats are worker_registry's
     std::set<std::pair<task_id, attempt>> stopping;  // no leases any more, but its handlers may still work on them
+    worker_health_ptr health;
   };
   struct totals {
     std::uint64_t slots = 0;
@@ -39,7 +42,7 @@ class session_table {
 
   void open(worker_id worker, session_number number, caf::strong_actor_ptr actor, std::uint32_t slots) {
     const std::lock_guard lock(mutex_);
-    sessions_[worker] = {number, std::move(actor), slots, 0, {}, {}};
+    sessions_[worker] = {number, std::move(actor), slots, 0, {}, {}, {}};
   }
   /// True if this session was the open one.
   bool close(worker_id worker, session_number number) {
@@ -49,12 +52,14 @@ class session_table {
     sessions_.erase(found);
     return true;
   }
-  void set_used(worker_id worker, std::uint32_t used, std::set<std::pair<task_id, attempt>> stopping) {
+  void set_used(worker_id worker, std::uint32_t used, std::set<std::pair<task_id, attempt>> stopping,
+                worker_health_ptr health) {
     const std::lock_guard lock(mutex_);
     const auto found = sessions_.find(worker);
     if (found == sessions_.end()) return;
     found->second.used = used;
     found->second.stopping = std::move(stopping);
+    found->second.health = std::move(health);
   }
   /// The worker has shown that it lives.
   void touch(worker_id worker, time_point now) {
@@ -68,6 +73,10 @@ class session_table {
     if (found == sessions_.end()) return std::nullopt;
     return found->second;
   }
+  /// Sets `hung`, `hung_handlers` and `is_blocked` of the worker with this id.
+  void add_health(v1::Worker& worker) const;
+  /// The workers that have hung handlers or are blocked, with only those fields and their ids. O(sessions).
+  [[nodiscard]] std::vector<v1::Worker> list_unhealthy() const;
   /// O(sessions).
   [[nodiscard]] totals sum() const {
     const std::lock_guard lock(mutex_);

@@ -7,6 +7,7 @@ namespace hive {
 namespace {
 
 constexpr std::uint64_t load_scale = 1000;
+constexpr std::uint32_t listed_max = core::core_limits{}.slots_max;
 
 std::uint32_t load_of(std::uint64_t used, std::uint64_t slots) {
   return static_cast<std::uint32_t>(slots == 0 ? load_scale : used * load_scale / slots);
@@ -16,9 +17,13 @@ std::uint32_t load_of(std::uint64_t used, std::uint64_t slots) {
 
 credit_book::credit credit_book::credit_of(worker_id worker, const entry& value) const {
   const core::worker_capacity capacity = capacity_of_(worker);
-  const std::uint32_t used = capacity.held + static_cast<std::uint32_t>(value.stopping.size());
-  const bool takes_any = capacity.is_accepting && value.unstarted_bytes < unstarted_bytes_max;
-  const std::uint32_t most = takes_any ? capacity.slots + value.prefetch : 0;
+  const auto is_slotless = [&](const lease& one) { return value.health->slotless.contains(one); };
+  const auto slotless =
+      static_cast<std::uint32_t>(value.health ? std::ranges::count_if(value.stopping, is_slotless) : 0);
+  const std::uint32_t used = capacity.held + static_cast<std::uint32_t>(value.stopping.size()) - slotless;
+  std::uint32_t most = capacity.is_accepting && value.takes_tasks() ? capacity.slots + value.prefetch : 0;
+  // The worker goes on listing those attempts in `running`, and a longer list would be refused.
+  if (slotless != 0) most = std::min(most, listed_max - std::min(listed_max, slotless));
   return {capacity.slots, used, most - std::min(most, used), {load_of(used, capacity.slots), value.served_at, worker}};
 }
 
@@ -83,6 +88,10 @@ void credit_book::set_prefetch(worker_id worker, session_number session, std::ui
   change(worker, [tasks](entry& value) { value.prefetch = tasks; });
 }
 
+void credit_book::set_health(worker_id worker, session_number session, worker_health_ptr health) {
+  if (is_current(worker, session)) change(worker, [&health](entry& value) { value.health = std::move(health); });
+}
+
 void credit_book::note_served(worker_id worker) {
   change(worker, [this](entry& value) { value.served_at = ++served_count_; });
 }
@@ -144,12 +153,14 @@ std::vector<credit_book::offer> credit_book::plan(std::uint64_t tasks,
 std::optional<credit_book::figures> credit_book::find(worker_id worker) const {
   const auto found = entries_.find(worker);
   if (found == entries_.end()) return std::nullopt;
-  return figures{credit_of(worker, found->second).used, found->second.stopping};
+  const entry& value = found->second;
+  const credit has = credit_of(worker, value);
+  return figures{value.is_blocked() ? std::max(has.used, has.slots) : has.used, value.stopping, value.health};
 }
 
 std::optional<credit_book::spare> credit_book::find_spare(worker_id worker) const {
   const auto found = entries_.find(worker);
-  if (found == entries_.end() || found->second.unstarted_bytes >= unstarted_bytes_max) return std::nullopt;
+  if (found == entries_.end() || !found->second.takes_tasks()) return std::nullopt;
   const credit has = credit_of(worker, found->second);
   if (has.slots == 0 || !capacity_of_(worker).is_accepting) return std::nullopt;
   return spare{found->second.session, has.free, found->second.prefetch, has.used < has.slots};

@@ -10,17 +10,19 @@
 #include <utility>
 #include <vector>
 
+#include "actors/context/worker_health.hpp"
 #include "base/ids.hpp"
 #include "core/machine/machine.hpp"
 
 namespace hive {
 
 /// Who has free slots. Credit is slots and prefetch, minus leases held and slots stopping. Slots and leases are asked
-/// from core whenever they are needed; the book keeps only what the tables do not know. What a worker says in
-/// heartbeats is not used: it is older than what the log says.
+/// from core whenever they are needed; the book keeps only what the tables do not know. The leases that a worker
+/// lists in heartbeats are not used: they are older than what the log says.
 ///
 /// A lease that did not end by its worker's word (a timeout, say) leaves the slot taken: the handler still works until
-/// it has noticed. Such a slot is stopping, and free when the worker says that the attempt has ended.
+/// it has noticed. Such a slot is stopping, and free when the worker says that the attempt has ended, or that it
+/// is hung and gives its slot back. A worker that says that it is blocked has no credit.
 ///
 /// A worker has no credit while `unstarted_bytes_max` of large assignments are on their way to it, or wait there: until
 /// it reports on them they may take the memory of this node.
@@ -38,8 +40,9 @@ class credit_book {
   };
   using lease = std::pair<task_id, attempt>;
   struct figures {
-    std::uint32_t used = 0;  // leases, and the slots that are stopping
+    std::uint32_t used = 0;  // leases, and the slots that are stopping; at least all slots of a blocked worker
     std::set<lease> stopping;
+    worker_health_ptr health;
   };
   /// What a worker that accepts tasks can be sent.
   struct spare {
@@ -76,6 +79,8 @@ class credit_book {
   /// How many tasks the worker may hold beyond its slots; they are offered only when no fitting worker has a slot free.
   /// 0 when a session begins. Ignored for another session than the current one.
   void set_prefetch(worker_id worker, session_number session, std::uint32_t tasks);
+  /// Null when a session begins. Ignored for another session than the current one.
+  void set_health(worker_id worker, session_number session, worker_health_ptr health);
   /// It was offered slots: among equals it is the last one now.
   void note_served(worker_id worker);
   /// It was leased a task whose assignment has this size.
@@ -104,10 +109,14 @@ class credit_book {
     session_number session;
     std::uint32_t prefetch = 0;
     std::set<lease> stopping;
+    worker_health_ptr health = {};
     std::map<lease, std::uint64_t> unstarted = {};  // the large ones, with their bytes
     std::uint64_t unstarted_bytes = 0;              // their sum, which every change of the worker asks for
     std::uint64_t served_at = 0;                    // place in the order of service, not a time
     rank listed = {};                               // as it stands in available_, if it does
+
+    [[nodiscard]] bool is_blocked() const { return health && health->is_blocked; }
+    [[nodiscard]] bool takes_tasks() const { return unstarted_bytes < unstarted_bytes_max && !is_blocked(); }
   };
   struct credit {
     std::uint32_t slots = 0;

@@ -211,6 +211,7 @@ void entry_maker::execute_requests(draft& made, const std::optional<error>& refu
     ledger_request& request = *write.request;
     satisfied_.clear();
     if (const auto& wish = request.prefetch) book_.set_prefetch(wish->worker, wish->session, wish->tasks);
+    if (const auto& told = request.health) book_.set_health(told->worker, told->session, told->health);
     write.outcomes.clear();
     write.outcomes.reserve(request.commands.size());
     write.refusal.reset();

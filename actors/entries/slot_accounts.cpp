@@ -91,7 +91,8 @@ void update_sessions(session_table& sessions, const entry_result& entry) {
       sessions.open({worker.id()}, {worker.session()}, write.request->session_actor, worker.spec().slots());
     }
   }
-  for (const auto& [worker, figures] : entry.slots) sessions.set_used(worker, figures.used, figures.stopping);
+  for (const auto& [worker, figures] : entry.slots)
+    sessions.set_used(worker, figures.used, figures.stopping, figures.health);
 }
 
 }  // namespace hive

@@ -12,6 +12,7 @@
 #include "actors/front/front_actor.hpp"
 #include "actors/front/ledger_facade.hpp"
 #include "actors/workers/registration.hpp"
+#include "base/utf8.hpp"
 #include "core/listing/scope_view.hpp"
 #include "core/queries/queries.hpp"
 #include "core/queries/version_queries.hpp"
@@ -193,6 +194,10 @@ caf::result<v1::HeartbeatResponse> worker_registry_state::serve(v1::HeartbeatReq
     return refuse(*context, name,
                   {errc::invalid_argument, "lists more tasks than the maximum number of slots", "running"});
   }
+  if (static_cast<std::uint32_t>(request.hung_size()) > context->limits.slots_max) {
+    const std::string most = std::to_string(context->limits.slots_max);
+    return refuse(*context, name, {errc::invalid_argument, "has more than " + most + " entries", "hung"});
+  }
   live.is_restored = false;
   live.last_heartbeat_unix_ms = context->now_unix_ms();
   if (request.wall_unix_ms() != 0) compare_clocks({request.worker_id()}, live, request.wall_unix_ms());
@@ -200,7 +205,31 @@ caf::result<v1::HeartbeatResponse> worker_registry_state::serve(v1::HeartbeatReq
   v1::HeartbeatResponse response;
   response.set_state(live.state);
   reconcile({request.worker_id()}, live, request, response);
+  // A heartbeat without a number was sent by hand, and knows nothing of the worker's handlers.
+  if (live.actor && request.number() != 0) note_health({request.worker_id()}, live, request);
   return response;
+}
+
+void worker_registry_state::note_health(worker_id worker, live_worker& live, const v1::HeartbeatRequest& request) {
+  worker_health health;
+  health.is_blocked = request.is_blocked();
+  for (const v1::HungHandler& one : request.hung()) {
+    const lease id{{one.task_id()}, {one.attempt()}};
+    if (!one.step().empty()) {
+      health.hung_steps.emplace(id.first, id.second, cut_utf8(one.step(), context->limits.name_bytes_max));
+    } else if (!one.keeps_slot()) {
+      health.slotless.insert(id);
+    }
+  }
+  if (live.health == health) return;
+  auto work = std::make_shared<ledger_request>();
+  work->health = {worker, live.session, health == worker_health{} ? nullptr : std::make_shared<worker_health>(health)};
+  live.health = std::move(health);
+  when_answered(
+      self, self->request(writer, caf::infinite, std::move(work)), [](ledger_reply_ptr&) {},
+      [this, worker](caf::error&) {
+        if (const auto found = workers.find(worker); found != workers.end()) found->second.health.reset();
+      });
 }
 
 void worker_registry_state::reconcile(worker_id worker, live_worker& live, const v1::HeartbeatRequest& request,
@@ -324,20 +353,13 @@ void worker_registry_state::compare_clocks(worker_id worker, live_worker& live, 
 void worker_registry_state::overlay(v1::Worker& worker) const {
   const auto found = workers.find({worker.id()});
   if (found == workers.end()) return;
+  context->sessions->add_health(worker);
   // No leases any more, but slots that nobody else gets.
-  const auto session = context->sessions->find({worker.id()});
-  const auto stopping = session ? static_cast<std::uint32_t>(session->stopping.size()) : 0;
+  const auto stopping = static_cast<std::uint32_t>(worker.hung_size());
   worker.set_slots_used(std::min(worker.spec().slots(), worker.slots_used() + stopping));
   worker.set_last_heartbeat_unix_ms(found->second.last_heartbeat_unix_ms);
   worker.set_is_connected(found->second.actor != nullptr);
   worker.set_clock_skew_ms(found->second.clock_skew_ms);
-  if (!session) return;
-  for (const auto& [task, number] : session->stopping) {
-    if (task.value == 0) continue;  // a heartbeat can list an attempt without its task
-    v1::TaskAttempt& hung = *worker.add_hung();
-    hung.set_task_id(task.value);
-    hung.set_attempt(static_cast<std::uint32_t>(number.value));
-  }
 }
 
 caf::result<v1::ListWorkersResponse> worker_registry_state::serve(v1::ListWorkersRequest& request) {

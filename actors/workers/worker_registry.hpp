@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <map>
+#include <optional>
 
 #include <caf/actor_addr.hpp>
 #include <caf/actor_clock.hpp>
@@ -35,6 +36,7 @@ struct live_worker {
   std::map<std::pair<task_id, attempt>, std::uint64_t> unnamed;
   std::int64_t clock_skew_ms = 0;  // its wall clock less ours, at its last heartbeat
   caf::actor_clock::time_point expires_at;
+  std::optional<worker_health> health{std::in_place};  // as the writer was told; not set if that has failed
 
   /// How long it may send no heartbeat before it is lost.
   [[nodiscard]] caf::timespan silence_max() const;
@@ -61,6 +63,8 @@ struct worker_registry_state {
   void reconcile(worker_id worker, live_worker& live, const v1::HeartbeatRequest& request,
                  v1::HeartbeatResponse& response);
   void reclaim(worker_id worker, session_number session, const std::vector<v1::TaskAttempt>& tasks);
+  /// Tells the writer if the heartbeat says something new about hung handlers.
+  void note_health(worker_id worker, live_worker& live, const v1::HeartbeatRequest& request);
   /// Workers that were active when the node stopped get one grace period to come back.
   void restore();
   /// The grace is over: what the worker held is queued again.

@@ -232,8 +232,18 @@ void describe_sessions(json& paths, type_describer& types) {
   paths[one + "/reports"]["post"] = std::move(reports);
 
   const json should_move = described(flag, "True if this node is cut off. Open a session at another node.");
-  const json beat = types.add("SessionHeartbeat", "Keeps a session alive.", describe_object({{"running", running}}));
-  const json news = describe_object({{"cancel", cancel}, {"is_draining", is_draining}, {"should_move", should_move}});
+  const json hung =
+      described(list_of(types.message(*v1::HungHandler::descriptor())),
+                "All hung handlers of the worker, at most 4,096. By default, the last list stays. An ended "
+                "attempt that is listed without `step` and `keeps_slot` gives its slot back.");
+  const json is_blocked = described(flag, "True if the worker can start nothing. It then gets no new tasks.");
+  const json ended = described(attempts,
+                               "The attempts that the worker holds although the node has ended them. Send `hung` and "
+                               "`is_blocked` only after a response of this session had this field.");
+  const json beat = types.add("SessionHeartbeat", "Keeps a session alive.",
+                              describe_object({{"running", running}, {"hung", hung}, {"is_blocked", is_blocked}}));
+  const json news = describe_object(
+      {{"cancel", cancel}, {"is_draining", is_draining}, {"should_move", should_move}, {"ended", ended}});
   paths[one + "/heartbeat"]["post"] =
       session("HeartbeatOfSession", "Send a heartbeat to keep the session alive.", beat,
               types.add("SessionHeartbeatResult", "The node's response to a session's heartbeat.",

@@ -200,6 +200,7 @@ void remote_worker::on_registered(const result<v1::RegisterWorkerResponse>& repl
   registration_.clear_call_identity();  // from now on, continues_session tells a late registration
   heartbeat_interval_ = milliseconds(std::clamp<std::int64_t>(reply->heartbeat_interval_ms(), 10, 60'000));
   grace_ = milliseconds(std::max<std::int64_t>(reply->grace_ms(), 100));
+  does_leader_know_health_ = link_ && release_level(link_->hello) >= level_of_release_1(4);
   if (reply->worker().state() == v1::WORKER_STATE_DRAINING) set_draining(true);
   std::set<key> lost;
   for (const auto& [id, task] : held_) {
@@ -210,8 +211,11 @@ void remote_worker::on_registered(const result<v1::RegisterWorkerResponse>& repl
     held_task& task = held_.at(id);
     task.is_lost = true;
     return_repeated_lease(id, task);
-    cancel(id);
+    cancel(id, /*is_ended=*/true);
   }
+  // A new leader knows nothing of the worker's hung handlers.
+  if (stage_ == stage::registered && (is_blocked_ || !hung_.empty())) send_heartbeat();
+  return_unsent();
   if (const auto first = std::exchange(on_first_, nullptr)) {
     silence_->note_heard();
     first(reply);
@@ -242,6 +246,10 @@ void remote_worker::send_heartbeat() {
   request.set_number(++heartbeat_number_);
   request.set_answered_number(heartbeat_answered_);
   list_held(*request.mutable_running());
+  if (does_leader_know_health_) {
+    *request.mutable_hung() = hung_;
+    request.set_is_blocked(is_blocked_);
+  }
   ask<v1::HeartbeatResponse>(
       &node_directory::worker_registry, std::move(request), [this, number = heartbeat_number_](const auto& reply) {
         if (!reply) {
@@ -251,7 +259,7 @@ void remote_worker::send_heartbeat() {
         }
         unanswered_since_.reset();
         heartbeat_answered_ = std::max(heartbeat_answered_, number);
-        for (const auto& task : reply->cancel()) cancel({task.task_id(), task.attempt()});
+        for (const auto& task : reply->cancel()) cancel({task.task_id(), task.attempt()}, /*is_ended=*/true);
         serve_claim();
       });
 }
@@ -275,6 +283,7 @@ void remote_worker::on_push(caf::message& content) {
       at->second.assignment = std::move(assignment);
       fresh_.push_back(at->first);
     }
+    return_unsent();
   } else if (content.match_elements<v1::CancelAssignments>()) {
     for (const auto& task : content.get_as<v1::CancelAssignments>(0).tasks()) cancel({task.task_id(), task.attempt()});
   } else if (content.match_elements<v1::DrainNotice>()) {

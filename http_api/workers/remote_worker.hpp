@@ -22,6 +22,8 @@ namespace hive::gateway {
 /// All attempts that a worker holds, including those whose end has not been acknowledged.
 using held_list = google::protobuf::RepeatedPtrField<v1::TaskAttempt>;
 
+using hung_list = google::protobuf::RepeatedPtrField<v1::HungHandler>;
+
 /// The node's news for a worker. The pointers are valid only during the callback.
 struct work {
   std::vector<const v1::TaskAssignment*> tasks;
@@ -65,6 +67,11 @@ class remote_worker : public link_observer, public std::enable_shared_from_this<
   void forget_claim(std::uint64_t number);
   /// Returns the news without tasks.
   work beat(const std::optional<held_list>& held);
+  /// Passes on what a heartbeat says about the worker's handlers. Without `hung`, the last list stays.
+  void set_health(const std::optional<hung_list>& hung, bool is_blocked);
+  /// The attempts that the worker holds although the node has ended them. Not set if the leader's release knows nothing
+  /// of hung handlers.
+  [[nodiscard]] std::optional<std::vector<v1::TaskAttempt>> list_ended() const;
   /// The answer brings up to `tasks_max` new tasks. Fails with unavailable while no node leads.
   void report(v1::ReportTasksRequest request, std::size_t tasks_max, report_callback done);
   void drain();
@@ -88,8 +95,10 @@ class remote_worker : public link_observer, public std::enable_shared_from_this<
   struct held_task {
     v1::TaskAssignment assignment;  // empty if the task came with an earlier session
     bool is_delivered = false;
+    bool was_sent = false;                    // the worker may have it, even if it does not list it
     silence_clock::hold::weak_type delivery;  // lasts while the response with this task is being written
     bool is_canceled = false;
+    bool is_ended = false;         // the node no longer leases it to this worker
     bool is_lost = false;          // a registration has found that the node no longer leases it to this worker
     bool is_leased_again = false;  // see return_repeated_lease
     steady_time told_at;           // of the cancel
@@ -117,7 +126,9 @@ class remote_worker : public link_observer, public std::enable_shared_from_this<
   void list_held(held_list& list) const;
   void set_draining(bool is_draining);
 
-  void cancel(const key& id);
+  void cancel(const key& id, bool is_ended = false);
+  /// Gives back the tasks that a blocked worker has never been sent.
+  void return_unsent();
   void return_repeated_lease(const key& id, held_task& task);
   void compare(const held_list& held);
   [[nodiscard]] work take_tasks(std::size_t tasks_max);
@@ -149,7 +160,10 @@ class remote_worker : public link_observer, public std::enable_shared_from_this<
   std::uint64_t worker_id_ = 0;
   std::uint64_t session_ = 0;
   bool is_draining_ = false;
-  bool is_drain_news_ = false;  // no claim has told of the last change
+  bool is_drain_news_ = false;            // no claim has told of the last change
+  bool does_leader_know_health_ = false;  // as of the last registration
+  hung_list hung_;
+  bool is_blocked_ = false;
   std::chrono::milliseconds heartbeat_interval_{500};
   std::chrono::milliseconds grace_{2'000};
   std::uint64_t heartbeat_number_ = 0;

@@ -23,10 +23,11 @@ void remote_worker::set_draining(bool is_draining) {
 
 /// A task that the worker never got must not start, so its end is reported here. A durable function is delivered with
 /// its cancel instead, because it may have steps to undo.
-void remote_worker::cancel(const key& id) {
+void remote_worker::cancel(const key& id, bool is_ended) {
   const auto found = held_.find(id);
   if (found == held_.end()) return;
   found->second.is_canceled = true;
+  found->second.is_ended = found->second.is_ended || is_ended;
   if (found->second.is_delivered || found->second.assignment.has_journal()) {
     canceled_.insert(id);
     return;
@@ -61,7 +62,7 @@ work remote_worker::take_tasks(std::size_t tasks_max) {
     if (found == held_.end() || found->second.is_delivered) continue;
     const v1::TaskAssignment* prepared = prepare(found->first, found->second.assignment, taken);
     if (prepared == nullptr) continue;
-    found->second.is_delivered = true;
+    found->second.is_delivered = found->second.was_sent = true;
     taken.tasks.push_back(prepared);
     if (!taken.hold) taken.hold = take_hold();
     found->second.delivery = taken.hold;
@@ -128,6 +129,44 @@ work remote_worker::beat(const std::optional<held_list>& held) {
   silence_->note_heard();
   if (held) compare(*held);
   return take_work(0);
+}
+
+void remote_worker::set_health(const std::optional<hung_list>& hung, bool is_blocked) {
+  const auto is_same = [](const v1::HungHandler& a, const v1::HungHandler& b) {
+    return a.SerializeAsString() == b.SerializeAsString();
+  };
+  if (is_blocked == is_blocked_ && (!hung || std::ranges::equal(*hung, hung_, is_same))) return;
+  if (hung) hung_ = *hung;
+  is_blocked_ = is_blocked;
+  if (stage_ == stage::registered) send_heartbeat();
+  return_unsent();
+}
+
+std::optional<std::vector<v1::TaskAttempt>> remote_worker::list_ended() const {
+  if (!does_leader_know_health_) return std::nullopt;
+  std::vector<v1::TaskAttempt> ended;
+  for (const key& id : canceled_) {
+    const auto found = held_.find(id);
+    if (found != held_.end() && found->second.is_delivered && found->second.is_ended) ended.push_back(describe(id));
+  }
+  return ended;
+}
+
+/// An older leader would lease the same tasks to this worker again at once. If the report is lost, the next heartbeats
+/// lack the tasks, so the node takes them back.
+void remote_worker::return_unsent() {
+  if (!is_blocked_ || !does_leader_know_health_ || stage_ != stage::registered) return;
+  v1::ReportTasksRequest request;
+  std::erase_if(held_, [&request](const auto& one) {
+    if (one.second.is_delivered || one.second.was_sent) return false;
+    v1::TaskReport& returned = *request.add_reports();
+    returned.set_task_id(one.first.first);
+    returned.set_attempt(one.first.second);
+    returned.mutable_returned()->set_why("the worker is blocked");
+    returned.mutable_returned()->set_is_untouched(true);
+    return true;
+  });
+  if (request.reports_size() != 0) report(std::move(request), 0, [](const auto&, const auto&) {});
 }
 
 }  // namespace hive::gateway

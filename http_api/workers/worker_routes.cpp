@@ -10,6 +10,7 @@
 
 #include "base/random.hpp"
 #include "base/text.hpp"
+#include "base/utf8.hpp"
 #include "client/calls/request_caller.hpp"
 #include "client/calls/text_rules.hpp"
 #include "http_api/requests/extra_routes.hpp"
@@ -30,6 +31,7 @@ using std::chrono::milliseconds;
 constexpr milliseconds claim_wait_max{20'000};
 constexpr std::size_t claim_tasks_max = 4'096;
 constexpr std::size_t sessions_max = 10'000;
+constexpr std::size_t step_bytes_max = 128;  // of the name of a hung step
 
 std::string new_session_id() {
   constexpr std::string_view digits = "0123456789abcdefghjkmnpqrstvwxyz";
@@ -75,6 +77,22 @@ result<std::optional<held_list>> read_running(std::string_view text) {
   return std::optional(std::move(*beat.mutable_running()));
 }
 
+/// The worker's hung handlers; nothing if the text is empty.
+result<std::optional<hung_list>> read_hung(std::string_view text) {
+  if (text.empty()) return std::optional<hung_list>{};
+  v1::HeartbeatRequest beat;
+  if (auto read = read_member_list(text, beat, "hung", claim_tasks_max); !read) return read.failure();
+  if (auto checked = check_texts(beat); !checked) return checked.failure();
+  for (auto& one : *beat.mutable_hung()) one.set_step(std::string{cut_utf8(one.step(), step_bytes_max)});
+  return std::optional(std::move(*beat.mutable_hung()));
+}
+
+void append_attempts(const std::vector<v1::TaskAttempt>& attempts, std::string& text) {
+  text += '[';
+  for (const auto& one : attempts) text.append(text.back() == '[' ? "" : ",").append(schema::to_json_text(one));
+  text += ']';
+}
+
 void append_tasks(const work& taken, std::string& text) {
   text += R"("tasks":[)";
   for (const auto* one : taken.tasks) text.append(text.back() == '[' ? "" : ",").append(schema::to_json_text(*one));
@@ -82,9 +100,8 @@ void append_tasks(const work& taken, std::string& text) {
 }
 
 void append_news(const work& taken, std::string& text) {
-  text += R"("cancel":[)";
-  for (const auto& one : taken.canceled) text.append(text.back() == '[' ? "" : ",").append(schema::to_json_text(one));
-  text.append(R"(],"is_draining":)").append(taken.is_draining ? "true" : "false");
+  append_attempts(taken.canceled, text.append(R"("cancel":)"));
+  text.append(R"(,"is_draining":)").append(taken.is_draining ? "true" : "false");
 }
 
 /// Answers with `to_text(reply, taken)`. Both arguments are valid only during this call, so a large answer gets copies.
@@ -161,12 +178,22 @@ result<session_step> read_claim(api_call& call) {
 
 result<session_step> read_heartbeat(api_call& call) {
   std::string_view running;
-  if (auto read = read_members(call, {{"running", &running}}); !read) return read.failure();
+  std::string_view hung_text;
+  std::string_view blocked;
+  if (auto read = read_members(call, {{"running", &running}, {"hung", &hung_text}, {"is_blocked", &blocked}}); !read)
+    return read.failure();
   auto held = read_running(running);
   if (!held) return held.failure();
-  return session_step{[exchange = call.exchange, held = std::move(*held)](const auto& worker, const json_pool_ptr&) {
+  auto hung = read_hung(hung_text);
+  if (!hung) return hung.failure();
+  if (!blocked.empty() && blocked != "true" && blocked != "false")
+    return error{errc::invalid_argument, "must be true or false", "is_blocked"};
+  return session_step{[exchange = call.exchange, held = std::move(*held), hung = std::move(*hung),
+                       is_blocked = blocked == "true"](const auto& worker, const json_pool_ptr&) {
     std::string text = "{";
     append_news(worker->beat(held), text);
+    worker->set_health(hung, is_blocked);
+    if (const auto ended = worker->list_ended()) append_attempts(*ended, text.append(R"(,"ended":)"));
     text.append(R"(,"should_move":)").append(worker->is_cut_off() ? "true}" : "false}");
     exchange->answer(json_text_answer(std::move(text)));
   }};

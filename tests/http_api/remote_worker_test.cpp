@@ -128,3 +128,30 @@ TEST_CASE("a leader of release 1.1.0 gets no report whose published values it wo
   CHECK(refused_field.get_future().get() == "reports[1].journal.published");
   on_worker_thread([&] { worker->end(); });
 }
+
+TEST_CASE("only a leader of release 1.4.0 or later hears of hung handlers and of a blocked worker") {
+  const bool is_new = GENERATE(false, true);
+  test::fake_node node;
+  node.script().version = is_new ? "1.4.0" : "1.3.0";
+  node.script().log_unix_ms = 1;
+  const auto calls = channel::open(node.client_settings());
+  REQUIRE(calls.has_value());
+  const auto worker = std::make_shared<remote_worker>(*calls, v1::RegisterWorkerRequest{}, [] {});
+  gateway::hung_list hung;
+  hung.Add()->set_task_id(1);
+  on_worker_thread([&] {
+    worker->start([](const auto&) {});
+    worker->claim({}, 1, 20s, [](const auto&) {});  // a silent worker's session would end
+    worker->set_health(hung, /*is_blocked=*/true);
+  });
+  v1::HeartbeatRequest heard;
+  REQUIRE(node.script().wait_for([&] { return (heard = node.script().last_heartbeat).number() != 0; }));
+  bool lists_ended = false;
+  on_worker_thread([&] {
+    lists_ended = worker->list_ended().has_value();
+    worker->end();
+  });
+  CHECK(heard.hung_size() == (is_new ? 1 : 0));
+  CHECK(heard.is_blocked() == is_new);
+  CHECK(lists_ended == is_new);
+}

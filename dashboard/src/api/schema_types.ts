@@ -212,7 +212,7 @@ export interface components {
         };
         /** @description Something that needs an operator. */
         OperatorNotice: {
-            /** @description The subject: room, history, certificate, member, damage, backup or run. More may be added. */
+            /** @description The subject: room, history, certificate, member, damage, backup, run or worker. More may be added. */
             kind?: string;
             /** @description True if work or data is affected now, or will be soon. */
             is_urgent: boolean;
@@ -363,6 +363,21 @@ export interface components {
              * @description The number of tasks with a cleanup or signal that has failed for good.
              */
             lost_work_tasks: number;
+            /**
+             * Format: uint64
+             * @description The number of handlers that still run after their grace period.
+             */
+            hung_handlers: number;
+            /**
+             * Format: uint64
+             * @description The part of `slots_used` that hung handlers occupy.
+             */
+            slots_hung: number;
+            /**
+             * Format: uint32
+             * @description The number of workers that are alive but can start nothing.
+             */
+            workers_blocked: number;
         };
         /** @description Checks a node's database for inconsistencies. */
         CheckRequest: Record<string, never>;
@@ -560,6 +575,8 @@ export interface components {
             is_type_checked: boolean;
             /** @description If a signal has started the task, and it is canceled before it has taken any, it keeps its key and its signals until it is retried or purged. Ignored until all members run release 1.3.0 or later. */
             keeps_signals: boolean;
+            /** @description With `waiting`: the task starts only after the key's previous holder has ended, and so does the key's next task. */
+            is_serial: boolean;
         };
         /** @description The run of a schedule that a task was created for. */
         ScheduledTime: {
@@ -981,9 +998,10 @@ export interface components {
          *     - `cleanup_failed`: Only for lost work: a function could not undo its work.
          *     - `message_dropped`: Only for lost work: an entity has dropped a signal.
          *     - `undeliverable`: Failed: the receiver of a delayed message could not take it.
+         *     - `previous_holder`: Blocked until the task that held its unique key before it has ended.
          * @enum {string}
          */
-        Reason: "not_before" | "retry_backoff" | "dependencies" | "plan_paused" | "waits_for_worker" | "worker_lost" | "lease_returned" | "assigned" | "executing" | "driven_by_client" | "plan" | "cancel_requested" | "handler_error" | "queue_timeout" | "run_timeout" | "total_timeout" | "poison" | "canceled_by_client" | "plan_canceled" | "upstream_failed" | "plan_failed" | "retried_by_client" | "updated_by_client" | "plan_deadline" | "returned_too_often" | "condition_false" | "branch_not_taken" | "nothing_failed" | "exit_rule" | "plan_ended_early" | "bad_expression" | "waits_for_time" | "waits_for_approval" | "rejected" | "not_approved" | "repeating" | "out_of_rounds" | "plan_parallel" | "items" | "items_failed" | "not_targeted" | "restarting" | "plan_limits" | "timed_out" | "waits_to_run_alone" | "backfill" | "suspended" | "resumed" | "parent_canceled" | "copying_journal" | "sub_plan" | "sub_plan_failed" | "waits_for_signal" | "no_signal" | "reused" | "cached" | "same_key_running" | "internal_error" | "throttled" | "parent_canceling" | "parked" | "cleanup_failed" | "message_dropped" | "undeliverable";
+        Reason: "not_before" | "retry_backoff" | "dependencies" | "plan_paused" | "waits_for_worker" | "worker_lost" | "lease_returned" | "assigned" | "executing" | "driven_by_client" | "plan" | "cancel_requested" | "handler_error" | "queue_timeout" | "run_timeout" | "total_timeout" | "poison" | "canceled_by_client" | "plan_canceled" | "upstream_failed" | "plan_failed" | "retried_by_client" | "updated_by_client" | "plan_deadline" | "returned_too_often" | "condition_false" | "branch_not_taken" | "nothing_failed" | "exit_rule" | "plan_ended_early" | "bad_expression" | "waits_for_time" | "waits_for_approval" | "rejected" | "not_approved" | "repeating" | "out_of_rounds" | "plan_parallel" | "items" | "items_failed" | "not_targeted" | "restarting" | "plan_limits" | "timed_out" | "waits_to_run_alone" | "backfill" | "suspended" | "resumed" | "parent_canceled" | "copying_journal" | "sub_plan" | "sub_plan_failed" | "waits_for_signal" | "no_signal" | "reused" | "cached" | "same_key_running" | "internal_error" | "throttled" | "parent_canceling" | "parked" | "cleanup_failed" | "message_dropped" | "undeliverable" | "previous_holder";
         /** @description The items of an array, counted by state. */
         ItemCounts: {
             /**
@@ -3760,9 +3778,16 @@ export interface components {
             hanging_ms: number;
             /**
              * Format: int64
-             * @description With `hanging`: the longest run time in the history.
+             * @description With `hanging`: the longest run time in the history, if it has any.
              */
             longest_run_ms: number;
+            /** @description True if its tasks wait much longer for a worker than in the baseline. */
+            waits_longer: boolean;
+            /**
+             * Format: int64
+             * @description If it ran steadily and has stopped: the time since its last attempt.
+             */
+            stopped_ms: number;
         };
         /** @description The task types that have had attempts in the last day, or have tasks that wait for a retry. */
         GetTypeStatsResponse: {
@@ -3884,6 +3909,23 @@ export interface components {
             /** @description The part of the total that attempts hold. */
             used: string;
         };
+        /** @description A handler that still runs after the grace period of its timeout or cancel. */
+        HungHandler: {
+            /**
+             * @description The task.
+             * @example task-0000000000001
+             */
+            task_id?: string;
+            /**
+             * Format: uint32
+             * @description The attempt number.
+             */
+            attempt: number;
+            /** @description For a try of a workflow's step, which holds no slot: the step's name. It is cut to 128 bytes. */
+            step?: string;
+            /** @description True if the attempt still occupies a slot. */
+            keeps_slot: boolean;
+        };
         /** @description A registered worker. Its record is purged once it has been lost or gone for the retention time. */
         Worker: {
             /**
@@ -3959,6 +4001,10 @@ export interface components {
             scope?: components["schemas"]["TaskScope"];
             /** @description With `scope`: who registered it, such as "token thumbnails". */
             owner?: string;
+            /** @description Live: all its hung handlers. Those that keep a slot are also in `hung`. */
+            hung_handlers: components["schemas"]["HungHandler"][];
+            /** @description Live: it is alive but can start nothing, so it gets no new tasks. */
+            is_blocked: boolean;
         };
         /** @description The registered worker. */
         RegisterWorkerResponse: {
@@ -3976,6 +4022,8 @@ export interface components {
              * @description How long the worker may be silent before it counts as lost.
              */
             grace_ms: number;
+            /** @description Likely mistakes, such as a queue's name that looks like a pattern. */
+            warnings: string[];
         };
         /** @description Keeps a worker and its leases alive. */
         HeartbeatRequest: {
@@ -7326,6 +7374,8 @@ export interface components {
              * @description How long the worker may be silent before it counts as lost.
              */
             grace_ms: number;
+            /** @description Likely mistakes, such as a queue's name that looks like a pattern. */
+            warnings: string[];
             /** @description Identifies the session at the node that opened it. */
             session_id: string;
         };
@@ -7740,6 +7790,10 @@ export interface components {
         SessionHeartbeat: {
             /** @description The attempts that the worker holds. */
             running?: components["schemas"]["TaskAttempt"][];
+            /** @description All hung handlers of the worker, at most 4,096. By default, the last list stays. An ended attempt that is listed without `step` and `keeps_slot` gives its slot back. */
+            hung?: components["schemas"]["HungHandler"][];
+            /** @description True if the worker can start nothing. It then gets no new tasks. */
+            is_blocked?: boolean;
         };
         /** @description The node's response to a session's heartbeat. */
         SessionHeartbeatResult: {
@@ -7749,6 +7803,8 @@ export interface components {
             is_draining: boolean;
             /** @description True if this node is cut off. Open a session at another node. */
             should_move: boolean;
+            /** @description The attempts that the worker holds although the node has ended them. Send `hung` and `is_blocked` only after a response of this session had this field. */
+            ended?: components["schemas"]["TaskAttempt"][];
         };
         /** @description An error, as problem details (RFC 9457). */
         Problem: {
@@ -7963,6 +8019,7 @@ export type WorkerSpec = components['schemas']['WorkerSpec'];
 export type WorkerState = components['schemas']['WorkerState'];
 export type TaskAttempt = components['schemas']['TaskAttempt'];
 export type ResourceLoad = components['schemas']['ResourceLoad'];
+export type HungHandler = components['schemas']['HungHandler'];
 export type Worker = components['schemas']['Worker'];
 export type RegisterWorkerResponse = components['schemas']['RegisterWorkerResponse'];
 export type HeartbeatRequest = components['schemas']['HeartbeatRequest'];

@@ -5,8 +5,8 @@
 from typing import Any
 
 FIELD_LEVELS: dict[str, dict[str, int]] = {
-    "": {"is_parked": 21, "version": 21, "has_journal": 21, "reasons": 22, "reason": 22, "error_contains": 22, "ran_on_version": 22, "min_failures": 22, "slowest_first": 22, "with_retried": 22, "idempotency_key": 22, "unique_key": 22, "to_version": 21, "only_asked": 21, "is_request": 21, "start": 21, "keep_approvals": 21, "local_trees": 21, "declaration": 22, "is_automatic": 22, "with_forecast": 21, "apply_set": 21, "task_types": 21, "queues": 21, "type_module": 21, "worker_features": 21, "retention": 22, "context_labels": 22, "keeps_merged_key": 22, "checked_inputs": 22, "scope": 21, "claims": 21, "workflows": 21, "parked": 21, "emit": 21, "is_strict": 21, "has_guarded_steps": 22, "has_hermetic_cache": 22},
-    "[]": {"type_module": 21, "worker_features": 21, "retention": 22, "context_labels": 22, "keeps_merged_key": 22, "checked_inputs": 22, "parked": 21, "emit": 21},
+    "": {"is_parked": 21, "version": 21, "has_journal": 21, "reasons": 22, "reason": 22, "error_contains": 22, "ran_on_version": 22, "min_failures": 22, "slowest_first": 22, "with_retried": 22, "idempotency_key": 22, "unique_key": 22, "to_version": 21, "only_asked": 21, "is_request": 21, "start": 21, "hung": 23, "is_blocked": 23, "keep_approvals": 21, "local_trees": 21, "declaration": 22, "is_automatic": 22, "with_forecast": 21, "apply_set": 21, "task_types": 21, "queues": 21, "type_module": 21, "worker_features": 21, "retention": 22, "context_labels": 22, "keeps_merged_key": 22, "checked_inputs": 22, "scope": 21, "claims": 21, "workflows": 21, "task_id": 23, "attempt": 23, "step": 23, "keeps_slot": 23, "parked": 21, "emit": 21, "is_strict": 21, "has_guarded_steps": 22, "has_hermetic_cache": 22},
+    "[]": {"type_module": 21, "worker_features": 21, "retention": 22, "context_labels": 22, "keeps_merged_key": 22, "checked_inputs": 22, "task_id": 23, "attempt": 23, "step": 23, "keeps_slot": 23, "parked": 21, "emit": 21},
     "cache": {"vary": 21, "source_hash": 21},
     "caller": {"scope": 21, "claims": 21},
     "change": {"to_version": 21},
@@ -16,6 +16,7 @@ FIELD_LEVELS: dict[str, dict[str, int]] = {
     "file": {"has_parts": 21},
     "files[]": {"has_parts": 21, "file_name": 22},
     "filter": {"is_parked": 21, "version": 21, "has_journal": 21, "reasons": 22, "reason": 22, "error_contains": 22, "ran_on_version": 22, "min_failures": 22, "slowest_first": 22, "with_retried": 22, "idempotency_key": 22, "unique_key": 22},
+    "hung[]": {"task_id": 23, "attempt": 23, "step": 23, "keeps_slot": 23},
     "input_files[]": {"keeps_name": 22, "is_derived": 22, "external": 22, "fingerprint": 22},
     "journal": {"rejected_signal": 21, "published": 21, "published_position": 21},
     "limit": {"apply_set": 21},
@@ -33,7 +34,7 @@ FIELD_LEVELS: dict[str, dict[str, int]] = {
     "step": {"error_fields": 21, "is_persistent": 22, "dropped_message": 22},
     "suspended": {"position": 21, "shielded_signals": 21, "cached_number": 21},
     "task": {"type_module": 21, "worker_features": 21, "retention": 22, "context_labels": 22, "keeps_merged_key": 22, "checked_inputs": 22},
-    "unique": {"is_type_checked": 22, "keeps_signals": 22},
+    "unique": {"is_type_checked": 22, "keeps_signals": 22, "is_serial": 23},
     "webhook": {"apply_set": 21},
     "workflows[]": {"is_guarded": 22},
 }
@@ -43,6 +44,7 @@ DROPPED_FIELDS: dict[str, dict[str, Any]] = {
     "keeps_merged_key": {"since": 22, "if_dropped": "an outbox row that meets the holder of its unique key cannot be found, and may run again"},
     "fallback_attempts": {"since": 22, "if_dropped": "a task that sets no attempts gets the node's default instead of the app's"},
     "keeps_signals": {"since": 22, "if_dropped": "a run that is canceled before it starts drops its signals"},
+    "is_serial": {"since": 23, "if_dropped": "tasks of one unique key that lasts while waiting can overlap"},
     "source_hash": {"since": 21, "if_dropped": ""},
 }
 HOLDERS: list[str] = ["cache", "call", "deliver", "document", "head", "parent_spec", "plan", "queue", "record", "reports", "retry", "spec", "specs", "start", "step", "steps", "sub_plan", "sub_plans", "task", "unique"]

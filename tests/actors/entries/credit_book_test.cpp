@@ -54,6 +54,27 @@ TEST_CASE_METHOD(book_fixture, "among equals the one that was served longest ago
   CHECK(plan(1).contains(2));
 }
 
+TEST_CASE_METHOD(book_fixture, "slots that hung attempts give back are offered only while a heartbeat can list all") {
+  const auto health = std::make_shared<worker_health>();
+  health->slotless = {{{1}, {1}}, {{2}, {1}}};
+  open(1, 4095, 4093, 1, health->slotless);
+  CHECK(plan(10).empty());
+  book.set_health({1}, {2}, health);  // of another session
+  CHECK(plan(10).empty());
+  book.set_health({1}, {1}, health);
+  CHECK(plan(10) == slots_by_worker{{1, 1}});
+}
+
+TEST_CASE_METHOD(book_fixture, "a blocked worker gets no directed offers either") {
+  const auto health = std::make_shared<worker_health>();
+  health->is_blocked = true;
+  open(1, 4, 1);
+  book.set_health({1}, {1}, health);
+  CHECK_FALSE(book.find_spare({1}));
+  book.set_health({1}, {1}, nullptr);
+  CHECK(book.find_spare({1})->slots == 3);
+}
+
 TEST_CASE_METHOD(book_fixture, "no worker gets more than its credit or than the cap of one offer") {
   open(1, 10, 7);
   open(2, 100, 0);

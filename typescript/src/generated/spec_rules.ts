@@ -86,6 +86,7 @@ export const SPEC_RULES = {
     "on_conflict": {"type": "choice", "choices": ["return", "reject", "replace", "restart"]},
     "is_type_checked": {"type": "boolean"},
     "keeps_signals": {"type": "boolean"},
+    "is_serial": {"type": "boolean"},
   },
   "ScheduledTime": {
     "schedule": {"type": "string"},

@@ -89,6 +89,7 @@ SPEC_RULES: dict[str, dict[str, dict[str, Any]]] = {
         "on_conflict": {"type": "choice", "choices": ["return", "reject", "replace", "restart"]},
         "is_type_checked": {"type": "boolean"},
         "keeps_signals": {"type": "boolean"},
+        "is_serial": {"type": "boolean"},
     },
     "ScheduledTime": {
         "schedule": {"type": "string"},
