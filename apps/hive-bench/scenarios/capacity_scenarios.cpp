@@ -4,6 +4,7 @@
 
 #include "apps/hive-bench/load/http_client.hpp"
 #include "apps/hive-bench/load/load.hpp"
+#include "metrics/names.hpp"
 
 namespace hive::bench {
 namespace {
@@ -34,17 +35,20 @@ void probe(bench_cluster& cluster, const bench_options& options, const std::stri
 
 // The node's used bytes after its next checkpoint. Before that, they include an estimate for the rows in memory.
 std::uint64_t checkpointed_bytes(const bench_node& node) {
-  std::string metrics;
-  const auto value_of = [&](const std::string& name) {
-    return static_cast<std::uint64_t>(std::stod(metrics.substr(metrics.find('\n' + name + ' ') + name.size() + 2)));
+  std::string page;
+  const auto value_of = [&page](const metrics::names::metric& metric) {
+    const std::string head = '\n' + std::string{metric.name} + ' ';
+    const std::size_t at = page.find(head);
+    if (at == std::string::npos) throw std::runtime_error("a node's /metrics lacks " + std::string{metric.name});
+    return static_cast<std::uint64_t>(std::stod(page.substr(at + head.size())));
   };
   const auto is_written = [&] {
     std::this_thread::sleep_for(100ms);  // asking costs the node time too
-    metrics = http_client{node.metrics_port()}.ask_at("GET", "/metrics");
-    return value_of("hive_storage_recent_bytes") == 0;
+    page = http_client{node.metrics_port()}.ask_at("GET", "/metrics");
+    return value_of(metrics::names::storage_recent) == 0;
   };
   if (!poll_until(is_written, 1min)) throw std::runtime_error("a node wrote no checkpoint within a minute");
-  return value_of("hive_storage_used_bytes");
+  return value_of(metrics::names::storage_used);
 }
 
 // Pages in use, of all nodes together, once all that was committed stands in them.
