@@ -10,14 +10,18 @@ import pytest
 PROTO = Path(__file__).parents[2] / "proto"
 
 
-def generate(folder, message, field):
-    """Runs the build's generator on a copy of the schema in which the message has one more field."""
+def generate_with(folder, head, line):
+    """Runs the build's generator on a copy of the schema in which this line follows the head."""
     copy = shutil.copytree(PROTO, folder / "proto")
-    head = f"message {message} {{\n"
     [path] = [path for path in copy.glob("hive/v1/*.proto") if head in path.read_text()]
-    path.write_text(path.read_text().replace(head, f"{head}bool novel = 900 {field};\n"))
+    path.write_text(path.read_text().replace(head, f"{head}{line}\n"))
     command = [sys.executable, copy / "generator/generate_cpp.py", "protoc", folder]
     return subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+
+
+def generate(folder, message, field):
+    """The same for a message with one more field."""
+    return generate_with(folder, f"message {message} {{\n", f"bool novel = 900 {field};")
 
 
 @pytest.mark.parametrize(
@@ -41,3 +45,9 @@ def test_a_new_field_with_its_options_is_refused_for_older_nodes_and_ignored_by_
     code = (tmp_path / "schema_fields.cpp").read_text()
     assert 'if (level == 23 && one.novel() != 0) return "novel";' in code
     assert "one.clear_novel();" in code
+
+
+def test_an_enum_value_alone_raises_the_newest_level(tmp_path):
+    first = "STEP_TRIGGER_UNSPECIFIED = 0;\n"
+    generate_with(tmp_path, first, "STEP_TRIGGER_NOVEL = 900 [(value_since) = 99];").check_returncode()
+    assert "newest_field_level = 99;" in (tmp_path / "schema_constants.hpp").read_text()
