@@ -122,6 +122,13 @@ inline constexpr metric schedule_next{
     "Unix time of the next scheduled run. A past time means that schedules are late."};
 inline constexpr metric workers{"hive_workers", "Workers that are active, draining or lost."};
 inline constexpr metric slots{"hive_slots", "Used and free slots of active workers. Only the leader reports them."};
+inline constexpr metric slots_hung{"hive_slots_hung",
+                                   "Used slots that hung handlers occupy. Only the leader reports them."};
+inline constexpr metric hung_handlers{
+    "hive_hung_handlers",
+    "Handlers that still run after the grace period of their timeout or cancel. Only the leader reports them."};
+inline constexpr metric workers_blocked{"hive_workers_blocked",
+                                        "Workers that are alive but can start nothing. Only the leader reports them."};
 inline constexpr metric demand{
     "hive_demand_tasks",
     "Tasks that workers hold or could start. `needs` lists their resources, apart from cpus and memory."};

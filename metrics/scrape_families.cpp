@@ -212,6 +212,9 @@ std::vector<prometheus::MetricFamily> to_families(const node_probe::snapshot& se
   add_value(slots, {{names::label::state, "used"}}, used);
   add_value(slots, {{names::label::state, "free"}}, status.slots_total() > used ? status.slots_total() - used : 0);
   families.push_back(std::move(slots));
+  families.push_back(single(names::slots_hung, status.slots_hung()));
+  families.push_back(single(names::hung_handlers, status.hung_handlers()));
+  families.push_back(single(names::workers_blocked, status.workers_blocked()));
 
   const auto first = status.event_seq_first();
   const auto last = status.event_seq_last();

@@ -7,6 +7,7 @@
 #include "actors/front/ledger_facade.hpp"
 #include "actors/node/notices.hpp"
 #include "core/checker/check.hpp"
+#include "core/explain/hung_attempts.hpp"
 #include "core/queries/queries.hpp"
 #include "core/queries/restore_hold.hpp"
 #include "core/queries/webhook_views.hpp"
@@ -88,6 +89,21 @@ v1::StatusResponse describe_tables(const service_context& context) {
   return status;
 }
 
+/// Counts hung handlers and blocked workers, and returns the workers at which tasks wait because of them.
+std::vector<v1::Worker> add_worker_health(const service_context& context, v1::StatusResponse& status) {
+  auto unhealthy = context.sessions->list_unhealthy();
+  for (const v1::Worker& worker : unhealthy) {
+    status.set_hung_handlers(status.hung_handlers() + static_cast<std::uint64_t>(worker.hung_handlers_size()));
+    status.set_slots_hung(status.slots_hung() + static_cast<std::uint64_t>(worker.hung_size()));
+    status.set_workers_blocked(status.workers_blocked() + (worker.is_blocked() ? 1 : 0));
+  }
+  try {
+    return core::find_delaying_workers(*context.store->read(), std::move(unhealthy));
+  } catch (const core::table_error&) {
+    return {};  // a damaged node must still answer
+  }
+}
+
 void add_notices(const service_context& context, const persistence::storage_figures& figures,
                  v1::StatusResponse& status) {
   const auto damage = context.store->damage();
@@ -99,7 +115,7 @@ void add_notices(const service_context& context, const persistence::storage_figu
     }
   };
   const notice_facts facts{damage ? damage->message : "", figures.file_bytes, two_databases_bytes(figures),
-                           context.copy_ended_unix_ms, find_largest_work};
+                           context.copy_ended_unix_ms,    find_largest_work,  add_worker_health(context, status)};
   const auto cluster = context.cluster ? context.cluster->status() : v1::ClusterStatusResponse{};
   for (auto& notice : operator_notices(status, cluster, facts)) *status.add_notices() = std::move(notice);
 }

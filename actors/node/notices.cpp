@@ -5,6 +5,7 @@
 
 #include "base/duration.hpp"
 #include "base/ids.hpp"
+#include "core/explain/hung_attempts.hpp"
 #include "core/expr/shell/shell_context.hpp"
 
 namespace hive {
@@ -26,6 +27,7 @@ class notice_list {
       check_certificate("Node " + std::to_string(member.node_id()), member.certificate_expiry_unix_ms());
     check_copies();
     check_two_databases();
+    check_workers();
     check_runs();
     check_history();
     check_file();
@@ -198,6 +200,21 @@ class notice_list {
         "Add disk space, or keep less history: set storage.keep_percent_max = " +
             std::to_string((fitting * 100 + room / 2) / room) + " on every member.",
         "df -h " + folder());
+  }
+
+  /// A blocked worker may just be computing, so only hung slots are urgent, once a worker has no others.
+  void check_workers() {
+    const std::vector<v1::Worker>& workers = facts_.delaying_workers;
+    if (workers.empty()) return;
+    const auto stuck = std::ranges::find_if(workers, [](const v1::Worker& one) {
+      return !one.hung().empty() && std::cmp_greater_equal(one.hung_size(), one.spec().slots());
+    });
+    const v1::Worker& named = stuck != workers.end() ? *stuck : workers.front();
+    const bool is_alone = workers.size() == 1;
+    const std::string which =
+        is_alone ? "a hung or blocked worker" : std::to_string(workers.size()) + " hung or blocked workers";
+    add("worker", stuck != workers.end(), "Tasks are waiting for " + which + ". " + core::describe_lost_slots(named),
+        is_alone ? "hivectl worker get " + to_string(worker_id{named.id()}) : "hivectl worker list");
   }
 
   void check_runs() {

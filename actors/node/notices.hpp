@@ -8,6 +8,7 @@
 #include "core/queries/history.hpp"
 #include "hive/v1/cluster.pb.h"
 #include "hive/v1/node_api.pb.h"
+#include "hive/v1/worker.pb.h"
 
 namespace hive {
 
@@ -21,6 +22,7 @@ struct notice_facts {
   std::uint64_t two_databases_bytes = 0;  // the size up to which a snapshot fits beside the database
   std::int64_t copy_ended_unix_ms = 0;    // when a copy was last ended to make room; 0: never
   std::function<core::unfinished_work()> find_largest_work = {};  // called only when room is short; null: unknown
+  std::vector<v1::Worker> delaying_workers = {};                  // see core::find_delaying_workers
 };
 
 /// What needs an operator, urgent notices first. `cluster` is empty for a standalone node.

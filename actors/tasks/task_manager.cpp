@@ -233,17 +233,13 @@ caf::result<v1::ExplainTaskResponse> task_manager_state::serve(v1::ExplainTaskRe
     return {.is_connected = session->actor != nullptr,
             .slots_free = session->slots > session->used ? session->slots - session->used : 0};
   };
-  const auto hung_of = [sessions = context->sessions](worker_id worker) {
-    auto session = sessions->find(worker);
-    return session ? std::move(session->stopping) : core::hung_attempts{};
-  };
-  return reads.answer(*this, request, [liveness, hung_of, &node = *context](const auto& tables, const auto& asked) {
+  return reads.answer(*this, request, [liveness, &node = *context](const auto& tables, const auto& asked) {
     const task_id named{asked.task_id()};
     const auto id = asked.step().empty() ? result<task_id>{named} : core::find_step(tables, named, asked.step());
     auto why = id ? core::explain_task_to(asked.caller(), tables, *id, log_now_unix_ms(node), liveness) : id.failure();
     if (why && !asked.step().empty()) why->set_task_id(id->value);
     if (why && (!asked.caller().has_scope() || core::views::is_final_state(why->state())))
-      core::explain_hangs(tables, *id, hung_of, *why);
+      core::explain_hangs(tables, *id, node.sessions->list_unhealthy(), *why);
     return why;
   });
 }

@@ -269,6 +269,18 @@ tests:
               runbook: docs/operate/monitoring.md#hiveworkerslost
   - interval: 1m
     input_series:
+      - {series: 'hive_slots_hung{instance="n1"}', values: '1x2 0x5 9x10'}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: HiveSlotsHung}
+      - eval_time: 16m
+        alertname: HiveSlotsHung
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: "hung handlers occupy 9 of the workers' slots"
+              runbook: docs/operate/monitoring.md#hiveslotshung
+  - interval: 1m
+    input_series:
       - {series: 'hive_tasks_failed_total{type="t",instance="n1"}', values: '0x15 0+10x15'}
       - {series: 'hive_tasks_completed_total{type="t",instance="n1"}', values: '0+20x30'}
     alert_rule_test:

@@ -221,6 +221,13 @@ groups:
         annotations:
           summary: "{{ $value | humanize }} workers were lost in 15 minutes"
           runbook: docs/operate/monitoring.md#hiveworkerslost
+      - alert: HiveSlotsHung
+        expr: max by (job, cluster, namespace, service) (hive_slots_hung) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "hung handlers occupy {{ $value | humanize }} of the workers' slots"
+          runbook: docs/operate/monitoring.md#hiveslotshung
       - alert: HiveTasksFail
         expr: >-
           max by (job, cluster, namespace, service, type) (instance_type:hive_tasks_failed_total:increase15m) > 10

@@ -98,6 +98,11 @@ std::string certificate_expiry_text(const v1::StatusResponse& status) {
   return left_ms > 0 ? "the certificate expires in " + format_duration_ms(left_ms) : "the certificate has expired";
 }
 
+std::string slots_text(const v1::StatusResponse& status) {
+  const std::string hung = status.slots_hung() == 0 ? "" : ", " + std::to_string(status.slots_hung()) + " hung";
+  return std::to_string(status.slots_used()) + " of " + std::to_string(status.slots_total()) + " used" + hung;
+}
+
 void print_notices(session& context, const v1::StatusResponse& status) {
   for (const v1::OperatorNotice& notice : status.notices()) {
     context.out.print_line("");
@@ -115,8 +120,9 @@ int show_status(session& context) {
   const bool is_follower = status->role() != "leader" && status->role() != "standalone";
   if (!context.out.is_table()) {
     auto value = schema::to_json(*status);
-    if (is_follower) value.erase("slots_total");
-    if (is_follower) value.erase("slots_used");
+    for (const char* live : {"slots_total", "slots_used", "slots_hung", "hung_handlers", "workers_blocked"}) {
+      if (is_follower) value.erase(live);
+    }
     context.out.print_value(value);
     return 0;
   }
@@ -126,9 +132,7 @@ int show_status(session& context) {
        {"paused", status->is_paused() ? "nothing starts until you run hivectl hold release restore" : ""},
        {"workers", std::to_string(status->workers_active()) + " active, " + std::to_string(status->workers_draining()) +
                        " draining, " + std::to_string(status->workers_lost()) + " lost"},
-       {"slots", is_follower
-                     ? "-"
-                     : std::to_string(status->slots_used()) + " of " + std::to_string(status->slots_total()) + " used"},
+       {"slots", is_follower ? "-" : slots_text(*status)},
        {"held up", held_up_text(*status)},
        {"parked", parked_text(*status)},
        {"plans", counts_text(*status)},

@@ -4,6 +4,7 @@
 #include "apps/hivectl/arguments/list_options.hpp"
 #include "apps/hivectl/output/resource_text.hpp"
 #include "apps/hivectl/output/scope_text.hpp"
+#include "apps/hivectl/output/worker_text.hpp"
 #include "base/duration.hpp"
 #include "base/text.hpp"
 
@@ -43,10 +44,14 @@ int list_workers(session& context, client& connection, bool is_active_only, std:
   const bool has_versions =
       std::ranges::any_of(all.workers(), [](const v1::Worker& worker) { return !worker.spec().version().empty(); });
   if (has_versions) rows.headers.emplace_back("VERSION");
+  const bool has_trouble =
+      std::ranges::any_of(all.workers(), [](const auto& one) { return !trouble_text(one).empty(); });
+  if (has_trouble) rows.headers.emplace_back("TROUBLE");
   rows.headers.emplace_back("SCOPE");
   for (const v1::Worker& worker : all.workers()) {
     rows.rows.push_back(worker_row(worker));
     if (has_versions) rows.rows.back().push_back(version_text(worker));
+    if (has_trouble) rows.rows.back().push_back(trouble_text(worker));
     rows.rows.back().push_back(scope_text(worker));
   }
   drop_last_column_if_empty(rows);
@@ -59,13 +64,17 @@ int get_worker(session& context, client& connection, const std::string& text) {
   if (!worker) return fail(context, worker.failure());
   if (!context.out.is_table()) return print_data(context, *worker);
   const std::uint64_t reserved = std::max(worker->isolated_task_id(), worker->reserved_task_id());
-  std::string hung;
-  for (const v1::TaskAttempt& one : worker->hung())
-    hung += (hung.empty() ? "" : ", ") + to_string(task_id{one.task_id()});
+  std::vector<std::string> hung;
+  for (const v1::TaskAttempt& one : worker->hung()) hung.push_back(to_string(task_id{one.task_id()}));
+  for (const v1::HungHandler& one : worker->hung_handlers()) {
+    const std::string what = one.step().empty() ? "no slot" : "step " + one.step();
+    if (!one.keeps_slot()) hung.push_back(to_string(task_id{one.task_id()}) + " (" + what + ")");
+  }
   std::vector<std::pair<std::string, std::string>> fields(
       {{"id", to_string(worker_id{worker->id()})},
        {"name", worker->spec().name()},
        {"state", name_of(worker->state())},
+       {"trouble", trouble_text(*worker)},
        {"role", worker->spec().role()},
        {"version", version_text(*worker)},
        {"slots", std::to_string(worker->slots_used()) + " of " + std::to_string(worker->spec().slots()) + " used" +
@@ -79,7 +88,7 @@ int get_worker(session& context, client& connection, const std::string& text) {
        {"retires", worker->retires_unix_ms() > 0 ? short_time(worker->retires_unix_ms()) : ""},
        {"metadata", worker->spec().metadata()},
        {"grace", worker->spec().grace_ms() > 0 ? format_duration_ms(worker->spec().grace_ms()) : ""},
-       {"hung", hung},
+       {"hung", join(hung, ", ")},
        {"reserved for", reserved > 0 ? to_string(task_id{reserved}) : ""},
        {"connected", worker->is_connected() ? "yes" : "no"},
        {"registered", short_time(worker->registered_unix_ms())},

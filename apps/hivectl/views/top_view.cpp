@@ -11,6 +11,7 @@
 #include "apps/hivectl/output/resource_text.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
 #include "apps/hivectl/output/text_width.hpp"
+#include "apps/hivectl/output/worker_text.hpp"
 #include "base/duration.hpp"
 #include "base/ids.hpp"
 #include "base/text.hpp"
@@ -241,6 +242,7 @@ list describe_workers(const std::vector<v1::Worker>& workers) {
     made.rows.push_back(padded(worker.spec().name(), 24) + "  " + padded(name_of(worker.state()), 10) + "  " +
                         progress_bar(worker.slots_used() / slots, bar_width) + " " +
                         std::to_string(worker.slots_used()) + " of " + std::to_string(worker.spec().slots()));
+    if (const std::string trouble = trouble_text(worker); !trouble.empty()) made.rows.back() += "  " + trouble;
     for (const v1::ResourceLoad& load : worker.resource_loads()) {
       if (load.used() == "0") continue;
       made.rows.push_back(padded("", 24) + "  " + padded(load.name(), 10) + "  " + load_text(load, bar_width));

@@ -8,7 +8,7 @@ import { Missing, Page } from "../parts/page";
 import { taskPath } from "../parts/links";
 import { Meter, State } from "../parts/state";
 import { TaskName } from "../parts/task_name";
-import { count, short } from "../parts/text";
+import { count, plural, short } from "../parts/text";
 import { Ago } from "../parts/time";
 import { shownState } from "../task/parking";
 import { useTypeStats } from "../task_types/period";
@@ -45,6 +45,7 @@ export function OverviewPage() {
             <b>{count(told.workers_active)}</b>
             <span>{told.workers_active === 1 ? "worker" : "workers"}</span>
             {told.workers_draining > 0 && <small>{count(told.workers_draining)} draining</small>}
+            {told.slots_hung > 0 && <small>{plural(told.slots_hung, "hung slot")}</small>}
             {told.slots_total > 0 && <Meter used={told.slots_used} of={told.slots_total} label="Slots used" />}
           </a>
         </li>

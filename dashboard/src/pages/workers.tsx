@@ -1,6 +1,6 @@
 import { useQuery } from "../api/query";
 import { queryOf } from "../api/request";
-import type { ListWorkersResponse } from "../api/schema_types";
+import type { HungHandler, ListWorkersResponse } from "../api/schema_types";
 import type { TaskList, Worker } from "../api/types";
 import { Action } from "../parts/actions";
 import { useFields } from "../parts/address";
@@ -28,6 +28,17 @@ const Reservation = ({ worker }: { worker: Worker }) =>
   ) : null;
 
 const versionOf = ({ spec, is_version_draining }: Worker) => spec.version && spec.version + (is_version_draining ? " (draining)" : "");
+
+/** A leader of an older release knows only the hung attempts that keep their slots. */
+const hungOf = (worker: Worker): Partial<HungHandler>[] => (worker.hung_handlers?.length ? worker.hung_handlers : (worker.hung ?? []).map((one) => ({ ...one, keeps_slot: true })));
+
+const troubleOf = (worker: Worker) => [worker.is_blocked && "blocked", hungOf(worker).length > 0 && `${count(hungOf(worker).length)} hung`].filter(Boolean).join(", ");
+
+const Hung = ({ task_id, step, keeps_slot }: Partial<HungHandler>) => (
+  <p>
+    {task_id && <TaskLink id={task_id} />} ({step ? `step ${step}` : keeps_slot ? "keeps its slot" : "no slot"})
+  </p>
+);
 
 function WorkerDetails({ worker, onDone }: { worker: Worker; onDone: () => void }) {
   const tasks = useQuery<TaskList>("/tasks" + queryOf({ worker_id: worker.id, limit: 1000 }));
@@ -58,7 +69,8 @@ function WorkerDetails({ worker, onDone }: { worker: Worker; onDone: () => void 
           ["Capabilities", spec.capabilities.join(", ")],
           ["Labels", pairs(spec.labels)],
           ["Grace period", spec.grace_ms ? duration(spec.grace_ms) : undefined],
-          ["Hung tasks", worker.hung?.length ? worker.hung.map((one) => one.task_id && <p key={one.task_id}><TaskLink id={one.task_id} /></p>) : undefined],
+          ["Blocked", worker.is_blocked && "One of its tasks keeps it from starting others, so it gets no new ones."],
+          ["Hung tasks", hungOf(worker).length > 0 && hungOf(worker).map((one, index) => <Hung key={index} {...one} />)],
           ["Metadata", spec.metadata && <Json text={spec.metadata} />],
           ["Clock skew", Math.abs(worker.clock_skew_ms) > 1_000 && `${duration(Math.abs(worker.clock_skew_ms))} ${worker.clock_skew_ms > 0 ? "ahead" : "behind"}`],
         ]}
@@ -79,6 +91,7 @@ export function WorkersPage() {
   const chosen = known.find((one) => one.id === open);
   const resources: Column<Worker> = { name: "Resources", width: "minmax(26rem, 5fr)", cell: (one) => <PoolBars pools={poolsOf(one)} most={3} />, isExtra: true };
   const version: Column<Worker> = { name: "Version", width: "minmax(7rem, 1.5fr)", cell: versionOf, isExtra: true };
+  const trouble: Column<Worker> = { name: "Trouble", width: "9rem", cell: (one) => troubleOf(one) && <span class="state hanging">{troubleOf(one)}</span> };
   const columns: Column<Worker>[] = [
     {
       name: "Worker",
@@ -92,6 +105,7 @@ export function WorkersPage() {
     { name: "State", width: "5.5rem", cell: (one) => <State state={one.state} /> },
     ...(workers.some((one) => one.spec.version) ? [version] : []),
     { name: "Slots", width: "minmax(8rem, 1fr)", cell: (one) => <Meter used={one.slots_used} of={one.spec.slots} label={`Slots of ${one.spec.name}`} /> },
+    ...(workers.some(troubleOf) ? [trouble] : []),
     ...(workers.some((one) => poolsOf(one).length > 0) ? [resources] : []),
     { name: "Last heartbeat", width: "7.5rem", cell: (one) => (one.ended_at ? <Ago at={one.ended_at} /> : <Ago at={one.last_heartbeat_at} />), isExtra: true },
     { name: "Task types", width: "minmax(7rem, 2fr)", cell: (one) => one.spec.task_types.join(", ") || "any type", isExtra: true },

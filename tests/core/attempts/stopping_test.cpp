@@ -262,14 +262,14 @@ TEST_CASE("explain names a hung attempt to its task, and to tasks that wait for 
   pass(hive, default_grace_ms);
   auto elsewhere = hive.spec();
   elsewhere.add_required_capabilities("gpu");
+  v1::Worker worker;
+  worker.set_id(get_worker_by_name(hive.tables, "w")->id());
+  worker.add_hung()->set_task_id(hung);
+  worker.add_hung_handlers()->set_task_id(hung);
+  worker.mutable_hung_handlers(0)->set_attempt(1);
   const auto details_of = [&](std::uint64_t id) {
     v1::ExplainTaskResponse answer;
-    explain_hangs(
-        hive.tables, {id},
-        [&](worker_id) {
-          return hung_attempts{{task_id{hung}, attempt{1}}};
-        },
-        answer);
+    explain_hangs(hive.tables, {id}, {worker}, answer);
     return answer.details().empty() ? std::string{} : answer.details(0);
   };
   CHECK(details_of(hung) == "Worker 'w' was asked to stop attempt 1, but still runs it: the handler may be hung.");
