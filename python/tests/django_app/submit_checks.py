@@ -315,6 +315,7 @@ def directly(function: Any, *args: Any) -> None:
 @pytest.mark.parametrize("function", [send, hive.task("plain")(send.function)])
 def test_a_lazy_translation_is_text_in_the_callers_language(node, caplog, submit, function):
     options = {"title": YES, "description": YES, "labels": {"a": YES}, "annotations": {"b": YES}, "tags": [YES]}
+    options.update(unique=YES, idempotency_key=YES)
     submit(function.with_options(**options), YES, Letter(YES, [YES]), {"c": YES}, {"d": [YES]})
     task = hive.get_task(sent()[0].id)
     letter = {"subject": "Ja", "lines": ["Ja"]}

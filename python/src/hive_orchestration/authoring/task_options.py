@@ -6,6 +6,7 @@ import difflib
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from ..base.framework import is_lazy_text
 from ..client.plan_document import RULE_KEYS
 from ..client.task_calls import TASK_OPTIONS
 from ..errors import InvalidArgumentError
@@ -14,6 +15,7 @@ from .durable_options import DURABLE_OPTIONS
 from .schedule_options import SCHEDULE_OPTIONS
 
 _EXCEPTION_OPTIONS = ("retry_on", "no_retry_on")
+_KEY_OPTIONS = ("unique", "idempotency_key", "fair_key")
 _WORKER_OPTIONS = frozenset(("strict", *DURABLE_OPTIONS, *SCHEDULE_OPTIONS, *_EXCEPTION_OPTIONS))
 _KNOWN = TASK_OPTIONS | _WORKER_OPTIONS | {"needs", "submit_timeout", *RULE_KEYS}
 
@@ -33,6 +35,8 @@ def split_options(options: Mapping[str, Any]) -> tuple[dict[str, Any], dict[str,
     of_task = {name: value for name, value in options.items() if name not in _WORKER_OPTIONS}
     if isinstance(of_task.get("items"), Iterator):  # It would be empty from the second call on.
         of_task["items"] = list(of_task["items"])
+    for name in of_task.keys() & _KEY_OPTIONS:  # Other texts are translated for each call, but a key must not change.
+        of_task[name] = str(of_task[name]) if is_lazy_text(of_task[name]) else of_task[name]
     of_worker = {name: options[name] for name in options.keys() & _WORKER_OPTIONS}
     for name in of_worker.keys() & _EXCEPTION_OPTIONS:
         of_worker[name] = _exception_types(of_worker[name], name)
