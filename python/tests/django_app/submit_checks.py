@@ -89,6 +89,7 @@ def test_a_call_waits_for_the_commit_and_its_id_works_in_other_threads(node, ali
         for one in (handle, day.handle(stored_id), pickle.loads(pickled)):
             assert thread.submit(one.result, SECONDS).result() == date(2030, 1, 2)
             assert (one.task_id, one.is_done()) == (stored_id, True)
+        thread.submit(connections.close_all)
 
 
 def test_waiting_inside_the_transaction_is_an_error_and_leaves_it_usable(node):
