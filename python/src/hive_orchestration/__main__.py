@@ -33,7 +33,8 @@ def main(arguments: Sequence[str]) -> int:
         if command == "dev":
             return _develop(chosen)
         if command == "worker":
-            return run_worker(lambda: _load(chosen["modules"], chosen["outbox"]), chosen)
+            is_own = list(arguments) == sys.argv[1:]
+            return run_worker(lambda: _load(chosen["modules"], chosen["outbox"]), chosen, is_command_line=is_own)
         return int(parsed.run_outbox_command(parsed))
     except HiveError as failure:
         print(f"error: {failure}", file=sys.stderr)

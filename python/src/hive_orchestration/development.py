@@ -15,9 +15,10 @@ from typing import Callable, Dict, Iterable, List, Optional, Set
 from .errors import InvalidArgumentError, UnavailableError
 from .testing import Server
 from .worker import Worker
+from .worker.monitor_process import HUNG_STATUS
 from .worker.signals import ending_by_signals
 
-_CHANGED = 75  # the exit status of a worker that wants to be started again
+_CHANGED = 76  # the exit status of a worker that wants to be started again
 _POLL_SECONDS = 0.25
 _DRAIN_SECONDS = 2.0  # after that, tasks are queued again and run with the new code
 
@@ -78,7 +79,7 @@ def _keep_worker(arguments: List[str], server: _DevelopmentServer, ending: threa
             worker.wait()
         if ending.is_set():
             return 0
-        if worker.returncode != _CHANGED:
+        if worker.returncode not in (_CHANGED, HUNG_STATUS):
             return worker.returncode if worker.returncode >= 0 else 1
 
 
@@ -109,12 +110,15 @@ class ChangeWatcher:
 
     def _work(self, worker: Worker) -> int:
         is_changed = False
-        worker.start()
-        with ending_by_signals(worker.drain, worker.stop):
+
+        def wait() -> None:
+            nonlocal is_changed
             while not worker.wait(_POLL_SECONDS):
                 if not is_changed and self._find_change(()):
                     is_changed = True
                     worker.drain()
+
+        worker._run_in_process(wait)
         return _CHANGED if is_changed else 0
 
     def _find_change(self, more_files: Iterable[str]) -> bool:

@@ -10,11 +10,17 @@ from typing import Any
 from ..development import ChangeWatcher
 from ..errors import HiveError, InvalidArgumentError
 from ..worker import LOG_FORMAT, Worker
+from ..worker.monitor import Supervisor, become_supervisor
 from .flags import worker_options
 
 
-def run_worker(find: Callable[[], Worker], chosen: Mapping[str, Any]) -> int:
-    """Runs the worker that ``find`` imports, with the parsed flags applied, and returns the exit status."""
+def run_worker(find: Callable[[], Worker], chosen: Mapping[str, Any], *, is_command_line: bool) -> int:
+    """Runs the worker that ``find`` imports, with the parsed flags applied, and returns the exit status.
+
+    ``is_command_line``: running this process's command line again starts the same worker. If the worker may need a
+    fresh process, this one then becomes its supervisor. Only the import shows that, so the worker imports again."""
+    supervisor = Supervisor.find()
+    folder, environment = os.getcwd(), dict(os.environ)
     options = worker_options(chosen)
     level = options.pop("log_level", None)
     watcher = ChangeWatcher() if options.pop("exit_on_change", False) else None
@@ -35,6 +41,9 @@ def run_worker(find: Callable[[], Worker], chosen: Mapping[str, Any]) -> int:
         if level:
             logging.root.setLevel(level.upper())
         worker._override(**options, resources={**worker._options.resources, **resources})
+        if is_command_line and supervisor is None and not is_detecting and worker._settled_options().needs_monitor:
+            become_supervisor(folder, environment)
+        worker._use_supervisor(supervisor)
         return worker
 
     if is_detecting:

@@ -10,9 +10,10 @@ import sys
 import threading
 import time
 import weakref
+from contextlib import AbstractContextManager, nullcontext
 from datetime import timedelta
 from pathlib import Path
-from typing import Any, Dict, Iterable, Mapping, Optional, Union
+from typing import Any, Dict, Iterable, Mapping, Optional, Sequence, Union
 
 from ..base import providers
 from ..base.forks import lock_of_module
@@ -370,6 +371,25 @@ class Context(DurableCalls):
 
     def _is_retryable(self, failure: BaseException) -> Optional[bool]:  # noqa: ARG002 - a worker's context heeds it
         return None
+
+    def _hive_handler(self, _step: Any, *, is_async: bool) -> AbstractContextManager[None]:  # noqa: ARG002
+        """Encloses the body of a step's try, or a thread job, so that the worker notices if it hangs."""
+        return nullcontext()
+
+    def _hive_note_step(self, _name: str, _seconds: float) -> None:
+        """A try is hung unless it ends or is given up within ``seconds``; 0 says that it has."""
+
+    def _hive_waiting(self) -> AbstractContextManager[None]:
+        """Encloses a wait for other tasks."""
+        return nullcontext()
+
+    def _hive_allowed_waits(self, _urls: Sequence[str]) -> Optional[set[str]]:
+        """The ids that were found safe to wait for; None if waits at these nodes need no check."""
+        return None
+
+    def _hive_could_run(self, _spec: Mapping[str, Any]) -> bool:
+        """Whether this task's worker could get a task with that spec."""
+        return False
 
     def _hive_calls(self) -> ContextCalls:
         if self is _OUTSIDE:  # it is shared, so it keeps no journal

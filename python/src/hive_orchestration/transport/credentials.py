@@ -70,6 +70,15 @@ class CredentialSource:
         """The token; None if it is read from a file."""
         return None if self._token_file else self._token
 
+    @property
+    def tls_settings(self) -> Tuple[str, str, str, str]:
+        """The files of the CA, the certificate and the key, and the server name. Each may be empty."""
+        return self._authority, self._certificate, self._key, self._server_name
+
+    def latest(self) -> Credentials:
+        """The credentials of the latest request. Unlike :meth:`current`, this reads no file."""
+        return self._latest[1]
+
     def current(self) -> Credentials:
         """The credentials for a request. A renewal is noticed at once, because all processes of a worker must agree:
         one uploads a file, and another reports it. Files that could not be read are tried again every second."""

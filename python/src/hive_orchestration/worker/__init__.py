@@ -6,6 +6,7 @@ import dataclasses
 import inspect
 import os
 import secrets
+import threading
 import time
 from types import TracebackType
 from typing import (
@@ -29,12 +30,15 @@ from ..authoring.durable_options import WORKFLOW_DEFAULTS
 from ..authoring.tasks import TaskFunction, TaskMaker
 from ..client.worker_calls import own_name
 from ..context import Context
-from ..errors import InvalidArgumentError
+from ..errors import HiveError, InvalidArgumentError
 from ..messages.durations import Duration, seconds_of
 from ..messages.exchange import milliseconds
 from ..resources import amount_texts
 from .engine import Engine
+from .exiting import limit_exit
 from .hooks import Hooks
+from .monitor import Supervisor
+from .monitor_process import HUNG_STATUS
 from .offer import spec_of_functions
 from .options import JOURNAL_CACHE_BYTES, WorkerOptions, check_version
 from .signals import ending_by_signals, wait_handling_signals
@@ -127,6 +131,7 @@ class Worker:
         ``start_method``: with "fork", children are copies of this program, and share the connections that it has open.
         With "spawn", each child imports the program itself.
         ``kill_grace``: seconds that a task gets to stop when asked; then its process is killed, or its thread logged.
+        A thread is hung once the node's grace period is over too; under edition 2028, it then gives its slot back.
         ``capture_output``: copy what functions print and log to their task's log.
         ``replay_always``: for tests; workflows are suspended and replayed after every entry.
         ``journal_cache_bytes``: memory for the journals of suspended functions, which then wake without fetching them;
@@ -191,6 +196,7 @@ class Worker:
         self._hooks = Hooks()
         self._imports: List[str] = []  # for spawned children: the module that the command line names
         self._engine: Optional[Engine] = None
+        self._supervisor: Optional[Supervisor] = None
         self.add(*tasks)
 
     def add(self, *functions: Callable[..., Any]) -> None:
@@ -284,16 +290,41 @@ class Worker:
         """Works until SIGTERM or Ctrl-C, or :meth:`drain`: then takes nothing new, lets what runs end, and returns. A
         second signal cancels what runs. Raises what the nodes refuse the worker for.
 
+        Under edition 2028, a worker that cannot get rid of its hung handlers drains, and exits the process with status
+        75. If one blocks the whole process, that is killed. On another thread than the main one, this method
+        behaves like :meth:`start` and :meth:`wait` instead.
+
         Logs to stderr, unless the program has configured ``logging``."""
         with logging_to_stderr():
-            engine = self._prepare()
-            with ending_by_signals(self.drain, self.stop):
-                engine.start()
-                self.wait()
+            self._run_in_process(self.wait)
+
+    def _run_in_process(self, wait: Callable[[], object]) -> None:
+        """Starts the worker as the owner of its process, and calls ``wait``."""
+        engine, supervisor = self._prepare(), self._supervisor
+        owns_process = threading.current_thread() is threading.main_thread()
+
+        def end_again() -> None:
+            self.stop() if supervisor is None or supervisor.is_hurried() else self.drain()
+
+        try:
+            with ending_by_signals(self.drain, end_again):
+                engine.start(supervisor, owns_process=owns_process)
+                wait()
+        except HiveError:
+            if not (owns_process and engine.is_spent):
+                raise
+        finally:
+            if owns_process and engine.leaves_handlers:
+                limit_exit(HUNG_STATUS if engine.is_spent else int(engine.failure is not None))
+        if engine.is_spent:
+            raise SystemExit(HUNG_STATUS)
 
     def start(self) -> None:
         """Runs the start hooks, then begins to connect and to work; does not wait. A worker that has ended can start
-        again."""
+        again.
+
+        Such a worker never ends its process. Under edition 2028, it drains if it cannot get rid of its hung handlers,
+        and :meth:`wait` then raises FailedPreconditionError."""
         self._prepare().start()
 
     def rehearse(
@@ -334,9 +365,10 @@ class Worker:
         if self.name in ("", self._generated_name):  # at each start: a forked process starts another worker
             self.name = self._generated_name = f"{own_name()}-{secrets.token_hex(4)}"
         pools, gpus = self._options.detect()
+        options = dataclasses.replace(self._settled_options(), resources=pools)
         spec: Dict[str, Any] = {
             **spec_of_functions(self._functions),
-            **self._options.spec(),
+            **options.spec(),
             "resources": pools,
             "name": self.name,
             "incarnation": secrets.randbits(62),  # tells a worker that comes back from one that was started anew
@@ -344,10 +376,20 @@ class Worker:
         spec["features"] += gpus.features
         recipe = None
         if self._options.start_method == "spawn":
-            recipe = Recipe(self, self._functions, self._hooks, self._options, self._imports)
+            recipe = Recipe(self, self._functions, self._hooks, options, self._imports)
         relays = self._new_relays()
-        self._engine = Engine(spec, self._functions, self._hooks, self._options, recipe, gpus=gpus, relays=relays)
+        self._engine = Engine(spec, self._functions, self._hooks, options, recipe, gpus=gpus, relays=relays)
         return self._engine
+
+    def _settled_options(self) -> WorkerOptions:
+        """The options with the worker's edition, and with the lifetime that earlier processes have left."""
+        options = self._options
+        edition = options.edition or min((one.durable.edition for one in self._functions.values()), default=0)
+        left = max(options.lifetime - (self._supervisor.age if self._supervisor else 0.0), 0.001)
+        return dataclasses.replace(options, edition=edition, lifetime=left if options.lifetime else 0.0)
+
+    def _use_supervisor(self, supervisor: Optional[Supervisor]) -> None:
+        self._supervisor = supervisor
 
     def _new_relays(self) -> tuple[Relay, ...]:
         if self._outbox is None:
@@ -394,11 +436,11 @@ class Worker:
 
     def drain(self) -> None:
         """Takes nothing new, lets what runs end, then deregisters. Returns at once."""
-        self._started().end_within(self._options.drain_timeout)
+        self._started().end_on_request(self._options.drain_timeout)
 
     def stop(self) -> None:
         """Cancels what runs and deregisters; what has not ended 5 s later is queued again. Returns at once."""
-        self._started().end_within(0.0)
+        self._started().end_on_request(0.0)
 
     def __enter__(self) -> Worker:
         self.start()

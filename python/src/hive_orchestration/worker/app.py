@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 from collections.abc import Coroutine, Iterable, Sequence
 from typing import TYPE_CHECKING, Any, Callable, Literal, TypeVar, overload
 
@@ -71,6 +72,7 @@ class Hive(Worker):
         self._start_method = options.get("start_method", START_METHOD)
         options.update(url=url, token=token, slots=slots, processes=processes, queues=queues)
         super().__init__(worker_name, **self._completed({**WORKER_DEFAULTS, **options}))
+        self._options = dataclasses.replace(self._options, edition=edition)
         self._point_link()
         self._own_attributes = {"_own_attributes", *vars(self)} - of_subclass
 

@@ -6,6 +6,7 @@ with any number of LOG and PROGRESS messages and then one END. Requests to stop 
 that they are read while the function runs. A durable function also sends JOURNAL messages; see :mod:`.links.relay`.
 After its downloads, a task sends LEASES, and the parent answers with the reason to stop, or with "" once it may start.
 A child that is due to be replaced sends LEAVING if its stop hooks have run, but its threads need more time.
+WAITING says that a wait for other tasks begins or ends, and STEP how long a try may still run.
 """
 
 from __future__ import annotations
@@ -33,13 +34,14 @@ from ..resources.confinement import Confinement, Meter, peak_memory_bytes
 from ..resources.descendants import MARK_VARIABLE
 from .channel import Channel
 from .exiting import THREADS_SECONDS, finish_process, flush_streams
+from .handlers import Handlers
 from .hooks import Hooks
 from .inherited import InheritedFiles
 from .options import WorkerOptions
 from .run import Host, Run
 from .thread_jobs import ThreadJobs
 
-READY, BROKEN, LOG, PROGRESS, END, JOURNAL, LEASES, LEAVING = range(8)
+READY, BROKEN, LOG, PROGRESS, END, JOURNAL, LEASES, LEAVING, WAITING, STEP = range(10)
 
 _ONE_TASK_THREADS_SECONDS = 2.0
 _MOMENT_SECONDS = 0.1  # for the idle threads of executors to end
@@ -93,6 +95,14 @@ class _ChildRun(Run):
         if reason := self.child.ask(self, LEASES):
             self.stop(reason)
 
+    def note_wait(self, *, is_waiting: bool) -> None:
+        if self._tell is not None:
+            self.child.forward(self, WAITING, is_waiting)
+
+    def _hive_note_step(self, name: str, seconds: float) -> None:
+        if self._tell is not None and self._host.options is not None and self._host.options.contains_hung:
+            self.child.forward(self, STEP, name, seconds)
+
     def progress(self, fraction: float, message: str = "") -> None:
         if self._tell is not None:
             self.child.forward(self, PROGRESS, self.progress_report(fraction, message))
@@ -120,7 +130,15 @@ class Child:
         self._hooks = hooks
         self._options = options
         around = hooks.around_on(self._loop)
-        self._host = Host(around=around, settings=options.settings(), functions=functions, uses_sentry=options.sentry)
+        self._handlers = Handlers()
+        self._host = Host(
+            around=around,
+            settings=options.settings(),
+            functions=functions,
+            uses_sentry=options.sentry,
+            handlers=self._handlers,
+            options=options,
+        )
         self._loop_thread: Optional[LoopThread] = None
         self._thread_jobs = ThreadJobs()
         self._sending = threading.Lock()
@@ -204,6 +222,8 @@ class Child:
                 report = run.isolate(self._execute)
             count += 1
             is_last = is_for_one_task or self._is_used_up(count)
+            if self._handlers.running and self._options.contains_hung:  # only this process's end stops such a thread
+                is_last = is_last or self._handlers.has_leftovers()
             end = run.pack_end(report, with_failure=bool(self._hooks.failure))
             flush_streams()  # a later task may get this process killed
             with self._sending:

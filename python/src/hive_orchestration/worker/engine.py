@@ -16,7 +16,7 @@ from ..authoring.tasks import TaskFunction
 from ..base.forks import renew_in_children
 from ..durable.links.cache import JournalCache
 from ..durable.links.link import Answer, Services
-from ..errors import HiveError, InternalError
+from ..errors import FailedPreconditionError, HiveError, InternalError
 from ..messages.exchange import Request
 from ..reports.advice import DROP, STOP_ATTEMPT
 from ..reports.encoding import Report, name_of
@@ -26,8 +26,10 @@ from ..resources.unenforced import UnenforcedRequests
 from . import sentry
 from .capture import start_capture, stop_capture
 from .final_failures import FinalFailures
+from .handlers import Handlers
 from .hooks import Hooks
 from .modules import ModuleCheck
+from .monitor import Monitor, Supervisor
 from .options import WorkerOptions
 from .outbox import Queued
 from .processes import Processes
@@ -37,6 +39,7 @@ from .sender import Sender
 from .session import Registration, Session
 from .slots import Slots
 from .spawning import Recipe
+from .watchdog import LOOK_SECONDS, Watchdog
 
 if TYPE_CHECKING:
     from ..outbox import Relay
@@ -54,6 +57,8 @@ _OVERTIME_SECONDS = 1.0  # the node ends a task whose time is over; so does the 
 _STOP_SECONDS = 5.0
 _UNHURRIED_SECONDS = min(365 * 86_400.0, threading.TIMEOUT_MAX / 2)  # for the tasks of a worker that retires
 _UNCONNECTED_IDLE_SECONDS = 30.0  # a slow start or a failover must not look like a lack of work
+_HOOKS_SECONDS = 30.0  # a stop hook may wait for something that a hung handler holds
+_SILENT = "the worker had no answer from the node for longer than its grace period"
 _STARTED = Report("started", {})
 
 
@@ -78,7 +83,11 @@ class Engine:
         self.done = threading.Event()
         """Set when it has ended."""
         self.failure: Optional[HiveError] = None
-        """Why the nodes refuse this worker for good."""
+        """Why the nodes refuse this worker for good, or why it has given up."""
+        self.is_spent = False
+        """Whether it ends because of its hung handlers, and nobody has asked it to end."""
+        self._owns_process = False
+        self._handlers = Handlers()
         self._name = spec["name"]
         self._functions = dict(functions)
         self._options = options
@@ -128,7 +137,12 @@ class Engine:
             functions=self._functions,
             uses_sentry=options.sentry,
             has_program_hooks=bool(hooks.around),
+            handlers=self._handlers,
+            options=options,
         )
+        parts = self._handlers, self._slots, self._registration
+        needs_loop = all(function.is_async for function in functions.values())
+        self._watchdog = Watchdog(self._name, options, parts, self._give_back, needs_loop=needs_loop)
         renew_in_children(self)
 
     def _open_slots(self, shares: HeldShares, recipe: Optional[Recipe]) -> Slots:
@@ -145,7 +159,8 @@ class Engine:
                     self._unenforced.note_memory_limits()
                     self._registration.offer.add_feature("memory_limits")
             holds = self._registration.holds_leases
-            slots = Slots(options.slot_count, self._ended, options.prefetch_max, processes, shares, may_go_on=holds)
+            count, ahead = options.slot_count, options.prefetch_max
+            slots = Slots(count, self._ended, ahead, processes, shares, may_go_on=holds, handlers=self._handlers)
             undo.callback(slots.close)
             if processes is None:
                 self._hooks.run_start(slots.loop)
@@ -154,14 +169,30 @@ class Engine:
             self._cleanup = undo.pop_all()
         return slots
 
-    def start(self) -> None:
-        """Begins to connect and work."""
+    def start(self, supervisor: Optional[Supervisor] = None, *, owns_process: bool = False) -> None:
+        """Begins to connect and work. With ``owns_process``, the process is killed if a hung handler blocks it."""
+        self._owns_process = owns_process
+        if self._options.needs_monitor:
+            monitor = self._handlers.monitor = Monitor(self._registration, self._options.kill_grace, supervisor)
+            if owns_process:
+                monitor.allow_kill()
+            self._cleanup.callback(monitor.close)
+            self._start_thread(monitor.pulse)
         for relay in self._relays:
             relay.start()  # only now, so that no child process inherits its connections
         retiring = (self._retire,) if self._options.idle_exit or self._options.lifetime else ()
         for work in (self._take_tasks, self._tell, self._sender.send_large_ends, self._watch_node, *retiring):
-            name = "hive_" + work.__name__.lstrip("_")
-            threading.Thread(target=self.guard, args=(work,), name=name, daemon=True).start()
+            self._start_thread(work)
+        self._start_thread(self._watch_handlers)
+
+    def _start_thread(self, work: Callable[[], None]) -> None:
+        name = "hive_" + work.__name__.lstrip("_")
+        threading.Thread(target=self.guard, args=(work,), name=name, daemon=True).start()
+
+    @property
+    def leaves_handlers(self) -> bool:
+        """Once it has ended: whether handlers still run that must not keep the process from exiting."""
+        return self._options.contains_hung and self._handlers.has_leftovers()
 
     def renew(self) -> None:
         """In a forked process: the worker is the parent's, and over here."""
@@ -187,6 +218,12 @@ class Engine:
         self._last_resort.daemon = True
         self._last_resort.start()
         self._outbox.poke()
+
+    def end_on_request(self, seconds: float) -> None:
+        """As :meth:`end_within`. Hung handlers are then no failure, because the worker was to end anyway."""
+        if not self._registration.is_closed:
+            self.is_spent = False
+        self.end_within(seconds)
 
     def ask(self, run: Run, report: bytes) -> Mapping[str, Any]:
         """Sends a report at once, behind the earlier ones, and returns the node's answer to it. A refusal has
@@ -217,10 +254,27 @@ class Engine:
             if is_idle or 0 < options.lifetime <= self._registration.age:
                 _log.info("the worker %s name=%s", "is idle" if is_idle else "has reached its lifetime", self._name)
                 self.end_within(_UNHURRIED_SECONDS)
+        self._await_tasks()
+
+    def _await_tasks(self) -> None:
         while not self.done.wait(_LOOK_SECONDS):
-            if all(run.has_ended for run in list(self._held.values())):
-                self.end_within(options.drain_timeout)  # in case no node takes the last reports
+            if self._watchdog.is_loop_lost or all(run.has_ended for run in self._awaited()):
+                self.end_within(self._options.drain_timeout)  # in case no node takes the last reports
                 return
+
+    def _awaited(self) -> List[Run]:
+        """The attempts that a drain waits for."""
+        held = list(self._held.values())
+        return [run for run in held if not self._watchdog.cannot_end(run, ends_process=self._owns_process)]
+
+    def _watch_handlers(self) -> None:
+        while not self.done.wait(LOOK_SECONDS) and not self._registration.is_closed:
+            if (reason := self._watchdog.look(list(self._held.values()))) and not self.is_ending:
+                template = "the worker drains, because it cannot get rid of its hung handlers name=%s hung=%d: %s"
+                self.is_spent = True
+                self.end_within(_UNHURRIED_SECONDS)
+                self._start_thread(self._await_tasks)
+                _log.error(template, self._name, len(self._watchdog.news["hung"]), reason)
 
     def guard(self, work: Callable[[], None]) -> None:
         """A fault in here must not leave a worker that looks alive."""
@@ -269,7 +323,7 @@ class Engine:
             with self._taking:
                 if self._registration.is_closed:
                     return  # with the session the node has taken back what came here
-                has_news = self._heed_claim(answer)
+                has_news = self._heed_claim(answer, asked_at)
                 session.note_claimed(answer)
             if self.is_ending:
                 self._outbox.poke()
@@ -296,7 +350,7 @@ class Engine:
 
     def _watch_node(self) -> None:
         while not self._registration.is_closed:
-            if self._registration.check_node(self._heed_cancels):
+            if self._registration.check_node(self._heed_cancels, lambda: self._watchdog.news):
                 self._slots.add(())  # those that have waited for this answer
 
     def _heed_cancels(self, attempts: Iterable[Mapping[str, Any]]) -> int:
@@ -309,7 +363,7 @@ class Engine:
                 count += bool(held.stop_reason)
         return count
 
-    def _heed_claim(self, answer: Mapping[str, Any], keep: int = 0) -> bool:
+    def _heed_claim(self, answer: Mapping[str, Any], asked_at: float, keep: int = 0) -> bool:
         """Whether there was anything new. ``keep``: as in :meth:`Slots.add`."""
         arrived_at = time.monotonic()
         ready: List[Run] = []
@@ -333,6 +387,9 @@ class Engine:
                 self._outbox.put(run, "confirm", _STARTED.encode(run.name))
             else:
                 ready.append(run)
+        if ready and (monitor := self._handlers.monitor) is not None and monitor.was_blocked_since(asked_at):
+            self._give_back(ready, _SILENT)  # the answer has lain unread, so the node may have ended these attempts
+            ready = []
         self._slots.add(ready, keep)
         news += self._heed_cancels(answer.get("cancel", ()))
         if news:
@@ -376,18 +433,32 @@ class Engine:
         self.guard(self._report_until_over)
         self.guard(self._registration.end)
         self._sender.close()
+        if self.is_spent and self.failure is None:
+            self.failure = FailedPreconditionError(
+                "the worker has stopped, because it cannot get rid of its hung handlers",
+                next_step="restart the process, and give the blocking calls of its tasks timeouts of their own",
+            )
+        if self.leaves_handlers:
+            self._leave_handlers()
         self.guard(self._cleanup.close)
         if self._last_resort is not None:
             self._last_resort.cancel()
         _log.info("the worker has stopped name=%s tasks_unfinished=%d", self._name, len(self._held))
         self.done.set()
 
+    def _leave_handlers(self) -> None:
+        for run in list(self._held.values()):
+            self._slots.stop(run, SHUT_DOWN)  # a blocked loop may yet come back, when its tasks run elsewhere
+        limit = threading.Timer(_HOOKS_SECONDS, self.done.set)
+        limit.name, limit.daemon = "hive-stop-hooks", True
+        limit.start()
+
     def _is_over(self) -> bool:
         """Whether there is nothing more to do. If so, no answer of a claim is heeded any more."""
         if self._stops_at is None:
             return False
         with self._taking:
-            is_idle = not self._held and self._registration.is_drained()
+            is_idle = self._registration.is_drained() and not self._awaited()
             if is_idle or time.monotonic() > self._stops_at + self._stop_seconds:
                 self._registration.close()
             return self._registration.is_closed
@@ -402,7 +473,7 @@ class Engine:
                 self._outbox.put(run, "started", _STARTED.encode(run.name))
         if not self._slots.is_full():  # tasks can then only be waiting for the node to confirm the worker's leases
             late = self._slots.take_waiting(max(_IN_LINE_SECONDS, self._registration.grace))
-            self._give_back(late, "the worker had no answer from the node for longer than its grace period")
+            self._give_back(late, _SILENT)
         elif late := self._slots.take_waiting(_IN_LINE_SECONDS):
             self._slots.pace.slow_down()
             self._give_back(late, "the task was prefetched, but no slot became free in time")
@@ -434,14 +505,14 @@ class Engine:
         prefetch = self._slots.pace.tasks_ahead(self._options.slot_count)
         return session.report_request([report.text for report in reports], prefetch, _CLAIM_MAX if frees_slot else 0)
 
-    def heed_tasks(self, session: Session, answer: Mapping[str, Any], keep: int) -> None:
+    def heed_tasks(self, session: Session, answer: Mapping[str, Any], keep: int, sent_at: float) -> None:
         """Starts the tasks in the answer to reports, and those that have waited for an answer."""
         if not answer.get("tasks"):
             self._slots.add((), keep)
             return
         with self._taking:
             if self._registration.is_current(session):
-                self._heed_claim(answer, keep)
+                self._heed_claim(answer, sent_at, keep)
 
     def heed_answer(self, report: Queued, item: Mapping[str, Any]) -> None:
         """Acts on the node's last answer to a report."""

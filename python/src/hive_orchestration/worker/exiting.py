@@ -51,6 +51,25 @@ def finish_process(threads_seconds: float, on_slow: Callable[[], None]) -> None:
     atexit._run_exitfuncs()
 
 
+def limit_exit(status: int) -> None:
+    """When the interpreter exits, it joins the threads of executors, and a hung one never ends. After this call, it
+    waits only ``THREADS_SECONDS`` for threads, runs the exit handlers, and then exits with ``status``."""
+    exiting, joined = threading.Event(), threading.Event()
+
+    def watch() -> None:
+        exiting.wait()
+        if not joined.wait(THREADS_SECONDS):
+            try:
+                atexit._run_exitfuncs()
+                flush_streams()
+            finally:
+                os._exit(status)
+
+    threading.Thread(target=watch, name="hive-exit", daemon=True).start()
+    threading._register_atexit(exiting.set)  # type: ignore[attr-defined]  # these run before the threads are joined
+    atexit.register(joined.set)
+
+
 def flush_streams() -> None:
     """Write buffered output: a fork would repeat it, and ``os._exit`` would lose it."""
     for stream in (sys.stdout, sys.stderr):

@@ -27,7 +27,7 @@ from ..resources.descendants import Descendants
 from ..resources.gpu_assignment import GpuAssignment
 from ..resources.lingering import Lingering
 from .channel import Channel
-from .child import BROKEN, END, JOURNAL, LEASES, LEAVING, LOG, PROGRESS, Program, run_child
+from .child import BROKEN, END, JOURNAL, LEASES, LEAVING, LOG, PROGRESS, STEP, WAITING, Program, run_child
 from .forker import Forker, kill_group
 from .hooks import Hooks
 from .inherited import ConnectionWarnings
@@ -166,6 +166,7 @@ class Processes:
         ``fail`` is called later if no child can ever start again. With a ``recipe``, the children are spawned."""
         self._fail = fail
         self._gpus = gpus
+        self._kill_grace = options.kill_grace
         self._warnings = ConnectionWarnings(options.settings().urls)
         if recipe is None:
             if framework.installed is not None:
@@ -382,9 +383,10 @@ class Processes:
 
     def _follow(self, run: Run, process: _Process, group: Optional[MemoryGroup] = None) -> Report:
         relay: Optional[Relay] = None
+        deadlines: Dict[str, float] = {}
         try:
             while True:
-                kind, *details = marshal.loads(process.tasks.recv_bytes())
+                kind, *details = self._receive(run, process, deadlines)
                 if kind == END:
                     end, is_last = details
                     if is_last:
@@ -394,6 +396,8 @@ class Processes:
                     run.log(*details)
                 elif kind == PROGRESS:
                     run.tell("progress", details[0])
+                elif kind == WAITING:
+                    run.note_wait(is_waiting=details[0])
                 elif kind == LEASES:
                     run.await_leases()
                     process.reply(run.stop_reason)
@@ -407,6 +411,23 @@ class Processes:
         finally:
             if relay is not None:
                 relay.close()
+
+    def _receive(self, run: Run, process: _Process, deadlines: Dict[str, float]) -> Any:
+        """The child's next message. Kills the child if its workflow has not given a try up by the step's deadline,
+        because the try blocks the child, or no undo may overtake it."""
+        while not deadlines or process.tasks.poll(min(deadlines.values()) - time.monotonic()):
+            message = marshal.loads(process.tasks.recv_bytes())
+            if message[0] != STEP:
+                return message
+            _, step, seconds = message
+            deadlines[step] = time.monotonic() + seconds + self._kill_grace
+            if not seconds:
+                del deadlines[step]
+        step = min(deadlines, key=deadlines.__getitem__)
+        _log.warning("killing the process of a task that did not stop %s step=%s", run.describe(), step)
+        run.log(f"hive: the step {step} has ignored its timeout or cancel, so its process is killed", "stderr")
+        process.kill()
+        raise EOFError
 
     def _release(self, run: Run) -> bool:
         """Whether the task's child was killed."""

@@ -10,8 +10,8 @@ import logging
 import os
 import threading
 import time
-from collections.abc import Coroutine
-from contextlib import AbstractContextManager, AsyncExitStack, ExitStack, nullcontext, suppress
+from collections.abc import Coroutine, Iterator
+from contextlib import AbstractContextManager, AsyncExitStack, ExitStack, contextmanager, nullcontext, suppress
 from typing import TYPE_CHECKING, Any, Callable, Dict, List, Mapping, NamedTuple, Optional, Sequence, Tuple
 
 from ..base.interpreter import unhandled_error_of
@@ -37,7 +37,9 @@ from ..values.references import naming_files
 from . import sentry
 from .empty_results import missing_bytes, with_empty_bytes
 from .entity import KeptEntity
+from .handlers import Handler, Handlers
 from .hooks import Around, enter_hooks, enter_hooks_async
+from .options import WorkerOptions
 from .path_arguments import check_paths
 from .remote_failures import pack_failure
 
@@ -81,6 +83,8 @@ class Host(NamedTuple):
     uses_sentry: bool = True
     has_program_hooks: bool = False
     """Whether the program has added to ``around``. What its hooks give a function ends with the attempt."""
+    handlers: Optional[Handlers] = None
+    options: Optional[WorkerOptions] = None
 
 
 class Run(Context):
@@ -88,6 +92,7 @@ class Run(Context):
 
     __slots__ = (
         "_activity",
+        "_allowed_waits",
         "_cache_warning",
         "_files",
         "_host",
@@ -115,6 +120,7 @@ class Run(Context):
         "stop_reason",
         "task",
         "thread_id",
+        "waits",
     )
     _durable: Optional[ContextCalls]
 
@@ -139,6 +145,9 @@ class Run(Context):
         self.entity: Optional[KeptEntity] = None
         """Set if the function can outlast this attempt, or comes from an earlier one."""
         self.thread_id = 0
+        self.waits: List[None] = []
+        """An item for each of its waits for other tasks."""
+        self._allowed_waits: Optional[set[str]] = None
         self._cache_warning = ""
         self._activity: Optional[Activity] = None
         self._tell: Optional[Tell] = host.tell
@@ -374,6 +383,34 @@ class Run(Context):
         if self.stop_reason:
             replayer.stop()
         return calls
+
+    def _hive_handler(self, step: Any, *, is_async: bool) -> AbstractContextManager[None]:
+        if self._host.handlers is None:
+            return _UNCHANGED
+        return Handler(self._host.handlers, self._latest(), step, is_async=is_async)
+
+    @contextmanager
+    def _hive_waiting(self) -> Iterator[None]:
+        run = self._latest()
+        run.note_wait(is_waiting=True)
+        try:
+            yield
+        finally:
+            run.note_wait(is_waiting=False)
+
+    def note_wait(self, *, is_waiting: bool) -> None:
+        """A wait for other tasks begins or ends."""
+        self.waits.append(None) if is_waiting else self.waits.pop()
+
+    def _hive_allowed_waits(self, urls: Sequence[str]) -> Optional[set[str]]:
+        settings = self.settings
+        if self.function.durable.edition < 2028 or self._latest().has_ended or settings is None:
+            return None
+        self._allowed_waits = self._allowed_waits or set()
+        return None if set(urls).isdisjoint(settings.urls) else self._allowed_waits
+
+    def _hive_could_run(self, spec: Mapping[str, Any]) -> bool:
+        return spec.get("type") in self._host.functions and bool(self._host.options and self._host.options.fits(spec))
 
     def check_cancel(self, stop: Callable[[], None]) -> bool:
         """Takes the node's notice of a cancel, if the task has a journal. Calls ``stop`` if the attempt is over."""

@@ -44,7 +44,7 @@ class Reporter(Protocol):
     def request_for(self, session: Session, reports: Sequence[Queued]) -> Request:
         """The request with these reports, which may also ask for tasks."""
 
-    def heed_tasks(self, session: Session, answer: Mapping[str, Any], keep: int) -> None:
+    def heed_tasks(self, session: Session, answer: Mapping[str, Any], keep: int, sent_at: float) -> None:
         """The node has answered a request. ``keep``: as in :meth:`Slots.add`."""
 
     def heed_answer(self, report: Queued, item: Mapping[str, Any]) -> None:
@@ -146,7 +146,7 @@ class Sender:
                 self._registration.note_failure(session, failure)
             return
         session.note_heard(batch.made_at)
-        self._worker.heed_tasks(session, answer, keep)
+        self._worker.heed_tasks(session, answer, keep, batch.made_at)
         again: list[Queued] = []
         for report, item in zip(batch.reports, answer["items"]):
             if item.get("status"):

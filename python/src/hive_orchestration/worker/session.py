@@ -69,6 +69,15 @@ class Session:
         """Whether the node was asked for nothing new."""
         self.is_drained = False
         """Whether the answer to the last claim said that nothing new comes."""
+        self.ended: Optional[Set[str]] = None
+        """The runs that the node has ended, and that the worker still holds. None unless the node says so, and then it
+        may refuse a heartbeat's news."""
+        self._told_hung: Any = []
+
+    @property
+    def address(self) -> str:
+        """The URL of the session."""
+        return self.url + self._path
 
     def note_heard(self, sent_at: float) -> None:
         """The node has answered a request that was sent at this time, and that renews the worker's leases."""
@@ -109,10 +118,18 @@ class Session:
         """The answer to a :meth:`report_request`."""
         return _read_claim(self._send(request, sent=sent))
 
-    def heartbeat(self, timeout: float) -> Dict[str, Any]:
-        """The node answers at once, whatever the cluster is doing."""
-        request = Request("POST", self._path + "/heartbeat", b"{}")
+    def heartbeat(self, timeout: float, hung: Sequence[Any] = (), *, is_blocked: bool = False) -> Dict[str, Any]:
+        """The node answers at once, whatever the cluster is doing. ``hung``: all of the worker's hung handlers."""
+        news: Dict[str, Any] = {}
+        if self.ended is not None:
+            if is_blocked:
+                news["is_blocked"] = True
+            if list(hung) != self._told_hung:
+                news["hung"], self._told_hung = list(hung), None  # unknown until the answer
+        request = Request("POST", self._path + "/heartbeat", encode(news))
         answer: Dict[str, Any] = self._connections.send_to(self.url, request, timeout).json()
+        self._told_hung = news.get("hung", self._told_hung)
+        self.ended = set(map(name_of, answer["ended"])) if "ended" in answer else None
         return answer
 
     def abandon(self) -> None:
@@ -218,6 +235,21 @@ class Registration:
         session = self._session
         return session is not None and time.monotonic() - session.heard_at < session.grace
 
+    def ended_attempts(self) -> Optional[Set[str]]:
+        """See :attr:`Session.ended`. None also while the node is silent."""
+        session = self._session
+        return session.ended if session is not None and self.holds_leases() else None
+
+    def describe_session(self) -> Dict[str, Any]:
+        """What another process needs to send this worker's heartbeats."""
+        session, credentials = self._session, self._settings.credentials
+        return {
+            "session_url": "" if session is None else session.address,
+            "takes_hung": session is not None and session.ended is not None,
+            "headers": credentials.latest().headers,
+            "tls": credentials.tls_settings,
+        }
+
     def wait_open(self, timeout: float) -> Optional[Session]:
         """The session; None if there is none within ``timeout`` seconds."""
         if (session := self._session) is not None:
@@ -235,10 +267,12 @@ class Registration:
         else:
             self.pause_within(session, failure.retry_after or _PAUSE_FIRST)
 
-    def check_node(self, on_cancel: Callable[[Sequence[Mapping[str, Any]]], object]) -> bool:
+    def check_node(
+        self, on_cancel: Callable[[Sequence[Mapping[str, Any]]], object], news: Callable[[], Mapping[str, Any]]
+    ) -> bool:
         """After a pause, sends a heartbeat, and leaves a node that is silent or has lost the leader. A claim cannot
         tell: its node is silent anyway. ``on_cancel`` gets the attempts that the node wants stopped. Returns whether
-        the node has confirmed the worker's leases.
+        the node has confirmed the worker's leases. ``news`` gives the last arguments of :meth:`Session.heartbeat`.
 
         The leader last heard of the worker up to a quarter of the grace before the node froze. The pause takes an
         eighth and the timeout a quarter, which leaves more than a third to register elsewhere. A worker with only one
@@ -252,7 +286,7 @@ class Registration:
         sent_at = time.monotonic()
         timeout = self._patience_now()
         try:
-            answer = session.heartbeat(timeout if self.can_move else max(timeout, _ANSWER_SECONDS))
+            answer = session.heartbeat(timeout if self.can_move else max(timeout, _ANSWER_SECONDS), **news())
         except HiveError as failure:
             if isinstance(failure, NotFoundError) or (self.can_move and isinstance(failure, UnavailableError)):
                 if time.monotonic() - sent_at >= timeout and sent_at - session.opened_at < session.grace:

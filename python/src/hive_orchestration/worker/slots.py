@@ -16,7 +16,7 @@ import time
 import traceback
 from collections import deque
 from queue import Empty, SimpleQueue
-from typing import Callable, Deque, Dict, Iterable, List, Optional
+from typing import Callable, Deque, Dict, Iterable, List, Optional, Set
 
 from ..base.loop_thread import LoopThread
 from ..base.running_loop import separate_loop
@@ -24,6 +24,7 @@ from ..context import current
 from ..durable.event_loop.activity import take_over
 from ..reports.encoding import Report
 from ..resources.held_shares import PATIENCE_SECONDS, HeldShares
+from .handlers import Handler, Handlers
 from .kept_entities import KeptEntities
 from .processes import Processes
 from .run import CANCELED, LEASE_POLL_SECONDS, Run
@@ -73,7 +74,9 @@ class Slots:
         shares: HeldShares,
         *,
         may_go_on: Callable[[], bool],
+        handlers: Handlers,
     ) -> None:
+        self._handlers = handlers if processes is None else Handlers()  # a child that hangs is killed instead
         self._may_go_on = may_go_on
         self._shares = shares
         self._processes = processes
@@ -90,7 +93,9 @@ class Slots:
         self._threads: List[threading.Thread] = []
         self._idle: SimpleQueue[None] = SimpleQueue()  # an item for each idle thread; a Semaphore is slow
         self._loop_thread: Optional[LoopThread] = None
-        self._thread_jobs = ThreadJobs()
+        self.thread_jobs = ThreadJobs()
+        self._unstarted: Dict[Run, float] = {}  # since when each waits for the loop; who pops one starts or returns it
+        self._slotless: Set[Run] = set()  # hung, and their slots are free again
         self._tasks: Dict[Run, asyncio.Task[None]] = {}  # a loop holds its tasks only weakly
 
     def add(self, runs: Iterable[Run], keep: int = 0) -> None:
@@ -107,6 +112,7 @@ class Slots:
                 self._free -= 1
                 (on_loop if run.function.is_async and self._has_loop else plain).append(run)
         if on_loop:  # waking the loop is a system call, so all share one
+            self._unstarted.update(dict.fromkeys(on_loop, time.monotonic()))
             self.loop().call_soon_threadsafe(self._start_async, *on_loop)
         for run in plain:
             self._start(run)
@@ -123,6 +129,27 @@ class Slots:
                 self._line.appendleft(run)
                 return taken
             taken.append(run)
+
+    def take_unstarted(self, older_than: float) -> List[Run]:
+        """Takes the tasks that have waited for the event loop for so many seconds, or for half of their run timeouts,
+        and frees their slots."""
+        now, taken = time.monotonic(), []
+        for run, since in self._unstarted.copy().items():
+            if now - since >= min(older_than, run.seconds_left or older_than) and self._unstarted.pop(run, 0.0):
+                taken.append(run)
+        if taken:
+            with self._lock:
+                self._free += len(taken)
+            self.add(())
+        return taken
+
+    def free_slot_of(self, run: Run) -> None:
+        """Lets other tasks use the slot of a hung function, which has been asked to stop."""
+        with self._lock:
+            if not run.has_ended:
+                self._slotless.add(run)
+                self._free += 1
+        self.add(())
 
     def is_full(self) -> bool:
         """Whether every slot is in use."""
@@ -165,8 +192,15 @@ class Slots:
         except IndexError:
             return None
 
-    def _next(self) -> Optional[Run]:
-        """The next task for a slot that became free; None: it stays free."""
+    def _next(self, ended: Run) -> Optional[Run]:
+        """The next task for the slot of one that has ended; None: it stays free, or has been freed before."""
+        if ended.stop_reason:
+            with self._lock:
+                has_slot = ended not in self._slotless
+                self._slotless.discard(ended)
+            if not has_slot:
+                self.add(())  # its report may have kept a task in line for it
+                return None
         run = self._pop() if self._line and self._may_go_on() else None
         if run is None:
             with self._lock:
@@ -177,6 +211,7 @@ class Slots:
 
     def _start(self, run: Run) -> None:
         if run.function.is_async and self._has_loop:
+            self._unstarted[run] = time.monotonic()
             self.loop().call_soon_threadsafe(self._start_async, run)
             return
         try:
@@ -195,8 +230,10 @@ class Slots:
         while run is not None:
             while run is not None and not (run.function.is_async and self._has_loop):
                 self._note_start(run)
-                self._note_end(run, self._call_with_shares(run, call) if run.has_grant else call(run), may_block=True)
-                run = self._next()
+                with Handler(self._handlers, run, is_async=False, is_function=True):
+                    report = self._call_with_shares(run, call) if run.has_grant else call(run)
+                self._note_end(run, report, may_block=True)
+                run = self._next(run)
             if run is not None:
                 self._start(run)
             self._idle.put(None)
@@ -218,18 +255,23 @@ class Slots:
             await self.kept.serve(run.entity)
 
     async def _attempt_async(self, run: Run) -> None:
+        if not self._unstarted.pop(run, 0.0):  # it was returned while the loop was blocked
+            self._tasks.pop(run, None)
+            return
         self._note_start(run)
         while not self._may_go_on() and not run.stop_reason:  # another task may have blocked the loop for long
             await asyncio.sleep(LEASE_POLL_SECONDS)
-        report = await (self._execute_with_shares(run) if run.has_grant else run.execute_async())
+        with Handler(self._handlers, run, is_async=True, is_function=True):
+            report = await (self._execute_with_shares(run) if run.has_grant else run.execute_async())
         self._tasks.pop(run, None)  # a done callback would cost the loop another call
         if run.entity is not None and run.entity.has_paused(run):
             self.kept.add(run.entity, report)
         self._note_end(run, report, may_block=False)
-        following = self._next()
+        following = self._next(run)
         if following is None:
             return
         if following.function.is_async:
+            self._unstarted[following] = time.monotonic()
             self._start_async(following)
         else:
             self._start(following)
@@ -256,7 +298,7 @@ class Slots:
             if run.was_stopped(report):
                 # The report frees the shares at the node, so it waits for the threads that may still use them.
                 jobs_ended = threading.Event()
-                self._thread_jobs.call_after(run, jobs_ended.set)
+                self.thread_jobs.call_after(run, jobs_ended.set)
                 while not jobs_ended.is_set():
                     await asyncio.sleep(_SHARES_POLL_SECONDS)
             return report
@@ -272,13 +314,17 @@ class Slots:
         self.pace.note(time.monotonic() - run.began_at)
         self._ended(run, report, may_block and not self._line)
 
+    def loop_if_any(self) -> Optional[asyncio.AbstractEventLoop]:
+        """The result of :meth:`loop`, if that has been called."""
+        return None if self._loop_thread is None else self._loop_thread.loop
+
     def loop(self) -> asyncio.AbstractEventLoop:
         """Of the async functions; begins with the first of them."""
         with self._lock:
             if self._loop_thread is None:
                 self._loop_thread = LoopThread("hive-async")
                 take_over(self._loop_thread.loop)
-                self._loop_thread.loop.set_default_executor(self._thread_jobs)
+                self._loop_thread.loop.set_default_executor(self.thread_jobs)
             return self._loop_thread.loop
 
 

@@ -8,7 +8,7 @@ from typing import Any, Callable, TypeVar
 from ..base.framework import call_in_scope
 from ..base.running_loop import separate_loop
 from ..context import Context, current
-from ..durable.drivers.places import step_jobs
+from ..durable.drivers.places import in_step, step_jobs
 
 _Result = TypeVar("_Result")
 
@@ -19,15 +19,30 @@ class ThreadJobs(ThreadPoolExecutor):
     def __init__(self) -> None:
         super().__init__(thread_name_prefix="asyncio", initializer=separate_loop)
         self._owners: dict[Future[Any], Context | None] = {}
+        self._size = self._max_workers
 
     def submit(self, function: Callable[..., _Result], /, *args: Any, **kwargs: Any) -> Future[_Result]:
-        job = super().submit(call_in_scope, function, *args, **kwargs)
-        self._owners[job] = current.get(None)
+        owner, step = current.get(None), in_step.get()
+
+        def call() -> _Result:
+            with (owner or Context())._hive_handler(step if hasattr(step, "hung_at") else None, is_async=False):
+                return call_in_scope(function, *args, **kwargs)
+
+        job = super().submit(call)
+        self._owners[job] = owner
         job.add_done_callback(self._owners.pop)
         if (jobs := step_jobs.get()) is not None:
             jobs.add(job)
             job.add_done_callback(jobs.discard)
         return job
+
+    def make_room(self, hung: int) -> None:
+        """Adds threads in place of those that so many hung jobs occupy."""
+        with self._shutdown_lock:
+            if self._size + hung > self._max_workers and not self._shutdown:
+                self._max_workers = self._size + hung
+                while len(self._threads) < self._max_workers:  # it takes some calls for idle threads
+                    self._adjust_thread_count()
 
     def call_after(self, task: Context, callback: Callable[[], None]) -> None:
         """Call ``callback`` when all jobs of ``task`` have ended: at once, or on the thread of the last one."""

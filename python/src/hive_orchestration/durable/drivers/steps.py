@@ -8,11 +8,12 @@ import dataclasses
 import enum
 import functools
 import inspect
+import math
 import threading
 import time
 from collections.abc import Awaitable, Mapping, Sequence
 from concurrent.futures import Future
-from contextlib import suppress
+from contextlib import AbstractContextManager, nullcontext, suppress
 from types import FunctionType
 from typing import Any, Callable
 
@@ -46,6 +47,7 @@ from .streaming import TryOutput
 _ABANDON_SECONDS = 5.0  # how long a body may ignore its timeout or its handle's cancel
 _JOB_POLL_SECONDS = 0.02
 _STOPPED: Mapping[str, Any] = {"outcome": CANCELED}
+_INLINE = nullcontext()  # the function is the handler of a step that runs on its thread
 
 
 @dataclasses.dataclass
@@ -137,11 +139,14 @@ class Step:
     _stop: Context | None = None
     _alarm: Any = None
     _output: TryOutput | None = None
+    hung_at = math.inf
+    """When its body, or a thread job of that, counts as hung. Reading it needs no lock."""
 
     def __init__(self, step: Body, number: int) -> None:
         self.replayer = step.replayer
         self.call = step.call
         self.key = step.call.key
+        self.function = step.function
         self._step = step
         self._number = number
 
@@ -155,7 +160,8 @@ class Step:
         if not self._begin(blocks=True):
             return self._end(_STOPPED, blocks=True)
         try:
-            value = self._step.variables.copy().run(self._call)
+            with self._as_handler() if self._has_own_thread else _INLINE:
+                value = self._step.variables.copy().run(self._call)
         except BaseException as failure:
             return self._end(self._failed(failure), blocks=True)
         return self._end(self._completed(value), blocks=True)
@@ -164,6 +170,7 @@ class Step:
         """See :class:`Try`."""
         if is_withdrawal:
             self._set_alarm(_ABANDON_SECONDS, self._abandon)
+            self._expect_end(0.0)
         self._ask_to_stop(_Stop.WITHDRAWN if is_withdrawal else _Stop.CANCELED)
 
     def emit(self, value: bytes) -> None:
@@ -218,6 +225,20 @@ class Step:
         """Sets the try's stop flag after a call of :meth:`Context.cancel`, unless the step is shielded."""
         if self._stop is not None and not self.call.shield:
             self._stop.cancel()
+
+    @property
+    def is_awaited(self) -> bool:
+        """Whether its run waits for it even if it hangs, and so keeps its slot."""
+        return self._step.options.is_undoable and not self._has_ended
+
+    def _expect_end(self, seconds: float) -> None:
+        """The try is asked to stop in so many seconds."""
+        if (hung_at := time.monotonic() + seconds + _ABANDON_SECONDS) < self.hung_at:
+            self.hung_at = hung_at
+            self.replayer.context._hive_note_step(str(self.key), seconds + _ABANDON_SECONDS)
+
+    def _as_handler(self, *, is_async: bool = False) -> AbstractContextManager[None]:
+        return self.replayer.context._hive_handler(self, is_async=is_async)
 
     @property
     def _is_canceled(self) -> bool:
@@ -318,6 +339,7 @@ class Step:
             if step.options.timeout_seconds:
                 self._due_at = time.monotonic() + step.options.timeout_seconds
                 self._set_alarm(step.options.timeout_seconds, self._time_out)
+                self._expect_end(step.options.timeout_seconds)
         return True
 
     def _check_arguments(self) -> None:
@@ -449,6 +471,9 @@ class Step:
                 return None
             self._stage = _Stage.ENDED
             self._clear_alarm()
+            if self.hung_at < math.inf:
+                replayer.context._hive_note_step(str(self.key), 0.0)
+            self.hung_at = min(self.hung_at, time.monotonic() + _ABANDON_SECONDS) if self._reasons else math.inf
             replayer.remove_try(self.call)
             is_over = replayer.machine.ending is not None
             if self._is_canceled and not is_over and not any(map(_is_canceled, replayer.running.values())):
@@ -542,7 +567,8 @@ class LoopStep(Step):
             value = self._step.bound()() if _is_async(self._step.function) else await self._on_thread()
             if inspect.isawaitable(value):
                 value = self._interruptible(value)
-                value = await (value if framework.installed is None else await_in_scope(value))
+                with self._as_handler(is_async=True):
+                    value = await (value if framework.installed is None else await_in_scope(value))
         except BaseException as failure:
             with suppress(asyncio.CancelledError):  # the loop is closing
                 while jobs and self._reasons and self._step.options.is_undoable and not self.replayer.is_stopped:
@@ -558,10 +584,13 @@ class LoopStep(Step):
     async def _on_thread(self) -> Any:
         """Runs a plain body on a new thread. The loop's executor has few, which would limit the steps of all slots."""
         result: Future[tuple[Any, BaseException | None]] = Future()
+        result.set_running_or_notify_cancel()  # a hung body may end after its loop has canceled the wait
 
         def call() -> None:
             try:
-                result.set_result((self._step.call_on_own_thread(), None))
+                with self._as_handler():
+                    value = self._step.call_on_own_thread()
+                result.set_result((value, None))
             except BaseException as failure:  # a future cannot carry StopIteration
                 result.set_result((None, failure))
 

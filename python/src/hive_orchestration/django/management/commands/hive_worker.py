@@ -55,7 +55,7 @@ class Command(BaseCommand):
         if options["data_dir"] and not options["dev"]:
             raise InvalidArgumentError("only applies to a local node", field="--data-dir", next_step="add --dev")
         if not options["dev"] or options.get("exit_on_change"):  # the latter is the process that --dev starts
-            return run_worker(lambda: self._load(options), options)
+            return run_worker(lambda: self._load(options), options, is_command_line=self._called_from_command_line)
         if options.get("url"):
             raise InvalidArgumentError("cannot be used with --dev", field="--url", next_step="use --http-listen")
         if not self._called_from_command_line:

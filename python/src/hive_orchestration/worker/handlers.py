@@ -1,0 +1,88 @@
+"""Lists the program's code that is running in this process, so that the watchdog can tell which of it hangs."""
+
+from __future__ import annotations
+
+import asyncio
+import math
+import sys
+import threading
+import time
+import traceback
+from typing import TYPE_CHECKING, Any
+
+from ..base.interpreter import frames_of
+from .monitor import Monitor
+
+if TYPE_CHECKING:
+    from ..durable.drivers.steps import Step
+
+
+class Handlers:
+    """The handlers of one process. Thread-safe."""
+
+    def __init__(self) -> None:
+        self.running: set[Handler] = set()
+        self.monitor: Monitor | None = None
+
+    def has_leftovers(self) -> bool:
+        """Call when no attempt is to run any more. Whether code runs on that was asked to stop."""
+        return any(one.run.stop_reason or (one.step and one.step.hung_at < math.inf) for one in self.running.copy())
+
+
+class Handler:
+    """An attempt's function, a try of a step, or a job of ``asyncio.to_thread``. Enter it where that code runs."""
+
+    __slots__ = ("_handlers", "_record", "is_function", "native_id", "run", "step", "task", "thread_id")
+
+    def __init__(
+        self, handlers: Handlers, run: Any, step: Step | None = None, *, is_async: bool, is_function: bool = False
+    ) -> None:
+        """``run`` is a ``worker.run.Run``. A job has the ``step`` that has submitted it, if any."""
+        self._handlers = handlers
+        self.run = run
+        self.step = step
+        self.is_function = is_function
+        self.task = asyncio.current_task() if is_async else None
+        self.thread_id = threading.get_ident()
+        self.native_id = threading.get_native_id()
+
+    def __enter__(self) -> None:
+        self._handlers.running.add(self)
+        if (monitor := self._handlers.monitor) is not None:
+            run, step = self.run, self.step
+            function = run.function.function if step is None else step.function
+            self._record = monitor.add(
+                self.native_id,
+                self.thread_id,
+                run._ends_at or math.inf,
+                math.inf if step is None else step.hung_at,
+                f"{run.name}\n{getattr(function, '__name__', '')}\n{run.function.task_type}\n{self.step_name}",
+            )
+
+    def __exit__(self, *_: object) -> None:
+        self._handlers.running.discard(self)
+        if (monitor := self._handlers.monitor) is not None:
+            monitor.remove(self._record)
+
+    @property
+    def step_name(self) -> str:
+        """Empty for a function. The node lists a handler that outlives its attempt only as a step."""
+        return "" if self.is_function else "(thread job)" if self.step is None else str(self.step.key)
+
+    def is_left_behind(self, grace: float = 0.0) -> bool:
+        """Whether it has outlived its attempt, which was asked to stop at least ``grace`` seconds ago."""
+        run = self.run
+        return bool(run.has_ended and run.stop_reason and time.monotonic() - run.stop_asked_at >= grace)
+
+    def describe(self) -> str:
+        """The task and the step, for the worker's log."""
+        return f"{self.run.describe()} step={self.step_name}" if self.step_name else str(self.run.describe())
+
+    def stack(self) -> str:
+        """Lines to append to a log message: the stack of its thread, or on its event loop that of its task."""
+        if self.task is not None and self.thread_id == threading.get_ident():
+            stack = traceback.StackSummary.extract((one, one.f_lineno) for one in frames_of(self.task))
+        else:
+            frame = sys._current_frames().get(self.thread_id)
+            stack = traceback.StackSummary() if frame is None else traceback.extract_stack(frame)
+        return ("\n" + "".join(stack.format())).rstrip()

@@ -1,0 +1,198 @@
+"""The worker's end of its monitor, which :mod:`.monitor_process` describes."""
+
+from __future__ import annotations
+
+import atexit
+import faulthandler
+import itertools
+import logging
+import marshal
+import mmap
+import os
+import signal
+import subprocess
+import sys
+import threading
+import time
+from collections.abc import Mapping
+from contextlib import suppress
+from typing import NamedTuple
+
+from ..base import system
+from ..base.forks import renew_in_children
+from . import monitor_process
+from .exiting import flush_streams
+from .monitor_process import BOARD_BYTES, HURRY_AT, PULSE, RECORD, RECORDS_AT, SETTINGS_AT
+from .session import Registration
+
+_log = logging.getLogger("hive_orchestration.worker")
+
+_PULSE_SECONDS = 0.05
+_NO_THREAD = bytes(8)
+
+
+class Supervisor(NamedTuple):
+    """The monitor that has started this process."""
+
+    board_file: int
+    pid: int
+    age: float
+    """The seconds between the starts of its first worker process and this one."""
+
+    @classmethod
+    def find(cls) -> Supervisor | None:
+        """Takes it out of the environment, so that no child process mistakes it for its own."""
+        if not (text := os.environ.pop(monitor_process.SUPERVISOR_VARIABLE, "")):
+            return None
+        file, pid, age = text.split()
+        os.set_inheritable(int(file), False)
+        return cls(int(file), int(pid), float(age))
+
+    def is_hurried(self) -> bool:
+        """Whether it has had a second signal to end."""
+        return os.pread(self.board_file, 1, HURRY_AT) != b"\0"
+
+
+def become_supervisor(folder: str, environment: Mapping[str, str]) -> None:
+    """Replaces this process with a monitor, which runs its command line again with this folder and environment.
+
+    The process keeps its id, so a service manager sees no restart. Returns only if no monitor can be started."""
+    try:
+        subprocess.run([*_monitor_command(), "check"], check=True, capture_output=True)
+    except (OSError, subprocess.CalledProcessError):
+        return
+    command = [*_monitor_command(), "supervise", sys.executable, *_own_arguments()]
+    atexit._run_exitfuncs()  # the import may have made lock files or temporary folders
+    flush_streams()
+    os.chdir(folder)
+    os.execve(command[0], command, environment)
+
+
+def _monitor_command() -> list[str]:
+    if system.IS_WINDOWS or getattr(sys, "frozen", False) or not sys.executable:
+        raise OSError("this program has no interpreter that can fork")
+    return [sys.executable, "-I", "-S", monitor_process.__file__]
+
+
+def _own_arguments() -> list[str]:
+    """The arguments of ``python`` that have started this process. A script may have left its first folder."""
+    main = sys.modules["__main__"]
+    script = sys.argv[0] if main.__spec__ else getattr(main, "__file__", sys.argv[0])
+    if arguments := getattr(sys, "orig_argv", None):  # since Python 3.10
+        return [script if word == sys.argv[0] else word for word in arguments[1:]]
+    flags = subprocess._args_from_interpreter_flags()  # type: ignore[attr-defined]
+    unbuffered = ["-u"] if getattr(sys.__stdout__, "write_through", False) else []
+    return [*flags, *unbuffered, *(["-m", main.__spec__.name] if main.__spec__ else [script]), *sys.argv[1:]]
+
+
+class Monitor:
+    """Writes the board. Thread-safe. Where no monitor can be started, nobody reads it."""
+
+    def __init__(self, registration: Registration, kill_grace: float, supervisor: Supervisor | None) -> None:
+        """Starts a monitor as a child, unless the ``supervisor`` is one."""
+        self._registration = registration
+        self._supervisor = supervisor
+        self._settings = {"kill_grace": kill_grace, "kill_signal": 0, "stack_signal": 0}
+        self._board = mmap.mmap(-1, BOARD_BYTES)
+        self._process: subprocess.Popen[bytes] | None = None
+        self._unused = itertools.count(RECORDS_AT, RECORD.size)
+        self._free: list[int] = []
+        self._pulse_at, self._resumed_at = time.monotonic(), 0.0
+        self._closed = threading.Event()
+        self._writing = threading.Lock()  # so that no pulse follows close()
+        renew_in_children(self)
+        try:
+            if sys.platform == "linux":  # the monitor reads /proc
+                self._connect()
+        except OSError as failure:
+            _log.warning("the worker has no monitor, so its heartbeats need the interpreter lock: %s", failure)
+
+    def _connect(self) -> None:
+        file = monitor_process.new_board() if self._supervisor is None else os.dup(self._supervisor.board_file)
+        try:
+            self._board = mmap.mmap(file, BOARD_BYTES)
+            if self._supervisor is None:
+                command = [*_monitor_command(), "watch", str(file), str(os.getpid())]
+                pipe, none = subprocess.PIPE, subprocess.DEVNULL
+                self._process = subprocess.Popen(command, 0, None, pipe, none, pass_fds=[file], start_new_session=True)
+            if signal.getsignal(number := signal.SIGRTMAX - 1) == signal.SIG_DFL:
+                faulthandler.register(number, _StackFile(file))  # never undone, because the signal would then kill
+                self._settings["stack_signal"] = int(number)
+        finally:
+            os.close(file)
+
+    def allow_kill(self) -> None:
+        """Lets the monitor end this process. Call before :meth:`pulse`."""
+        self._settings["kill_signal"] = int(getattr(signal, "SIGKILL", 0))
+        if os.getpid() == 1:  # it gets only the signals that it handles, and a handler in Python needs the lock
+            with suppress(ImportError):
+                import ctypes
+
+                library = ctypes.CDLL(None)
+                library.signal(int(signal.SIGRTMAX), library._exit)
+                self._settings["kill_signal"] = int(signal.SIGRTMAX)
+
+    def pulse(self) -> None:
+        """Shows that the interpreter runs, until :meth:`close`. Call it on a thread of its own."""
+        while not self._closed.is_set():
+            if self._supervisor is not None and os.getppid() != self._supervisor.pid:
+                os.kill(os.getpid(), signal.SIGKILL)  # the command was killed
+            settings = marshal.dumps({**self._settings, **self._registration.describe_session()})
+            now, grace = time.monotonic(), self._registration.grace
+            if now - self._pulse_at > grace:
+                self._resumed_at = now
+            self._pulse_at = now
+            with self._writing:
+                if not self._closed.is_set() and len(settings) < RECORDS_AT - SETTINGS_AT:
+                    self._board[SETTINGS_AT : SETTINGS_AT + len(settings)] = settings
+                    PULSE.pack_into(self._board, 0, now, max(min(grace / 4, 1.0), 2 * _PULSE_SECONDS))
+            self._closed.wait(_PULSE_SECONDS)
+
+    def was_blocked_since(self, since: float) -> bool:
+        """Whether the process has stood still for longer than the session's grace, between then and now."""
+        return time.monotonic() - self._pulse_at > self._registration.grace or self._resumed_at > since
+
+    def add(self, native_id: int, thread_id: int, ends_at: float, hung_at: float, text: str) -> int:
+        """Writes a :data:`RECORD`, and returns its place."""
+        try:
+            offset = self._free.pop()
+        except IndexError:
+            offset = next(self._unused)
+        if offset < BOARD_BYTES:
+            RECORD.pack_into(self._board, offset, native_id, thread_id, ends_at, hung_at, text.encode(errors="replace"))
+        return offset
+
+    def remove(self, offset: int) -> None:
+        """Undoes :meth:`add`."""
+        if offset < BOARD_BYTES:
+            self._board[offset : offset + len(_NO_THREAD)] = _NO_THREAD
+            self._free.append(offset)
+
+    def renew(self) -> None:
+        """In a forked process: the board and the monitor are the parent's."""
+        self._board = mmap.mmap(-1, BOARD_BYTES)
+        if self._process is not None and self._process.stdin is not None:
+            self._process.stdin.close()
+
+    def close(self) -> None:
+        """Ends the pulse, and a monitor that is a child."""
+        with self._writing:
+            self._closed.set()
+            PULSE.pack_into(self._board, 0, 0.0, 0.0)
+        if self._process is not None:
+            with self._process:
+                self._process.kill()
+
+
+class _StackFile:
+    """A copy of the board's descriptor, which stays open until faulthandler drops it."""
+
+    def __init__(self, file: int) -> None:
+        self._file = os.dup(file)
+
+    def fileno(self) -> int:
+        return self._file
+
+    def __del__(self) -> None:
+        with suppress(OSError, TypeError, AttributeError):  # at the interpreter's end, the module may be empty
+            os.close(self._file)

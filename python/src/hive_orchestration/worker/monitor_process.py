@@ -1,0 +1,375 @@
+"""The monitor: a small process that acts for a worker while one of its threads holds the interpreter lock.
+
+The worker writes a pulse, its session and its running handlers into a shared file, the board. When the pulse stops, the
+monitor sends the heartbeats, and kills the process if a hung handler blocks it. The monitor of a worker command is the
+worker's parent, and also starts fresh processes. Any other is the worker's child.
+
+This file runs as a script without the package. To stay small, it imports only what an idle monitor needs.
+"""
+
+from __future__ import annotations
+
+import marshal
+import mmap
+import os
+import select
+import signal
+import struct
+import sys
+import time
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+
+HUNG_STATUS = 75
+"""The exit status of a worker that cannot get rid of its hung handlers: EX_TEMPFAIL of sysexits.h."""
+SUPERVISOR_VARIABLE = "HIVE_SUPERVISOR"
+"""Has the board's descriptor, the supervisor's process id, and the seconds since the first worker process started."""
+GRACE_SECONDS = 10.0
+"""The node's default for how long a handler may ignore its timeout. It applies where no node decides."""
+NAMING_SECONDS = 10.0
+"""A handler that blocks others for this long is logged."""
+
+PULSE = struct.Struct("dd")
+"""At the board's start: the time of the last pulse, and the silence that counts as blocked, or 0 for none."""
+HURRY_AT = PULSE.size
+"""The byte that the supervisor sets at its second signal."""
+SETTINGS_AT, RECORDS_AT = HURRY_AT + 8, 64 * 1024
+RECORD = struct.Struct("QQdd480s")
+"""A handler: its thread's native id (0 once it has ended) and Python id, its run timeout, when its step is hung, and
+lines with the names of its run, function, task type and step."""
+_RECORDS_MAX = 16_384
+BOARD_BYTES = RECORDS_AT + _RECORDS_MAX * RECORD.size
+"""faulthandler appends the worker's stacks to the file."""
+
+_KEEP_SECONDS = 300.0
+_LOOK_SECONDS = 0.1
+_SAMPLE_SECONDS = 0.5
+_REQUEST_SECONDS = 5.0
+_BUSY_TICKS = 3  # in one sample; a thread that only asks for the lock uses far less than one
+_PAUSE_FIRST, _PAUSE_MAX = 0.5, 10.0
+_STEADY_SECONDS = 60.0  # after a process that has lived this long, the pause is the first one again
+_PR_SET_PDEATHSIG = 1
+_ENDING = (signal.SIGTERM, signal.SIGINT, getattr(signal, "SIGHUP", 0))
+_FORWARDED = (*_ENDING, *(getattr(signal, name, 0) for name in ("SIGQUIT", "SIGUSR1", "SIGUSR2")))
+
+
+def new_board() -> int:
+    """The descriptor of an empty board."""
+    if hasattr(os, "memfd_create"):
+        file = os.memfd_create("hive-monitor")
+    else:
+        import tempfile
+
+        with tempfile.TemporaryFile() as unnamed:
+            file = os.dup(unnamed.fileno())
+    os.ftruncate(file, BOARD_BYTES)
+    return file
+
+
+def state_of(path: str) -> tuple[str, int]:
+    """The state letter and the used CPU ticks of a process or thread, from its folder in /proc. X if it is gone."""
+    fields = _read(f"{path}/stat").rpartition(") ")[2].split()
+    return (fields[0], int(fields[11]) + int(fields[12])) if fields else ("X", 0)
+
+
+def _read(path: str) -> str:
+    try:
+        with open(path, encoding="utf-8", errors="replace") as file:
+            return file.read()
+    except OSError:
+        return ""
+
+
+def _log(level: str, message: str) -> None:
+    line = f"{time.strftime('%Y-%m-%d %H:%M:%S')} {level} hive_orchestration.worker: {message}\n"
+    with suppress(OSError):
+        os.write(2, line.encode(errors="replace"))
+
+
+class _Handler:
+    """A record of the board."""
+
+    def __init__(self, native_id: int, thread_id: int, ends_at: float, hung_at: float, text: bytes) -> None:
+        self.native_id, self.thread_id, self.ends_at, self.hung_at = native_id, thread_id, ends_at, hung_at
+        lines = text.rstrip(b"\0").decode(errors="replace").split("\n", 3)
+        run, self.function, task_type, step = [*lines, "", "", ""][:4]
+        self.attempt = run.split('"')[3], int(run.rpartition(":")[2])
+        self.name = f"task={self.attempt[0]} type={task_type} attempt={self.attempt[1]}" + (step and f" step={step}")
+
+
+class _StandIn:
+    """Acts for a worker during one silence of its pulse."""
+
+    def __init__(self, file: int, board: mmap.mmap, pid: int) -> None:
+        self._file, self._board, self._pid = file, board, pid
+        self._pulse = PULSE.unpack_from(board)
+        self._settings = marshal.loads(board[SETTINGS_AT:RECORDS_AT])
+        self._ended: dict[tuple[str, int], float] | None = None  # since when the node lists each; None if it cannot
+        self._stacks: dict[int, str] | None = None
+
+    def run(self) -> bool:
+        """Returns when the worker runs again or is dead. True if this has killed it."""
+        is_named, settings = False, self._settings
+        while (state := self._state()) not in "XZ":
+            seconds = time.monotonic() - self._pulse[0]
+            if state in "Tt":  # the node must give a stopped worker up
+                time.sleep(_LOOK_SECONDS)
+                continue
+            holders = self._sample(sends_heartbeats=seconds < _KEEP_SECONDS)
+            handlers = self._handlers()
+            hung = [one for one in handlers if settings["kill_signal"] and self._is_hung(one)]
+            must_name = not is_named and seconds >= NAMING_SECONDS
+            if not (must_name or (hung and seconds >= settings["kill_grace"])) or self._state() in "XZTt":
+                continue
+            suspects = self._suspects(handlers, holders)
+            is_certain = suspects and {one.attempt for one in suspects} <= {one.attempt for one in hung}
+            if hung and (is_certain or seconds >= _KEEP_SECONDS) and self._state() not in "XZTt":
+                self._kill([one for one in hung if one in suspects] or hung)
+                return True
+            if must_name:
+                is_named = True
+                self._name("WARNING", "a task blocks the worker's process", suspects or handlers)
+        return False
+
+    def _state(self) -> str:
+        """The state of the worker's process, or X once its pulse is back."""
+        return state_of(f"/proc/{self._pid}")[0] if PULSE.unpack_from(self._board) == self._pulse else "X"
+
+    def _sample(self, *, sends_heartbeats: bool) -> tuple[set[int], set[int]]:
+        """The threads that have computed, and those that have slept. The others keep waking to ask for the lock."""
+        before, ends_at = self._threads(), time.monotonic() + _SAMPLE_SECONDS
+        while time.monotonic() < ends_at and self._state() not in "XZTt":
+            if sends_heartbeats:
+                self._send_heartbeat()
+            time.sleep(min(self._pulse[1], _SAMPLE_SECONDS))
+        busy, asleep = set(), set()
+        for thread, (state, ticks, wakes) in self._threads().items():
+            _, earlier_ticks, earlier_wakes = before.get(thread, ("", 0, ""))
+            if ticks - earlier_ticks >= _BUSY_TICKS or (state == "R" and wakes == earlier_wakes):
+                busy.add(thread)
+            elif wakes == earlier_wakes:
+                asleep.add(thread)
+        return busy, asleep
+
+    def _threads(self) -> dict[int, tuple[str, int, str]]:
+        threads, folder = {}, f"/proc/{self._pid}/task"
+        with suppress(OSError):
+            for name in os.listdir(folder):
+                wakes = _read(f"{folder}/{name}/status").partition("\nvoluntary_ctxt_switches:")[2].partition("\n")[0]
+                threads[int(name)] = (*state_of(f"{folder}/{name}"), wakes)
+        return threads
+
+    def _handlers(self) -> list[_Handler]:
+        handlers = []
+        for offset in range(RECORDS_AT, BOARD_BYTES, RECORD.size):
+            record = RECORD.unpack_from(self._board, offset)
+            if not record[1]:  # neither this record nor a later one was ever used
+                break
+            if record[0]:
+                handlers.append(_Handler(*record))
+        return handlers
+
+    def _is_hung(self, handler: _Handler) -> bool:
+        asked_at: float = time.monotonic() - self._settings["kill_grace"]
+        if self._ended is None:
+            return min(handler.hung_at, handler.ends_at + GRACE_SECONDS) < asked_at
+        return min(handler.hung_at, self._ended.get(handler.attempt, handler.hung_at)) < asked_at
+
+    def _suspects(self, handlers: Sequence[_Handler], holders: tuple[set[int], set[int]]) -> list[_Handler]:
+        """The handlers that may hold the lock; none if another thread may. Of those that share a thread, such as that
+        of an event loop, the stack shows which one runs."""
+        busy, asleep = holders
+        if busy - {one.native_id for one in handlers}:
+            return []
+        suspects = [one for one in handlers if one.native_id in (busy or asleep)]
+        running = [one for one in suspects if f" in {one.function}\n" in self._stack_of(one)]
+        known = {one.native_id for one in running}
+        return running + [one for one in suspects if one.native_id not in known]
+
+    def _stack_of(self, handler: _Handler) -> str:
+        if self._stacks is None:
+            self._stacks = {}
+            os.ftruncate(self._file, BOARD_BYTES)
+            os.lseek(self._file, BOARD_BYTES, os.SEEK_SET)
+            if self._settings["stack_signal"]:
+                os.kill(self._pid, self._settings["stack_signal"])
+                time.sleep(_SAMPLE_SECONDS / 2)
+            text = os.pread(self._file, BOARD_BYTES, BOARD_BYTES).decode(errors="replace")
+            for part in text.split("hread 0x")[1:]:  # after "Thread", or "Current thread"
+                self._stacks[int(part.split()[0], 16)] = part[part.find("\n") : part.rfind("\n") + 1]
+        return self._stacks.get(handler.thread_id, "")
+
+    def _name(self, level: str, message: str, handlers: Sequence[_Handler]) -> None:
+        for handler in handlers:
+            _log(level, f"{message} {handler.name}{self._stack_of(handler).rstrip()}")
+
+    def _kill(self, blockers: Sequence[_Handler]) -> None:
+        self._name("ERROR", "killing the worker's process, which a hung handler blocks", blockers)
+        os.kill(self._pid, self._settings["kill_signal"])
+        self._request("DELETE", "", "")  # so that the node requeues its tasks at once
+
+    def _send_heartbeat(self) -> None:
+        body = '{"is_blocked":true}' if self._settings["takes_hung"] else "{}"
+        answer = self._request("POST", "/heartbeat", body)
+        if "ended" not in answer:
+            self._ended = None
+            return
+        known, attempts = self._ended or {}, [(one["task_id"], one["attempt"]) for one in answer["ended"]]
+        self._ended = {attempt: known.get(attempt, time.monotonic()) for attempt in attempts}
+
+    def _request(self, method: str, path: str, body: str) -> Mapping[str, list[dict]]:  # type: ignore[type-arg]
+        """The answer to a request of the session; empty if there is none."""
+        import http.client
+        import json
+        import socket
+        import ssl
+        from urllib.parse import urlsplit
+
+        settings = self._settings
+        if not settings["session_url"]:
+            return {}
+        url = urlsplit(settings["session_url"])
+        connection = http.client.HTTPConnection(url.netloc.rpartition("@")[2])
+        try:
+            address = url.hostname, url.port or (443 if url.scheme == "https" else 80)
+            connection.sock = socket.create_connection(address, _REQUEST_SECONDS)
+            if url.scheme == "https":
+                authority, certificate, key, server_name = settings["tls"]
+                context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+                context.load_verify_locations(authority) if authority else context.load_default_certs()
+                if certificate:
+                    context.load_cert_chain(certificate, key or None)
+                connection.sock = context.wrap_socket(connection.sock, server_hostname=server_name or url.hostname)
+            connection.request(method, url.path + path, body, settings["headers"])
+            return dict(json.load(connection.getresponse()))
+        except (OSError, TypeError, ValueError, http.client.HTTPException):
+            return {}
+        finally:
+            connection.close()
+
+
+def _look(file: int, board: mmap.mmap, pid: int) -> bool:
+    """If the worker's pulse has stopped, stands in until that ends. Returns whether the worker was killed.
+
+    The stand-in is a fork, so that the memory for HTTP and TLS is freed afterwards."""
+    pulse_at, patience = PULSE.unpack_from(board)
+    if not patience or time.monotonic() - pulse_at < patience or state_of(f"/proc/{pid}")[0] in "XZ":
+        return False
+    try:
+        stand_in = os.fork()
+    except OSError:
+        return False
+    if stand_in:
+        return os.waitstatus_to_exitcode(os.waitpid(stand_in, 0)[1]) == HUNG_STATUS
+    status = 0
+    try:
+        _ignore_signals()
+        status = HUNG_STATUS if _StandIn(file, board, pid).run() else 0
+    finally:
+        os._exit(status)
+
+
+def _ignore_signals() -> None:
+    """A service manager signals all processes, but the worker needs its monitor until it has drained."""
+    for number in _FORWARDED:
+        signal.signal(number, signal.SIG_IGN)
+
+
+def _watch(file: int, pid: int) -> None:
+    """Monitors the parent, until it ends or closes this process's standard input."""
+    _ignore_signals()
+    signal.signal(signal.SIGCHLD, signal.SIG_DFL)
+    board = mmap.mmap(file, BOARD_BYTES)
+    while not select.select([0], [], [], _LOOK_SECONDS)[0] and os.getppid() == pid:
+        _look(file, board, pid)
+
+
+class _Supervisor:
+    """Stands where the worker command stood: it gets the signals, and ends with the last worker's status."""
+
+    def __init__(self, command: Sequence[str]) -> None:
+        self._command = list(command)
+        self._began_at = time.monotonic()
+        self._worker: tuple[int, mmap.mmap] | None = None
+        self._is_ending = False
+        is_nohup = signal.getsignal(signal.SIGHUP) == signal.SIG_IGN
+        self._numbers = [number for number in _FORWARDED if not (is_nohup and number == signal.SIGHUP)]
+
+    def run(self) -> int:
+        """Returns the exit code of the last worker, or the negated number of the signal that has killed it."""
+        signal.signal(signal.SIGCHLD, signal.SIG_DFL)
+        for number in self._numbers:
+            signal.signal(number, self._forward)
+        pause = 0.0
+        while not self._is_ending:
+            began_at = time.monotonic()
+            if (code := self._run_worker()) != HUNG_STATUS:
+                return code
+            is_steady = time.monotonic() - began_at > _STEADY_SECONDS
+            pause = _PAUSE_FIRST if is_steady or not pause else min(2 * pause, _PAUSE_MAX)
+            if not self._is_ending:
+                _log("WARNING", f"starting a fresh worker process pause_seconds={pause:g}")
+            ends_at = time.monotonic() + pause
+            while not self._is_ending and time.monotonic() < ends_at:
+                time.sleep(_LOOK_SECONDS)
+        return 0
+
+    def _forward(self, number: int, _frame: object) -> None:
+        """Ctrl-C reaches the worker directly too. It therefore cannot count signals, and reads the board instead."""
+        if self._worker is not None:
+            pid, board = self._worker
+            if number in _ENDING and self._is_ending:
+                board[HURRY_AT] = 1
+            with suppress(ProcessLookupError):
+                os.kill(pid, number)
+        self._is_ending |= number in _ENDING
+
+    def _run_worker(self) -> int:
+        file, supervisor = new_board(), os.getpid()
+        board = mmap.mmap(file, BOARD_BYTES)
+        mask = signal.pthread_sigmask(signal.SIG_BLOCK, self._numbers)
+        if self._is_ending:
+            return 0
+        if (pid := os.fork()) == 0:
+            self._become_worker(file, supervisor, mask)
+        self._worker = pid, board
+        signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+        was_killed = False
+        while (ended := os.waitpid(-1, os.WNOHANG))[0] != pid:  # as process 1, it also reaps orphans
+            if not ended[0]:
+                time.sleep(_LOOK_SECONDS)
+                was_killed |= _look(file, board, pid)
+        self._worker = None
+        os.close(file)
+        return HUNG_STATUS if was_killed else os.waitstatus_to_exitcode(ended[1])
+
+    def _become_worker(self, file: int, supervisor: int, mask: set[int | signal.Signals]) -> None:
+        with suppress(ImportError, AttributeError):  # only Linux can kill a child together with its parent
+            import ctypes
+
+            ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, int(signal.SIGKILL))
+        for number in self._numbers:
+            signal.signal(number, signal.SIG_DFL)
+        signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+        os.set_inheritable(file, True)
+        os.environ[SUPERVISOR_VARIABLE] = f"{file} {supervisor} {time.monotonic() - self._began_at}"
+        os.execv(self._command[0], self._command)
+
+
+def _main(role: str, *arguments: str) -> int:
+    if role == "watch":
+        _watch(*map(int, arguments))
+    elif role == "check":
+        os.close(new_board())
+    elif (code := _Supervisor(arguments).run()) >= 0:
+        return code
+    else:
+        with suppress(OSError):  # SIGKILL has no handler
+            signal.signal(-code, signal.SIG_DFL)
+        os.kill(os.getpid(), -code)
+        return 128 - code  # process 1 outlives its own signals
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(_main(*sys.argv[1:]))

@@ -1,0 +1,228 @@
+"""Finds the handlers that hang or block others, names them, and contains them.
+
+A handler is hung when it still runs after the grace period that follows its timeout or cancel. Every edition logs it
+and tells the node. From edition 2028, it also gives its slot back, and too many of them end the worker.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import math
+import threading
+import time
+from collections.abc import Callable, Collection, Sequence
+from contextlib import suppress
+from typing import Any
+
+from ..base.awaiters import chain_of
+from ..durable.event_loop.activity import unowned_variables
+from .handlers import Handler, Handlers
+from .monitor_process import GRACE_SECONDS, NAMING_SECONDS, state_of
+from .options import WorkerOptions
+from .run import Run
+from .session import Registration
+from .slots import Slots
+
+_log = logging.getLogger("hive_orchestration.worker")
+
+LOOK_SECONDS = 0.1
+_HUNG_MIN = 4  # the bound of a worker with fewer slots
+_LISTED_MAX = 4096
+_BLOCKED_LOOKS = 10  # looks instead of seconds, because a pause of the whole process does not block the loop
+_RETURN_SECONDS_MAX = 5.0
+_SPIN_SECONDS = 2.0
+_SPIN_TICKS = 20  # a tenth of a core, which is about what a thread gets beside nine others that want the lock
+_ALL_WAIT_SECONDS = 5.0
+
+
+class _LoopProbe:
+    """Tells whether the event loop of the async functions still takes turns."""
+
+    def __init__(self) -> None:
+        self._has_turned = True
+        self._looks = 0
+
+    def blocked_seconds(self, loop: asyncio.AbstractEventLoop | None) -> float:
+        """Call at each look. 0 unless the loop has been blocked for about a second."""
+        self._looks += 1
+        if self._has_turned:
+            self._looks = 0
+            if loop is not None:
+                self._has_turned = False
+                _call_soon(loop, self._note_turn)
+        return self._looks * LOOK_SECONDS if self._looks >= _BLOCKED_LOOKS else 0.0
+
+    def _note_turn(self) -> None:
+        self._has_turned = True
+
+
+class Watchdog:
+    """Watches one worker. One thread calls :meth:`look`, and any may read the results."""
+
+    def __init__(
+        self,
+        name: str,
+        options: WorkerOptions,
+        parts: tuple[Handlers, Slots, Registration],
+        give_back: Callable[[Sequence[Run], str], None],
+        *,
+        needs_loop: bool,
+    ) -> None:
+        """``needs_loop``: all functions of the worker are async."""
+        self._name = name
+        self._options = options
+        self._handlers, self._slots, self._registration = parts
+        self._give_back = give_back
+        self._needs_loop = needs_loop
+        self._bound = max(options.slot_count, _HUNG_MIN)
+        self._probe = _LoopProbe()
+        self._hung: dict[Handler, bool] = {}  # whether each keeps a slot
+        self._looked_at = self._blocked_at = self._spin_at = self._busy_at = time.monotonic()
+        self._loop_blocked_at = -math.inf
+        self._ticks: dict[int, int] = {}
+        self._is_spinning = self._has_named_blocker = self._has_warned_of_waits = False
+        self.is_loop_lost = False
+        """Whether a hung handler blocks the event loop."""
+        self.news: dict[str, Any] = {"hung": [], "is_blocked": False}
+        """What the next heartbeat says."""
+
+    def look(self, held: Collection[Run]) -> str:
+        """Call every ``LOOK_SECONDS``. Returns why the worker must now drain and end; otherwise an empty text."""
+        now = time.monotonic()
+        if now - self._looked_at > _BLOCKED_LOOKS * LOOK_SECONDS:
+            self._blocked_at = now
+        self._looked_at = now
+        running = self._handlers.running.copy()
+        blocked_seconds = self._probe.blocked_seconds(self._slots.loop_if_any())
+        blockers, is_certain = self._look_at_loop(running, blocked_seconds)
+        self._find_hung(running, blockers)
+        hung = [one in self._hung for one in blockers]
+        self.is_loop_lost = any(hung) if is_certain else bool(hung) and all(hung)
+        listed = [_entry_of(one, keeps_slot=keeps) for one, keeps in self._hung.items()]
+        self.news = {"hung": listed[:_LISTED_MAX], "is_blocked": self._needs_loop and blocked_seconds > 0}
+        self._warn_of_waits(held)
+        return self._reason_to_end(held) if self._options.contains_hung else ""
+
+    def cannot_end(self, run: Run, *, ends_process: bool) -> bool:
+        """Whether a drain must not wait for this attempt. A workflow that waits for its hung step must stay here as
+        long as that step can run, or another worker's undo could overtake it."""
+        if not self._options.contains_hung or run.has_ended:
+            return False
+        if self.is_loop_lost and run.function.is_async:
+            return True
+        return any(one.run is run and (one.is_function or (keeps and ends_process)) for one, keeps in self._all_hung())
+
+    def _all_hung(self) -> list[tuple[Handler, bool]]:
+        return list(self._hung.copy().items())
+
+    def _look_at_loop(self, running: Collection[Handler], seconds: float) -> tuple[list[Handler], bool]:
+        """Returns the tasks that a blocked loop has not started. The result is the handlers that may be blocking it,
+        and whether that is known of all."""
+        if not seconds:
+            self._has_named_blocker = False
+            return [], False
+        # The node may send a returned task back here, so the returns slow down while the loop stays blocked.
+        patience = min(max(seconds / 10, _BLOCKED_LOOKS * LOOK_SECONDS / 2), _RETURN_SECONDS_MAX)
+        self._give_back(self._slots.take_unstarted(patience), "the worker's event loop is blocked")
+        task = asyncio.current_task(self._slots.loop_if_any())
+        chain = chain_of(task) if task is not None else []
+        known = [one for one in running if one.task in chain]
+        blockers = known or [one for one in running if one.task is not None]
+        if seconds >= NAMING_SECONDS and not self._has_named_blocker:
+            self._has_named_blocker = True
+            for one in {one.run: one for one in sorted(blockers, key=lambda one: one.step_name)}.values():
+                _log.warning("a task blocks the event loop %s%s", one.describe(), one.stack())
+        return blockers, bool(known)
+
+    def _find_hung(self, running: Collection[Handler], blockers: Collection[Handler]) -> None:
+        now, ended = time.monotonic(), self._registration.ended_attempts()
+        for handler in [one for one in self._hung if one not in running]:
+            del self._hung[handler]
+            _log.info("a hung handler has ended %s", handler.describe())
+        if blockers:
+            self._loop_blocked_at = now
+        for handler in running:
+            if handler not in self._hung and self._is_hung(handler, ended, blockers):
+                self._hung[handler] = True
+                if handler.task is None or handler in blockers:
+                    _log_hung(handler)
+                else:  # only its event loop may read where a coroutine waits
+                    _call_soon(handler.task.get_loop(), _log_hung, handler)
+        freed = sum(not keeps for keeps in self._hung.values())
+        for handler, keeps_slot in self._all_hung():
+            if not handler.is_function:
+                self._hung[handler] = handler.step is not None and handler.step.is_awaited and not handler.run.has_ended
+            elif keeps_slot and self._options.contains_hung and ended is not None and freed < self._bound:
+                self._slots.free_slot_of(handler.run)
+                self._hung[handler] = False
+                freed += 1
+        if self._options.contains_hung and self._hung:
+            self._slots.thread_jobs.make_room(sum(not one.is_function and one.task is None for one in self._hung))
+
+    def _is_hung(self, handler: Handler, ended: Collection[str] | None, blockers: Collection[Handler]) -> bool:
+        """A handler that others have kept from running first gets time to notice its stop."""
+        run, now, kill_grace = handler.run, time.monotonic(), self._options.kill_grace
+        is_held_up = handler.task is not None and handler not in blockers and now - self._loop_blocked_at <= kill_grace
+        if is_held_up or now - self._blocked_at < kill_grace:
+            return False
+        if not handler.is_function:
+            return (handler.step is not None and now > handler.step.hung_at) or handler.is_left_behind(GRACE_SECONDS)
+        if not run.stop_reason or now - run.stop_asked_at < kill_grace:
+            return False
+        if run.is_lost:
+            return bool(now - run.stop_asked_at > GRACE_SECONDS)
+        return bool(run.seconds_over > GRACE_SECONDS if ended is None else run.name in ended)
+
+    def _reason_to_end(self, held: Collection[Run]) -> str:
+        if self.is_loop_lost:
+            return "one blocks the event loop"
+        self._measure_spinning()
+        kept = {one.run for one, keeps in self._hung.items() if keeps}
+        beyond_bound = sum(not keeps for keeps in self._hung.values()) - self._bound
+        if len(kept) + max(beyond_bound, 0) >= self._options.slot_count:
+            return "they keep all slots"
+        if len(self._hung) < self._bound and not self._is_spinning:
+            return ""
+        # A drain would leave the other slots idle until a long task has ended.
+        long_ago, hung_runs = time.monotonic() - self._options.drain_timeout, {one.run for one in self._hung}
+        if any(0 < run.began_at < long_ago and not (run.stop_reason or run in hung_runs) for run in held):
+            return ""
+        return "one keeps using the CPU" if self._is_spinning else "they have reached their limit"
+
+    def _measure_spinning(self) -> None:
+        """A thread that computes makes every other wait 5 ms for the interpreter lock after each system call."""
+        if time.monotonic() - self._spin_at < _SPIN_SECONDS:
+            return
+        threads = {one.native_id for one in self._hung if one.task is None}
+        threads.discard(threading.get_native_id())  # under gevent, all code shares this thread
+        ticks = {thread: state_of(f"/proc/self/task/{thread}")[1] for thread in threads}
+        self._is_spinning = sum(used - self._ticks.get(thread, used) for thread, used in ticks.items()) >= _SPIN_TICKS
+        self._ticks, self._spin_at = ticks, time.monotonic()
+
+    def _warn_of_waits(self, held: Collection[Run]) -> None:
+        slots = self._options.slot_count
+        if sum(bool(run.waits) and not run.has_ended for run in held) < slots:
+            self._busy_at = time.monotonic()
+        elif time.monotonic() - self._busy_at > _ALL_WAIT_SECONDS and not self._has_warned_of_waits:
+            self._has_warned_of_waits = True
+            _log.warning(
+                "all slots wait for the results of other tasks name=%s slots=%d: those tasks cannot start on this"
+                " worker; use ctx.call in a workflow",
+                self._name,
+                slots,
+            )
+
+
+def _call_soon(loop: asyncio.AbstractEventLoop, function: Callable[..., None], *args: object) -> None:
+    with suppress(RuntimeError):  # the loop is closed
+        loop.call_soon_threadsafe(function, *args, context=unowned_variables())
+
+
+def _log_hung(handler: Handler) -> None:
+    _log.warning("a handler is hung %s: it has ignored its timeout or cancel%s", handler.describe(), handler.stack())
+
+
+def _entry_of(handler: Handler, *, keeps_slot: bool) -> dict[str, Any]:
+    run = handler.run
+    return {"task_id": run.task_id, "attempt": run.attempt, "step": handler.step_name, "keeps_slot": keeps_slot}

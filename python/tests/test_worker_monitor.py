@@ -1,0 +1,248 @@
+"""Workers that own their processes: heartbeats from outside the interpreter, exits, and fresh processes."""
+
+import os
+import signal
+import subprocess
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+
+import pytest
+from certificate_rig import make_authority, variables
+from fake_node import FakeNode
+from scripted_node import Script, assignment
+from waiting_for import SECONDS, START_SECONDS, eventually, is_alive
+
+from hive_orchestration import create_task, get_client, get_task, set_client
+from hive_orchestration.resources.descendants import _children_of
+from hive_orchestration.testing import Server
+
+APP = """
+import asyncio, ctypes, os, re, sys, threading
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from hive_orchestration import Hive
+from hive_orchestration.worker import exiting
+
+exiting.THREADS_SECONDS = 0.1
+app = Hive("shop", edition=int(os.environ.get("EDITION", 2028)), slots=4, kill_grace=0.05)
+
+def note(name):
+    Path(name).touch()
+
+@app.task
+def pid() -> int:
+    return os.getpid()
+
+@app.task
+def hang(name: str) -> None:
+    with ThreadPoolExecutor() as executor:
+        executor.submit(lambda: (note(name), threading.Event().wait()))
+
+@app.task
+def wait(ctx, name: str) -> str:
+    note(name)
+    while not Path("release").exists():
+        ctx.raise_if_canceled()
+        ctx.canceled.wait(0.05)
+    return "released"
+
+@app.task("job", prefix=False)
+def hold(number: int = 0, name: str = "held") -> None:
+    note(name)
+    ctypes.PyDLL(None).open(b"pipe", os.O_RDONLY)  # keeps the lock until the test opens the other end
+
+@app.task
+async def match(name: str) -> None:
+    note(name)
+    re.match("(a+)+$", "a" * 99 + "b")
+
+@app.task
+async def sleep(name: str) -> None:
+    note(name)
+    await asyncio.sleep(600)
+
+if __name__ == "__main__":
+    if os.environ.get("NO_PROCESSES"):
+        sys.executable = "/nowhere"
+    app.run()
+"""
+COMMAND = ("-m", "hive_orchestration", "worker", "app")
+
+
+class Program:
+    """A running worker of ``APP``."""
+
+    def __init__(self, folder: Path, process: subprocess.Popen) -> None:
+        self.folder, self.process = folder, process
+
+    def output(self) -> str:
+        return (self.folder / "output").read_text()
+
+    def await_start(self, task_type: str, name: str) -> str:
+        task_id = create_task(task_type, {"name": name})
+        eventually((self.folder / name).exists, f"{name} has started", START_SECONDS)
+        return task_id
+
+    def hang(self, task_type: str, name: str) -> str:
+        task_id = self.await_start(task_type, name)
+        get_client().cancel_task(task_id, grace=0.001)
+        return task_id
+
+    def release_lock(self) -> None:
+        os.close(os.open(self.folder / "pipe", os.O_WRONLY))
+
+
+@contextmanager
+def program(folder: Path, *words: str, prefix: tuple[str, ...] = (), **more: str) -> Iterator[Program]:
+    (folder / "app.py").write_text(APP)
+    os.mkfifo(folder / "pipe")
+    environment = {**os.environ, "PYTHONPATH": os.pathsep.join(sys.path), **more}
+    with (folder / "output").open("wb") as output:
+        command = [*prefix, sys.executable, *words]
+        process = subprocess.Popen(
+            command, cwd=folder, env=environment, stdout=output, stderr=output, start_new_session=True
+        )
+    try:
+        yield Program(folder, process)
+    finally:
+        with suppress(ProcessLookupError):
+            os.killpg(process.pid, signal.SIGKILL)
+        process.wait()
+        print((folder / "output").read_text())
+
+
+def worker_pid() -> int:
+    return get_task(create_task("shop.pid"), wait=START_SECONDS).result
+
+
+def test_run_exits_with_status_75_at_the_bound(hive_server, tmp_path) -> None:
+    with program(tmp_path, "app.py") as worker:
+        innocent = worker.await_start("shop.wait", "innocent")
+        for number in range(4):
+            worker.hang("shop.hang", str(number))
+        eventually(lambda: "the worker drains" in worker.output(), "the bound is reached")
+        (tmp_path / "release").touch()
+        assert worker.process.wait(SECONDS) == 75
+    assert (get_task(innocent).result, get_task(innocent).attempt) == ("released", 1)
+
+
+@pytest.mark.parametrize("words", [pytest.param(("app.py",), marks=pytest.mark.long), COMMAND])
+def test_an_idle_process_with_a_hung_thread_exits_on_sigterm(hive_server, tmp_path, words) -> None:
+    with program(tmp_path, *words) as worker:
+        worker.hang("shop.hang", "hung")
+        eventually(lambda: "a handler is hung" in worker.output(), "it is hung")
+        worker.process.terminate()
+        assert worker.process.wait(SECONDS) == 0
+
+
+@pytest.mark.long
+def test_the_command_starts_a_fresh_process_at_the_bound(hive_server, tmp_path) -> None:
+    with program(tmp_path, *COMMAND, HIVE_WORKER_NAME="named") as worker:
+        first = worker_pid()
+        for number in range(4):
+            worker.hang("shop.hang", str(number))
+        eventually(lambda: "starting a fresh worker process" in worker.output(), "the first process has ended")
+        assert worker_pid() != first
+        assert worker.output().count("the worker has started name=named ") == 2
+
+
+@pytest.mark.parametrize(
+    ("blocker", "innocent"), [("job", "shop.wait"), pytest.param("shop.match", "shop.sleep", marks=pytest.mark.long)]
+)
+def test_the_command_replaces_a_process_that_a_hung_handler_blocks(hive_server, tmp_path, blocker, innocent) -> None:
+    with program(tmp_path, *COMMAND) as worker:
+        first, beside = worker_pid(), worker.await_start(innocent, "innocent")
+        task_id = worker.hang(blocker, "blocker")
+        eventually(lambda: not is_alive(first), "the process is killed")
+        assert worker_pid() != first
+        eventually(lambda: get_task(beside).attempt == 2, "the other task runs again")
+        (killing,) = worker.output().split("killing the worker's process, which a hung handler blocks ")[1:]
+        assert killing.startswith(f"task={task_id} type={blocker} attempt=1\n")
+        assert "app.py" in killing
+
+
+def test_run_as_process_1_is_ended_too(hive_server, tmp_path) -> None:
+    container = ("unshare", "--user", "--map-root-user", "--pid", "--fork", "--mount-proc")
+    if subprocess.run(["sh", "-c", " ".join([*container, "true"])], check=False, capture_output=True).returncode:
+        pytest.skip("needs user namespaces")
+    with program(tmp_path, "app.py", prefix=container) as worker:
+        assert worker_pid() == 1
+        worker.hang("job", "blocker")
+        assert worker.process.wait(SECONDS) == signal.SIGRTMAX
+
+
+def test_a_signal_to_all_processes_counts_once_and_a_second_one_stops_tasks(hive_server, tmp_path) -> None:
+    with program(tmp_path, *COMMAND, "--drain-timeout=1h") as worker:
+        task_id = worker.await_start("shop.wait", "started")
+        os.killpg(worker.process.pid, signal.SIGINT)
+        eventually(lambda: "the worker is draining" in worker.output(), "the worker drains")
+        assert get_task(task_id).status == "running"
+        worker.process.terminate()
+        assert worker.process.wait(SECONDS) == 0
+    assert get_task(task_id).status in ("pending", "queued")
+
+
+@pytest.mark.parametrize("victim", ["command", pytest.param("worker", marks=pytest.mark.long)])
+def test_the_command_and_its_worker_die_together(hive_server, tmp_path, victim) -> None:
+    with program(tmp_path, *COMMAND) as worker:
+        pid = worker_pid()
+        os.kill(pid if victim == "worker" else worker.process.pid, signal.SIGKILL)
+        assert worker.process.wait(SECONDS) == -signal.SIGKILL
+        eventually(lambda: not is_alive(pid), "the worker has died")
+
+
+@pytest.mark.parametrize(("words", "more"), [(COMMAND, {"EDITION": "2027"}), (("app.py",), {"NO_PROCESSES": "1"})])
+def test_a_worker_without_a_monitor_has_no_further_process(hive_server, tmp_path, words, more) -> None:
+    with program(tmp_path, *words, **more) as worker:
+        assert (worker_pid(), _children_of(worker.process.pid)) == (worker.process.pid, set())
+
+
+def test_the_monitor_sends_heartbeats_only_while_the_worker_lives_and_runs(tmp_path) -> None:
+    script, heartbeats = Script(), []
+
+    def answer(action, place, body):
+        if place != "heartbeat":
+            return script(action, place, body)
+        heartbeats.append(bool(body.get("is_blocked")))
+        return 200, {"ended": []}
+
+    with FakeNode(answer) as node, program(tmp_path, "app.py", HIVE_URL=node.url) as worker:
+        eventually(lambda: len(heartbeats) > 2, "the worker knows the node", START_SECONDS)
+        (monitor,) = _children_of(worker.process.pid)
+        script.claims.put([assignment(1)])
+        eventually(lambda: sum(heartbeats) > 2, "the monitor stands in")
+        assert status_of(monitor, "VmRSS") < 15_000
+        os.kill(worker.process.pid, signal.SIGSTOP)
+        os.waitid(os.P_PID, worker.process.pid, os.WSTOPPED)
+        count = len(heartbeats)
+        (stand_in,) = _children_of(monitor)
+        sleeps = status_of(stand_in, "voluntary_ctxt_switches")
+        eventually(lambda: status_of(stand_in, "voluntary_ctxt_switches") > sleeps + 25, "it has looked many times")
+        assert len(heartbeats) <= count + 1
+        worker.process.kill()
+        eventually(lambda: not is_alive(monitor) and not is_alive(stand_in), "the monitor has ended")
+
+
+def status_of(pid: int, field: str) -> int:
+    return int(Path(f"/proc/{pid}/status").read_text().partition(f"\n{field}:")[2].split()[0])
+
+
+@pytest.mark.long
+def test_a_task_may_hold_the_lock_beside_a_hung_one_also_over_tls(tmp_path, monkeypatch) -> None:
+    with Server(environment=make_authority(tmp_path)) as server:
+        for name, value in {**variables(tmp_path, "admin"), "HIVE_URL": server.url}.items():
+            monkeypatch.setenv(name, value)
+        set_client(None)
+        try:
+            with program(tmp_path, "app.py") as worker:
+                hung = worker.await_start("shop.hang", "hung")
+                holder = worker.await_start("job", "holder")
+                get_client().cancel_task(hung, grace=0.001)
+                eventually(lambda: "a task blocks the worker's process" in worker.output(), "the blocker is named")
+                assert f"blocks the worker's process task={holder}" in worker.output()
+                worker.release_lock()
+                assert (get_task(holder, wait=SECONDS).state, get_task(holder).attempt) == ("completed", 1)
+        finally:
+            set_client(None)

@@ -1,0 +1,349 @@
+"""Handlers that ignore their timeouts or cancels, in a worker that is embedded in the test's process."""
+
+import asyncio
+import ctypes
+import os
+import threading
+import time
+from collections.abc import Iterator
+from contextlib import suppress
+from queue import SimpleQueue
+
+import pytest
+from fake_node import FakeNode
+from scripted_node import Script, assignment
+from waiting_for import SECONDS, eventually, is_alive
+
+from hive_orchestration import (
+    Context,
+    FailedPreconditionError,
+    Hive,
+    StepFailed,
+    Worker,
+    current_context,
+    get_client,
+    wait_all,
+)
+from hive_orchestration.durable.drivers import steps
+from hive_orchestration.messages.exchange import get
+from hive_orchestration.worker import watchdog
+
+
+class Shop:
+    """An app whose functions hang until the test ends, or sets ``released``."""
+
+    def __init__(self, released: threading.Event, edition: int = 2028, **options: object) -> None:
+        self.app = app = Hive("shop", edition=edition, kill_grace=0.05, worker_name="shop", **options)
+        self.started: SimpleQueue[None] = SimpleQueue()
+
+        def hang() -> None:
+            self.started.put(None)
+            released.wait()
+
+        async def hang_async() -> None:
+            self.started.put(None)
+            while not released.is_set():
+                with suppress(asyncio.CancelledError):
+                    await asyncio.sleep(0.02)
+
+        async def hang_in_job() -> None:
+            await asyncio.to_thread(hang)
+
+        def mail() -> str:
+            return "sent"
+
+        self.block = hang
+        self.hang, self.hang_async, self.hang_in_job, self.mail = map(app.task, (hang, hang_async, hang_in_job, mail))
+
+    def cancel_running(self, function, grace: float = 0.001) -> str:
+        task_id = function.submit().task_id
+        self.started.get(timeout=SECONDS)
+        get_client().cancel_task(task_id, grace=grace)
+        return task_id
+
+
+@pytest.fixture
+def released(hive_server, monkeypatch) -> Iterator[threading.Event]:
+    monkeypatch.setattr(steps, "_ABANDON_SECONDS", 0.05)
+    event = threading.Event()
+    yield event
+    event.set()
+
+
+def worker_view() -> dict:
+    return get_client().blocking.send(get("/workers/shop")).json()["worker"]
+
+
+def hung_at_node() -> list[tuple[str, str, bool]]:
+    listed = worker_view().get("hung_handlers", ())
+    return [(one["task_id"], one.get("step", ""), one.get("keeps_slot", False)) for one in listed]
+
+
+@pytest.mark.parametrize("kind", ["hang", "hang_async"])
+def test_a_hung_handler_gives_its_slot_back_only_once(released, caplog, kind) -> None:
+    shop = Shop(released)
+    with shop.app:
+        task_id = shop.cancel_running(getattr(shop, kind))
+        assert shop.mail.submit().result(SECONDS) == "sent"
+        assert hung_at_node() == [(task_id, "", False)]
+        eventually(lambda: f"a handler is hung task={task_id}" in caplog.text, "it is logged")
+        assert f", in {kind}\n" in caplog.text.partition("a handler is hung")[2]
+        released.set()
+        eventually(lambda: not hung_at_node() and not shop.app._engine._held, "the handler has ended")
+        assert shop.mail.submit().result(SECONDS) == "sent"
+        eventually(lambda: not shop.app._engine._slots._slotless and shop.app._engine._slots._free, "all is idle")
+        assert shop.app._engine._slots._free == 1
+    assert caplog.text.count("a handler is hung") == 1
+
+
+def test_under_edition_2027_a_hung_handler_is_named_and_keeps_its_slot(released, caplog) -> None:
+    shop = Shop(released, 2027)
+    with shop.app:
+        task_id = shop.cancel_running(shop.hang)
+        mail = shop.mail.submit()
+        eventually(lambda: f"a handler is hung task={task_id}" in caplog.text, "it is logged")
+        assert eventually(hung_at_node, "the node knows") == [(task_id, "", True)]
+        assert (mail.status(), shop.app._engine._handlers.monitor) == ("queued", None)
+        released.set()
+        assert mail.result(SECONDS) == "sent"
+
+
+def test_a_handler_is_not_hung_within_the_grace_of_its_cancel(released, caplog) -> None:
+    shop = Shop(released, slots=2)
+    with shop.app:
+        shop.cancel_running(shop.hang, grace=3600)
+        eventually(lambda: "does not stop" in caplog.text, "its kill grace is over")
+        hung = shop.cancel_running(shop.hang)
+        assert shop.mail.submit().result(SECONDS) == "sent"
+        assert hung_at_node() == [(hung, "", False)]
+        released.set()
+
+
+def test_at_the_bound_an_embedded_worker_finishes_other_tasks_and_says_why_it_stops(released, caplog) -> None:
+    shop, may_end = Shop(released, slots=2, drain_timeout=3600), threading.Event()
+
+    @shop.app.task
+    def innocent(ctx: Context) -> int:
+        shop.started.put(None)
+        may_end.wait(SECONDS)
+        return ctx.attempt
+
+    shop.app.start()
+    handle = innocent.submit()
+    shop.started.get(timeout=SECONDS)
+    for _ in range(4):
+        shop.cancel_running(shop.hang)
+    eventually(lambda: "hung=4: they have reached their limit" in caplog.text, "the worker drains")
+    assert not shop.app.wait(0)
+    may_end.set()
+    with pytest.raises(FailedPreconditionError, match="cannot get rid of its hung handlers"):
+        shop.app.wait(SECONDS)
+    assert handle.result(SECONDS) == 1
+
+
+def test_a_long_task_puts_off_the_drain_until_no_slot_is_usable(released, caplog) -> None:
+    shop = Shop(released, slots=2, drain_timeout=0.001)
+    shop.app.start()
+    shop.hang.submit()
+    shop.started.get(timeout=SECONDS)
+    for _ in range(4):
+        shop.cancel_running(shop.hang)
+    assert shop.mail.submit().result(SECONDS) == "sent"
+    last = shop.cancel_running(shop.hang)
+    eventually(lambda: caplog.text.count("a handler is hung") == 5, "the fifth is hung")
+    eventually(lambda: (last, "", True) in hung_at_node(), "it keeps its slot")
+    assert "the worker drains" not in caplog.text
+    released.set()
+    shop.app.drain()
+    with suppress(FailedPreconditionError):  # the long task may have ended before the hung ones
+        assert shop.app.wait(SECONDS)
+
+
+def test_a_hung_thread_that_spins_ends_the_worker(released, caplog, monkeypatch) -> None:
+    monkeypatch.setattr(watchdog, "_SPIN_SECONDS", 0.1)
+    monkeypatch.setattr(watchdog, "_SPIN_TICKS", 1)
+    shop = Shop(released)
+
+    @shop.app.task
+    def spin() -> None:
+        shop.started.put(None)
+        while not released.is_set():
+            pass
+
+    shop.app.start()
+    shop.cancel_running(spin)
+    with pytest.raises(FailedPreconditionError):
+        shop.app.wait(SECONDS)
+    eventually(lambda: "hung=1: one keeps using the CPU" in caplog.text, "it says why")
+
+
+def test_a_drain_waits_for_no_hung_handler(released) -> None:
+    shop = Shop(released, drain_timeout=3600)
+    shop.app.start()
+    shop.cancel_running(shop.hang)
+    shop.app.drain()
+    assert shop.app.wait(SECONDS)
+
+
+def test_hung_thread_jobs_leave_room_in_the_executor(released, monkeypatch) -> None:
+    monkeypatch.setattr(watchdog, "GRACE_SECONDS", 0.0)
+    monkeypatch.setattr(os, "cpu_count", lambda: 1)  # the executor has five threads
+    monkeypatch.setattr(os, "process_cpu_count", lambda: 1, raising=False)
+    shop = Shop(released, slots=8)
+
+    @shop.app.task
+    async def uses_a_thread() -> str:
+        return await asyncio.to_thread(str, "done")
+
+    with shop.app:
+        hung = {shop.cancel_running(shop.hang_in_job, grace=3600) for _ in range(6)}
+        assert uses_a_thread.submit().result(SECONDS) == "done"
+        eventually(lambda: {one[0] for one in hung_at_node()} == hung, "the node knows of all")
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+def test_a_step_that_was_given_up_is_a_hung_handler(released, is_async) -> None:
+    shop = Shop(released)
+
+    def order(ctx: Context) -> str:
+        with suppress(StepFailed):
+            ctx.step("fetch", shop.block, step_timeout=1, max_attempts=1)
+        return "given up"
+
+    async def order_async(ctx: Context) -> str:
+        with suppress(StepFailed):
+            await ctx.step("fetch", shop.block, step_timeout=1, max_attempts=1)
+        return "given up"
+
+    workflow = shop.app.workflow(order_async if is_async else order)
+    with shop.app:
+        handle = workflow.submit()
+        assert handle.result(SECONDS) == "given up"
+        assert eventually(hung_at_node, "the node knows") == [(handle.task_id, "fetch", False)]
+        assert shop.mail.submit().result(SECONDS) == "sent"
+        released.set()
+        eventually(lambda: not hung_at_node(), "the step has ended")
+
+
+def test_process_mode_replaces_the_child_of_a_step_that_was_given_up(released) -> None:
+    app = Hive("shop", edition=2028, processes=1, start_method="fork")
+
+    @app.workflow
+    def order(ctx: Context) -> int:
+        with suppress(StepFailed):
+            ctx.step("fetch", time.sleep, 600, step_timeout=1, max_attempts=1)
+        return os.getpid()
+
+    @app.task
+    def own_pid() -> int:
+        return os.getpid()
+
+    with app:
+        first = order.submit().result(SECONDS)
+        assert own_pid.submit().result(SECONDS) != first
+        eventually(lambda: not is_alive(first), "the first child has ended")
+
+
+def test_process_mode_kills_the_child_that_a_step_blocks(released) -> None:
+    app = Hive("shop", edition=2028, processes=1, start_method="fork", kill_grace=0.05)
+
+    def parse() -> int:
+        return ctypes.PyDLL(None).sleep(600) if current_context().attempt == 1 else 7
+
+    @app.workflow
+    def order(ctx: Context) -> int:
+        return ctx.step("parse", parse, step_timeout=1)
+
+    with app:
+        handle = order.submit()
+        assert handle.result(SECONDS) == 7
+        assert "the step parse has ignored its timeout or cancel" in get_client().get_task_logs(handle.task_id)
+
+
+def test_a_blocked_loop_returns_the_tasks_that_it_has_not_started(hive_server) -> None:
+    blocked, may_go_on, starts = threading.Event(), threading.Event(), []
+    worker, other = Worker(slots=4), Worker(slots=4)
+
+    @worker.task
+    async def block() -> None:
+        blocked.set()
+        may_go_on.wait()
+
+    @worker.task(max_attempts=1)
+    async def mail(number: int) -> None:
+        starts.append(number)
+
+    @worker.task
+    def plain() -> str:
+        return "ran"
+
+    other.add(mail)
+    with worker:
+        try:
+            block.submit()
+            assert blocked.wait(SECONDS)
+            mails = mail.map(range(2))
+            eventually(lambda: all(get_client().get_task(one.task_id).attempt > 1 for one in mails), "both came back")
+            assert plain.submit().result(SECONDS) == "ran"
+            with other:
+                wait_all(mails, SECONDS)
+        finally:
+            may_go_on.set()
+        block.submit().result(SECONDS)  # the loop has then passed the returned tasks
+        eventually(lambda: worker._engine._slots._free >= 4, "all slots are free")
+        assert (sorted(starts), worker._engine._slots._free) == ([0, 1], 4)
+
+
+def test_a_worker_whose_only_loop_is_blocked_says_so_and_ends_if_the_blocker_hangs(released, caplog) -> None:
+    app, started = Hive("shop", edition=2028, slots=2, kill_grace=0.05, worker_name="shop"), SimpleQueue()
+
+    @app.task
+    async def wait() -> None:
+        started.put(None)
+        await asyncio.sleep(600)
+
+    async def block_below() -> None:
+        started.put(None)
+        released.wait()
+
+    @app.task
+    async def block() -> None:
+        await asyncio.gather(block_below())
+
+    app.start()
+    innocent = wait.submit().task_id
+    started.get(timeout=SECONDS)
+    blocker = block.submit().task_id
+    started.get(timeout=SECONDS)
+    eventually(lambda: worker_view().get("is_blocked"), "the node knows")
+    get_client().cancel_task(innocent, grace=0.001)
+    eventually(lambda: f"process mode can kill it task={innocent}" in caplog.text, "the other task cannot stop")
+    get_client().cancel_task(blocker, grace=0.001)
+    with pytest.raises(FailedPreconditionError):
+        app.wait(SECONDS)
+    eventually(lambda: "hung=1: one blocks the event loop" in caplog.text, "it says why")
+    assert f"a handler is hung task={blocker}" in caplog.text
+
+
+def test_an_older_node_gets_no_news_and_hung_handlers_keep_their_slots(released, caplog, monkeypatch) -> None:
+    monkeypatch.setattr(watchdog, "GRACE_SECONDS", 0.0)
+    script, heartbeats = Script(), []
+
+    def answer(action, place, body):
+        if place == "heartbeat":
+            heartbeats.append(body)
+        return script(action, place, body)
+
+    with FakeNode(answer) as node:
+        app = Hive("shop", edition=2028, url=node.url, slots=2, kill_grace=0.05)
+        app.task("job", prefix=False)(lambda number: released.wait())  # noqa: ARG005
+        app.start()
+        script.claims.put([{**assignment(1), "run_limit_ms": 1000}])
+        eventually(lambda: "a handler is hung task=task-1" in caplog.text, "the first is hung")
+        count = len(heartbeats)
+        eventually(lambda: len(heartbeats) > count + 1, "more heartbeats have come")
+        script.claims.put([{**assignment(2), "run_limit_ms": 1000}])
+        with pytest.raises(FailedPreconditionError):
+            app.wait(SECONDS)
+    assert not any(heartbeats)
+    eventually(lambda: "hung=2: they keep all slots" in caplog.text, "it says why")
