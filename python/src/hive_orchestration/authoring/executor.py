@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, Callable, Iterable, Iterator, Optional, S
 from ..base.forks import renew_in_children
 from ..base.loop_thread import LoopThread
 from ..client import Client, get_client
+from ..client.nested_waits import check_spec
 from ..client.submit_timeout import SubmitClock
 from ..errors import HiveError
 from ..messages.answers import TaskChange
@@ -62,6 +63,7 @@ class HiveExecutor(concurrent.futures.Executor):
         clock = SubmitClock(function.submit_timeout)
         with clock:
             spec = function.spec_of(args, kwargs)
+        check_spec(self._client_of(function).settings, spec, "a call of an executor")
         with self._lock:
             if self._is_shut_down:
                 raise RuntimeError("cannot schedule new futures after shutdown")

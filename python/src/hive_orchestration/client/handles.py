@@ -22,6 +22,7 @@ from . import Client, client_at
 from .creating import create_all
 from .journal_calls import rerun_of
 from .messaging import Messaging
+from .nested_waits import check_wait, counted_wait, guarded
 from .progress import Progress, progress_of
 from .results import add_items, lacks_items, result_of
 from .submit_timeout import checked_timeout, or_default
@@ -55,12 +56,14 @@ class Handle(Messaging, Generic[T]):
         with the result of each item, or None for an item that did not complete.
 
         Raises :class:`TaskFailedError` or :class:`TaskCanceledError` if there is no result, and
-        :class:`DeadlineExceededError` after ``timeout`` seconds; the task goes on then.
+        :class:`DeadlineExceededError` after ``timeout`` seconds; the task goes on then. In a task of edition 2028,
+        waiting for one that the same worker could run raises :class:`TaskError`; use ``ctx.call`` in a workflow.
         """
         if self._may_be_retried():
             self.client.blocking.run(self._notice_retry())
         if self.ended is None:
-            self.ended = self.client.blocking.run(end_of(self._hive_id(), timeout))
+            task_id, settings = self._hive_id(), self.client.settings
+            self.ended = self.client.blocking.run(guarded(end_of(task_id, timeout), settings, [task_id], timeout))
         if lacks_items(self.ended):
             self.client.blocking.run(add_items(self.ended, self._codec))
         with self.client._with_files():
@@ -72,9 +75,11 @@ class Handle(Messaging, Generic[T]):
         if self._may_be_retried():
             await self.client.here().run(self._notice_retry())
         if self.ended is None:
-            waiter = self.client.here(has_edition=self._has_edition).waiter
+            task_id, part = self._hive_id(), self.client.here(has_edition=self._has_edition)
+            await part.run(check_wait(self.client.settings, [task_id], timeout))
             try:
-                self.ended = await asyncio.wait_for(waiter.end_of(self._hive_id()), timeout)
+                with counted_wait():
+                    self.ended = await asyncio.wait_for(part.waiter.end_of(task_id), timeout)
             except asyncio.TimeoutError:
                 raise DeadlineExceededError(f"{self.task_id} did not finish within {timeout:g} s") from None
         if lacks_items(self.ended):
@@ -264,7 +269,7 @@ def _first(handles: Sequence[Handle[T]], timeout: Optional[Duration]) -> Steps[H
         if handle.ended is not None:
             return handle
     by_id = {handle._hive_id(): handle for handle in handles}
-    for task in (yield from any_end_of(by_id, timeout)):
+    for task in (yield from guarded(any_end_of(by_id, timeout), handles[0].client.settings, by_id, timeout)):
         by_id[task.id]._note_end(task)
     return next(handle for handle in handles if handle.ended is not None)
 
@@ -276,8 +281,11 @@ def _all(handles: Sequence[Handle[Any]], timeout: Optional[Duration]) -> Steps[N
         if handle.ended is None:
             by_id.setdefault(handle._hive_id(), []).append(handle)
     line, deadline = deque(by_id), Deadline(timeout)
+    yield from check_wait(handles[0].client.settings, by_id, timeout)
     while line:
-        for task in (yield from next_ends(line, deadline)):
+        with counted_wait():
+            ended = yield from next_ends(line, deadline)
+        for task in ended:
             for handle in by_id[task.id]:
                 handle._note_end(task)
                 if lacks_items(task):

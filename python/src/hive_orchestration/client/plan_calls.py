@@ -19,6 +19,7 @@ from .plan_document import Document, PlanLike, plan_document, planner_fields
 from .plan_results import PlanCreated, steps_of
 from .rerun_calls import RerunCalls
 from .task_calls import list_with_payloads
+from .nested_waits import guarded
 from .waiting import read_at_end
 
 if TYPE_CHECKING:
@@ -75,7 +76,8 @@ class PlanCalls(RerunCalls, ClientCore):
         With ``wait`` it answers when the plan has ended, or after so many seconds as it is then.
         """
         path = f"/plans/{in_path(parent_task_id, 'parent_task_id')}"
-        return self.run(read_at_end(path, lambda answer: Plan.of(answer["plan"]), wait))
+        read = read_at_end(path, lambda answer: Plan.of(answer["plan"]), wait)
+        return self.run(guarded(read, self.settings, [parent_task_id], wait) if wait else read)
 
     def list_plans(
         self,

@@ -13,6 +13,7 @@ from ..messages.exchange import Steps, get, once
 from ..messages.node_warnings import log_warnings
 from ..messages.records import Id, Items, Record
 from .core import ClientCore
+from .nested_waits import guarded
 from .results import add_items, lacks_items, result_of
 from .waiting import end_of
 
@@ -92,7 +93,7 @@ class PlanCreated(Record):
 
     def _outcome(self, timeout: Optional[Duration], step: str) -> Steps[tuple[Task, Optional[Codec]]]:
         """Waits for the plan, and returns the task that has the wanted result or the plan's failure, with its codec."""
-        plan = yield from end_of(self.plan_id, timeout)
+        plan = yield from guarded(end_of(self.plan_id, timeout), self._connected().settings, [self.plan_id], timeout)
         name = str(step) or (yield from self._default_step())
         found: Optional[str] = None
         if plan.state == "failed":

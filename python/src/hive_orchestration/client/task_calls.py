@@ -23,6 +23,7 @@ from ..messages.states import state_to_set, states_of
 from ..transport.calls import Calls
 from .creating import create_all
 from .targets import holder_of
+from .nested_waits import guarded
 from .waiting import read_at_end
 
 _PAGE_MAX = 1000
@@ -137,7 +138,8 @@ class TaskCalls(Calls):
         """
         if isinstance(task_id, UUID) or (isinstance(task_id, str) and _UUID.fullmatch(task_id)):
             return self.run(_nothing())  # the platform's form of an id
-        return self.run(_get_or_none(read_at_end(f"/tasks/{in_path(task_id, 'task_id')}", Task.of, wait)))
+        read = read_at_end(f"/tasks/{in_path(task_id, 'task_id')}", Task.of, wait)
+        return self.run(_get_or_none(guarded(read, self.settings, [task_id], wait) if wait else read))
 
     def find_task(self, unique_key: str) -> Union[Task, Any]:
         """The task that holds a unique key; None if the key is free.

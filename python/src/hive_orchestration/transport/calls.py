@@ -19,6 +19,8 @@ Preparation = Callable[[Settings, Request], Optional[Callable[[], None]]]
 class Calls:
     """Carries operations out; see :class:`hive_orchestration.client.Client`."""
 
+    settings: Settings
+
     def run(self, steps: Steps[T]) -> T:
         """The value of ``steps``, or an awaitable of it where an event loop runs."""
         raise NotImplementedError

@@ -1,0 +1,67 @@
+"""A task that waits for another keeps its slot meanwhile, so the two can deadlock.
+
+From edition 2028, such a wait is an error if the worker could run the other task. Before, the worker only counts it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from contextlib import AbstractContextManager, nullcontext
+from typing import Any, TypeVar
+
+from ..context import TaskError, current
+from ..messages.durations import Duration, seconds_of
+from ..messages.exchange import QueryValue, Steps, get, in_path, once
+from ..messages.states import FINAL_STATES
+from ..transport.settings import Settings
+from .waiting import Deadline
+
+T = TypeVar("T")
+
+_PAGE = 1000
+
+
+def guarded(wait: Steps[T], settings: Settings, task_ids: Iterable[str], timeout: Duration | None) -> Steps[T]:
+    """Carries out a wait for these tasks or plans, after :func:`check_wait` and inside :func:`counted_wait`."""
+    yield from check_wait(settings, task_ids, timeout)
+    with counted_wait():
+        return (yield from wait)
+
+
+def counted_wait() -> AbstractContextManager[None]:
+    """Encloses a wait, so that the worker of the calling task knows of it."""
+    context = current.get(None)
+    return nullcontext() if context is None else context._hive_waiting()
+
+
+def check_wait(settings: Settings, task_ids: Iterable[str], timeout: Duration | None) -> Steps[None]:
+    """Raises TaskError if the calling task must not wait for one of these. Sends nothing outside such a task."""
+    context = current.get(None)
+    if context is None or (allowed := context._hive_allowed_waits(settings.urls)) is None or seconds_of(timeout) == 0:
+        return
+    ends_at = Deadline(timeout).ends_at
+    for task_id in task_ids:
+        if task_id in allowed:
+            continue
+        query: dict[str, QueryValue] = {"with_payload": "false", "with_result": "false"}
+        task = yield from once(get(f"/tasks/{in_path(task_id, 'task_id')}", query, ends_at=ends_at))
+        page = {"tasks": [task], "next_page_token": ""}
+        has_steps = task["status"].get("is_plan_parent")
+        while True:
+            if has_steps:
+                query = {"plan_id": task_id, "limit": _PAGE, "page_token": page["next_page_token"]}
+                page = yield from once(get("/tasks", query, ends_at=ends_at))
+            for one in page["tasks"]:
+                if one["status"]["state"] not in FINAL_STATES:
+                    check_spec(settings, one["spec"], one["id"])
+            if not page.get("next_page_token"):
+                break
+        allowed.add(task_id)
+
+
+def check_spec(settings: Settings, spec: Mapping[str, Any], name: str) -> None:
+    """The same for one unfinished task, which the message calls ``name``."""
+    context = current.get(None)
+    if context is not None and context._hive_allowed_waits(settings.urls) is not None and context._hive_could_run(spec):
+        problem = f"the task waits for {name} ({spec['type']}), which may need the slot that it holds"
+        raise TaskError(f"{problem}; use ctx.call in a workflow", is_retryable=False)
