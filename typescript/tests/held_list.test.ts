@@ -6,20 +6,22 @@ import { text } from "node:stream/consumers";
 import { Client, task } from "hive-orchestration";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { nameOf } from "../src/reports/reporter.js";
-import { HeldList, LIST_INTERVAL_MS } from "../src/worker/held_list.js";
-import { RUNNING_MAX, Shared } from "../src/worker/session_protocol.js";
+import { HeldList, LIST_INTERVAL_MS, type Listed } from "../src/worker/held_list.js";
+import { RUNNING_MAX, Shared } from "../src/worker/shared_memory.js";
 import { gate, sharedNode, work } from "./scene.js";
 
 const { server } = await sharedNode();
 
 function newList() {
-  const held = new Map<string, { phase: string }>();
+  const held = new Map<string, Listed>();
   const list = new HeldList(held, new Shared());
   let lastId = 0;
   const add = (count: number, phase = "running") => {
     const names = Array.from({ length: count }, () => nameOf({ task_id: `task-${++lastId}`, attempt: 1 }));
-    for (const name of names) held.set(name, { phase });
-    list.noteAdded(names);
+    const attempts = names.map((name) => ({ name, phase, timeLeftMs: 1000 }));
+    for (const attempt of attempts) held.set(attempt.name, attempt);
+    list.noteAdded(attempts);
+    return attempts;
   };
   return { held, list, add, sharedNames: (): string[] => JSON.parse(list.shared.held).map(nameOf) };
 }

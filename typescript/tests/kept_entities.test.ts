@@ -403,9 +403,9 @@ longTest("kept entities handle each request once during a failover", async () =>
 
 test("kept code is inside a task only while an attempt continues it", async () => {
   followCallers();
-  const kept = await whileExecuting(async () => ({ adopt: shareCaller(), run: AsyncLocalStorage.snapshot() }));
+  const kept = await whileExecuting({}, async () => ({ adopt: shareCaller(), run: AsyncLocalStorage.snapshot() }));
   expect(kept.run(isInsideTask)).toBe(false);
-  await whileExecuting(async () => {
+  await whileExecuting({}, async () => {
     kept.adopt();
     expect(kept.run(isInsideTask)).toBe(true);
   });

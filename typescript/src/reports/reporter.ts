@@ -32,6 +32,7 @@ export class Reporter {
   #logBytes = 0;
   #unsentBytes = 0;
   #isDropping = false;
+  #unanswered: Set<Report> | undefined;
 
   constructor(
     readonly name: string,
@@ -49,8 +50,25 @@ export class Reporter {
   put(kind: Report["kind"], body: Body, onAnswer: (answer: Answer) => void = (answer) => this.#check(answer)): Report {
     const text = this.#text(this.sourceHash ? { ...body, source_hash: this.sourceHash } : body);
     const report = { owner: this.name, kind, text, onAnswer };
-    this.outbox.put(report);
+    this.#queue(report);
     return report;
+  }
+
+  /** The JSON of the unanswered reports before the end, in order. */
+  get unanswered(): string[] | undefined {
+    return this.#unanswered && Array.from(this.#unanswered, ({ text }) => text);
+  }
+
+  #queue(report: Report): void {
+    this.outbox.put(report);
+    if (report.kind === "end") return;
+    const { onAnswer } = report;
+    this.#unanswered ??= new Set();
+    this.#unanswered.add(report);
+    report.onAnswer = (answer) => {
+      this.#unanswered?.delete(report);
+      onAnswer?.(answer);
+    };
   }
 
   /** Of the updates that wait to be sent, only the newest goes out. */
@@ -98,7 +116,7 @@ export class Reporter {
     const offset = this.#logBytes;
     const write = () => this.#text({ log: { stream, data: piece.data, offset, has_offset: true } });
     this.#unsentBytes += LOG_PIECE_COST_BYTES;
-    this.outbox.put({
+    this.#queue({
       owner: this.name,
       kind: "other",
       get text() {

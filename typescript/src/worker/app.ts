@@ -24,7 +24,7 @@ import type { Stored } from "../base/values.js";
 import { Client, followingProxy, getClient } from "../client/client.js";
 import { CLIENT_OPTIONS, type ClientOptions } from "../http/settings.js";
 import { followCallers, isInsideTask } from "./executing.js";
-import { ADD, CLIENT, Worker, WORKER_OPTIONS, type WorkerOptions } from "./worker.js";
+import { ADD, CLIENT, Worker, WORKER_OPTIONS, type WorkerOptions, YEAR } from "./worker.js";
 
 /** The options of an app: its edition, and those of its worker and its client. */
 export interface HiveOptions extends WithUnits<Omit<WorkerOptions, "name" | "tasks">>, Omit<ClientOptions, "timeout"> {
@@ -97,7 +97,7 @@ export class Hive extends Worker {
     this.#client = client;
     this.#clientOptions = given ? clientOptions : undefined;
     const timeoutMs = milliseconds(submitTimeout, "submitTimeout");
-    if (timeoutMs === undefined) followCallers();
+    if (timeoutMs === undefined || edition >= 2028) followCallers();
     this.#sender = {
       edition,
       client: () => this.client,
@@ -117,6 +117,10 @@ export class Hive extends Worker {
   /** Replaces the app's client. `undefined` goes back to its client options, or else to `getClient()`. */
   set client(client: Client | undefined) {
     this.#client = client;
+  }
+
+  protected override get [YEAR](): number {
+    return this.#sender.edition ?? 0;
   }
 
   protected override get [CLIENT](): Client {

@@ -34,6 +34,7 @@ import { completeAssignment, inputOf, isIncomplete, readJournal, sourceHashFor }
 import { shareCaller } from "./executing.js";
 import { describe, messageOf } from "./failure_log.js";
 import { Folder, withoutData } from "./folder.js";
+import type { Listed } from "./held_list.js";
 import { pathWarning } from "./path_inputs.js";
 import type { Around, Services } from "./services.js";
 import { reportOfStop, STOP_MESSAGES, type StopReason } from "./stops.js";
@@ -53,7 +54,7 @@ interface Invocation {
 }
 
 /** One attempt of a task at a worker. */
-export class Attempt implements Link {
+export class Attempt implements Link, Listed {
   readonly reporter: Reporter;
   readonly spec: Api.TaskSpec;
   arrivedAt = performance.now();
@@ -61,6 +62,8 @@ export class Attempt implements Link {
   phase: "waiting" | "running" | "ended" = "waiting";
   stopReason: StopReason | undefined;
   payload: RunInput = NO_PAYLOAD;
+  place: number | undefined;
+  mark: number | undefined;
   readonly #uploaded: FileRef[] = [];
   #abort: AbortController | undefined;
   #isInterrupted = false;
@@ -127,7 +130,8 @@ export class Attempt implements Link {
 
   /** Until the run timeout; negative after it. */
   get timeLeftMs(): number {
-    return (this.assignment.run_limit_ms || Number.POSITIVE_INFINITY) - (performance.now() - this.arrivedAt);
+    const { run_limit_ms } = this.assignment;
+    return run_limit_ms ? run_limit_ms - (performance.now() - this.arrivedAt) : Number.POSITIVE_INFINITY;
   }
 
   /** Created on first use. So its existence tells whether the function can have noticed a stop. */
@@ -298,7 +302,7 @@ export class Attempt implements Link {
       this.isPrepared = true;
       if (hasEdition(this.task)) this.#warnOfMissingOptions();
       // The wait for inputs or resources may have outlasted the lease.
-      while (!this.stopReason && !this.services.holdsLeases()) await sleep(LEASE_CHECK_MS);
+      while (!this.stopReason && !this.services.claimStart(this)) await sleep(LEASE_CHECK_MS);
       if (kept) this.#tryToContinue(kept);
       const { around } = this.services;
       const value = await (around ? this.#callWithin(around) : this.#call(this.context));
@@ -543,7 +547,9 @@ export class Attempt implements Link {
     if (isDurable && this.policy.hasEdition) followJoins(this.replayer);
     this.#invokedAt = performance.now();
     // The function's scope must also cover the wait for a journal call that it returns.
-    return isFollowed ? this.activity.root.run(async () => handler(input, context)) : handler(input, context);
+    const call = () =>
+      isFollowed ? this.activity.root.run(async () => handler(input, context)) : handler(input, context);
+    return this.services.blockers ? this.services.blockers.runHandler(this, call) : call();
   }
 
   #parseInput(schema: Schema, stored: unknown): Promise<unknown> {

@@ -66,7 +66,7 @@ export function servicesOf(task: TaskRef, mode: Mode, connection: () => Connecti
     functionTypes,
     isDraining: () => false,
     isFull: () => true,
-    holdsLeases: () => true,
+    claimStart: () => true,
   };
 }
 

@@ -7,6 +7,7 @@ import { Queue } from "../base/queue.js";
 import type { TaskRef } from "../base/target.js";
 import { warnIfHookIsMissing } from "../durable/drivers/places.js";
 import { tolerateJournalErrors } from "../durable/event_loop/rejections.js";
+import type { TryWatch } from "../durable/links/link.js";
 import type { Mode } from "../durable/rules.js";
 import type * as Api from "../generated/api.js";
 import type { Connection } from "../http/connection.js";
@@ -15,17 +16,21 @@ import { Bell } from "../reports/bell.js";
 import { Outbox, type Report } from "../reports/outbox.js";
 import { type Body, nameOf } from "../reports/reporter.js";
 import { Attempt } from "./attempt.js";
+import { Blockers } from "./blockers.js";
 import { isolated, whileExecuting } from "./executing.js";
 import { FailureLog, type OnFailure } from "./failure_log.js";
 import { FunctionTypes } from "./function_types.js";
-import { HeldList, LIST_INTERVAL_MS } from "./held_list.js";
+import { HeldList, LIST_INTERVAL_MS, type Listed } from "./held_list.js";
 import { HeldShares } from "./held_shares.js";
+import { HungHandlers } from "./hung_handlers.js";
 import { JournalCache } from "./journal_cache.js";
 import { estimateBytes, KeptEntities } from "./kept_entities.js";
 import { Registration, type Session } from "./registration.js";
 import type { Around, Services } from "./services.js";
-import { Shared } from "./session_protocol.js";
+import { RUNNING_MAX, Shared } from "./shared_memory.js";
 import { Slots } from "./slots.js";
+import { reportOfStop } from "./stops.js";
+import { BLOCKED_MS } from "./watchdog.js";
 
 const CLAIM_MAX = 1000;
 const CLAIM_MS = 10_000;
@@ -53,6 +58,10 @@ export interface EngineOptions {
   idleExitMs: number;
   /** 0: no limit. */
   lifetimeMs: number;
+  /** Edition 2028: hung handlers give their slots back, and the worker ends if it cannot get rid of them. */
+  containsHung: boolean;
+  /** Whether the worker may end the process for that. */
+  ownsProcess: boolean;
 }
 
 export class Engine implements Services {
@@ -64,6 +73,12 @@ export class Engine implements Services {
   readonly journalCache: JournalCache;
   readonly keepsEntities: boolean;
   readonly outbox = new Outbox((batch, isLarge) => this.#sendReports(batch, isLarge));
+  readonly blockers: Blockers;
+  readonly tries: TryWatch = {
+    run: (link, step, body) => this.blockers.runStep(link, step, body),
+    noteHung: (link, step, isAwaited) => this.#hung.addTry(link, step, isAwaited),
+    noteEnded: (step) => this.#hung.delete(step),
+  };
   /** Resolves when the worker has ended. Rejects if it could not go on. */
   readonly done: Promise<void>;
   /** Resolves when the worker has registered for the first time. */
@@ -77,7 +92,11 @@ export class Engine implements Services {
   readonly #opened = new Bell();
   /** Every attempt whose end the node has not acknowledged. */
   readonly #held = new Map<string, Attempt>();
-  readonly #heldList = new HeldList(this.#held, new Shared());
+  readonly #shared = new Shared();
+  readonly #heldList = new HeldList(this.#held, this.#shared);
+  readonly #hung: HungHandlers;
+  /** The last attempts that the session thread has returned. A response that was on its way may still bring them. */
+  readonly #taken = new Set<string>();
   /** The attempts that have left `#held` since the open claim was sent. That claim may deliver them again. */
   readonly #released = new Set<string>();
   /** Attempts that were lost before they ended. A restored node can lease their numbers again, to run them anew. */
@@ -87,18 +106,22 @@ export class Engine implements Services {
   readonly #begun = new Queue<Attempt>();
   readonly #startedAt = performance.now();
   #busyAt = this.#startedAt;
+  #lookedAt = this.#startedAt;
   /** Finished attempts that the node had taken back, and that no warning has counted yet. */
   #lostResults = 0;
   #startTimer: NodeJS.Timeout | NodeJS.Immediate | undefined;
   /** Set once the worker takes no new tasks: when those that still run are stopped. */
   #stopsAt: number | undefined;
   #failure: { error: unknown } | undefined;
+  /** Why the worker drains, if it cannot get rid of its hung handlers. */
+  hungError: HiveError | undefined;
 
   constructor(options: EngineOptions) {
     this.#options = options;
     this.connection = options.connection;
     this.around = options.around;
     this.failures = new FailureLog(this.connection.logger, options.onFailure);
+    this.blockers = new Blockers(this, this.#shared, options.spec.task_types);
     this.mode = options.replaysAlways ? "replay_always" : "worker";
     this.journalCache = new JournalCache(options.journalCacheBytes, (taskId) => this.#kept.take(taskId));
     // A running function cannot move into the async context that the hook makes for the next attempt.
@@ -106,18 +129,25 @@ export class Engine implements Services {
     this.#slots = new Slots(
       options.spec.slots,
       (attempt) => this.#run(attempt),
-      () => this.holdsLeases(),
+      () => this.#registration.holdsLeases && !this.#shared.isSeized,
     );
+    this.#hung = new HungHandlers(this.#slots, options, (hung) => this.#registration.wakeThread({ hung }));
     this.#shares = new HeldShares(options.spec.resources);
     this.registered = this.#opened.wait();
     const retiresAt = options.lifetimeMs ? Date.now() + options.lifetimeMs : undefined;
+    const endsProcess = options.containsHung && options.ownsProcess;
     this.#registration = new Registration(
       this.connection,
-      { spec: options.spec, retiresAt },
-      this.#heldList.shared,
+      { spec: options.spec, retiresAt, endsProcess, probeKey: this.blockers.key },
+      this.#shared,
       {
         onOpened: (kept) => this.#onOpened(kept),
         onCancel: (attempts) => this.#heedCancels(attempts.map(nameOf)),
+        onHung: (names, canFreeSlots) => {
+          for (const attempt of names.map((name) => this.#held.get(name)))
+            if (attempt?.phase === "running") this.#hung.addAttempt(attempt, canFreeSlots);
+        },
+        onTaken: (names) => this.#onTaken(names),
         onFailure: (error) => this.#fail(error),
       },
     );
@@ -136,8 +166,13 @@ export class Engine implements Services {
     return this.#slots.isFull;
   }
 
-  holdsLeases(): boolean {
-    return this.#registration.holdsLeases;
+  claimStart(attempt: Listed): boolean {
+    return this.#registration.holdsLeases && this.#heldList.claim(attempt);
+  }
+
+  /** Whether any handler or step is still running. After the worker's end, such a one has ignored its stop. */
+  get hasRunningHandlers(): boolean {
+    return this.#slots.used > 0 || this.#hung.count > 0;
   }
 
   /** Takes no new tasks, and stops those that still run after so many milliseconds. */
@@ -157,9 +192,11 @@ export class Engine implements Services {
     if (this.#held.size > 0)
       this.connection.logger.warn(`the worker has stopped with ${this.#held.size} unfinished tasks`);
     await this.#registration.close();
+    this.blockers.close();
     await Promise.all(loops);
     await this.#awaitHooks();
     if (this.#failure) throw this.#failure.error;
+    if (this.hungError) throw this.hungError;
   }
 
   async #awaitHooks(): Promise<void> {
@@ -174,7 +211,7 @@ export class Engine implements Services {
   #isOver(): boolean {
     if (this.#stopsAt === undefined) return false;
     if (this.#failure || performance.now() > this.#stopsAt + STOP_MS) return true;
-    return this.#held.size === 0 && (this.#registration.session?.isDrained ?? true);
+    return this.#held.size === this.#hung.givenUp && (this.#registration.session?.isDrained ?? true);
   }
 
   #fail(error: unknown): void {
@@ -186,14 +223,18 @@ export class Engine implements Services {
     const now = performance.now();
     const { session } = this.#registration;
     const { idleExitMs, lifetimeMs, drainTimeoutMs } = this.#options;
+    this.#shared.noteTurn();
+    if (now - this.#lookedAt > BLOCKED_MS / 2) this.#registration.wakeThread(); // it may have told the node of a block
+    this.#lookedAt = now;
     this.#warnOfLoss(this.#lostResults, "finished tasks");
     this.#lostResults = 0;
     this.#kept.trim(now);
-    if (this.#held.size > 0) this.#busyAt = now;
+    if (this.#held.size > this.#hung.givenUp) this.#busyAt = now;
+    if (this.#stopsAt === undefined) this.hungError = this.#hung.checkBound(this.#held.values(), now - drainTimeoutMs);
     const isIdle = idleExitMs > 0 && now - this.#busyAt >= Math.max(idleExitMs, session ? 0 : IDLE_WITHOUT_SESSION_MS);
-    if (isIdle || (lifetimeMs > 0 && now - this.#startedAt >= lifetimeMs)) {
+    if (isIdle || this.hungError || (lifetimeMs > 0 && now - this.#startedAt >= lifetimeMs)) {
       // Running tasks may finish. The timeout then only limits the wait for a node that does not answer.
-      const ms = this.#slots.isIdle ? drainTimeoutMs : Number.POSITIVE_INFINITY;
+      const ms = this.#slots.used === this.#hung.awaitedInVain ? drainTimeoutMs : Number.POSITIVE_INFINITY;
       this.#stopsAt = Math.min(now + ms, this.#stopsAt ?? Number.POSITIVE_INFINITY);
     }
     const isEnding = this.#stopsAt !== undefined;
@@ -249,7 +290,7 @@ export class Engine implements Services {
       } catch (error) {
         if (!(error instanceof HiveError)) throw error;
         this.#heldList.makeDue();
-        this.#registration.noteFailure();
+        this.#registration.wakeThread();
         await sleep(PAUSE_MS);
       }
     }
@@ -272,9 +313,10 @@ export class Engine implements Services {
     }
     if (attempts.length === 0) return;
     this.#busyAt = performance.now();
-    this.#heldList.noteAdded(attempts.map(({ name }) => name));
+    this.#heldList.noteAdded(attempts);
     for (const attempt of attempts) {
-      if (this.#stopsAt !== undefined) this.#giveBack(attempt);
+      if (this.#taken.has(attempt.name)) this.#end(attempt, reportOfStop("taken"));
+      else if (this.#stopsAt !== undefined) this.#giveBack(attempt);
       else if (attempt.assignment.must_confirm_start) this.#confirm(attempt);
       else this.#slots.add(attempt);
     }
@@ -298,6 +340,18 @@ export class Engine implements Services {
     }
   }
 
+  /** The worker returns these attempts too, because the session thread's request may have failed. */
+  #onTaken(names: string[]): void {
+    for (const name of names) {
+      this.#taken.add(name);
+      const attempt = this.#held.get(name);
+      attempt?.stop("taken");
+      if (attempt?.phase === "waiting") this.#end(attempt, attempt.stoppedReport());
+    }
+    for (const name of this.#taken) if (this.#taken.size > 2 * RUNNING_MAX) this.#taken.delete(name);
+    this.#shared.endSeizure();
+  }
+
   // Running and reporting
 
   async #run(attempt: Attempt): Promise<void> {
@@ -306,7 +360,8 @@ export class Engine implements Services {
     const { task_id } = attempt.assignment;
     const kept = this.#kept.take(task_id);
     const execute = () => (attempt.asksForResources ? this.#shares.execute(attempt) : attempt.execute(kept));
-    let report = await isolated(attempt.task, () => whileExecuting(execute));
+    let report = await isolated(attempt.task, () => whileExecuting(attempt, execute));
+    this.#hung.delete(attempt);
     if (attempt.isDurable) warnIfHookIsMissing(this.connection.logger);
     if (report.suspended && attempt.policy.hasLevel) {
       const { machine, callCount } = attempt.replayer;
@@ -344,7 +399,7 @@ export class Engine implements Services {
     if (body.failed) attempt.warnOfFailure(body);
     const hasRunTime = attempt.beganAt > 0 && attempt.takesNewerReports;
     const timed = hasRunTime ? { ran_ms: Math.ceil(performance.now() - attempt.beganAt), ...body } : body;
-    attempt.reporter.put("end", timed, ({ advice, state }) => {
+    const { text } = attempt.reporter.put("end", timed, ({ advice, state }) => {
       const hasLostResult = this.#lostAfterEnd.has(attempt) && attempt.beganAt > 0;
       if (hasLostResult && advice?.action === "stop_attempt") this.#lostResults++;
       if (advice?.action === "fail_attempt" && !isLastResort) {
@@ -355,6 +410,8 @@ export class Engine implements Services {
       else if (body.parked) attempt.warnOfFailure(body); // only the node knows whether that is a final failure
       this.#release(attempt);
     });
+    this.#shared.addEnd(text, attempt.reporter.unanswered);
+    this.#heldList.noteEnded(attempt);
   }
 
   #release(attempt: Attempt): void {
@@ -364,6 +421,7 @@ export class Engine implements Services {
   }
 
   async #sendReports(batch: Report[], isLarge: boolean): Promise<Answer[] | undefined> {
+    if (!isLarge) this.#shared.noteSending();
     const session = await this.#registration.opened();
     if (!session) return undefined;
     // Only one request at a time takes tasks here. A late second response could bring a task that has already ended.
@@ -372,6 +430,7 @@ export class Engine implements Services {
     const body = { reports, prefetch: Math.min(this.#slots.tasksAhead, this.#options.prefetchMax) };
     const query = { claim: takesTasks ? CLAIM_MAX : undefined };
     const { items, tasks } = await session.report(body, { query, isLarge });
+    if (!isLarge) this.#shared.noteSent();
     if (tasks) this.#accept(session, tasks);
     for (const { warning, journal, task_id } of items) {
       if (!warning || journal?.entry?.key?.count !== 1) continue;

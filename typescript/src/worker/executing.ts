@@ -2,13 +2,14 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { emptyContext } from "../base/interpreter.js";
 import { hasEdition, type TaskRef } from "../base/target.js";
-import { captureContext } from "../durable/drivers/places.js";
+import { captureContext, currentScope } from "../durable/drivers/places.js";
 
 /** A request can start the worker, and can even be the first to import this package. */
 const rootContext = emptyContext();
 
 interface Caller {
-  isOver: boolean;
+  /** Undefined after the attempt's end. */
+  attempt: object | undefined;
   /** The latest attempt that has continued this one's function. */
   successor?: Caller;
 }
@@ -17,14 +18,14 @@ let count = 0;
 /** Only apps need it, and before Node.js 24 it slows down all promises of the process. */
 let callers: AsyncLocalStorage<Caller> | undefined;
 
-export async function whileExecuting<Value>(execute: () => Promise<Value>): Promise<Value> {
-  const attempt = { isOver: false };
+export async function whileExecuting<Value>(attempt: object, execute: () => Promise<Value>): Promise<Value> {
+  const caller: Caller = { attempt };
   count++;
   try {
-    return await (callers ? callers.run(attempt, execute) : execute());
+    return await (callers ? callers.run(caller, execute) : execute());
   } finally {
     count--;
-    attempt.isOver = true; // a shared socket or timer can outlive it
+    caller.attempt = undefined; // a shared socket or timer can outlive it
   }
 }
 
@@ -51,7 +52,17 @@ export function shareCaller(): () => void {
   };
 }
 
-export function isInsideTask(): boolean {
+function callingAttempt(): object | undefined {
   const caller = callers?.getStore();
-  return (caller?.successor ?? caller)?.isOver === false;
+  return (caller?.successor ?? caller)?.attempt;
+}
+
+export function isInsideTask(): boolean {
+  return callingAttempt() !== undefined;
+}
+
+/** The attempt to which the running code belongs. Without {@link followCallers}, only followed code has one. */
+export function currentAttempt(): object | undefined {
+  const activity = currentScope()?.activity;
+  return callingAttempt() ?? (activity?.isFollowed ? activity.owner : undefined);
 }

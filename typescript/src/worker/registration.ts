@@ -4,7 +4,14 @@ import type * as Api from "../generated/api.js";
 import type { Connection, Query } from "../http/connection.js";
 import { Bell } from "../reports/bell.js";
 import { TooSlowError } from "../reports/outbox.js";
-import { clockNs, type Shared, type ThreadData, type ThreadMessage } from "./session_protocol.js";
+import {
+  clockNs,
+  HUNG_EXIT_STATUS,
+  type ThreadData,
+  type ThreadMessage,
+  type WorkerMessage,
+} from "./session_protocol.js";
+import type { Shared } from "./shared_memory.js";
 
 /** session_thread.ts with all its imports. The build inserts it as text, so that a bundled worker needs no other file. */
 declare const SESSION_THREAD_SOURCE: string;
@@ -124,6 +131,8 @@ export class Session {
 export interface SessionListener {
   onOpened(kept: Api.TaskAttempt[]): void;
   onCancel(attempts: Api.TaskAttempt[]): void;
+  onHung(names: string[], canFreeSlots: boolean): void;
+  onTaken(names: string[]): void;
   /** The worker cannot go on. */
   onFailure(error: unknown): void;
 }
@@ -141,7 +150,7 @@ export class Registration {
 
   constructor(
     connection: Connection,
-    worker: Pick<ThreadData, "spec" | "retiresAt">,
+    worker: Pick<ThreadData, "spec" | "retiresAt" | "endsProcess" | "probeKey">,
     shared: Shared,
     listener: SessionListener,
   ) {
@@ -182,9 +191,9 @@ export class Registration {
     return this.session;
   }
 
-  /** Has the thread check the session now. */
-  noteFailure(): void {
-    this.#thread.postMessage(null);
+  /** Has the thread send a heartbeat now, which also checks the session. */
+  wakeThread(message: WorkerMessage = {}): void {
+    this.#thread.postMessage(message);
   }
 
   /** Ends the heartbeats, and unregisters. */
@@ -209,11 +218,14 @@ export class Registration {
     if (message.kind === "opened") {
       this.#graceNs = BigInt(message.graceMs) * 1_000_000n;
       const heartbeatNs = () => this.#shared.heardNs;
-      const onUnknown = () => this.#thread.postMessage(message.number);
+      const onUnknown = () => this.wakeThread({ unknownSession: message.number });
       this.#replace(new Session(this.#connection, message.number, message.url, message.path, heartbeatNs, onUnknown));
       this.#listener.onOpened(message.kept);
     } else if (message.kind === "left") this.#replace(undefined);
     else if (message.kind === "cancel") this.#listener.onCancel(message.attempts);
+    else if (message.kind === "hung") this.#listener.onHung(message.names, message.canFreeSlots);
+    else if (message.kind === "taken") this.#listener.onTaken(message.names);
+    else if (message.kind === "exit") process.exit(HUNG_EXIT_STATUS);
     else if (message.kind === "warning") this.#connection.logger.warn(message.text);
     else this.#listener.onFailure(errorOf(message.refusal));
   }

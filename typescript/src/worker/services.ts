@@ -1,9 +1,12 @@
 import type { Context } from "../authoring/context.js";
+import type { TryWatch } from "../durable/links/link.js";
 import type { Mode } from "../durable/rules.js";
 import type { Connection } from "../http/connection.js";
 import type { Outbox } from "../reports/outbox.js";
+import type { Blockers } from "./blockers.js";
 import type { FailureLog } from "./failure_log.js";
 import type { FunctionTypes } from "./function_types.js";
+import type { Listed } from "./held_list.js";
 import type { JournalCache } from "./journal_cache.js";
 
 /**
@@ -26,8 +29,10 @@ export interface Services {
   readonly keepsEntities?: boolean;
   /** Whether the worker will soon have to drop some of them. */
   readonly isMemoryShort?: boolean;
+  readonly blockers?: Blockers;
+  readonly tries?: TryWatch;
   isDraining(): boolean;
   isFull(): boolean;
-  /** False after a silence in which the node may have taken the tasks back. */
-  holdsLeases(): boolean;
+  /** Call right before a handler. False while the node or the session thread may have taken the attempt away. */
+  claimStart(attempt: Listed): boolean;
 }

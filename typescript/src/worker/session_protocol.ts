@@ -1,15 +1,11 @@
-// What a worker and its session thread share, and the messages between them.
+// The messages between a worker and its session thread.
 import type { Refusal } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
 import type { Settings } from "../http/settings.js";
+import type { Memory } from "./shared_memory.js";
 
-/** The most attempts that a node takes in one list. */
-export const RUNNING_MAX = 4096;
-
-const [SESSION, VERSION, LENGTH] = [0, 1, 2];
-const NUMBERS_BYTES = 16;
-const HEADER_BYTES = NUMBERS_BYTES + 8;
-const ATTEMPT_BYTES_MAX = 64;
+/** The status of a process that has ended to get rid of hung handlers. It is EX_TEMPFAIL of sysexits.h. */
+export const HUNG_EXIT_STATUS = 75;
 
 /** Nanoseconds of this thread's monotonic clock. Shared times are those of the worker's thread. */
 export const clockNs = (): bigint => process.hrtime.bigint();
@@ -27,59 +23,31 @@ export function clockOfParent(started: Moment): () => bigint {
   return () => clockNs() + offsetNs;
 }
 
-/** Shared memory. Unlike a message, it wakes no thread, and a thread that was blocked sees its newest state at once. */
-export class Shared {
-  readonly #numbers: Int32Array;
-  readonly #heard: BigInt64Array;
-  readonly #text: Buffer;
+/** An attempt's handler, or a try of one of its steps. */
+export interface HandlerName {
+  task_id: string;
+  attempt: number;
+  type?: string;
+  step?: string;
+}
 
-  constructor(readonly memory = new SharedArrayBuffer(HEADER_BYTES + RUNNING_MAX * ATTEMPT_BYTES_MAX)) {
-    this.#numbers = new Int32Array(memory, 0, NUMBERS_BYTES / 4);
-    this.#heard = new BigInt64Array(memory, NUMBERS_BYTES, 1);
-    this.#text = Buffer.from(memory, HEADER_BYTES);
-  }
+/** A handler, as log lines name it. */
+export function describeHandler({ task_id, type, attempt, step }: HandlerName): string {
+  return `task=${task_id} type=${type} attempt=${attempt}${step ? ` step=${step}` : ""}`;
+}
 
-  /** The number of the open session, or 0. The session thread sets it. */
-  get session(): number {
-    return Atomics.load(this.#numbers, SESSION);
-  }
+/** The handler whose code is running on the worker's thread. */
+export interface Blocker extends HandlerName {
+  /** For a step with a timeout: the time until the end of its grace period. */
+  graceLeftMs?: number;
+  /** The record that fails that step's try. */
+  record?: Api.JournalRecord;
+}
 
-  set session(number: number) {
-    Atomics.store(this.#numbers, SESSION, number);
-  }
-
-  /** When the session thread sent its last request that the node has answered, by {@link clockNs}. */
-  get heardNs(): bigint {
-    return Atomics.load(this.#heard, 0);
-  }
-
-  set heardNs(ns: bigint) {
-    Atomics.store(this.#heard, 0, ns);
-  }
-
-  /** The JSON list of the attempts that the worker holds. The worker sets it; the version is odd meanwhile. */
-  get held(): string {
-    for (;;) {
-      const version = Atomics.load(this.#numbers, VERSION);
-      const text = this.#text.toString("latin1", 0, Atomics.load(this.#numbers, LENGTH));
-      if ((version & 1) === 0 && Atomics.add(this.#numbers, VERSION, 0) === version) return text || "[]";
-    }
-  }
-
-  set held(text: string) {
-    this.#write(text, 0);
-  }
-
-  /** Appends the items of a JSON list to {@link held}. Neither list may be empty. */
-  addHeld(text: string): void {
-    this.#write(`,${text.slice(1)}`, Atomics.load(this.#numbers, LENGTH) - 1);
-  }
-
-  #write(text: string, offset: number): void {
-    Atomics.add(this.#numbers, VERSION, 1);
-    Atomics.store(this.#numbers, LENGTH, offset + this.#text.write(text, offset, "latin1"));
-    Atomics.add(this.#numbers, VERSION, 1);
-  }
+/** What the session thread finds when it interrupts the worker's thread. */
+export interface Sighting {
+  blocker?: Blocker;
+  stack: string;
 }
 
 export interface ThreadData {
@@ -87,7 +55,11 @@ export interface ThreadData {
   spec: Api.OpenSessionRequest;
   /** The end of the worker's lifetime, by `Date.now()`. */
   retiresAt: number | undefined;
-  memory: SharedArrayBuffer;
+  /** Whether a hung handler that blocks the event loop ends the process. */
+  endsProcess: boolean;
+  /** The key of the global symbol whose function returns a {@link Sighting}. Undefined outside the main thread. */
+  probeKey: string | undefined;
+  memory: Memory;
   started: Moment;
 }
 
@@ -95,5 +67,18 @@ export type ThreadMessage =
   | { kind: "opened"; number: number; url: string; path: string; graceMs: number; kept: Api.TaskAttempt[] }
   | { kind: "left" }
   | { kind: "cancel"; attempts: Api.TaskAttempt[] }
+  /** Attempts that have become hung. `canFreeSlots`: the node can stop counting them. */
+  | { kind: "hung"; names: string[]; canFreeSlots: boolean }
+  /** Attempts that the thread returns to the node, and that must never start. The worker then ends the seizure. */
+  | { kind: "taken"; names: string[] }
+  | { kind: "exit" }
   | { kind: "warning"; text: string }
   | { kind: "refused"; refusal: Refusal };
+
+/** Each of these also makes the thread send a heartbeat now. */
+export interface WorkerMessage {
+  /** The number of a session that a node did not have when the worker asked. */
+  unknownSession?: number;
+  /** All hung handlers. */
+  hung?: Api.HungHandler[];
+}

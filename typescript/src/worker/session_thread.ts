@@ -1,5 +1,6 @@
 // Opens a worker's session, sends its heartbeats, and moves it to another node after a failure. This runs on a thread
-// of its own, so that a task that blocks the event loop does not cost the worker its tasks.
+// of its own, so that a task that blocks the event loop does not cost the worker its tasks. The thread is also the
+// worker's watchdog.
 import { randomInt } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type MessagePort, parentPort, workerData } from "node:worker_threads";
@@ -10,7 +11,9 @@ import { senderFor } from "../http/send.js";
 import { Raw } from "../base/json.js";
 import { Offer } from "./offer.js";
 import { Routing } from "./routing.js";
-import { clockOfParent, Shared, type ThreadData, type ThreadMessage } from "./session_protocol.js";
+import { clockOfParent, type ThreadData, type ThreadMessage, type WorkerMessage } from "./session_protocol.js";
+import { Shared } from "./shared_memory.js";
+import { Watch } from "./watch.js";
 
 const ANSWER_MS = 5000;
 const WARN_AFTER_MS = 3000;
@@ -37,9 +40,11 @@ let endPause = () => {};
 /** The number of the last session that a node did not have when the worker asked. */
 let unknownSession: number | undefined;
 
-// The worker sends a message when one of its own requests has failed.
-worker.on("message", (unknown: number | null) => {
-  unknownSession = unknown ?? unknownSession;
+const watch = new Watch(workerData as ThreadData, shared, { connection, tell, beatNow: () => endPause() });
+
+worker.on("message", (message: WorkerMessage) => {
+  unknownSession = message.unknownSession ?? unknownSession;
+  if (message.hung) watch.hung = message.hung;
   endPause();
 });
 
@@ -133,7 +138,7 @@ async function keep(url: string, path: string, graceMs: number): Promise<Api.Ses
   let upgradesAt = openedAt + UPGRADE_CHECK_MS;
   for (let answeredAt = performance.now(); ; ) {
     await new Promise<void>((resolve) => {
-      const timer = setTimeout(resolve, Math.min(graceMs / 8, 1000));
+      const timer = setTimeout(resolve, watch.hasNews ? 0 : Math.min(graceMs / 8, 1000));
       endPause = () => resolve(clearTimeout(timer));
     });
     // Behind a load balancer, heartbeats can reach the session although the worker's requests do not.
@@ -142,12 +147,13 @@ async function keep(url: string, path: string, graceMs: number): Promise<Api.Ses
       return undefined;
     }
     try {
-      const request = { method: "POST", path: `${path}/heartbeat`, body: {} };
+      const request = { method: "POST", path: `${path}/heartbeat`, body: watch.takeNews() };
       const sentNs = clockNs();
       const answer = await connection.once<Api.SessionHeartbeatResult>(url, request, canMove ? patienceMs : ANSWER_MS);
       answeredAt = performance.now();
       if (!answer.should_move) shared.heardNs = sentNs;
       if (answer.cancel.length > 0) tell({ kind: "cancel", attempts: answer.cancel });
+      watch.noteAnswer(answer);
       if (answer.should_move && canMove) break;
       if (!offer.isReduced || answeredAt < upgradesAt) continue;
       upgradesAt = answeredAt + UPGRADE_CHECK_MS;
@@ -167,15 +173,17 @@ async function keep(url: string, path: string, graceMs: number): Promise<Api.Ses
   return undefined;
 }
 
-async function keepRegistered(): Promise<never> {
+async function keepRegistered(): Promise<void> {
   let next: Api.Session | undefined;
-  for (let number = 1; ; number++) {
+  for (let number = 1; !watch.isEndingProcess; number++) {
     const session = next ?? (await openChecked());
     const { url } = connection;
     const path = `/sessions/${session.session_id}`;
     shared.session = number;
     tell({ kind: "opened", number, url, path, graceMs: session.grace_ms, kept: session.kept });
+    watch.enter({ url, path });
     next = await keep(url, path, session.grace_ms);
+    watch.enter(undefined);
     shared.session = 0;
     tell({ kind: "left" });
   }

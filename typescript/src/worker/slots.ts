@@ -11,7 +11,10 @@ const IN_LINE_MS = 200; // a task that waits longer goes back, because another w
 /** Runs attempts, so many at a time, and measures how many more are worth prefetching. */
 export class Slots {
   readonly #line = new Queue<Attempt>();
+  /** The attempts that still run, but whose slots have gone to others. */
+  readonly #vacated = new Set<Attempt>();
   #used = 0;
+  #isStarting = false;
   #meanMs = 2 * SHORT_MS;
 
   constructor(
@@ -25,8 +28,8 @@ export class Slots {
     return this.#used >= this.count;
   }
 
-  get isIdle(): boolean {
-    return this.#used === 0;
+  get used(): number {
+    return this.#used;
   }
 
   /** How many tasks the worker finishes in 20 ms; 0 if each takes more than a few. */
@@ -39,9 +42,25 @@ export class Slots {
     this.resume();
   }
 
-  /** Starts waiting attempts in the free slots. */
+  /**
+   * Starts waiting attempts in the free slots. Each gets as far as it can before the next begins, which may block the
+   * event loop: it would hold up a handler that was about to be called, or the result of one that has returned.
+   */
   resume(): void {
-    while (!this.isFull && this.#line.size > 0 && this.mayStart()) this.#work();
+    if (this.#isStarting || this.isFull || this.#line.size === 0 || !this.mayStart()) return;
+    this.#isStarting = true;
+    const startNext = () => {
+      this.#isStarting = false;
+      this.resume();
+    };
+    void Promise.resolve().then(() => process.nextTick(startNext)); // after all promise callbacks
+    this.#work();
+  }
+
+  /** Frees the slot of a running attempt. Call it at most once for each. */
+  vacate(attempt: Attempt): void {
+    this.#vacated.add(attempt);
+    this.#used--;
   }
 
   /** Removes the attempts that have waited too long for a slot, or all that wait. */
@@ -61,6 +80,7 @@ export class Slots {
       if (attempt.phase !== "waiting") continue;
       attempt.begin();
       await this.run(attempt);
+      if (this.#vacated.size > 0 && this.#vacated.delete(attempt)) return;
       const now = performance.now();
       this.#meanMs += (now - attempt.beganAt - this.#meanMs) / 16;
       if (now < yieldsAt || this.#line.size === 0) continue;

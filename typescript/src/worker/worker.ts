@@ -2,6 +2,7 @@
 import { randomBytes, randomInt } from "node:crypto";
 import { statSync } from "node:fs";
 import { hostname } from "node:os";
+import { isMainThread } from "node:worker_threads";
 import {
   changes,
   checkArguments,
@@ -29,12 +30,16 @@ import type { OnFailure } from "./failure_log.js";
 import { JOURNAL_CACHE_BYTES } from "./journal_cache.js";
 import { type Rehearsal, rehearse, REHEARSE_OPTIONS, type RehearseOptions } from "./rehearse.js";
 import type { Around } from "./services.js";
-import { RUNNING_MAX } from "./session_protocol.js";
+import { HUNG_EXIT_STATUS } from "./session_protocol.js";
+import { RUNNING_MAX } from "./shared_memory.js";
 
 /** The inode that Linux gives the machine's own PID namespace. */
 const FIRST_PID_NAMESPACE = 0xeffffffc;
 const VERSION_BYTES_MAX = 64;
 const WORKFLOWS_MAX = 256;
+/** The time for the code after `run()`, if a handler has outlived the worker. */
+const EXIT_MS = 5000;
+const EXIT_MS_BEFORE_2028 = 30_000;
 const IMPORT_ADVICE = "import the modules that define the app's functions before you call run() or start()";
 
 /**
@@ -47,6 +52,7 @@ export type Intercepting = { [INTERCEPT]?: (worker: Worker) => Promise<never> };
 /** For `Hive`. These are symbols, because a program's subclass of `Worker` may use any other name. */
 export const ADD = Symbol("hive.add");
 export const CLIENT = Symbol("hive.client");
+export const YEAR = Symbol("hive.year");
 
 /** Which tasks a worker takes, how many it runs at a time, and when it shuts down. */
 export interface WorkerOptions {
@@ -112,6 +118,8 @@ export const WORKER_OPTIONS = optionsOf<WorkerOptions>()(
 );
 
 let workerCount = 0;
+/** Ends a process whose worker has left handlers behind. */
+let exitTimer: NodeJS.Timeout | undefined;
 
 /** Two containers on the host's network can share both the host name and the process id. */
 function containerSuffix(): string {
@@ -163,13 +171,24 @@ function workflowTypes(tasks: readonly TaskRef[]): Api.WorkflowType[] | undefine
   return types.length > 0 ? types : undefined;
 }
 
+/** Ends the process after this time, if a handler's socket or timer may be what keeps it alive. */
+function exitIfHeldUp(engine: Engine, ms: number): void {
+  if (!engine.hasRunningHandlers || !isMainThread) return;
+  const exit = () => {
+    if (!engine.hasRunningHandlers) return;
+    engine.connection.logger.warn("the process exits, although handlers are still running");
+    process.exit();
+  };
+  exitTimer = setTimeout(exit, ms).unref();
+}
+
 /** Runs task functions. It survives restarts and failovers of nodes, and handlers that block the event loop. */
 export class Worker implements AsyncDisposable {
   /** The name under which the worker registers, as `hivectl worker list` shows it. It is unique in the cluster. */
   readonly name: string;
   readonly #client: Client | undefined;
   readonly #tasks: TaskRef[];
-  readonly #options: Omit<EngineOptions, "connection" | "tasks">;
+  readonly #options: Omit<EngineOptions, "connection" | "tasks" | "containsHung" | "ownsProcess">;
   readonly #newRelay: (client?: Client) => Relay | undefined;
   #isRunning = false;
   #engine: Engine | undefined;
@@ -223,6 +242,11 @@ export class Worker implements AsyncDisposable {
     return false;
   }
 
+  /** The number of the worker's edition, or 0. */
+  protected get [YEAR](): number {
+    return 0;
+  }
+
   protected get [CLIENT](): Client {
     return this.#client ?? clientOf(this.#tasks.find(hasEdition));
   }
@@ -243,26 +267,43 @@ export class Worker implements AsyncDisposable {
   /**
    * Works until SIGTERM, SIGINT or SIGHUP, and then drains. A second signal stops the running tasks at once.
    * Rejects if the nodes refuse the worker.
+   *
+   * Under edition 2028, it ends the process with status 75 if it cannot get rid of handlers that ignore their timeout
+   * or cancel. Run it under a supervisor that restarts it.
+   *
+   * A handler that outlives the worker does not keep the process alive. The code after this call then has 5 s to
+   * finish. Earlier editions give it 30 s, and end the process only after SIGTERM.
    */
   async run(): Promise<void> {
     const intercept = (globalThis as Intercepting)[INTERCEPT];
     if (intercept) return intercept(this);
-    const engine = this.#launch();
-    let signals = 0;
-    const onSignal = () => engine.endWithin(signals++ === 0 ? this.#options.drainTimeoutMs : 0);
+    const engine = this.#launch(isMainThread);
+    const { drainTimeoutMs } = this.#options;
+    const signals: string[] = [];
+    const onSignal = (signal: string) => engine.endWithin(signals.push(signal) === 1 ? drainTimeoutMs : 0);
     for (const signal of SIGNALS) process.on(signal, onSignal);
     try {
       await this.#done;
+    } catch (error) {
+      if (error !== engine.hungError || !isMainThread) throw error;
+      if (signals.length === 0) process.exit(HUNG_EXIT_STATUS);
     } finally {
       for (const signal of SIGNALS) process.off(signal, onSignal);
     }
+    if (this[YEAR] >= 2028) exitIfHeldUp(engine, EXIT_MS);
+    else if (signals.includes("SIGTERM")) exitIfHeldUp(engine, EXIT_MS_BEFORE_2028);
   }
 
-  /** Works in the background, and leaves signals to the program. Resolves once the worker has registered. */
+  /**
+   * Works in the background, and leaves signals to the program. Resolves once the worker has registered.
+   *
+   * It never ends the process. Under edition 2028, a worker that cannot get rid of its hung handlers drains instead,
+   * and {@link wait} rejects with `failed_precondition`.
+   */
   async start(): Promise<this> {
     const intercept = (globalThis as Intercepting)[INTERCEPT];
     if (intercept) return intercept(this);
-    const engine = this.#launch();
+    const engine = this.#launch(false);
     await Promise.race([engine.registered, this.#done]);
     engine.done.catch((error: Error) => engine.connection.logger.warn(`the worker has failed: ${error.message}`));
     return this;
@@ -299,7 +340,7 @@ export class Worker implements AsyncDisposable {
     return this.stop();
   }
 
-  #launch(): Engine {
+  #launch(ownsProcess: boolean): Engine {
     // An app is a module's constant, so each test must be able to start it again.
     if (this.#engine && !this[EDITION]) throw new HiveError("failed_precondition", "a worker can be started only once");
     if (this.#isRunning) throw new HiveError("failed_precondition", "the app's worker is already running");
@@ -313,7 +354,9 @@ export class Worker implements AsyncDisposable {
     };
     const { settings, logger } = Client.connectionOf(this[CLIENT]);
     const connection = new Connection(settings, logger, senderFor(settings, { isEager: true }));
-    this.#engine = new Engine({ ...this.#options, spec, tasks, connection });
+    clearTimeout(exitTimer);
+    const containsHung = this[YEAR] >= 2028;
+    this.#engine = new Engine({ ...this.#options, spec, tasks, connection, containsHung, ownsProcess });
     const relay = this.#newRelay(this[CLIENT])?.start();
     this.#isRunning = true;
     this.#done = this.#engine.done.finally(() => {

@@ -7,6 +7,7 @@ import { AsyncLocalStorage, AsyncResource, createHook } from "node:async_hooks";
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { FETCH_CHANNEL, watchAwaits, watchWrites } from "../../base/interpreter.js";
 import type { Logger } from "../../base/logger.js";
+import type * as Api from "../../generated/api.js";
 import { OutsideWaits } from "../checks/outside_waits.js";
 import type { Branch, Call, Place } from "../machine/calls.js";
 import type { Policy } from "../machine/policy.js";
@@ -139,6 +140,10 @@ export interface StepTry {
   /** Whether the body has not ended yet. */
   readonly isRunning: boolean;
   readonly abortSignal: AbortSignal;
+  /** When the body counts as hung if it still runs, by `performance.now()`. Infinity without a timeout or a stop. */
+  readonly hangsAt: number;
+  /** The record that would end the try with its timeout. Undefined if it has none, or is over. */
+  timeoutRecord(): Api.JournalRecord | undefined;
   /** Appends to the task's stream. Throws if the value cannot be sent. */
   emit(value: unknown): void;
 }

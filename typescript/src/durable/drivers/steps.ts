@@ -50,6 +50,10 @@ class StepTimeout extends Error {
   override name = "StepTimeout";
 }
 
+function timeoutMessage(timeoutMs: number): string {
+  return `the try has exceeded its timeout of ${timeoutMs} ms`;
+}
+
 /** One run of a step's body. */
 class Step implements StepTry {
   isRunning = true;
@@ -64,6 +68,7 @@ class Step implements StepTry {
   streamError: Error | undefined;
   output: TryOutput | undefined;
   readonly name: string;
+  hangsAt: number;
   #isOver = false;
   #hasWarned = false;
   #abort: AbortController | undefined;
@@ -75,8 +80,19 @@ class Step implements StepTry {
     readonly number: number,
     readonly stepKey: string,
     readonly steps: Steps,
+    readonly body: StepBody,
   ) {
     this.name = String(call.key);
+    this.hangsAt = performance.now() + (body.timeoutMs || Number.POSITIVE_INFINITY) + ABANDON_MS;
+  }
+
+  timeoutRecord(): Api.JournalRecord | undefined {
+    const { timeoutMs, retry, isPersistent } = this.body;
+    if (!timeoutMs || this.#isOver) return undefined;
+    const message = `StepTimeout: ${timeoutMessage(timeoutMs)}`;
+    const failure = { message, is_retryable: true, error: { type: "StepTimeout", traceback: "" } };
+    const end = { outcome: "failed", ...failure, retry, is_persistent: isPersistent || undefined } as const;
+    return this.steps.machine.previewStepEnd(this.call, end, this.hangsAt);
   }
 
   /** The try's abort signal. It is created on first use, which shows whether the body can have noticed a stop. */
@@ -124,12 +140,16 @@ class Step implements StepTry {
   /** Interrupts the body, and abandons it if it still runs after `ABANDON_MS`, unless an undo may follow. */
   interruptFirmly(reason: Error): void {
     if (this.#isOver) return;
+    this.hangsAt = Math.min(this.hangsAt, performance.now() + ABANDON_MS);
     this.#abandonTimer ??= unscoped(() => setTimeout(() => this.#onAbandon(), ABANDON_MS));
     this.interrupt(reason);
   }
 
   /** Runs the body in its own scope, and resolves with its outcome. An abandoned body keeps that scope and its key. */
-  run({ run, isUndoable }: StepBody): Promise<Outcome> {
+  run(): Promise<Outcome> {
+    const { run, isUndoable } = this.body;
+    const { link } = this.steps;
+    const { tries } = link.services;
     holdScopes();
     return new Promise((resolve) => {
       const end = (outcome: Outcome) => {
@@ -137,17 +157,18 @@ class Step implements StepTry {
         this.#isOver = true;
         clearTimeout(this.#abandonTimer);
         releaseScopes();
+        tries?.noteEnded(this);
         resolve(outcome);
       };
       this.#onAbandon = () => {
+        tries?.noteHung(link, this, isUndoable);
         const problem = `the step ${this.name} has ignored ctx.abortSignal for ${ABANDON_MS / 1000} s`;
         if (isUndoable) return this.steps.link.log(`${problem}; its retry and the undo wait for it`);
         this.#isOver = true;
         resolve(undefined);
       };
-      const { activity } = this.steps.link;
-      new Scope(activity, undefined, { step: this })
-        .run(async () => run())
+      new Scope(link.activity, undefined, { step: this })
+        .run(async () => (tries ? tries.run(link, this, run) : run()))
         .then(
           (value) => end({ value }),
           (error) => end({ error }),
@@ -176,6 +197,10 @@ export class Steps {
     return this.replayer.link;
   }
 
+  get machine(): Machine {
+    return this.replayer.machine;
+  }
+
   /** Keeps the body of a step that may have to run, with the async context of its caller. */
   add(call: Call, body: StepBody): void {
     if (!this.replayer.machine.hasClosed(call.key)) this.#bodies.set(call, { body, context: captureContext() });
@@ -190,11 +215,11 @@ export class Steps {
     const { body, context } = this.#bodies.get(call) as { body: StepBody; context: AsyncResource };
     if (this.#isUnwanted(call)) return this.#report(call, { outcome: "canceled" }); // an earlier body has met a bug
     const { timeoutMs } = body;
-    const one = new Step(call, tryNumber, this.#stepKeyOf(call.key), this);
-    const onTimeout = () => one.interruptFirmly(new StepTimeout(`the try has exceeded its timeout of ${timeoutMs} ms`));
+    const one = new Step(call, tryNumber, this.#stepKeyOf(call.key), this, body);
+    const onTimeout = () => one.interruptFirmly(new StepTimeout(timeoutMessage(timeoutMs)));
     const clearTimer = timeoutMs > 0 ? startTimer(timeoutMs, onTimeout) : undefined;
     this.#running.set(call, one);
-    const outcome = await context.runInAsyncScope(() => one.run(body));
+    const outcome = await context.runInAsyncScope(() => one.run());
     clearTimer?.();
     const { hasNoticed, reason } = one; // a cancel during the wait below comes too late
     if (one.output) await one.output.drain();

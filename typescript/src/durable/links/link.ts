@@ -3,10 +3,19 @@ import type * as Api from "../../generated/api.js";
 import type { Query } from "../../http/connection.js";
 import type { Answer } from "../../reports/advice.js";
 import type { Body, Reporter } from "../../reports/reporter.js";
-import type { Activity } from "../drivers/places.js";
+import type { Activity, StepTry } from "../drivers/places.js";
 import type { Key } from "../entries.js";
 import type { Finding } from "../machine/findings.js";
 import type { Policy } from "../machine/policy.js";
+
+/** What a worker wants to know of the tries of steps, to deal with those that hang. */
+export interface TryWatch {
+  /** Calls `body`, which runs the try up to its first `await`. */
+  run<Value>(link: Link, step: StepTry, body: () => Value): Value;
+  /** The try has ignored its signal for too long. `isAwaited`: the attempt waits for it all the same. */
+  noteHung(link: Link, step: StepTry, isAwaited: boolean): void;
+  noteEnded(step: StepTry): void;
+}
 
 /** What a replayer needs of its attempt. A worker, a dry run and a direct call each implement this. */
 export interface Link {
@@ -16,7 +25,12 @@ export interface Link {
   readonly assignment: Api.TaskAssignment;
   readonly policy: Policy;
   readonly reporter: Reporter;
-  readonly services: { isDraining(): boolean; isFull(): boolean; readonly isMemoryShort?: boolean };
+  readonly services: {
+    isDraining(): boolean;
+    isFull(): boolean;
+    readonly isMemoryShort?: boolean;
+    readonly tries?: TryWatch;
+  };
   readonly activity: Activity;
   /** Whether the function has read its abort signal, and that signal is aborted. */
   readonly hasSeenStop: boolean;

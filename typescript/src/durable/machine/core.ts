@@ -244,6 +244,11 @@ export class Machine extends MachineState {
     this.actions.push(WAKE);
   }
 
+  /** The record with which a running try would end at that time. Changes nothing. */
+  previewStepEnd(call: Call, end: StepEnd, now: number): Api.JournalRecord | undefined {
+    return this.work.previewTry(call, end, now);
+  }
+
   /** Takes the node's answer to a record. */
   answered(send: Send, answer: Answer, now: number): void {
     this.#activeAt = now;

@@ -273,6 +273,12 @@ export class Work {
     this.#running.delete(call);
   }
 
+  /** The record that {@link recordTry} would send. Changes nothing. Undefined if no try of the call is running. */
+  previewTry(call: Call, end: StepEnd, now: number): Api.JournalRecord | undefined {
+    const job = this.#running.get(call);
+    return job && { ...this.#recordOf(job, this.#endOf(job, end, now)), is_quiet: true };
+  }
+
   /** Forgets a try that has ended without a result to record. Returns the withdrawal that has waited for that. */
   dropTry(call: Call): Job | undefined {
     this.#running.delete(call);
@@ -310,12 +316,23 @@ export class Work {
     return job;
   }
 
+  #endOf(job: Job, end: StepEnd, now: number): RecordBody {
+    return { step: { try_number: this.journal.nextTry(job.call.key), ran_ms: Math.round(now - job.beganAt), ...end } };
+  }
+
   #sendEnd(job: Job, end: StepEnd, now: number): void {
-    const step = { try_number: this.journal.nextTry(job.call.key), ran_ms: Math.round(now - job.beganAt), ...end };
-    this.#send(job, { step });
+    this.#send(job, this.#endOf(job, end, now));
   }
 
   #send(job: Job, body: RecordBody): void {
+    const { call } = job;
+    const record = this.#recordOf(job, body);
+    job.sent = body;
+    const isQuiet = body === OPEN || body === WITHDRAW || Boolean(call.spec.isQuiet);
+    this.#recording.set(this.records.send(record, call, isQuiet), job);
+  }
+
+  #recordOf(job: Job, body: RecordBody): Api.JournalRecord {
     const { call, origin } = job;
     const record: Api.JournalRecord = { key: call.key.toJSON(), seen_number: origin.seenNumber, ...body };
     if (call.isShielded) record.is_shielded = true;
@@ -328,8 +345,6 @@ export class Work {
       if (job.isInserted) record.is_inserted = true;
       if (job.isMarker) record.is_marker = true;
     }
-    job.sent = body;
-    const isQuiet = body === OPEN || body === WITHDRAW || Boolean(call.spec.isQuiet);
-    this.#recording.set(this.records.send(record, call, isQuiet), job);
+    return record;
   }
 }

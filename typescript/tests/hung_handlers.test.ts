@@ -1,0 +1,246 @@
+// Handlers that ignore their timeout or cancel, or block the event loop.
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { text } from "node:stream/consumers";
+import type { Api, TaskOptions } from "hive-orchestration";
+import { expect, onTestFinished } from "vitest";
+import { longTest, test } from "./run_length.js";
+import { childEnv, ownNode, pathOf, reaches, temporaryFolder } from "./scene.js";
+
+const TIMED = { runTimeout: "1h", maxAttempts: 1 } as const;
+
+/** Forwards to the node, but hides that it knows of hung handlers. Returns its URL and the bodies of the heartbeats. */
+async function asOlderNode(target: string) {
+  const heartbeats = new Set<string | undefined>();
+  const http = createServer(async (request, response) => {
+    const { method, url = "" } = request;
+    try {
+      const body = (await text(request)) || undefined;
+      if (url.endsWith("/heartbeat")) heartbeats.add(body);
+      const answer = await fetch(target + url, { method, body });
+      response.writeHead(answer.status).end(JSON.stringify({ ...((await answer.json()) as object), ended: undefined }));
+    } catch {
+      response.destroy();
+    }
+  });
+  await once(http.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => http.close().closeAllConnections());
+  return { url: `http://127.0.0.1:${(http.address() as AddressInfo).port}`, heartbeats };
+}
+
+async function stage() {
+  const { client, url } = await ownNode({ env: { HIVE_TASKS_CANCEL_GRACE_MS: "100" } });
+  const folder = temporaryFolder();
+  const launch = (options: object) => {
+    const args = [pathOf("programs/hanging.js"), JSON.stringify({ edition: 2028, ...options })];
+    const child = spawn(process.execPath, args, { env: childEnv({ HIVE_URL: url }) });
+    onTestFinished(() => void child.kill("SIGKILL"));
+    const worker = { child, said: [] as string[], log: "", exit: once(child, "close").then(([a, b]) => a ?? b) };
+    createInterface(child.stdout).on("line", (line) => worker.said.push(line));
+    child.stderr.on("data", (data) => {
+      worker.log += data;
+    });
+    return worker;
+  };
+  const submit = (name: string, way?: string, options?: TaskOptions, type = "job") =>
+    client.submit(`hanging.${type}`, { name, way, gate: join(folder, name) }, options);
+  /** Starts a job, and cancels it once it runs. */
+  const hang = async ({ said }: { said: string[] }, name: string, way = "waits") => {
+    const handle = await submit(name, way, TIMED);
+    await expect.poll(() => said).toContain(name);
+    await handle.cancel();
+    return handle;
+  };
+  const firstWorker = async () => (await client.request<Api.ListWorkersResponse>("GET", "/workers")).workers[0];
+  const hung = async () => (await firstWorker())?.hung_handlers?.map(({ keeps_slot }) => keeps_slot);
+  return {
+    url,
+    launch,
+    submit,
+    hang,
+    firstWorker,
+    hung,
+    open: (name: string) => writeFileSync(join(folder, name), ""),
+  };
+}
+
+test("a hung handler gives its slot back, but not again when it ends", async () => {
+  const { launch, submit, hang, hung, open } = await stage();
+  const worker = launch({});
+  const { id } = await hang(worker, "hung");
+  await (await submit("next")).result();
+  expect(await hung()).toEqual([false]);
+  await expect.poll(() => worker.log).toContain(`a handler is hung task=${id} type=hanging.job attempt=1`);
+
+  const first = await submit("first", "waits");
+  await expect.poll(() => worker.said).toContain("first");
+  const second = await submit("second");
+  open("hung");
+  await expect.poll(hung).toEqual([]);
+  expect(worker.said).not.toContain("second");
+  open("first");
+  await Promise.all([first.result(), second.result()]);
+  expect(worker.log.match(/is hung/g)).toHaveLength(1);
+});
+
+test("under 2027, a hung handler is named, and keeps its slot", async () => {
+  const { launch, submit, hang, hung, open } = await stage();
+  const worker = launch({ edition: 2027 });
+  await hang(worker, "hung");
+  const next = await submit("next");
+  await expect.poll(hung).toEqual([true]);
+  await expect.poll(() => worker.log).toContain("a handler is hung");
+  expect(worker.said).toEqual(["hung"]);
+  open("hung");
+  await next.result();
+});
+
+longTest.each([
+  { edition: 2028, drainTimeout: "1h" },
+  { edition: 2027, drainTimeout: "0s" },
+])("under $edition, SIGTERM ends a process with a hung handler, after the program's own code", async (options) => {
+  const { launch, hang, hung } = await stage();
+  const worker = launch(options);
+  await hang(worker, "hung");
+  await expect.poll(hung).toHaveLength(1);
+  worker.child.kill("SIGTERM");
+  expect(await worker.exit).toBe(0);
+  expect(worker.said).toEqual(["hung", "after run"]);
+});
+
+test.each([false, true])(
+  "at the bound, the worker lets other tasks finish and ends (embedded: %s)",
+  async (isEmbedded) => {
+    const { launch, submit, hang, firstWorker, open } = await stage();
+    const worker = launch({ slots: 4, isEmbedded, drainTimeout: "1h" });
+    const innocent = await submit("innocent", "waits");
+    for (const name of "abcd") await hang(worker, name);
+    await expect.poll(async () => (await firstWorker())?.state).toBe("draining");
+    open("innocent");
+    expect(await innocent.result()).toBe(1);
+    if (isEmbedded) {
+      await expect.poll(() => worker.said.at(-1)).toContain("the worker has stopped, because it cannot get rid of");
+      for (const name of "abcd") open(name);
+    }
+    expect(await worker.exit).toBe(isEmbedded ? 0 : 75);
+    expect(worker.log).toContain("hung=4: they have reached their limit");
+  },
+);
+
+test("a blocked event loop keeps no task that it has not started, and no result", async () => {
+  const { launch, submit, firstWorker, open } = await stage();
+  const finished = await submit("finished", undefined, { priority: 2 }, "logged");
+  const blocker = await submit("blocker", "blocks", { priority: 1 });
+  const others = [await submit("in line")];
+  const blocked = launch({ edition: 2027, slots: 8 });
+  await expect.poll(() => blocked.said).toContain("blocker");
+  others.push(await submit("unread"), await submit("at the node"));
+  await expect.poll(async () => (await firstWorker())?.is_blocked).toBe(true);
+  await finished.result();
+  expect(await finished.logs()).toBe("finished\n");
+
+  const second = launch({ edition: 2027 });
+  await Promise.all(others.map((handle) => handle.result()));
+  for (const handle of others) expect((await handle.get()).status).toMatchObject({ failures: 0, returns: 0 });
+  second.child.kill("SIGTERM");
+  await second.exit;
+  open("blocker");
+  expect(await blocker.result()).toBe(1);
+  await (await submit("later")).result();
+  expect(blocked.said).toEqual(["finished", "blocker", "later"]);
+  expect(second.said.sort()).toEqual(["after run", "at the node", "in line", "unread"]);
+});
+
+test.each([
+  ["blocksLater", 75, "at Object.blocks"],
+  ["callsNative", "SIGKILL", ""],
+])("a hung handler that %s ends the process, and its neighbor runs again uncounted", async (way, status, stack) => {
+  const { launch, submit, hang, firstWorker } = await stage();
+  const worker = launch({ slots: 2 });
+  const neighbor = await submit("neighbor", "waits", TIMED);
+  await reaches(neighbor, "running");
+  const { id } = await hang(worker, "blocker", way);
+  expect(await worker.exit).toBe(status);
+  expect(worker.log).toContain(`killing the worker's process, which a hung handler blocks task=${id}`);
+  expect(worker.log).toContain(stack);
+  expect((await firstWorker())?.state).toBe("gone");
+  expect((await neighbor.get()).status).toMatchObject({ attempt: 1, failures: 0, returns: 0 });
+});
+
+test.each([
+  ["a legal computation", {}, "neighbor"],
+  ["an embedded worker", { isEmbedded: true }, "blocker"],
+])("a block does not end the process of %s", async (_, options, canceled) => {
+  const { launch, submit, hung, open } = await stage();
+  const worker = launch({ slots: 2, ...options });
+  const neighbor = await submit("neighbor", "waits");
+  await reaches(neighbor, "running");
+  const blocker = await submit("blocker", "blocksLater");
+  await expect.poll(() => worker.said).toContain("blocker");
+  await (canceled === "neighbor" ? neighbor : blocker).cancel();
+  await expect.poll(hung).toHaveLength(1);
+  for (const name of ["neighbor", "blocker"]) open(name);
+  expect(await (canceled === "neighbor" ? blocker : neighbor).result()).toBe(1);
+  expect(worker.log).not.toContain("killing");
+});
+
+longTest("a long computation without a timeout is named with its stack", async () => {
+  const { launch, submit, open } = await stage();
+  const worker = launch({});
+  const blocker = await submit("blocker", "blocksLater");
+  await expect
+    .poll(() => worker.log)
+    .toMatch(new RegExp(`a task blocks the event loop task=${blocker.id}.*at Object.blocks`, "s"));
+  open("blocker");
+  expect(await blocker.result()).toBe(1);
+});
+
+longTest("abandoned tries of steps count toward the bound", async () => {
+  const { launch, submit } = await stage();
+  const worker = launch({ slots: 4 });
+  await Promise.all([..."abcd"].map((name) => submit(name, "waits", {}, "flow")));
+  expect(await worker.exit).toBe(75);
+  expect(worker.log.match(/a handler is hung .* step=work/g)).toHaveLength(4);
+});
+
+for (const way of ["blocksLater", "callsNative"]) {
+  longTest(`a step that ${way} beyond its timeout fails that try, and ends the process`, async () => {
+    const { launch, submit } = await stage();
+    const run = await submit("step", way, {}, "flow");
+    const worker = launch({});
+    await worker.exit;
+    expect(worker.log).toMatch(/killing the worker's process.* step=work/);
+    const next = launch({});
+    expect(await run.result()).toBe("StepTimeout");
+    expect(next.said).toEqual([]);
+  });
+}
+
+longTest("with an older node, a hung handler keeps its slot, so a worker with one slot exits", async () => {
+  const { url, launch, submit } = await stage();
+  const older = await asOlderNode(url);
+  const worker = launch({ url: older.url });
+  await (await submit("first")).result();
+  await submit("hung", "waits", { runTimeout: "3s", maxAttempts: 1 });
+  expect(await worker.exit).toBe(75);
+  expect(worker.log).toContain("hung=1: they keep all slots");
+  expect([...older.heartbeats]).toEqual(["{}"]);
+});
+
+longTest("with an older node, a blocked worker returns its tasks once, and runs each once afterwards", async () => {
+  const { url, launch, submit, open } = await stage();
+  const older = await asOlderNode(url);
+  const blocker = await submit("blocker", "blocks", { priority: 1 });
+  const other = await submit("other");
+  const worker = launch({ url: older.url, slots: 2 });
+  await expect.poll(() => worker.log).toContain(`a task blocks the event loop task=${blocker.id}`);
+  open("blocker");
+  expect([await blocker.result(), await other.result()]).toEqual([1, 2]);
+  expect(worker.said).toEqual(["blocker", "other"]);
+  expect([...older.heartbeats]).toEqual(["{}"]);
+});
