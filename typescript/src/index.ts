@@ -6,11 +6,14 @@
  */
 import { setDirectCaller } from "./authoring/direct.js";
 import { setCreateCheck } from "./base/creates.js";
+import { setWaitGuard } from "./client/wait_guard.js";
 import { judgeCreate } from "./durable/checks/creates.js";
 import { callDirectly } from "./worker/direct_call.js";
+import { guardWait } from "./worker/task_waits.js";
 
 setDirectCaller(callDirectly);
 setCreateCheck(judgeCreate);
+setWaitGuard(guardWait);
 
 export { Hive, type HiveOptions } from "./worker/app.js";
 export type { AppPlan } from "./authoring/app_plan.js";

@@ -16,6 +16,8 @@ export interface Address {
   /** One of these two is set. */
   readonly taskId?: string;
   readonly uniqueKey?: string;
+  /** With a key: the task that a message would start. */
+  readonly spec?: Api.TaskSpec;
 }
 
 /** Signals to an address with a unique key carry the task to start. */

@@ -47,6 +47,7 @@ import { CONNECTION, Handle, PlanHandle, TOKEN_OPTIONS } from "./handle.js";
 import { KeyedHandle, type KeyedOptions } from "./keyed.js";
 import { documentOf, type PlanLike, splitDefinition } from "./plan.js";
 import * as specs from "./specs.js";
+import { guarded } from "./wait_guard.js";
 import { WAIT_OPTIONS, Waiter, type WaitOptions } from "./waiter.js";
 
 /** The query parameters of `GET /tasks`. `limit` is the size of a page. */
@@ -279,7 +280,7 @@ export class Client {
 
   /** A task with its result, once it has ended. Concurrent waits share requests. */
   waitForTask(taskId: string, options?: WaitOptions): Promise<Api.Task> {
-    return this.#waiter.ended(taskId, options);
+    return guarded({ connection: this.#connection, taskId }, options ?? {}, () => this.#waiter.ended(taskId, options));
   }
 
   /**

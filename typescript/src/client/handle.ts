@@ -22,6 +22,7 @@ import type { StepRef } from "./plan.js";
 import { FINAL_STATES } from "./published.js";
 import { ADDRESS, loggerOf, Reader } from "./reader.js";
 import { ask, ASK_OPTIONS, type AskOptions } from "./requests.js";
+import { guarded, unguarded } from "./wait_guard.js";
 import { WAIT_OPTIONS, type WaitOptions } from "./waiter.js";
 
 const ASKED_WAIT_MS_MAX = 1000; // the node's limit
@@ -106,6 +107,9 @@ export class Handle<Result = unknown> extends Reader {
 
   /**
    * Waits for the end, and returns the result. Throws TaskFailedError or TaskCanceledError.
+   *
+   * Under edition 2028, a task must not wait for an unfinished one that its own worker could run: that throws a
+   * TaskError without a retry. Use `ctx.call` in a workflow instead.
    *
    * An array gives a list. If `maxFailures` has let items fail, their places hold `undefined`.
    *
@@ -226,7 +230,8 @@ export class Handle<Result = unknown> extends Reader {
     for (const endsAt = performance.now() + timeoutMs; ; ) {
       const waitMs = Math.ceil(Math.min(Math.max(endsAt - performance.now(), 0), ASKED_WAIT_MS_MAX));
       const request = { query: { only_asked: true, name, wait_ms: waitMs }, waitMs, signal };
-      const answer = await this.#client.request<Api.GetJournalResponse>("GET", `${this.#path}/journal`, request);
+      const read = () => this.#client.request<Api.GetJournalResponse>("GET", `${this.#path}/journal`, request);
+      const answer = await guarded(this[ADDRESS], { timeout, signal }, read);
       if (FINAL_STATES.includes(answer.state)) {
         const { reason_text } = (await this.get()).status;
         const text = `${this.id} has ended as ${answer.state}, and does not ask for ${what}`;
@@ -321,7 +326,7 @@ export class Handle<Result = unknown> extends Reader {
     let unread = array.items?.completed ?? 0;
     const read = async (item: Api.Task) => {
       unread--;
-      results[item.item_index] = await this.#resultOf(await this.#client.waitForTask(item.id));
+      results[item.item_index] = await this.#resultOf(await unguarded(() => this.#client.waitForTask(item.id)));
     };
     const items: Api.Task[] = [];
     for await (const item of this.#client.listTasks({ array_id: array.id, states: ["completed"] })) {

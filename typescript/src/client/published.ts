@@ -5,6 +5,7 @@ import { HiveError, hasCode, invalid } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
 import { jsonOf, type Request } from "../http/connection.js";
 import { type Address, LONG_POLL_MS, nameOf, pollMs, readOf, rethrowForOldNode, untilRead } from "./address.js";
+import { guarded } from "./wait_guard.js";
 import type { WaitOptions } from "./waiter.js";
 
 /** The revision of a key that no task has held. */
@@ -69,7 +70,8 @@ export async function readState(address: Address, options: PublishedOptions): Pr
   const timeoutMs = milliseconds(timeout, "timeout") ?? Number.POSITIVE_INFINITY;
   for (const endsAt = performance.now() + timeoutMs; ; ) {
     const waitMs = after ? pollMs(endsAt) : 0;
-    const state = await read(address, { ...readOf(address, "published", { after }, waitMs), signal });
+    const poll = () => read(address, { ...readOf(address, "published", { after }, waitMs), signal });
+    const state = await (after ? guarded(address, options, poll) : poll());
     if (state.revision !== after || isFinal(address, state)) return state;
     if (performance.now() < endsAt) continue;
     throw new HiveError("deadline_exceeded", `${nameOf(address)} has published nothing new in ${timeoutMs} ms`);
@@ -83,7 +85,8 @@ export async function* watchState(
 ): AsyncGenerator<PublishedState> {
   for (let after: string | undefined; ; ) {
     const request = readOf(address, "published", { after }, after ? LONG_POLL_MS : 0);
-    const state = await read(address, untilRead(address, request, signal));
+    const poll = () => read(address, untilRead(address, request, signal));
+    const state: PublishedState = await (after ? guarded(address, { signal }, poll) : poll());
     if (state.revision !== after) yield state;
     if (isFinal(address, state)) return;
     after = state.revision;

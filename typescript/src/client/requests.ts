@@ -14,6 +14,7 @@ import { encodeJson, type Schema, validate } from "../base/values.js";
 import type * as Api from "../generated/api.js";
 import { inPath } from "../http/connection.js";
 import { type KeyedAddress, nameOf, pollMs, rethrowForOldNode, waitText } from "./address.js";
+import { guarded } from "./wait_guard.js";
 import type { WaitOptions } from "./waiter.js";
 
 /** How long an answer may take after a request's timeout, and how long the explanation of that timeout may take. */
@@ -154,6 +155,6 @@ export async function ask<Reply>(
   const timeoutMs = milliseconds(timeout, "timeout");
   const exchange = new Exchange(address, messageOf("request", name, value, idempotencyKey));
   if (prepare) await prepare();
-  const reply = await exchange.run(timeoutMs, signal);
+  const reply = await guarded(address, { timeout, signal }, () => exchange.run(timeoutMs, signal));
   return (schema ? validate(schema, reply, "reply") : reply) as Reply;
 }

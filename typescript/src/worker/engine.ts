@@ -30,6 +30,7 @@ import type { Around, Services } from "./services.js";
 import { RUNNING_MAX, Shared } from "./shared_memory.js";
 import { Slots } from "./slots.js";
 import { reportOfStop } from "./stops.js";
+import { TaskWaits } from "./task_waits.js";
 import { BLOCKED_MS } from "./watchdog.js";
 
 const CLAIM_MAX = 1000;
@@ -73,6 +74,7 @@ export class Engine implements Services {
   readonly journalCache: JournalCache;
   readonly keepsEntities: boolean;
   readonly outbox = new Outbox((batch, isLarge) => this.#sendReports(batch, isLarge));
+  readonly waits: TaskWaits;
   readonly blockers: Blockers;
   readonly tries: TryWatch = {
     run: (link, step, body) => this.blockers.runStep(link, step, body),
@@ -122,6 +124,7 @@ export class Engine implements Services {
     this.around = options.around;
     this.failures = new FailureLog(this.connection.logger, options.onFailure);
     this.blockers = new Blockers(this, this.#shared, options.spec.task_types);
+    this.waits = new TaskWaits(options.spec, this.connection.logger);
     this.mode = options.replaysAlways ? "replay_always" : "worker";
     this.journalCache = new JournalCache(options.journalCacheBytes, (taskId) => this.#kept.take(taskId));
     // A running function cannot move into the async context that the hook makes for the next attempt.

@@ -8,6 +8,7 @@ import type { FailureLog } from "./failure_log.js";
 import type { FunctionTypes } from "./function_types.js";
 import type { Listed } from "./held_list.js";
 import type { JournalCache } from "./journal_cache.js";
+import type { TaskWaits } from "./task_waits.js";
 
 /**
  * Wraps each attempt, for tracing or metrics, and returns what `next` returns. `next` also resolves when a workflow
@@ -31,6 +32,7 @@ export interface Services {
   readonly isMemoryShort?: boolean;
   readonly blockers?: Blockers;
   readonly tries?: TryWatch;
+  readonly waits?: TaskWaits;
   isDraining(): boolean;
   isFull(): boolean;
   /** Call right before a handler. False while the node or the session thread may have taken the attempt away. */
