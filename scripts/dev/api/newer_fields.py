@@ -33,7 +33,8 @@ def levels_by_holder() -> dict[str, dict[str, int]]:
     holders: defaultdict[str, set[str]] = defaultdict(set, {request: {""} for request in SCHEMA.requests})
     for field in fields:
         holders[field.type].add(field.name + "[]" * field.is_repeated)
-        if field.message in SCHEMA.requests:  # the body may be this field alone, or one item of it
+        # The body may be this field alone, or one item of it, unless the field came later than its operation.
+        if field.message in SCHEMA.requests and not field.since:
             holders[field.type] |= {"", "[]" * field.is_repeated}
     levels: defaultdict[str, dict[str, int]] = defaultdict(dict)
     for field in fields:
