@@ -172,30 +172,26 @@ test.each([
   expect((await neighbor.get()).status).toMatchObject({ attempt: 1, failures: 0, returns: 0 });
 });
 
-test.each([
-  ["a legal computation", {}, "neighbor"],
-  ["an embedded worker", { isEmbedded: true }, "blocker"],
-])("a block does not end the process of %s", async (_, options, canceled) => {
-  const { launch, submit, hung, open } = await stage();
-  const worker = launch({ slots: 2, ...options });
+test("a hung blocker does not end the host of an embedded worker", async () => {
+  const { launch, submit, hang, hung, open } = await stage();
+  const worker = launch({ isEmbedded: true });
+  await hang(worker, "blocker", "blocksLater");
+  await expect.poll(hung).toEqual([true]);
+  await expect.poll(() => worker.log).toContain("a hung handler blocks the event loop");
+  open("blocker");
+  await (await submit("next")).result();
+});
+
+longTest("a long computation without a timeout is named, and not killed for a neighbor's cancel", async () => {
+  const { launch, submit, open } = await stage();
+  const worker = launch({ slots: 2 });
   const neighbor = await submit("neighbor", "waits");
   await reaches(neighbor, "running");
   const blocker = await submit("blocker", "blocksLater");
   await expect.poll(() => worker.said).toContain("blocker");
-  await (canceled === "neighbor" ? neighbor : blocker).cancel();
-  await expect.poll(hung).toHaveLength(1);
-  for (const name of ["neighbor", "blocker"]) open(name);
-  expect(await (canceled === "neighbor" ? blocker : neighbor).result()).toBe(1);
-  expect(worker.log).not.toContain("killing");
-});
-
-longTest("a long computation without a timeout is named with its stack", async () => {
-  const { launch, submit, open } = await stage();
-  const worker = launch({});
-  const blocker = await submit("blocker", "blocksLater");
-  await expect
-    .poll(() => worker.log)
-    .toMatch(new RegExp(`a task blocks the event loop task=${blocker.id}.*at Object.blocks`, "s"));
+  await neighbor.cancel();
+  const named = new RegExp(`a task blocks the event loop task=${blocker.id}.*at Object.blocks`, "s");
+  await expect.poll(() => worker.log).toMatch(named);
   open("blocker");
   expect(await blocker.result()).toBe(1);
 });

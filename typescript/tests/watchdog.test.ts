@@ -8,8 +8,9 @@ import { LOOK_MS, Watchdog } from "../src/worker/watchdog.js";
 const ONE = { task_id: "one", attempt: 1 };
 const TWO = { task_id: "two", attempt: 1 };
 
-/** A watchdog over two attempts with these marks, whose event loop is blocked. */
+/** A watchdog over two attempts with these marks. */
 function watch(one: number, two: number) {
+  const loop = { turn: 0, isBlocked: false };
   const watchdog = new Watchdog();
   const marks = new Map([
     [nameOf(ONE), one],
@@ -21,19 +22,19 @@ function watch(one: number, two: number) {
     const found = [];
     for (let left = ms; left > 0; left -= LOOK_MS) {
       if (ended) watchdog.noteEnded(ended);
-      watchdog.look(0);
+      watchdog.look(loop.isBlocked ? loop.turn : ++loop.turn);
       found.push(...watchdog.judge(marks).map((name) => JSON.parse(`{${name}}`).task_id));
     }
     return found;
   };
-  return { watchdog, pass };
+  return { watchdog, loop, pass };
 }
 
 test("an attempt is hung once the node has ended it, and it has had two seconds to stop", () => {
   const { pass } = watch(1000, NO_TIMEOUT);
   expect(pass(60_000, [])).toEqual([]); // the node's grace period may be long
   expect(pass(100, [ONE, TWO])).toEqual(["one"]);
-  expect(pass(1800, [ONE, TWO])).toEqual([]);
+  expect(pass(1900, [ONE, TWO])).toEqual([]);
   expect(pass(100, [ONE, TWO])).toEqual(["two"]);
   expect(pass(60_000, [ONE, TWO])).toEqual([]);
 });
@@ -43,12 +44,21 @@ test("without word from a node, an attempt is hung ten seconds after its run tim
   expect([pass(10_900), pass(100), pass(600_000)]).toEqual([[], ["one"], []]);
 });
 
+test("an attempt that another's block has held up first gets the time to notice its stop", () => {
+  const { loop, pass } = watch(1000, NO_TIMEOUT);
+  loop.isBlocked = true;
+  expect(pass(60_000, [ONE])).toEqual([]);
+  loop.isBlocked = false;
+  expect([pass(1900, [ONE]), pass(100, [ONE])]).toEqual([[], ["one"]]);
+});
+
 test("an attempt that waits or has ended is never hung", () => {
   expect(watch(WAITING, ENDED).pass(60_000, [ONE, TWO])).toEqual([]);
 });
 
-test("a blocker is judged by its own time, and an unknown one only if all attempts are hung", () => {
-  const { watchdog, pass } = watch(1000, NO_TIMEOUT);
+test("a blocker is judged by its own time, and an unknown one only if all attempts are overdue", () => {
+  const { watchdog, loop, pass } = watch(1000, NO_TIMEOUT);
+  loop.isBlocked = true;
   pass(60_000, [ONE]);
   const verdicts = () => [ONE, TWO, undefined].map((blocker) => watchdog.isBlockerHung(blocker));
   expect(verdicts()).toEqual([true, false, false]);

@@ -11,11 +11,19 @@ import type { Slots } from "./slots.js";
 
 const BOUND_MIN = 4;
 
+interface WorkerFacts {
+  /** Without it, hung handlers are only named. */
+  containsHung: boolean;
+  ownsProcess: boolean;
+  spec: { name?: string };
+  connection: { logger: Logger };
+}
+
 interface Hung {
   link: Link;
   step?: StepTry;
-  /** Whether it is the attempt's handler, or a try that the attempt waits for. */
-  holdsUpAttempt: boolean;
+  /** Whether a drain leaves its attempt behind. */
+  isGivenUp: boolean;
   keepsSlot: boolean;
 }
 
@@ -25,8 +33,7 @@ export class HungHandlers {
 
   constructor(
     private readonly slots: Slots,
-    /** Without `containsHung`, hung handlers are only named. */
-    private readonly worker: { containsHung: boolean; spec: { name?: string }; connection: { logger: Logger } },
+    private readonly worker: WorkerFacts,
     /** Gets all hung handlers after each change. */
     private readonly onChange: (hung: Api.HungHandler[]) => void,
   ) {
@@ -39,12 +46,12 @@ export class HungHandlers {
 
   /** How many held attempts a drain does not wait for. */
   get givenUp(): number {
-    return this.#attemptsWith("holdsUpAttempt").size;
+    return this.#attemptsWith((one) => one.isGivenUp).size;
   }
 
   /** How many of those keep their slots. */
   get awaitedInVain(): number {
-    return this.#attemptsWith("keepsSlot").size;
+    return this.#attemptsWith((one) => one.isGivenUp && one.keepsSlot).size;
   }
 
   /** `canFreeSlot`: the node can stop counting the attempt, or else it would send no task for that slot. */
@@ -53,12 +60,13 @@ export class HungHandlers {
     for (const [key, { link, keepsSlot }] of this.#all) if (link === attempt && keepsSlot) this.#all.delete(key);
     const keepsSlot = !this.worker.containsHung || !canFreeSlot || this.count >= this.#bound;
     if (!keepsSlot) this.slots.vacate(attempt);
-    this.#add(attempt, { link: attempt, holdsUpAttempt: true, keepsSlot });
+    this.#add(attempt, { link: attempt, isGivenUp: true, keepsSlot });
   }
 
   addTry(link: Link, step: StepTry, isAwaited: boolean): void {
     if (isAwaited && this.#all.has(link as Attempt)) return;
-    this.#add(step, { link, step, holdsUpAttempt: isAwaited, keepsSlot: isAwaited });
+    // Unless the try ends with the process, its undo could overtake it on another worker.
+    this.#add(step, { link, step, isGivenUp: isAwaited && this.worker.ownsProcess, keepsSlot: isAwaited });
   }
 
   /** Call when a handler or a try has ended. */
@@ -72,10 +80,10 @@ export class HungHandlers {
    */
   checkBound(held: Iterable<Attempt>, longSince: number): HiveError | undefined {
     if (!this.worker.containsHung || this.count === 0) return undefined;
-    const hasUsableSlots = this.awaitedInVain < this.slots.count;
+    const hasUsableSlots = this.#attemptsWith((one) => one.keepsSlot).size < this.slots.count;
     if (hasUsableSlots) {
       if (this.count < this.#bound) return undefined;
-      const heldUp = this.#attemptsWith("holdsUpAttempt");
+      const heldUp = this.#attemptsWith((one) => one.keepsSlot || one.isGivenUp);
       for (const one of held)
         if (one.phase === "running" && one.beganAt < longSince && !heldUp.has(one)) return undefined;
     }
@@ -87,10 +95,10 @@ export class HungHandlers {
     return new HiveError("failed_precondition", `the worker has stopped, ${cause}`, { nextStep });
   }
 
-  #attemptsWith(property: "holdsUpAttempt" | "keepsSlot"): Set<Link> {
+  #attemptsWith(isWanted: (hung: Hung) => boolean): Set<Link> {
     const attempts = new Set<Link>();
     for (const hung of this.worker.containsHung ? this.#all.values() : []) {
-      if (hung[property] && (hung.link as Attempt).phase === "running") attempts.add(hung.link);
+      if (isWanted(hung) && (hung.link as Attempt).phase === "running") attempts.add(hung.link);
     }
     return attempts;
   }

@@ -51,6 +51,7 @@ class Block {
   readonly sent = new Set<string>();
   isRelieved = false;
   logged: "blocker" | "hung" | undefined;
+  hungBlocker: Blocker | undefined;
 
   constructor(readonly turn: number) {}
 }
@@ -150,11 +151,11 @@ export class Watch {
 
   #news(): { hung?: Api.HungHandler[]; is_blocked?: boolean } {
     if (!this.#takesNews) return {};
-    if (!this.#block) return { hung: this.hung.slice(0, RUNNING_MAX) };
-    const listed = new Set(this.hung.filter(({ step }) => !step).map(nameOf));
-    const unlisted = this.#watchdog.hung.filter((name) => !listed.has(name));
-    const hung = [...this.hung, ...unlisted.map((name) => JSON.parse(`{${name},"keeps_slot":true}`))];
-    return { hung: hung.slice(0, RUNNING_MAX), is_blocked: true };
+    const block = this.#block;
+    const { task_id, attempt, step } = block?.hungBlocker ?? {};
+    const isListed = this.hung.some((one) => one.task_id === task_id && one.attempt === attempt && one.step === step);
+    const hung = task_id && !isListed ? [{ task_id, attempt, step, keeps_slot: true }, ...this.hung] : this.hung;
+    return { hung: hung.slice(0, RUNNING_MAX), is_blocked: block && true };
   }
 
   async #judge(): Promise<void> {
@@ -173,6 +174,7 @@ export class Watch {
         : `a hung handler blocks the event loop ${subject}: the worker takes no work until it returns`;
       if (block.logged !== "hung") log(`${text}\n${stack}`);
       block.logged = "hung";
+      block.hungBlocker = blocker;
       if (this.data.endsProcess) await this.#endProcess(block, blocker);
     } else if (!block.logged && blockedMs >= (this.#logsAfterMs.get(blocker?.type) ?? LOG_AFTER_MS)) {
       log(`a task blocks the event loop ${subject}\n${stack}`);

@@ -18,11 +18,18 @@ interface Running {
   timesOutAt: number;
   /** When a node first said that it has ended the attempt. */
   endedAt: number;
-  isHung: boolean;
+  /** The watchdog's `#freeMs` when the attempt had first timed out or been ended. */
+  freeMsAtStop?: number;
+  /** Whether its grace period is over. */
+  isOverdue?: boolean;
+  /** Whether it has also had the time to notice its stop, which another handler's block of the event loop prevents. */
+  isHung?: boolean;
 }
 
 export class Watchdog {
   #now = 0;
+  /** The part of `#now` in which the event loop has turned. */
+  #freeMs = 0;
   #turn = 0;
   #turnedAt = 0;
   #running = new Map<string, Running>();
@@ -33,6 +40,7 @@ export class Watchdog {
   look(turn: number): void {
     this.#now += LOOK_MS;
     this.noteTurn(turn);
+    if (this.blockedMs <= LOOK_MS) this.#freeMs += LOOK_MS;
   }
 
   noteTurn(turn: number): void {
@@ -48,11 +56,6 @@ export class Watchdog {
   /** The names of the running attempts. */
   get running(): string[] {
     return [...this.#running.keys()];
-  }
-
-  /** The names of the running attempts that are hung. */
-  get hung(): string[] {
-    return [...this.#running].filter(([, { isHung }]) => isHung).map(([name]) => name);
   }
 
   /** Takes the attempts that the node has ended. */
@@ -71,16 +74,19 @@ export class Watchdog {
     for (const [name, mark] of marks) {
       if (mark <= 0) continue;
       const timesOutAt = mark === NO_TIMEOUT ? Number.POSITIVE_INFINITY : this.#now + mark;
-      const running = earlier.get(name) ?? { timesOutAt, endedAt: Number.POSITIVE_INFINITY, isHung: false };
+      const running = earlier.get(name) ?? { timesOutAt, endedAt: Number.POSITIVE_INFINITY };
       this.#running.set(name, running);
-      if (running.isHung || this.#now < this.#hangsAt(running)) continue;
+      if (running.isHung || this.#now < Math.min(running.timesOutAt, running.endedAt)) continue;
+      running.freeMsAtStop ??= this.#freeMs;
+      running.isOverdue ||= this.#now >= this.#overdueAt(running);
+      if (!running.isOverdue || this.#freeMs < running.freeMsAtStop + STOP_MS) continue;
       running.isHung = true;
       found.push(name);
     }
     return found;
   }
 
-  #hangsAt({ timesOutAt, endedAt }: Running): number {
+  #overdueAt({ timesOutAt, endedAt }: Running): number {
     if (Number.isFinite(endedAt)) return Math.min(endedAt, timesOutAt) + STOP_MS;
     // The grace period is the node's, and may be hours.
     return this.#now - this.#heardAt < NODE_SILENCE_MS ? Number.POSITIVE_INFINITY : timesOutAt + OWN_GRACE_MS;
@@ -88,11 +94,11 @@ export class Watchdog {
 
   /**
    * Whether the code that blocks the event loop is a hung handler's. Without a `blocker`, that is assumed only of a
-   * long block in which every running attempt is hung, because then it can be no legal computation of a task.
+   * long block in which all running attempts are overdue, because then it can be no legal computation of a task.
    */
   isBlockerHung(blocker: Blocker | undefined): boolean {
     if (this.blockedMs < (blocker ? STOP_MS : OWN_GRACE_MS)) return false;
-    if (!blocker) return this.#running.size > 0 && this.hung.length === this.#running.size;
-    return (blocker.graceLeftMs ?? 1) <= 0 || Boolean(this.#running.get(nameOf(blocker))?.isHung);
+    if (!blocker) return this.#running.size > 0 && [...this.#running.values()].every((one) => one.isOverdue);
+    return (blocker.graceLeftMs ?? 1) <= 0 || Boolean(this.#running.get(nameOf(blocker))?.isOverdue);
   }
 }
