@@ -16,11 +16,14 @@ WORKFLOWS = {"branches", "journal_cache", "messages", "step_arguments", "typed_e
 JOURNALS = {"digests", "journal", *WORKFLOWS}
 PROCESSES = {"hidden_gpus", "memory_limits"}
 LACKS = {
-    "cpp": {"commands", "cpu_slots", "default_name", "http", "output_globs", "tokens"} | PROCESSES | WORKFLOWS,
-    "hive-worker": {"client", "file_values", "functions", "http", "progress", "retry_hints", "tokens"} | JOURNALS,
+    "cpp": {"commands", "cpu_slots", "default_name", "http", "hung_handlers", "output_globs", "tokens"}
+    | PROCESSES
+    | WORKFLOWS,
+    "hive-worker": {"client", "file_values", "functions", "http", "hung_handlers", "progress", "retry_hints", "tokens"}
+    | JOURNALS,
     "python-threads": PYTHON_LACKS | PROCESSES | {"branches"},
     "python-async": PYTHON_LACKS | PROCESSES,
-    "python-processes": PYTHON_LACKS | {"branches"},
+    "python-processes": PYTHON_LACKS | {"branches", "hung_handlers"},
     "typescript": PYTHON_LACKS | PROCESSES | {"nohup", "step_arguments"},
 }
 HTTP_HAS = {"cluster", "default_name", "drain", "functions", "http", "tokens"}

@@ -19,6 +19,7 @@ from hive_orchestration import (
     Context,
     EventBus,
     File,
+    Hive,
     Request,
     StepFailed,
     TaskCanceledError,
@@ -28,6 +29,7 @@ from hive_orchestration import (
     TaskStoppedError,
     Worker,
     task,
+    workflow,
 )
 
 MODE = sys.argv[1]
@@ -37,7 +39,7 @@ FEATURES = [
     *("nohup", "progress", "resources", "retry_hints", "tokens", "digests", "step_arguments", "workflows"),
     *(["branches"] if MODE == "async" else []),
     *("output_globs", "messages", "typed_errors", "journal_cache"),
-    *(["hidden_gpus", "memory_limits"] if MODE == "processes" else []),
+    *(["hidden_gpus", "memory_limits"] if MODE == "processes" else ["hung_handlers"]),
 ]
 POLL_SECONDS = 0.02
 
@@ -345,6 +347,10 @@ def new_worker(settings: dict[str, Any]) -> Worker:
     is_workflow = settings.pop("is_workflow", False)
     if MODE == "processes":
         settings |= {"processes": settings.pop("slots"), "cgroup": cgroup}
+    if "edition" in settings:
+        app = Hive("conformance", **settings)
+        app.add(CHILD, workflow(f"{TASK_TYPE}.workflow")(HANDLER))
+        return app
     worker = Worker(**settings)
     (worker.workflow if is_workflow else worker.task)(TASK_TYPE)(HANDLER)
     worker.task(f"{TASK_TYPE}.fail", on_change="fail")(HANDLER)

@@ -1,7 +1,7 @@
 // The conformance driver of the TypeScript worker. Usage: typescript_driver.mjs describe|run|rehearse [SETTINGS]
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { getClient, TaskError, task, Worker, workflow } from "../../../typescript/dist/index.js";
+import { getClient, Hive, TaskError, task, Worker, workflow } from "../../../typescript/dist/index.js";
 import { basicActions, perform } from "./basic_actions.mjs";
 import { messageActions, ServiceError } from "./message_actions.mjs";
 import { workflowActions } from "./workflow_actions.mjs";
@@ -9,7 +9,8 @@ import { workflowActions } from "./workflow_actions.mjs";
 const TASK_TYPE = "typescript";
 // Not nohup: Node.js resets ignored signals when it starts.
 const FEATURES = `certificates client cluster default_name drain file_values files http journal logs progress resources
-retry_hints tokens branches digests workflows output_globs messages typed_errors journal_cache`.split(/\s/);
+retry_hints tokens branches digests workflows output_globs messages typed_errors journal_cache
+hung_handlers`.split(/\s/);
 
 function scenario({ folder, actions, code, state = [] }, ctx) {
   const handlers = {
@@ -49,14 +50,15 @@ function scenario({ folder, actions, code, state = [] }, ctx) {
 }
 
 const [command, settings = "{}"] = process.argv.slice(2);
-const { slots, resources, version, is_workflow, journal_cache_bytes } = JSON.parse(settings);
+const { slots, resources, version, is_workflow, journal_cache_bytes, edition } = JSON.parse(settings);
 const tasks = [
   (is_workflow ? workflow : task)(TASK_TYPE, scenario),
   task(`${TASK_TYPE}.fail`, { onChange: "fail" }, scenario),
   workflow(`${TASK_TYPE}.workflow`, scenario),
   workflow(`${TASK_TYPE}.entity`, scenario),
 ];
-const newWorker = () => new Worker({ tasks, slots, resources, version, journalCacheBytes: journal_cache_bytes });
+const options = { tasks, slots, resources, version, journalCacheBytes: journal_cache_bytes };
+const newWorker = () => (edition ? new Hive("conformance", { edition, ...options }) : new Worker(options));
 if (command === "describe") console.log(JSON.stringify({ task_type: TASK_TYPE, features: FEATURES }));
 else if (command === "rehearse") console.log(JSON.stringify((await newWorker().rehearse()).runs.map((r) => r.taskId)));
 else await newWorker().run();

@@ -282,6 +282,15 @@ class Facts:
     def read_slots(self) -> list[int]:
         return [worker["spec"]["slots"] for worker in self._subject.workers()]
 
+    def read_hung(self) -> list[str]:
+        names = {task_id: name for name, task_id in self._subject.tasks.items()}
+        hung = [one for worker in self._subject.workers() for one in worker.get("hung_handlers", [])]
+        own = [one for one in hung if one["task_id"] in names]
+        return sorted({f"{names[one['task_id']]} {one.get('step', '')}".strip() for one in own})
+
+    def read_blocked(self) -> list[bool]:
+        return sorted(worker.get("is_blocked", False) for worker in self._subject.workers())
+
     def read_exit_status(self) -> int | None:
         return self._subject.processes[-1].poll()
 

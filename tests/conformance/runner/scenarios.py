@@ -43,6 +43,7 @@ TYPE_SUFFIXES = {"fail": "digests", "workflow": "workflows", "entity": "messages
 FEATURES = {*filter(None, ACTIONS.values())} | {
     *("certificates", "cluster", "commands", "cpu_slots", "default_name", "drain", "failure_results", "functions"),
     *("http", "journal_cache", "memory_limits", "nohup", "output_globs", "retry_hints", "step_arguments", "tokens"),
+    "hung_handlers",
 }
 
 

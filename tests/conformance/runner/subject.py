@@ -76,7 +76,7 @@ class Subject:
                 self.nodes.api.call("POST", f"/tasks/{task_id}/cancel", {"grace_ms": 1, "is_immediate": True})
         self._open_gates()
         self.remove_old_worker()
-        if self.is_disturbed:
+        if self.is_disturbed or any(process.poll() is not None for process in self.processes):
             self._kill_workers()
             self.deregister()
 
