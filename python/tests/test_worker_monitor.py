@@ -1,11 +1,12 @@
 """Workers that own their processes: heartbeats from outside the interpreter, exits, and fresh processes."""
 
 import os
+import re
 import signal
 import subprocess
 import sys
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 
 import pytest
@@ -14,7 +15,8 @@ from fake_node import FakeNode
 from scripted_node import Script, assignment
 from waiting_for import SECONDS, START_SECONDS, eventually, is_alive
 
-from hive_orchestration import create_task, get_client, get_task, set_client
+from hive_orchestration import Client, create_task, get_client, get_task, set_client
+from hive_orchestration.messages.exchange import get
 from hive_orchestration.resources.descendants import _children_of
 from hive_orchestration.testing import Server
 
@@ -62,6 +64,10 @@ async def match(name: str) -> None:
 async def sleep(name: str) -> None:
     note(name)
     await asyncio.sleep(600)
+
+@app.workflow
+def parse(ctx) -> int:
+    return ctx.step("parse", lambda: ctypes.PyDLL(None).sleep(600) if ctx.attempt == 1 else 7, step_timeout=1)
 
 if __name__ == "__main__":
     if os.environ.get("NO_PROCESSES"):
@@ -163,6 +169,35 @@ def test_the_command_replaces_a_process_that_a_hung_handler_blocks(hive_server, 
         assert "app.py" in killing
 
 
+@pytest.mark.long
+def test_a_step_that_blocks_the_process_costs_its_workflow_an_attempt(hive_server, tmp_path) -> None:
+    with program(tmp_path, *COMMAND) as worker:
+        task_id = create_task("shop.parse")
+        assert get_task(task_id, wait=START_SECONDS).result == 7
+        assert f"blocks task={task_id} type=shop.parse attempt=1 step=parse" in worker.output()
+        assert "so its worker had to stop" in get_client().blocking.send(get(f"/tasks/{task_id}")).body.decode()
+
+
+@pytest.mark.long
+def test_dev_replaces_a_blocked_process_and_still_reloads(tmp_path) -> None:
+    flags = "--listen=127.0.0.1:0", "--http-listen=127.0.0.1:0"
+    with program(tmp_path, "-m", "hive_orchestration", "dev", "app", *flags) as worker:
+        try:
+            url = eventually(lambda: re.search(r"http://[\d.:]+", worker.output()), "a node is there", START_SECONDS)[0]
+            with closing(Client(url, token="")) as client:
+                set_client(client)
+                first = worker_pid()
+                worker.hang("job", "blocker")
+                eventually(lambda: not is_alive(first), "the process is killed")
+                assert worker_pid() != first
+                (tmp_path / "app.py").write_text(APP.replace("os.getpid()", "7"))
+                eventually(lambda: worker_pid() == 7, "the new code runs", START_SECONDS)
+        finally:
+            set_client(None)
+            worker.process.terminate()  # its node has a session of its own
+            assert worker.process.wait(SECONDS) == 0
+
+
 def test_run_as_process_1_is_ended_too(hive_server, tmp_path) -> None:
     container = ("unshare", "--user", "--map-root-user", "--pid", "--fork", "--mount-proc")
     if subprocess.run(["sh", "-c", " ".join([*container, "true"])], check=False, capture_output=True).returncode:
@@ -240,8 +275,7 @@ def test_a_task_may_hold_the_lock_beside_a_hung_one_also_over_tls(tmp_path, monk
                 hung = worker.await_start("shop.hang", "hung")
                 holder = worker.await_start("job", "holder")
                 get_client().cancel_task(hung, grace=0.001)
-                eventually(lambda: "a task blocks the worker's process" in worker.output(), "the blocker is named")
-                assert f"blocks the worker's process task={holder}" in worker.output()
+                eventually(lambda: f"blocking the worker's process task={holder}" in worker.output(), "it is named")
                 worker.release_lock()
                 assert (get_task(holder, wait=SECONDS).state, get_task(holder).attempt) == ("completed", 1)
         finally:

@@ -225,6 +225,43 @@ def test_a_step_that_was_given_up_is_a_hung_handler(released, is_async) -> None:
         eventually(lambda: not hung_at_node(), "the step has ended")
 
 
+@pytest.mark.long
+def test_a_step_that_blocks_the_loop_costs_its_workflow_an_attempt(released) -> None:
+    app = Hive("shop", edition=2028, kill_grace=0.05)
+
+    async def block() -> None:
+        released.wait()
+
+    @app.workflow
+    async def order(ctx: Context) -> None:
+        await ctx.step("block", block, step_timeout=1)
+
+    app.start()
+    task_id = order.submit().task_id
+    with pytest.raises(FailedPreconditionError):
+        app.wait(SECONDS)
+    status = get_client().blocking.send(get(f"/tasks/{task_id}")).json()["status"]
+    assert (status["failures"], status["returns"]) == (1, 0)
+
+
+def test_a_worker_that_is_embedded_keeps_a_workflow_whose_undo_must_wait_for_a_hung_step(released, caplog) -> None:
+    shop = Shop(released)
+
+    @shop.app.workflow
+    def order(ctx: Context) -> None:
+        with ctx.undo("refund", int):
+            ctx.step("charge", shop.block, step_timeout=1)
+
+    shop.app.start()
+    handle = order.submit()
+    eventually(lambda: "they keep all slots" in caplog.text, "the worker drains")
+    assert eventually(hung_at_node, "the node knows")[0][:2] == (handle.task_id, "charge")
+    released.set()
+    with pytest.raises(FailedPreconditionError):
+        shop.app.wait(SECONDS)
+    assert handle.status() == "completed"
+
+
 def test_process_mode_replaces_the_child_of_a_step_that_was_given_up(released) -> None:
     app = Hive("shop", edition=2028, processes=1, start_method="fork")
 

@@ -16,6 +16,22 @@ needs_tasks_api = pytest.mark.skipif(sys.version_info < (3, 10), reason="Django'
 QUERY_TYPES = ["plain_query", "async_query", "thread_query", "step_query", "async_step_query", "own_loop_query"]
 QUERY_TYPES += ["thread_step_query", "loop_step_query"]
 SESSION = "SELECT pg_backend_pid()"
+BLOCKING_TASKS = """
+import ctypes, os, pathlib
+try:
+    from django.tasks import task
+except ImportError:
+    from django_tasks import task
+
+@task
+def own_pid():
+    return os.getpid()
+
+@task
+def block():
+    pathlib.Path("blocked").touch()
+    ctypes.PyDLL(None).sleep(600)
+"""
 SENTRY = """
 import sentry_sdk
 class Printer(sentry_sdk.transport.Transport):
@@ -317,3 +333,19 @@ def test_with_the_edition_a_periodic_function_needs_an_app_which_pauses_it_once_
     assert "@app.task(..., prefix=False)" in project.log()
     deploy(SMALL_APP + "@app.task(cron=CRON, prefix=False)\ndef remind(): ...")
     deploy(SMALL_APP, is_paused=True)
+
+
+@needs_tasks_api
+@pytest.mark.long
+def test_under_edition_2028_the_command_replaces_a_blocked_process(project):
+    project.append("settings.py", "TASKS['default']['OPTIONS'] = {'edition': 2028}")
+    (project.folder / "shop/tasks.py").write_text(BLOCKING_TASKS)
+    assert project.run("manage.py", "migrate") == 0
+    with project.worker() as process:
+        first = result_of("shop.tasks.own_pid")
+        blocker = get_client().create_task("shop.tasks.block", {})
+        wait_for((project.folder / "blocked").exists)
+        get_client().cancel_task(blocker, grace=0.001)
+        wait_for(lambda: "starting a fresh worker process" in project.log())
+        assert result_of("shop.tasks.own_pid") not in (first, process.pid)
+    assert process.returncode == 0

@@ -384,7 +384,7 @@ class Worker:
     def _settled_options(self) -> WorkerOptions:
         """The options with the worker's edition, and with the lifetime that earlier processes have left."""
         options = self._options
-        edition = options.edition or min((one.durable.edition for one in self._functions.values()), default=0)
+        edition = options.edition or max((one.durable.edition for one in self._functions.values()), default=0)
         left = max(options.lifetime - (self._supervisor.age if self._supervisor else 0.0), 0.001)
         return dataclasses.replace(options, edition=edition, lifetime=left if options.lifetime else 0.0)
 

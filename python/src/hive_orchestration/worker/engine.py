@@ -30,6 +30,7 @@ from .handlers import Handlers
 from .hooks import Hooks
 from .modules import ModuleCheck
 from .monitor import Monitor, Supervisor
+from .monitor_process import STEP_FAILURE
 from .options import WorkerOptions
 from .outbox import Queued
 from .processes import Processes
@@ -295,6 +296,7 @@ class Engine:
     # ---- takes tasks; always within a claim, which also tells the node that the worker lives
 
     def _take_tasks(self) -> None:
+        published = None
         while not self._registration.is_closed:
             if not self._registration.is_open:
                 self._give_back(self._slots.take_waiting(), "the worker has lost its session")
@@ -306,6 +308,9 @@ class Engine:
                 if not self._registration.is_closed:
                     self._fail(failure)
                 return
+            if session is not published and self._handlers.monitor is not None:
+                published = session
+                self._handlers.monitor.publish()  # the first task may take the interpreter lock before the next pulse
             if not self.active.is_set():
                 self._log_start(session.url)
                 if self._schedules is not None:
@@ -459,6 +464,10 @@ class Engine:
             return False
         with self._taking:
             is_idle = self._registration.is_drained() and not self._awaited()
+            for run in list(self._held.values()) if is_idle else ():
+                if not run.stop_reason and self._watchdog.has_hung_step(run):
+                    self._ended(run, run.crashed(STEP_FAILURE))
+                    is_idle = False
             if is_idle or time.monotonic() > self._stops_at + self._stop_seconds:
                 self._registration.close()
             return self._registration.is_closed

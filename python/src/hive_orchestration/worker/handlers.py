@@ -17,12 +17,20 @@ if TYPE_CHECKING:
     from ..durable.drivers.steps import Step
 
 
+class _ThreadIds(threading.local):
+    """Asking for the native id is a system call, which would double the cost of a handler."""
+
+    def __init__(self) -> None:
+        self.both = threading.get_ident(), threading.get_native_id()
+
+
 class Handlers:
     """The handlers of one process. Thread-safe."""
 
     def __init__(self) -> None:
         self.running: set[Handler] = set()
         self.monitor: Monitor | None = None
+        self.thread_ids = _ThreadIds()
 
     def has_leftovers(self) -> bool:
         """Call when no attempt is to run any more. Whether code runs on that was asked to stop."""
@@ -43,8 +51,7 @@ class Handler:
         self.step = step
         self.is_function = is_function
         self.task = asyncio.current_task() if is_async else None
-        self.thread_id = threading.get_ident()
-        self.native_id = threading.get_native_id()
+        self.thread_id, self.native_id = handlers.thread_ids.both
 
     def __enter__(self) -> None:
         self._handlers.running.add(self)

@@ -27,7 +27,7 @@ from .session import Registration
 
 _log = logging.getLogger("hive_orchestration.worker")
 
-_PULSE_SECONDS = 0.05
+_PATIENCE_MIN, _PATIENCE_MAX = 0.1, 1.0  # seconds
 _NO_THREAD = bytes(8)
 
 
@@ -137,16 +137,20 @@ class Monitor:
         while not self._closed.is_set():
             if self._supervisor is not None and os.getppid() != self._supervisor.pid:
                 os.kill(os.getpid(), signal.SIGKILL)  # the command was killed
+            self._closed.wait(self.publish() / 2)
+
+    def publish(self) -> float:
+        """Writes one pulse with the current session, and returns the silence that counts as blocked."""
+        with self._writing:
             settings = marshal.dumps({**self._settings, **self._registration.describe_session()})
             now, grace = time.monotonic(), self._registration.grace
             if now - self._pulse_at > grace:
                 self._resumed_at = now
-            self._pulse_at = now
-            with self._writing:
-                if not self._closed.is_set() and len(settings) < RECORDS_AT - SETTINGS_AT:
-                    self._board[SETTINGS_AT : SETTINGS_AT + len(settings)] = settings
-                    PULSE.pack_into(self._board, 0, now, max(min(grace / 4, 1.0), 2 * _PULSE_SECONDS))
-            self._closed.wait(_PULSE_SECONDS)
+            self._pulse_at, patience = now, min(max(grace / 4, _PATIENCE_MIN), _PATIENCE_MAX)
+            if not self._closed.is_set() and len(settings) < RECORDS_AT - SETTINGS_AT:
+                self._board[SETTINGS_AT : SETTINGS_AT + len(settings)] = settings
+                PULSE.pack_into(self._board, 0, now, patience)
+        return patience
 
     def was_blocked_since(self, since: float) -> bool:
         """Whether the process has stood still for longer than the session's grace, between then and now."""

@@ -20,6 +20,10 @@ import time
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 
+TYPE_CHECKING = False  # importing typing would cost a megabyte
+if TYPE_CHECKING:
+    from typing import Any
+
 HUNG_STATUS = 75
 """The exit status of a worker that cannot get rid of its hung handlers: EX_TEMPFAIL of sysexits.h."""
 SUPERVISOR_VARIABLE = "HIVE_SUPERVISOR"
@@ -28,6 +32,10 @@ GRACE_SECONDS = 10.0
 """The node's default for how long a handler may ignore its timeout. It applies where no node decides."""
 NAMING_SECONDS = 10.0
 """A handler that blocks others for this long is logged."""
+NAMED_MAX = 20
+"""The most handlers that are logged if the blocker is one of several."""
+STEP_FAILURE = "a step has ignored its timeout or cancel, so its worker had to stop"
+"""It costs the workflow an attempt. A mere return would let the same step stop one worker after another."""
 
 PULSE = struct.Struct("dd")
 """At the board's start: the time of the last pulse, and the silence that counts as blocked, or 0 for none."""
@@ -46,7 +54,7 @@ _LOOK_SECONDS = 0.1
 _SAMPLE_SECONDS = 0.5
 _REQUEST_SECONDS = 5.0
 _BUSY_TICKS = 3  # in one sample; a thread that only asks for the lock uses far less than one
-_PAUSE_FIRST, _PAUSE_MAX = 0.5, 10.0
+_PAUSE_FIRST, _PAUSE_MAX = 0.5, 5.0
 _STEADY_SECONDS = 60.0  # after a process that has lived this long, the pause is the first one again
 _PR_SET_PDEATHSIG = 1
 _ENDING = (signal.SIGTERM, signal.SIGINT, getattr(signal, "SIGHUP", 0))
@@ -128,7 +136,8 @@ class _StandIn:
                 return True
             if must_name:
                 is_named = True
-                self._name("WARNING", "a task blocks the worker's process", suspects or handlers)
+                verb = "blocks" if len({one.attempt for one in suspects}) == 1 else "may be blocking"
+                self._name("WARNING", f"a task {verb} the worker's process", suspects or handlers)
         return False
 
     def _state(self) -> str:
@@ -200,24 +209,30 @@ class _StandIn:
         return self._stacks.get(handler.thread_id, "")
 
     def _name(self, level: str, message: str, handlers: Sequence[_Handler]) -> None:
-        for handler in handlers:
+        for handler in handlers[:NAMED_MAX]:
             _log(level, f"{message} {handler.name}{self._stack_of(handler).rstrip()}")
 
     def _kill(self, blockers: Sequence[_Handler]) -> None:
         self._name("ERROR", "killing the worker's process, which a hung handler blocks", blockers)
         os.kill(self._pid, self._settings["kill_signal"])
-        self._request("DELETE", "", "")  # so that the node requeues its tasks at once
+        for task_id, attempt in {one.attempt for one in blockers if one.hung_at < time.monotonic()}:
+            failed = {"message": STEP_FAILURE, "is_retryable": True}
+            report = {"task_id": task_id, "attempt": attempt, "failed": failed, "journal": {"taken_signals": []}}
+            self._request("POST", "/reports", {"reports": [report]})
+        self._request("DELETE", "", None)  # so that the node requeues its tasks at once
 
     def _send_heartbeat(self) -> None:
-        body = '{"is_blocked":true}' if self._settings["takes_hung"] else "{}"
-        answer = self._request("POST", "/heartbeat", body)
+        known = self._ended
+        answer = self._request("POST", "/heartbeat", {} if known is None else {"is_blocked": True})
         if "ended" not in answer:
             self._ended = None
             return
-        known, attempts = self._ended or {}, [(one["task_id"], one["attempt"]) for one in answer["ended"]]
-        self._ended = {attempt: known.get(attempt, time.monotonic()) for attempt in attempts}
+        attempts = [(one["task_id"], one["attempt"]) for one in answer["ended"]]
+        self._ended = {attempt: (known or {}).get(attempt, time.monotonic()) for attempt in attempts}
+        if known is None:  # only this answer has shown that the node takes is_blocked
+            self._send_heartbeat()
 
-    def _request(self, method: str, path: str, body: str) -> Mapping[str, list[dict]]:  # type: ignore[type-arg]
+    def _request(self, method: str, path: str, body: object) -> Mapping[str, Any]:
         """The answer to a request of the session; empty if there is none."""
         import http.client
         import json
@@ -240,7 +255,7 @@ class _StandIn:
                 if certificate:
                     context.load_cert_chain(certificate, key or None)
                 connection.sock = context.wrap_socket(connection.sock, server_hostname=server_name or url.hostname)
-            connection.request(method, url.path + path, body, settings["headers"])
+            connection.request(method, url.path + path, None if body is None else json.dumps(body), settings["headers"])
             return dict(json.load(connection.getresponse()))
         except (OSError, TypeError, ValueError, http.client.HTTPException):
             return {}

@@ -65,7 +65,7 @@ class WorkerOptions:
     project: str = ""
     """Not an argument. A framework gives the same text to all workers that find their functions in the same way."""
     edition: int = 0
-    """Not an argument: that of the worker's app, or else the lowest of its functions."""
+    """Not an argument: that of the worker's app, or else the highest of its functions."""
 
     def __post_init__(self) -> None:
         _check_range("slots", self.slots, 1, _SLOTS_MAX)

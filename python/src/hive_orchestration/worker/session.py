@@ -245,7 +245,6 @@ class Registration:
         session, credentials = self._session, self._settings.credentials
         return {
             "session_url": "" if session is None else session.address,
-            "takes_hung": session is not None and session.ended is not None,
             "headers": credentials.latest().headers,
             "tls": credentials.tls_settings,
         }

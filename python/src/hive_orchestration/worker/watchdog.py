@@ -18,7 +18,7 @@ from typing import Any
 from ..base.awaiters import chain_of
 from ..durable.event_loop.activity import unowned_variables
 from .handlers import Handler, Handlers
-from .monitor_process import GRACE_SECONDS, NAMING_SECONDS, state_of
+from .monitor_process import GRACE_SECONDS, NAMED_MAX, NAMING_SECONDS, state_of
 from .options import WorkerOptions
 from .run import Run
 from .session import Registration
@@ -26,11 +26,11 @@ from .slots import Slots
 
 _log = logging.getLogger("hive_orchestration.worker")
 
-LOOK_SECONDS = 0.1
+LOOK_SECONDS = 0.25
 _HUNG_MIN = 4  # the bound of a worker with fewer slots
 _LISTED_MAX = 4096
-_BLOCKED_LOOKS = 10  # looks instead of seconds, because a pause of the whole process does not block the loop
-_RETURN_SECONDS_MAX = 5.0
+_BLOCKED_LOOKS = 4  # looks instead of seconds, because a pause of the whole process does not block the loop
+_RETURN_SECONDS_MIN, _RETURN_SECONDS_MAX = 1.0, 5.0
 _SPIN_SECONDS = 2.0
 _SPIN_TICKS = 20  # a tenth of a core, which is about what a thread gets beside nine others that want the lock
 _ALL_WAIT_SECONDS = 5.0
@@ -113,6 +113,10 @@ class Watchdog:
             return True
         return any(one.run is run and (one.is_function or (keeps and ends_process)) for one, keeps in self._all_hung())
 
+    def has_hung_step(self, run: Run) -> bool:
+        """Whether a try of the attempt's workflow is hung."""
+        return any(one.run is run and one.step is not None for one, _ in self._all_hung())
+
     def _all_hung(self) -> list[tuple[Handler, bool]]:
         return list(self._hung.copy().items())
 
@@ -123,7 +127,7 @@ class Watchdog:
             self._has_named_blocker = False
             return [], False
         # The node may send a returned task back here, so the returns slow down while the loop stays blocked.
-        patience = min(max(seconds / 10, _BLOCKED_LOOKS * LOOK_SECONDS / 2), _RETURN_SECONDS_MAX)
+        patience = min(max(seconds / 10, _RETURN_SECONDS_MIN), _RETURN_SECONDS_MAX)
         self._give_back(self._slots.take_unstarted(patience), "the worker's event loop is blocked")
         task = asyncio.current_task(self._slots.loop_if_any())
         chain = chain_of(task) if task is not None else []
@@ -131,8 +135,11 @@ class Watchdog:
         blockers = known or [one for one in running if one.task is not None]
         if seconds >= NAMING_SECONDS and not self._has_named_blocker:
             self._has_named_blocker = True
-            for one in {one.run: one for one in sorted(blockers, key=lambda one: one.step_name)}.values():
-                _log.warning("a task blocks the event loop %s%s", one.describe(), one.stack())
+            # Of a function and its step, the step says more.
+            named = list({one.run: one for one in sorted(blockers, key=lambda one: one.step_name)}.values())
+            verb = "blocks" if known else "may be blocking"
+            for one in named[:NAMED_MAX]:
+                _log.warning("a task %s the event loop %s%s", verb, one.describe(), one.stack())
         return blockers, bool(known)
 
     def _find_hung(self, running: Collection[Handler], blockers: Collection[Handler]) -> None:
