@@ -61,7 +61,7 @@ bool is_reason_of(v1::TaskState state, v1::Reason reason) {
              reason == v1::REASON_SAME_KEY_RUNNING || reason == v1::REASON_RESTARTING ||
              reason == v1::REASON_PLAN_LIMITS || reason == v1::REASON_PLAN_CANCELED || reason == v1::REASON_BACKFILL ||
              reason == v1::REASON_SUSPENDED || reason == v1::REASON_COPYING_JOURNAL ||
-             reason == v1::REASON_RETRIED_BY_CLIENT;
+             reason == v1::REASON_RETRIED_BY_CLIENT || reason == v1::REASON_PREVIOUS_HOLDER;
     case v1::TASK_STATE_LEASED:
       return reason == v1::REASON_ASSIGNED || reason == v1::REASON_CANCEL_REQUESTED || reason == v1::REASON_TIMED_OUT;
     case v1::TASK_STATE_RUNNING:
@@ -250,7 +250,7 @@ void check_one(const task_subject& on) {
             "the status and table task_result contradict each other");
   on.expect(on.status.log_bytes() == 0 || on.run.has(table::task_log, key{}.u64(on.id).u64(0)),
             "has log bytes, but no first chunk");
-  if (on.status.reason() == v1::REASON_RESTARTING) {
+  if (on.status.reason() == v1::REASON_RESTARTING || on.status.reason() == v1::REASON_PREVIOUS_HOLDER) {
     const auto before = read_status(on.run.tables, on.status.after_task_id());
     on.expect(before && !is_final_state(before->state()) && before->successor_task_id() == on.id,
               "waits for a task that does not name it as its successor");

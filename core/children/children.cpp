@@ -15,10 +15,33 @@
 #include "core/sub_plans/sub_plans.hpp"
 #include "core/tasks/child_links.hpp"
 #include "core/tasks/inheritance.hpp"
+#include "core/tasks/uniqueness.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
 namespace {
+
+/// A child that is not detached ends with the tasks above it, so it could never start behind one of them.
+std::optional<error> check_child_can_start(const context& on, const child_order& order) {
+  const v1::Unique& unique = order.task.unique();
+  if (unique.lasting() != v1::Unique::WAITING || order.link.is_detached()) return std::nullopt;
+  for (task_id above{order.link.task_id()}; above.is_set();) {
+    const auto status = load_status(on, above);
+    if (!status) break;
+    if (waits_for_task(on, unique, above, *status)) {
+      return error{errc::failed_precondition,
+                   "the child would start only after " + to_string(above) +
+                       ", which has the same unique key and waits for it; detach the child, or give it another key",
+                   "unique.key"};
+    }
+    if (status->has_parent()) {
+      above = task_id{status->parent().is_detached() ? 0 : status->parent().task_id()};
+    } else {
+      above = task_id{is_item(*status) ? read_array(on.tables, status->array_id()).task_id() : status->plan_id()};
+    }
+  }
+  return std::nullopt;
+}
 
 v1::Outcome create_child(context& on, const child_order& order) {
   const v1::TaskSpec parent = require_spec_without_payload(on, task_id{order.link.task_id()});
@@ -28,6 +51,7 @@ v1::Outcome create_child(context& on, const child_order& order) {
     return refuse(invalid("idempotency_key", "cannot be set for a child, which is started only once anyway"));
   const inheritance for_work{.takes_priority = !order.has_priority, .takes_fairness = true};
   if (order.plan == nullptr) {
+    if (const auto stuck = check_child_can_start(on, order)) return refuse(*stuck);
     v1::CreateTask create;
     inherit(parent, for_work, *create.mutable_spec() = order.task);
     return apply_create_task(on, create);

@@ -103,6 +103,12 @@ bool explain_start(const subject& on) {
               " to stop. It is being canceled because this task took its unique key.");
     return true;
   }
+  if (on.status.reason() == v1::REASON_PREVIOUS_HOLDER) {
+    const std::string before = to_string(task_id{on.status.after_task_id()});
+    on.sum_up("Waiting for task " + before + " to end, because it had the same unique key before this task.");
+    on.add("hivectl task explain " + before + " shows what it is waiting for.");
+    return true;
+  }
   if (on.status.reason() == v1::REASON_BACKFILL) {
     on.sum_up("Waiting for its turn: backfilled runs start one at a time, between the schedule's other runs.");
     on.add("If the run has a unique key, it also waits until no other task holds that key.");

@@ -35,7 +35,7 @@ void on_member_ended(context& on, task_id id, const v1::TaskStatus& status) {
 void on_awaited_task_ended(context& on, task_id id, const v1::TaskStatus& status, task_id successor) {
   HIVE_ASSERT(on, is_final(status.state()) && on.state.moved.is_stored(id));
   if (status.has_parent()) on_child_ended(on, id, status);
-  if (successor.is_set()) start_successor(on, successor);
+  if (successor.is_set()) start_successor(on, id, task_id{status.after_task_id()}, successor);
 }
 
 void on_signals_left(context& on, task_id id, v1::TaskStatus& status) {

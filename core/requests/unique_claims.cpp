@@ -130,7 +130,14 @@ unique_claim claim_unique_key(context& on, const v1::TaskSpec& spec, task_id rer
   if (!on.has_level_19() || !spec.has_unique()) return {};
   const v1::Unique& unique = spec.unique();
   const auto holder = find_unique_holder(on, unique.key());
-  if (!holder) return {follow_holder(on, unique, find_interrupted_holder(on.tables, unique.key()), rerun_of), {}};
+  if (!holder) {
+    const task_id previous = find_previous_holder(on, unique).value_or(task_id{});
+    if (!previous.is_set())
+      return {follow_holder(on, unique, find_interrupted_holder(on.tables, unique.key()), rerun_of), {}};
+    if (const auto foreign = check_key_holder(on.tables, on.scope, previous.value, unique.key(), "spec.unique.key"))
+      return {refuse(*foreign), {}};
+    return {std::nullopt, previous};
+  }
   auto status = load_status(on, *holder);
   if (!status) throw broken_invariant{"a unique key points to no task"};
   if (const auto foreign = check_key_holder(on.tables, on.scope, holder->value, unique.key(), "spec.unique.key"))
@@ -156,9 +163,14 @@ unique_claim claim_unique_key(context& on, const v1::TaskSpec& spec, task_id rer
   return {std::nullopt, make_way(on, *holder, *status), clash};
 }
 
-void start_successor(context& on, task_id id) {
+void start_successor(context& on, task_id ended, task_id before_ended, task_id id) {
   auto status = load_status(on, id);
-  if (!status || status->state() != v1::TASK_STATE_BLOCKED || status->reason() != v1::REASON_RESTARTING) return;
+  if (!status || status->state() != v1::TASK_STATE_BLOCKED) return;
+  if (status->reason() != v1::REASON_RESTARTING && status->reason() != v1::REASON_PREVIOUS_HOLDER) return;
+  if (on.has(feature::serial_keys) && is_predecessor(on, before_ended, ended)) {
+    stand_behind(on, before_ended, id, *status);
+    return store_status(on, id, *status);
+  }
   status->clear_after_task_id();
   if (!status->is_plan_parent()) return make_ready(on, id, *status, v1::REASON_WAITS_FOR_WORKER);
   store_status(on, id, *status);

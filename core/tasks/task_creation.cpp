@@ -219,7 +219,7 @@ v1::TaskStatus create_task(context& on, task_id id, const v1::TaskSpec& spec, st
   if (takes_turns) {  // core/schedules/backfill.cpp starts it, and its total timeout
     transition(on, id, status, v1::TASK_STATE_BLOCKED, v1::REASON_BACKFILL);
   } else if (after.is_set()) {
-    transition(on, id, status, v1::TASK_STATE_BLOCKED, v1::REASON_RESTARTING);
+    transition(on, id, status, v1::TASK_STATE_BLOCKED, reason_behind(on, after));
     stand_behind(on, after, id, status);
   } else {
     enter_ready(on, id, status, v1::REASON_WAITS_FOR_WORKER, {}, &spec);

@@ -242,7 +242,10 @@ void enter_ready(context& on, task_id id, v1::TaskStatus& status, v1::Reason rea
   if (status.has_journal() || status.has_run()) sign_for_queue(on, status);
   ask_for_limits(on, id, status, spec);
   if (on.has_level_19()) set_age(on, id, status);
-  if (status.is_array()) return open_array(on, id, status);
+  if (status.is_array()) {
+    open_array(on, id, status);
+    return release_unique_key(on, id, status, v1::Unique::WAITING);
+  }
   transition(on, id, status, v1::TASK_STATE_QUEUED, reason, text);
   status.set_queued_unix_ms(on.now);
   if (status.has_kept_units()) sign_as_keeper(on, id, status);

@@ -18,8 +18,21 @@ void put_holder(context& on, task_id id, const v1::Unique& unique, std::int64_t 
   on.out.key_news.push_back(unique.key());
 }
 
+/// Whether the task's key lasts while it waits, so that another task may have to wait for its end.
+bool is_serial_candidate(const context& on, const v1::TaskStatus& status) {
+  return status.unique_while() == v1::Unique::WAITING && on.has(feature::serial_keys);
+}
+
+/// Frees the key, but leaves the task in its row until it ends, so that the next task can wait for it.
+void put_previous_holder(context& on, task_id id, const std::string& name) {
+  constexpr std::int64_t expired_unix_ms = 1;
+  on.tables.put(table::unique, name, key{}.u64(id.value).time(expired_unix_ms));
+  on.out.key_news.push_back(name);
+}
+
 std::optional<error> check_key_retake(const context& on, task_id id, const v1::Unique& unique) {
-  const auto holder = find_unique_holder(on, unique.key());
+  auto holder = find_unique_holder(on, unique.key());
+  if (!holder) holder = find_previous_holder(on, unique);
   if (!holder || *holder == id) return std::nullopt;
   if (auto foreign = check_key_holder(on.tables, on.scope, holder->value, unique.key(), "task_id")) return foreign;
   return key_is_held(unique, *holder, load_status(on, *holder).value_or(v1::TaskStatus{}), "task_id");
@@ -36,6 +49,24 @@ error key_is_held(const v1::Unique& unique, task_id holder, const v1::TaskStatus
 
 std::optional<task_id> find_unique_holder(const context& on, const std::string& name) {
   return read_unique_holder(on.tables, name, on.now);
+}
+
+bool waits_for_task(const context& on, const v1::Unique& unique, task_id id, const v1::TaskStatus& status) {
+  if (unique.lasting() != v1::Unique::WAITING || !is_serial_candidate(on, status) || is_final(status.state()))
+    return false;
+  const v1::Unique own = require_spec_without_payload(on, id).unique();
+  return own.key() == unique.key() && (own.is_serial() || unique.is_serial());
+}
+
+std::optional<task_id> find_previous_holder(const context& on, const v1::Unique& unique) {
+  if (unique.lasting() != v1::Unique::WAITING || !on.has(feature::serial_keys)) return std::nullopt;
+  const task_id id{read_u64(on.tables.get(table::unique, unique.key()).value_or(""), 0)};
+  const auto status = id.is_set() ? load_status(on, id) : std::nullopt;
+  return status && waits_for_task(on, unique, id, *status) ? std::optional{id} : std::nullopt;
+}
+
+v1::Reason reason_behind(const context& on, task_id after) {
+  return is_serial_candidate(on, load_status(on, after).value()) ? v1::REASON_PREVIOUS_HOLDER : v1::REASON_RESTARTING;
 }
 
 void stand_behind(context& on, task_id after, task_id id, v1::TaskStatus& status) {
@@ -84,15 +115,23 @@ std::optional<error> retake_unique_key(context& on, task_id id, v1::TaskStatus& 
 
 void release_unique_key(context& on, task_id id, const v1::TaskStatus& status, v1::Unique::While reached) {
   if (status.unique_while() == v1::Unique::WHILE_UNSPECIFIED || status.unique_while() > reached) return;
-  const std::string name = require_spec_without_payload(on, id).unique().key();
+  const v1::Unique unique = require_spec_without_payload(on, id).unique();
+  const std::string& name = unique.key();
   const auto row = on.tables.get(table::unique, name);
   // Another one has it if it had the key for a time only.
   if (!row || read_u64(*row, 0) != id.value) return;
+  if (reached == v1::Unique::WAITING) {
+    const bool is_remembered = on.has(feature::serial_keys);
+    if (status.is_array() && !(is_remembered && unique.is_serial())) return;
+    if (is_remembered) return put_previous_holder(on, id, name);
+  }
   on.tables.erase(table::unique, name);
   on.out.key_news.push_back(name);
   // It has waited for the end of the one that had the key before: that one has it again until then.
   const task_id before{status.after_task_id()};
-  if (is_predecessor(on, before, id)) put_holder(on, before, require_spec_without_payload(on, before).unique(), on.now);
+  if (!is_predecessor(on, before, id)) return;
+  if (is_serial_candidate(on, load_status(on, before).value())) return put_previous_holder(on, before, name);
+  put_holder(on, before, require_spec_without_payload(on, before).unique(), on.now);
 }
 
 }  // namespace hive::core
