@@ -27,6 +27,7 @@ SPELLINGS = ("fan_out.range_digits", "fan_out.number_spellings")
 OF_FILES = ("files.", "input_files.", "outputs.", "cache.")
 # Only a call of a task function sets these: see test_type_modules.py and test_app_requests.py.
 OF_FUNCTIONS = ("type_module", "unique.is_type_checked", "unique.keeps_signals", "retry.fallback_attempts")
+OF_FUNCTIONS += ("unique.is_serial",)
 OF_FUNCTIONS += ("context_labels", "keeps_merged_key")
 # These need an earlier step, or follow from other fields: see pipelines/test_python_pipelines.py.
 OF_PIPELINES = ("fan_out.items_of", "fan_out.group_by", "fan_out.order_by", "worker_features")

@@ -171,6 +171,13 @@ test("find gives the task that holds a function's key", async () => {
   await expect(client.findTask("")).rejects.toThrow("uniqueKey: must be a string of 1 to 128 bytes");
 });
 
+test.each([2027, 2028] as const)("a key that lasts while waiting is serial from edition 2028: %i", async (edition) => {
+  const reindex = newApp({ edition }).task("reindex", { unique: { lasting: "waiting" } }, () => {});
+  const waiting = await specOf(reindex.submit(undefined, { unique: "a" }));
+  const active = await specOf(reindex.submit(undefined, { unique: { key: "b", lasting: "active" } }));
+  expect([waiting, active].map(({ unique }) => unique?.is_serial ?? false)).toEqual([edition === 2028, false]);
+});
+
 test.each([2027, 2028] as const)("a function has its app's edition, %i", (edition) => {
   expect(new Hive("shop", { edition }).task("ship").app?.edition).toBe(edition);
 });

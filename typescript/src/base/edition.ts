@@ -55,6 +55,12 @@ function ownUnique(task: TaskRef, given: TaskOptions["unique"]): TaskOptions["un
   return task.app?.prefixesKeys ? { ...unique, key } : { is_type_checked: true, ...unique, key };
 }
 
+/** From edition 2028, a key that lasts while waiting is serial. */
+function withSerialKey(unique: TaskOptions["unique"], edition = 0): TaskOptions["unique"] {
+  if (edition < 2028 || typeof unique !== "object" || unique?.lasting?.toLowerCase() !== "waiting") return unique;
+  return { ...unique, is_serial: true };
+}
+
 /** The worker would not make more attempts than the function declares. */
 function checkAttempts(ceiling = Number.POSITIVE_INFINITY, wanted = 0): void {
   if (wanted <= ceiling) return;
@@ -128,7 +134,7 @@ export function optionsFor(task: TaskRef, given?: TaskOptions, isFromApp = false
       Object.fromEntries(Object.entries(variant).map(([name, amount]) => [name, given.resources?.[name] ?? amount])),
     );
   }
-  if (options.unique !== undefined) options.unique = ownUnique(task, options.unique);
+  if (options.unique !== undefined) options.unique = withSerialKey(ownUnique(task, options.unique), task.app?.edition);
   options.idempotencyKey &&= shortened(options.idempotencyKey);
   options.fairKey &&= shortened(options.fairKey);
   options.limits &&= options.limits.map(withShortKey);

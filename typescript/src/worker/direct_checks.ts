@@ -37,7 +37,7 @@ export class ChildChecks {
       return (error as Error).message;
     }
     if (!spec.unique) return start();
-    const { key = "", lasting, for_ms, on_conflict, is_type_checked } = spec.unique;
+    const { key = "", lasting, for_ms, on_conflict, is_type_checked, is_serial } = spec.unique;
     const now = this.clock.now.getTime();
     const earlier = this.#holds.get(key);
     if (earlier && now < earlier.expiresAt) {
@@ -47,7 +47,8 @@ export class ChildChecks {
       this.#holds.delete(key);
     }
     const child = start();
-    if (lasting?.toLowerCase() === "waiting") return child; // it has started already
+    // The child has started already. A serial key stays taken, because no other child can wait behind it.
+    if (lasting?.toLowerCase() === "waiting" && !is_serial) return child;
     const release = () => {
       hold.stop = undefined;
       if (lasting?.toLowerCase() !== "always") hold.expiresAt = 0;

@@ -80,14 +80,19 @@ def check_map(options: Mapping[str, Any]) -> None:
             )
 
 
-def options_of_call(options: Mapping[str, Any], key_prefix: str, *, hashes_key: bool = False) -> dict[str, Any]:
+def options_of_call(
+    options: Mapping[str, Any], key_prefix: str, *, hashes_key: bool = False, edition: int = FIRST_EDITION
+) -> dict[str, Any]:
     """The options with the edition's retries, and with ``key_prefix`` before the unique key. A key without a prefix
-    refuses a holder of another type. If it is too long, it is hashed only with ``hashes_key``."""
+    refuses a holder of another type. If it is too long, it is hashed only with ``hashes_key``. From edition 2028, a
+    key that lasts while waiting is serial."""
     chosen = dict(options)
     if options.get("max_attempts") is None and options.get("max_retries") is None:
         chosen["_fallback_attempts"] = _MAX_ATTEMPTS
     if unique := options.get("unique"):
         settings = unique if isinstance(unique, Mapping) else {"key": unique}
+        if edition >= 2028 and str(settings.get("lasting")).lower() == "waiting":
+            settings = {**settings, "is_serial": True}
         chosen["unique"] = _unique_of(settings, key_prefix, hashes_key=hashes_key)
     return chosen
 

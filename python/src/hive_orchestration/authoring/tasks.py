@@ -310,7 +310,7 @@ class TaskFunction(Generic[P, Returned, Result]):
         # Anybody can send a workflow a message by its key, so that key must stay as its senders know it.
         is_task = not self.durable.is_workflow
         prefix = f"{self.task_type}:" if self._has_prefix and is_task else ""
-        return edition.options_of_call(options, prefix, hashes_key=is_task)
+        return edition.options_of_call(options, prefix, hashes_key=is_task, edition=self.durable.edition)
 
     def _parts_to_send(self, args: Any, kwargs: Any, *, is_step: bool = False) -> Tuple[Any, Dict[str, Any]]:
         """As :meth:`parts_of`, after the app's submit hooks."""

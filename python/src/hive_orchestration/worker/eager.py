@@ -33,6 +33,7 @@ from ..reports.encoding import Report
 from ..reports.failures import as_message
 from .eager_checks import check_fields, follows_node, holder_for
 from .eager_keys import EagerLink, MailboxLink, Resume, SentMessage
+from .eager_lines import Line, Waiting, serial_key_of
 from .eager_store import EagerStore
 from .run import CANCELED, DEFAULT_ATTEMPTS, Host, Run
 
@@ -40,6 +41,7 @@ _log = logging.getLogger("hive_orchestration")
 
 _numbers = itertools.count(1)
 _store = EagerStore()
+_lines: Dict[str, Line] = {}  # by the serial keys of the running tasks
 
 Attempts = Generator[Run, Report, Task]
 """Yields each attempt to run, is sent its report, and returns the ended task."""
@@ -197,19 +199,61 @@ def _attempts(function: TaskFunction[Any, Any, Any], spec: Spec, parent_edition:
     edition = function.durable.edition if parent_edition is None else parent_edition
     sent = encode(_as_stored(spec))
     stored = json.loads(sent)
-    fan_out = stored.get("fan_out")
+    fan_out, key = stored.get("fan_out"), serial_key_of(stored)
     with _store.lock:  # so that two threads cannot both find a key free
         try:
             check_fields(function.task_type, sent, edition)
             if earlier := _task_of_key(function, stored) or holder_for(stored, _store, edition, is_child=is_child):
                 return earlier
+            line = _lines.get(key)
+            if line and (holder := line.holder_for(stored, is_child=is_child)):
+                return Task.of(holder)
         except (AlreadyExistsError, InvalidArgumentError) as refusal:
             if not (is_child and follows_node(edition)):
                 raise
             return Task.of({"status": {"state": "failed", "reason_text": str(refusal)}})
         items = [] if fan_out is None else _items_of(fan_out)
-        created = _begin(json.loads(sent), {}, edition)
-    if fan_out is None:
+        new = Waiting(_begin(json.loads(sent), {}, edition), sent, items)
+        if line:
+            return _wait_in(line, new)
+        if key:
+            _lines[key] = Line(stored["type"])
+    try:
+        ended = yield from _attempts_of_all(function, *new, edition)
+        while key and (following := _next_in_line(key)):
+            yield from _attempts_of_all(function, *following, edition)
+    except BaseException:
+        _lines.pop(key, None)
+        raise
+    return ended
+
+
+def _wait_in(line: Line, new: Waiting) -> Task:
+    if line.waiting:
+        _end(line.waiting.task, {"status": {"state": "canceled", "reason": "canceled_by_client"}})
+    status = {"state": "blocked", "reason": "previous_holder", "created_at": _now()}
+    line.waiting = new._replace(task={**new.task, "status": status})
+    _store.update(line.waiting.task)
+    return Task.of(line.waiting.task)
+
+
+def _next_in_line(key: str) -> Optional[Waiting]:
+    """Starts the task that waits for this key. If there is none, the key becomes free."""
+    with _store.lock:
+        following, _lines[key].waiting = _lines[key].waiting, None
+        if following is None:
+            del _lines[key]
+        else:
+            following.task["status"].update(state="running", reason="executing", started_at=_now())
+        return following
+
+
+def _attempts_of_all(
+    function: TaskFunction[Any, Any, Any], created: Dict[str, Any], sent: bytes, items: List[Any], edition: int
+) -> Attempts:
+    """The attempts of a task, or of the items of an array."""
+    stored = created["spec"]
+    if (fan_out := stored.get("fan_out")) is None:
         return (yield from _attempts_of_one(function, created, sent, {}))
     item_spec = {name: value for name, value in stored.items() if name != "fan_out"}
     ended = []
