@@ -71,10 +71,15 @@ void attempt_history::note_failure(failed_task task) {
   }
 }
 
-std::optional<std::int64_t> attempt_history::longest_run_ms(std::uint64_t runs_min) const {
-  duration_counts runs;
-  for (const span& one : spans_) runs.add(one.runs);
-  return runs.total() < runs_min ? std::nullopt : std::optional{runs.percentile_ms(100)};
+std::int64_t attempt_history::longest_pause_ms(std::int64_t from_unix_ms) const {
+  std::int64_t longest_ms = 0;
+  std::int64_t idle_since = from_unix_ms;
+  for (auto one = first_from(from_unix_ms); one != spans_.end(); ++one) {
+    longest_ms = std::max(longest_ms, one->begin_unix_ms - idle_since);
+    const std::int64_t step_ms = step_ms_of((last_unix_ms() - one->begin_unix_ms) / 2);
+    idle_since = (one->begin_unix_ms / step_ms + 1) * step_ms;
+  }
+  return longest_ms;
 }
 
 void attempt_history::merge_old_spans(std::int64_t now_unix_ms) {
@@ -144,7 +149,7 @@ attempt_sample attempt_history::sum(std::int64_t from_unix_ms, std::int64_t to_u
   figures.set_wait_p95_ms(all.waits.percentile_ms(95));
   figures.set_run_p50_ms(all.runs.percentile_ms(50));
   figures.set_run_p95_ms(all.runs.percentile_ms(95));
-  return {std::move(figures), std::move(all.runs)};
+  return {std::move(figures), std::move(all.runs), std::move(all.waits)};
 }
 
 void attempt_history::save(std::ostream& out) const {

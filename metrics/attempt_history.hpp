@@ -16,6 +16,7 @@ namespace hive::metrics {
 struct attempt_sample {
   v1::TypeFigures figures;
   duration_counts runs;
+  duration_counts waits;
 };
 
 /// The attempts of one task type in the last day. They are counted in spans of 5 seconds, which merge into longer ones
@@ -53,8 +54,9 @@ class attempt_history {
   [[nodiscard]] bool have_several_failed(std::int64_t from_unix_ms) const {
     return failed_tasks_.back().unix_ms >= from_unix_ms;
   }
-  /// Not set if the history has fewer than `runs_min` run times.
-  [[nodiscard]] std::optional<std::int64_t> longest_run_ms(std::uint64_t runs_min) const;
+  /// The longest time without an attempt, from this time until the newest span. In old spans, it is too low by up to
+  /// their length.
+  [[nodiscard]] std::int64_t longest_pause_ms(std::int64_t from_unix_ms) const;
   [[nodiscard]] const version_marks& versions() const { return versions_; }
 
   void save(std::ostream& out) const;

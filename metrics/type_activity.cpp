@@ -20,7 +20,7 @@ constexpr std::int64_t covered_ms_min = 1'000;
 constexpr std::int64_t history_ms = 2 * attempt_history::period_ms_max;
 /// The places beyond names::types_max are for types that fail.
 constexpr std::size_t tracked_types_max = 2 * names::types_max;
-/// Leaves room for types that have no history, but tasks that wait for a retry.
+/// Leaves room for types that have no history, but tasks that run or wait for a retry.
 constexpr std::size_t listed_types_max = tracked_types_max + names::types_max;
 
 // docs/operate/monitoring.md states these thresholds.
@@ -31,6 +31,12 @@ constexpr double significant_g_min = 10.83;  // p = 0.001
 constexpr std::int64_t slower_factor_min = 3;
 constexpr std::int64_t slower_ms_min = 100;
 constexpr std::int64_t hanging_ms_min = 10'000;
+constexpr std::int64_t unjudged_hanging_ms_min = 600'000;  // for a type with too few run times
+constexpr std::int64_t longer_wait_ms_min = 10'000;
+constexpr std::int64_t stopped_ms_min = 120'000;
+constexpr std::int64_t steady_ms_min = 60'000;
+constexpr std::uint64_t steady_attempts_min = 20;
+constexpr std::int64_t stopped_mark_ms_min = 3'600'000;
 
 /// The bad attempts among all of a period.
 struct bad_share {
@@ -78,20 +84,30 @@ bool is_slower(const duration_counts& current, const duration_counts& previous) 
          has_risen({current.count_from(slow_ms), current.total()}, {previous.count_from(slow_ms), previous.total()});
 }
 
+bool waits_longer(const duration_counts& current, const duration_counts& previous) {
+  return std::min(current.total(), previous.total()) >= judged_attempts_min &&
+         current.percentile_ms(50) >= std::max(longer_wait_ms_min, much_longer_ms(previous.percentile_ms(50)));
+}
+
 /// An attempt's age is a lower bound of its run time. Percentiles would miss a hang, which takes only a few attempts to
-/// fill all slots, so each attempt is compared with the longest one that has ended.
-void note_hanging(const attempt_history& history, const std::vector<std::int64_t>& started_unix_ms,
+/// fill all slots, so each attempt is compared with the longest one that has ended. With too few of those, only a long
+/// attempt without a timeout counts.
+void note_hanging(const attempt_history& history, const std::vector<std::int64_t>& started_unix_ms, bool has_timeouts,
                   std::int64_t now_unix_ms, v1::TypeStats& stats) {
   const auto is_old = [&](std::int64_t started) { return now_unix_ms - started >= hanging_ms_min; };
   if (std::ranges::none_of(started_unix_ms, is_old)) return;  // saves the sum of the whole history
-  const auto longest_ms = history.longest_run_ms(judged_attempts_min);
-  if (!longest_ms) return;
+  const duration_counts runs = history.sum(0, now_unix_ms + 1).runs;
+  const bool is_judged = runs.total() >= judged_attempts_min;
+  if (!is_judged && has_timeouts) return;
+  const std::int64_t longest_ms = runs.percentile_ms(100);
+  const std::int64_t age_ms_min =
+      std::max(is_judged ? hanging_ms_min : unjudged_hanging_ms_min, much_longer_ms(longest_ms));
   for (const std::int64_t started : started_unix_ms) {
     const std::int64_t age_ms = now_unix_ms - started;
-    if (!is_old(started) || age_ms < much_longer_ms(*longest_ms)) continue;
+    if (age_ms < age_ms_min) continue;
     stats.set_hanging(stats.hanging() + 1);
     stats.set_hanging_ms(std::max(stats.hanging_ms(), age_ms));
-    stats.set_longest_run_ms(*longest_ms);
+    stats.set_longest_run_ms(longest_ms);
   }
 }
 
@@ -159,6 +175,9 @@ v1::TypeStats type_activity::compare(const attempt_history& history, std::int64_
   *stats.mutable_current() = current.figures;
   stats.set_is_failing(have_several_failed && mostly_fails(current.runs.total(), current.figures.attempts_failed()));
 
+  // The backlog of a batch must not mark its type for the rest of the day.
+  const bool is_active = now_unix_ms - history.last_unix_ms() < period_ms_default;
+
   // The baseline is the newest period that was better, or else the newest one.
   const auto try_baseline = [&](std::int64_t from, std::int64_t to, const std::string& next_version) {
     const attempt_sample before = sample_of(history, from, to);
@@ -166,7 +185,10 @@ v1::TypeStats type_activity::compare(const attempt_history& history, std::int64_
     if (has_more_failures) stats.set_is_failing(true);
     stats.set_is_slower(is_slower(current.runs, before.runs));
     const bool was_better = has_more_failures || stats.is_slower();
-    if (was_better || !stats.has_previous()) {
+    // Shorter waits do not end the search, because an older baseline may show a worse regression.
+    const bool has_longer_waits = is_active && waits_longer(current.waits, before.waits);
+    if (was_better || !stats.has_previous() || (has_longer_waits && !stats.waits_longer())) {
+      stats.set_waits_longer(has_longer_waits);
       *stats.mutable_previous() = before.figures;
       stats.set_since_version(next_version);
     }
@@ -181,6 +203,48 @@ v1::TypeStats type_activity::compare(const attempt_history& history, std::int64_
   const std::int64_t oldest_end = history.extend_forward(oldest, oldest + period_ms, baseline_runs_min).value_or(begin);
   try_baseline(std::min(oldest, begin), std::min(oldest_end, begin), {});
   return stats;
+}
+
+type_activity::version_changes type_activity::list_version_changes() const {
+  version_changes changes;
+  for (const auto& [type, history] : types_) {
+    const auto& marks = history.versions().all();
+    for (std::size_t next = 1; next < marks.size(); ++next) changes.emplace(marks[next - 1].version, marks[next]);
+  }
+  return changes;
+}
+
+std::int64_t type_activity::stopped_ms(const attempt_history& history, std::int64_t now_unix_ms) const {
+  const std::int64_t last = history.last_unix_ms();
+  const std::int64_t idle_ms = now_unix_ms - last;
+  if (idle_ms < stopped_ms_min) return 0;
+  // The day before its last attempt includes the pause of a nightly job.
+  const std::int64_t from = std::max(first_unix_ms_, last - history_ms);
+  if (idle_ms < much_longer_ms(history.longest_pause_ms(from))) return 0;
+  // On its first day, a node cannot tell a stop from the end of a batch. So the mark does not last long then.
+  const std::int64_t steady_ms = last - history.next_unix_ms(from).value_or(last);
+  if (steady_ms < steady_ms_min || idle_ms > std::max(steady_ms, stopped_mark_ms_min)) return 0;
+  return history.sum(from, now_unix_ms).figures.started() >= steady_attempts_min ? idle_ms : 0;
+}
+
+/// If the type has stopped, or has not run since its worker version was replaced, its last figures become the baseline.
+void type_activity::note_idleness(const attempt_history& history, const version_changes& changes,
+                                  std::int64_t period_ms, std::int64_t now_unix_ms, v1::TypeStats& stats) const {
+  stats.set_stopped_ms(stopped_ms(history, now_unix_ms));
+  if (stats.is_failing() || stats.is_slower() || stats.waits_longer()) return;  // the figures explain those marks
+  const std::int64_t idle_since = history.last_unix_ms() + 1;
+  const version_marks::mark* next = nullptr;
+  if (const auto& own = history.versions().all(); !own.empty()) {
+    for (auto [one, end] = changes.equal_range(own.back().version); one != end; ++one) {
+      const version_marks::mark& mark = one->second;
+      if (mark.unix_ms >= idle_since && (next == nullptr || mark.unix_ms < next->unix_ms)) next = &mark;
+    }
+  }
+  if (next == nullptr && stats.stopped_ms() == 0) return;
+  const std::int64_t begin = history.extend_back(begin_of_period(idle_since, period_ms), idle_since, 0, can_be_judged);
+  *stats.mutable_previous() = sample_of(history, begin, idle_since).figures;
+  *stats.mutable_current() = sample_of(history, next != nullptr ? next->unix_ms : idle_since, now_unix_ms + 1).figures;
+  stats.set_since_version(next != nullptr ? next->version : "");
 }
 
 v1::TypeStats type_activity::describe(const attempt_history& history, const v1::GetTypeStatsRequest& request,
@@ -213,8 +277,12 @@ std::vector<std::string> type_activity::listed_types(const live_attempts& live) 
   std::vector<std::string> listed;
   listed.reserve(types_.size());
   for (const auto& [type, history] : types_) listed.push_back(type);
-  for (const auto& [type, count] : live.retrying) {
+  const auto add_untracked = [&](const std::string& type) {
     if (listed.size() < listed_types_max && !types_.contains(type)) listed.push_back(type);
+  };
+  for (const auto& [type, count] : live.retrying) add_untracked(type);
+  for (const auto& [type, starts] : live.started_unix_ms) {
+    if (!live.retrying.contains(type)) add_untracked(type);
   }
   std::ranges::sort(listed);
   return listed;
@@ -225,6 +293,7 @@ v1::GetTypeStatsResponse type_activity::read(const v1::GetTypeStatsRequest& requ
                                              const std::function<void()>& between_types) const {
   const attempt_history empty;
   v1::GetTypeStatsResponse response;
+  const version_changes changes = list_version_changes();
   std::int64_t now = std::max(now_unix_ms, last_unix_ms_);
   for (const std::string& type : request.type().empty() ? listed_types(live) : std::vector{request.type()}) {
     const auto tracked = types_.find(type);
@@ -232,10 +301,13 @@ v1::GetTypeStatsResponse type_activity::read(const v1::GetTypeStatsRequest& requ
     v1::TypeStats stats = describe(history, request, now);
     stats.set_type(type);
     if (const auto found = live.retrying.find(type); found != live.retrying.end()) stats.set_retrying(found->second);
-    if (const auto found = live.started_unix_ms.find(type); found != live.started_unix_ms.end())
-      note_hanging(history, found->second, now, stats);
-    if (has_attempts(stats.current()) || stats.retrying() != 0 || stats.hanging() != 0)
-      *response.add_types() = std::move(stats);
+    const bool has_history = has_attempts(stats.current());
+    if (const auto found = live.started_unix_ms.find(type); found != live.started_unix_ms.end()) {
+      note_hanging(history, found->second, live.with_timeouts.contains(type), now, stats);
+    } else if (has_history) {
+      note_idleness(history, changes, request.period_ms(), now, stats);
+    }
+    if (has_history || stats.retrying() != 0 || stats.hanging() != 0) *response.add_types() = std::move(stats);
     between_types();
     now = std::max(now, last_unix_ms_);
   }

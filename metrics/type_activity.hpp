@@ -4,6 +4,7 @@
 #include <functional>
 #include <iosfwd>
 #include <map>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -17,6 +18,7 @@ namespace hive::metrics {
 struct live_attempts {
   std::map<std::string, std::uint64_t> retrying;                     // the number of tasks that wait for a retry
   std::map<std::string, std::vector<std::int64_t>> started_unix_ms;  // of the running attempts
+  std::set<std::string> with_timeouts = {};  // the types whose running attempts all have a run or total timeout
 };
 
 /// The part of `activity` that is kept by task type, for names::types_max types and as many more that fail. Not
@@ -39,12 +41,20 @@ class type_activity {
   bool load(std::istream& in);
 
  private:
+  /// By worker version: the marks of the versions that followed it, in any type.
+  using version_changes = std::multimap<std::string, version_marks::mark>;
+
   attempt_history& history_of(const std::string& type, bool has_failed);
   [[nodiscard]] std::vector<std::string> listed_types(const live_attempts& live) const;
   [[nodiscard]] attempt_sample sample_of(const attempt_history& history, std::int64_t from_unix_ms,
                                          std::int64_t to_unix_ms) const;
   [[nodiscard]] v1::TypeStats compare(const attempt_history& history, std::int64_t period_ms,
                                       std::int64_t now_unix_ms) const;
+  [[nodiscard]] version_changes list_version_changes() const;
+  /// How long the type has been idle, if that is unusual for it. Otherwise 0.
+  [[nodiscard]] std::int64_t stopped_ms(const attempt_history& history, std::int64_t now_unix_ms) const;
+  void note_idleness(const attempt_history& history, const version_changes& changes, std::int64_t period_ms,
+                     std::int64_t now_unix_ms, v1::TypeStats& stats) const;
   [[nodiscard]] v1::TypeStats describe(const attempt_history& history, const v1::GetTypeStatsRequest& request,
                                        std::int64_t now_unix_ms) const;
 

@@ -16,7 +16,8 @@ result<v1::GetTypeStatsResponse> read_type_stats(const service_context& node, co
   if (request.period_ms() < period_ms_min || request.period_ms() > period_ms_max)
     return core::out_of_range("period_ms", request.period_ms(), period_ms_min, period_ms_max);
   if (const auto checked = core::check_text(request.type(), type_bytes_max, "type"); !checked) return checked.failure();
-  const metrics::live_attempts live{core::count_retrying_tasks(tables), core::read_attempt_starts(tables)};
+  auto [starts, with_timeouts] = core::read_attempt_starts(tables);
+  const metrics::live_attempts live{core::count_retrying_tasks(tables), std::move(starts), std::move(with_timeouts)};
   if (node.probe == nullptr) return metrics::activity{}.read_types(request, log_now_unix_ms(node), live);
   return node.probe->history().read_types(request, log_now_unix_ms(node), live);
 }

@@ -22,6 +22,11 @@ std::uint64_t lease_holder_before(const table_reader& tables, std::uint64_t work
   return found;
 }
 
+bool limits_run_time(const table_reader& tables, std::uint64_t task) {
+  const auto spec = views::read_spec_without_payload(tables, task);
+  return spec && (spec->timeouts().run_ms() != 0 || spec->timeouts().total_ms() != 0);
+}
+
 }  // namespace
 
 std::map<std::string, std::uint64_t> count_retrying_tasks(const table_reader& tables) {
@@ -33,9 +38,9 @@ std::map<std::string, std::uint64_t> count_retrying_tasks(const table_reader& ta
   return by_type;
 }
 
-std::map<std::string, std::vector<std::int64_t>> read_attempt_starts(const table_reader& tables,
-                                                                     std::uint64_t leases_max) {
+attempt_starts read_attempt_starts(const table_reader& tables, std::uint64_t leases_max) {
   std::map<std::uint32_t, std::vector<std::int64_t>> by_signature;
+  std::set<std::uint32_t> without_timeout;  // signatures
   std::uint64_t seen = 0;
   for (std::uint64_t worker = lease_holder_before(tables, UINT64_MAX); worker != 0 && seen < leases_max;
        worker = lease_holder_before(tables, worker)) {
@@ -45,20 +50,24 @@ std::map<std::string, std::vector<std::int64_t>> read_attempt_starts(const table
       const auto status = views::read_status(tables, read_u64(at, 8));
       if (status && status->state() == v1::TASK_STATE_RUNNING) {
         by_signature[status->signature_id()].push_back(status->started_unix_ms());
+        if (!status->has_timeouts() || !limits_run_time(tables, read_u64(at, 8)))
+          without_timeout.insert(status->signature_id());
       } else {
         ++unstarted;
       }
       return ++seen < leases_max && unstarted < unstarted_leases_max;
     });
   }
-  std::map<std::string, std::vector<std::int64_t>> by_type;
+  attempt_starts found;
   for (const auto& [id, starts] : by_signature) {
     const auto signature = views::read_signature(tables, id);
     if (!signature) continue;
-    std::vector<std::int64_t>& all = by_type[signature->type()];
+    std::vector<std::int64_t>& all = found.by_type[signature->type()];
+    if (all.empty()) found.with_timeouts.insert(signature->type());
+    if (without_timeout.contains(id)) found.with_timeouts.erase(signature->type());
     all.insert(all.end(), starts.begin(), starts.end());
   }
-  return by_type;
+  return found;
 }
 
 }  // namespace hive::core

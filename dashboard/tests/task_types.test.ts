@@ -228,6 +228,21 @@ test("a type that hangs comes first, and leads to its running tasks", async () =
   expect(await link("4 attempts").getAttribute("href")).toContain("state=running");
 });
 
+test("types that have stopped or wait longer need attention", async () => {
+  const { types } = await system.node.api<GetTypeStatsResponse>("GET", "/type-stats");
+  const [stats] = types.filter((one) => one.type === healthy[0]);
+  const previous = { ...stats.current, started: 31, covered_ms: 60_000, wait_p50_ms: 3 };
+  await override("/type-stats", {
+    types: [
+      { ...stats, type: "gone", stopped_ms: 240_000, previous, current: { ...stats.current, started: 0 } },
+      { ...stats, type: "late", waits_longer: true, previous, current: { ...stats.current, wait_p50_ms: 20_000 } },
+    ],
+  });
+  await show("/");
+  await eventually(() => finding("gone").textContent()).toMatch(/Stopped.*no attempt for 4 m.*before: 31\/min/);
+  expect(await finding("late").textContent()).toMatch(/Waits longer.*waited 20 s for a worker.*: 3 ms/);
+});
+
 test("a type that failed as often before ranks below the regressions", async () => {
   const { types } = await system.node.api<GetTypeStatsResponse>("GET", "/type-stats");
   await override("/type-stats", {

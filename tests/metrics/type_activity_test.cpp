@@ -26,7 +26,7 @@ struct type_history_fixture {
       task.set_worker_id(worker);
       task.set_worker_version(version);
       task.set_name("task.leased");
-      task.set_wait_ms(3);
+      task.set_wait_ms(wait_ms);
       add(event);
       task.set_name(ran_ms == fails ? "task.retry_scheduled" : "task.completed");
       task.set_state(ran_ms == fails ? v1::TASK_STATE_SCHEDULED : v1::TASK_STATE_COMPLETED);
@@ -70,6 +70,7 @@ struct type_history_fixture {
   std::string type = "mail";
   std::string version;
   std::uint64_t worker = 1;
+  std::int64_t wait_ms = 3;
 };
 
 TEST_CASE_METHOD(type_history_fixture, "a type's figures count attempts, and its run times leave out failures") {
@@ -155,6 +156,85 @@ TEST_CASE_METHOD(type_history_fixture, "an attempt hangs after ten seconds and t
   run(runs - 1, 10);
   live.started_unix_ms[type] = {now - age_ms, now};
   CHECK(stats().hanging() == expected);
+}
+
+TEST_CASE_METHOD(type_history_fixture, "with few run times, an attempt without a timeout hangs after ten minutes") {
+  run(GENERATE(0, 4), 10);
+  live.started_unix_ms[type] = {now - 10 * minute, now - 10 * minute + 1};
+  REQUIRE(read().types_size() == 1);
+  CHECK(stats().hanging() == 1);
+  SECTION("not with a timeout") { live.with_timeouts.insert(type); }
+  SECTION("not if an earlier run was long") { run(1, 4 * minute); }
+  CHECK(std::ranges::none_of(read().types(), [](const v1::TypeStats& one) { return one.hanging() != 0; }));
+}
+
+TEST_CASE_METHOD(type_history_fixture, "a steady type that stops is marked, and its rate becomes the baseline") {
+  const auto [count, every_ms, noticed_ms] = GENERATE(table<int, std::int64_t, std::int64_t>(
+      {{150, 2'000, 2 * minute}, {9'000, 10'000, 2 * minute}, {400, 5 * minute, 15 * minute}}));
+  run(count, 10, every_ms);
+  now += noticed_ms - 30'000;
+  CHECK(stats().stopped_ms() == 0);
+  now += 30'000;
+  CHECK(stats().stopped_ms() >= noticed_ms);
+  CHECK(stats().current().started() == 0);
+  CHECK(stats().previous().started() >= 5);
+  now += 12 * hour;
+  CHECK((stats().stopped_ms() != 0) == (count * every_ms > 24 * hour));
+  run(1, 10);
+  CHECK(stats().stopped_ms() == 0);
+}
+
+TEST_CASE_METHOD(type_history_fixture, "a type has not stopped while an attempt runs, or after a short burst") {
+  SECTION("an attempt runs") {
+    run(150, 10, 2'000);
+    live.started_unix_ms[type] = {now};
+  }
+  SECTION("a burst") { run(1'000, 10, 50); }
+  SECTION("few attempts") { run(19, 10, 10'000); }
+  now += 5 * minute;
+  CHECK(stats().stopped_ms() == 0);
+}
+
+TEST_CASE_METHOD(type_history_fixture, "a nightly job is not marked by day, whatever its size") {
+  const int count = GENERATE(1, 1'000);
+  for (int night = 0; night < 3; ++night) {
+    const std::int64_t next_night = now + 24 * hour;
+    for (int done = 0; done < count; ++done) {
+      wait_ms = done * 10'000;
+      run(1, 10, 10'000);
+    }
+    // In the first night, the end of a batch looks like a stop.
+    for (now += night == 0 ? 3 * hour : 15 * minute; now < next_night; now += 15 * minute) {
+      CAPTURE(night, next_night - now);
+      REQUIRE(stats().stopped_ms() == 0);
+      REQUIRE_FALSE(stats().waits_longer());
+    }
+    now = next_night;
+  }
+}
+
+TEST_CASE_METHOD(type_history_fixture, "a type that a new version has not run is compared with the version before") {
+  run_on("v1", 10, 10);
+  type = "resize";
+  run(10, 10);
+  run_on("v2", 10, 10);
+  type = "mail";
+  CHECK(stats().current().started() == 0);
+  CHECK(stats().previous().started() == 10);
+  CHECK(stats().since_version() == "v2");
+  CHECK(stats().stopped_ms() == 0);
+}
+
+TEST_CASE_METHOD(type_history_fixture, "a type waits longer if its median wait has tripled, and is ten seconds") {
+  const auto [before_ms, now_ms, expected] =
+      GENERATE(table<int, int, bool>({{3, 10'000, true}, {3, 7'000, false}, {9'000, 20'000, false}}));
+  wait_ms = before_ms;
+  run(20, 10);
+  now += hour;
+  wait_ms = now_ms;
+  run(5, 10);
+  CHECK(stats().waits_longer() == expected);
+  CHECK_FALSE(stats().is_slower());
 }
 
 TEST_CASE_METHOD(type_history_fixture, "a hang stays marked after others were interrupted, and for more than a day") {

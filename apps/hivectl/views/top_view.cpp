@@ -188,7 +188,9 @@ list describe_attempts(const v1::GetTypeStatsResponse& stats) {
   std::vector<const v1::TypeStats*> types;
   for (const v1::TypeStats& type : stats.types()) types.push_back(&type);
   const auto rank = [](const v1::TypeStats* type) {
-    return std::pair{type->is_failing() || type->is_slower() || type->hanging() != 0, type->current().started()};
+    const bool is_marked = type->is_failing() || type->is_slower() || type->hanging() != 0 || type->waits_longer() ||
+                           type->stopped_ms() != 0;
+    return std::pair{is_marked, type->current().started()};
   };
   std::stable_sort(types.begin(), types.end(),
                    [&](const auto* one, const auto* other) { return rank(one) > rank(other); });
@@ -196,6 +198,8 @@ list describe_attempts(const v1::GetTypeStatsResponse& stats) {
     std::string row = describe_figures(type->type(), type->current());
     if (type->is_failing()) row += "  FAILING";
     if (type->is_slower()) row += "  SLOWER";
+    if (type->waits_longer()) row += "  WAITS LONGER";
+    if (type->stopped_ms() != 0) row += "  STOPPED for " + format_duration_ms(type->stopped_ms());
     if (type->hanging() != 0)
       row += "  " + std::to_string(type->hanging()) + " HANGING for up to " + format_duration_ms(type->hanging_ms());
     if (type->retrying() != 0) row += "  " + std::to_string(type->retrying()) + " retrying";

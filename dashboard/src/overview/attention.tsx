@@ -130,7 +130,7 @@ function parkedItems(tasks: Task[], hasMore: boolean, flagged: TypeStats[]): Ite
   const groups = [...byError.values()].map(([first, ...others]) => ({
     first,
     others,
-    covers: flagged.find((one) => one.type === first.spec.type && !one.retrying && !one.hanging),
+    covers: flagged.find((one) => one.type === first.spec.type && !one.retrying && !one.hanging && !one.stopped_ms),
   }));
   return groups.map(({ first, others, covers }) => ({
     covers,
@@ -176,18 +176,18 @@ const coversGroup = (stats: TypeStats, group: ErrorGroup): boolean =>
 /** The most urgent first. The worst type with each mark leads, so that one common error cannot hide the other marks. */
 function flaggedTypes(types: TypeStats[]): TypeStats[] {
   const sorted = types.filter(urgencyOf).sort((left, right) => urgencyOf(right) - urgencyOf(left));
-  const leading = ["hanging", "failing", "slower"].flatMap(
+  const leading = ["hanging", "failing", "stopped", "slower", "waits_longer"].flatMap(
     (mark) => sorted.find((one) => flagsOf(one).includes(mark)) ?? [],
   );
   return [...new Set([...leading, ...sorted])];
 }
 
-/** For a task type that keeps failing, hangs, has become slower, or has tasks that wait for a retry. */
+/** For a task type that keeps failing, hangs, has stopped, runs or waits longer, or has tasks that wait for a retry. */
 function typeItem(stats: TypeStats, errors: ErrorGroup[]): Item {
   const failed = errors.filter((group) => coversGroup(stats, group)).reduce((sum, group) => sum + group.count, 0);
   return {
     key: `type ${stats.type}`,
-    kind: flagsOf(stats)[0].replace(/^./, (letter) => letter.toUpperCase()),
+    kind: flagsOf(stats)[0].replace("_", " ").replace(/^./, (letter) => letter.toUpperCase()),
     tone: "failed",
     text: <Findings stats={stats} subject={<TypeLink type={stats.type} />} failed={failed} />,
   };

@@ -41,6 +41,7 @@ const waitTime = (name: string, key: "wait_p50_ms" | "wait_p95_ms"): Figure => (
   name,
   valueIn: (span) => (span?.started ? span[key] : null),
   format: duration,
+  isBad: (stats) => stats.waits_longer && key === "wait_p50_ms",
 });
 
 const failedShare: Figure = {
@@ -90,7 +91,9 @@ export function flagsOf(stats?: TypeStats): string[] {
   const flags = {
     hanging: stats?.hanging,
     failing: stats?.is_failing,
+    stopped: stats?.stopped_ms,
     slower: stats?.is_slower,
+    waits_longer: stats?.waits_longer,
     retrying: stats?.retrying,
   };
   return Object.entries(flags).flatMap(([word, applies]) => (applies ? word : []));
@@ -105,5 +108,7 @@ export function urgencyOf(stats?: TypeStats): number {
   if (stats?.hanging) return Number.MAX_SAFE_INTEGER;
   if (stats?.is_slower) return stats.current.attempts_ended;
   if (stats?.is_failing) return hasFailedAlike(stats) ? 2 : stats.current.attempts_failed;
+  if (stats?.stopped_ms) return Math.max(stats.previous.started, 2);
+  if (stats?.waits_longer) return stats.current.started;
   return stats?.retrying ? 1 : 0;
 }

@@ -30,12 +30,13 @@ function NewestError({ stats: { type, is_failing, last_failed_at } }: { stats: T
   );
 }
 
-/** "failed 67% of its attempts in the last 15 m". Empty unless the type is failing or slower. */
+/** "failed 67% of its attempts in the last 15 m". Empty unless the type is failing, is slower or waits longer. */
 export function regressionText(stats: TypeStats): string {
   const claims: [Figure, string][] = [
     [figures.failed, `failed ${textOf(figures.failed, stats.current)} of its attempts`],
     [figures.run_p50, `took ${textOf(figures.run_p50, stats.current)}`],
     [figures.run_p95, `had a p95 of ${textOf(figures.run_p95, stats.current)}`],
+    [figures.wait_p50, `waited ${textOf(figures.wait_p50, stats.current)} for a worker`],
   ];
   const made = claims.filter(([figure]) => figure.isBad?.(stats));
   if (made.length === 0) return "";
@@ -60,7 +61,14 @@ export function Findings({ stats, subject, failed = 0 }: FindingsProps) {
         <>
           {subject} has{" "}
           <a href={`tasks${queryOf({ type, state: "running", order: "oldest" })}`}>{plural(hanging, "attempt")}</a>{" "}
-          running for up to {duration(stats.hanging_ms)} (longest earlier run: {duration(stats.longest_run_ms)}).{" "}
+          running for up to {duration(stats.hanging_ms)}
+          {stats.longest_run_ms > 0 && ` (longest earlier run: ${duration(stats.longest_run_ms)})`}.{" "}
+        </>
+      )}
+      {stats.stopped_ms > 0 && (
+        <>
+          {subject} has had no attempt for {duration(stats.stopped_ms)}
+          {stats.current.started === 0 && ` (before: ${textOf(figures.rate, stats.previous)})`}.{" "}
         </>
       )}
       {regression && (

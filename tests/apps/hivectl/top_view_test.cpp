@@ -37,6 +37,17 @@ TEST_CASE("top says that a type has no baseline") {
   CHECK_THAT(top_text(facts), !Catch::Contains("no baseline yet"));
 }
 
+TEST_CASE("top marks a type that waits longer or has stopped, and lists it first") {
+  top_facts facts;
+  facts.type_stats.add_types()->set_type("healthy");
+  v1::TypeStats& type = *facts.type_stats.add_types();
+  type.set_waits_longer(true);
+  CHECK(top_text(facts).find("WAITS LONGER") < top_text(facts).find("healthy"));
+  type.set_waits_longer(false);
+  type.set_stopped_ms(240'000);
+  CHECK(top_text(facts).find("STOPPED for 4") < top_text(facts).find("healthy"));
+}
+
 TEST_CASE("top says why the figures of types are missing, and shows the rest") {
   top_facts facts;
   facts.type_stats_error = "the node is busy";

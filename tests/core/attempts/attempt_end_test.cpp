@@ -132,14 +132,29 @@ TEST_CASE_METHOD(attempt_end_fixture, "a task counts as retrying until its backo
 }
 
 TEST_CASE_METHOD(attempt_end_fixture, "the starts of running attempts are read from the newest workers first") {
-  CHECK(read_attempt_starts(tables).empty());
+  CHECK(read_attempt_starts(tables).by_type.empty());
   run_for_70_ms();
   const v1::Worker newer = worker_of("v2");
   const std::uint64_t second = created();
   REQUIRE(leased(newer).size() == 1);
   REQUIRE(is_ok(start(newer, second).status()));
-  CHECK(read_attempt_starts(tables).at("analysis") == std::vector{now, now - 70});
-  CHECK(read_attempt_starts(tables, 1).at("analysis") == std::vector{now});
+  CHECK(read_attempt_starts(tables).by_type.at("analysis") == std::vector{now, now - 70});
+  CHECK(read_attempt_starts(tables, 1).by_type.at("analysis") == std::vector{now});
+}
+
+TEST_CASE_METHOD(attempt_end_fixture, "a type has timeouts only if each running attempt has a run or total timeout") {
+  const auto run = [&](const char* type, bool limits_run) {
+    v1::TaskSpec timed = spec(type);
+    timed.mutable_timeouts()->set_queue_ms(60'000);
+    timed.mutable_timeouts()->set_run_ms(limits_run ? 60'000 : 0);
+    const std::uint64_t id = created(timed);
+    REQUIRE(leased(worker).size() == 1);
+    REQUIRE(is_ok(start(worker, id).status()));
+  };
+  run("timed", true);
+  run("mixed", true);
+  run("mixed", false);
+  CHECK(read_attempt_starts(tables).with_timeouts == std::set<std::string>{"timed"});
 }
 
 }  // namespace
