@@ -26,6 +26,8 @@ inline constexpr std::string_view memory_limits = "memory_limits";
 inline constexpr std::string_view lone_mig_slices = "lone_mig_slices";
 /// No task needs this. Only the worker's `workflows` read signals, so a signal to its other types gets a warning.
 inline constexpr std::string_view declared_workflows = "declared_workflows";
+/// No task needs this. A signal or move that can have no effect on a task of the worker's types is refused.
+inline constexpr std::string_view strict_calls = "strict_calls";
 }  // namespace worker_feature
 
 /// The most entries in a task's `worker_features`.

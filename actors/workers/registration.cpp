@@ -10,6 +10,7 @@
 #include "core/queries/queries.hpp"
 #include "core/tables/features.hpp"
 #include "core/validation/spec_rules.hpp"
+#include "core/validation/text_rules.hpp"
 #include "core/workers/attempts_max.hpp"
 
 namespace hive {
@@ -17,6 +18,16 @@ namespace {
 
 /// How far a sender's estimate of the log's time may lag. A worker waits longer before it gives a registration up.
 constexpr std::int64_t sent_time_error_ms_max = 2'000;
+
+/// Such a name is legal, but its writer has probably meant a list or a pattern. Only the first is reported.
+void warn_of_listed_names(const google::protobuf::RepeatedPtrField<std::string>& names, const char* kind,
+                          v1::RegisterWorkerResponse& response) {
+  const auto odd = std::ranges::find_if(
+      names, [](const std::string& name) { return name.find_first_of(",*") != std::string::npos; });
+  if (odd == names.end()) return;
+  response.add_warnings(std::string{"the "} + kind + " " + core::in_quotes(*odd) +
+                        " is one exact name, not a list or a pattern; give each name separately");
+}
 
 }  // namespace
 
@@ -54,6 +65,10 @@ v1::RegisterWorkerResponse describe_registration(const service_context& context,
   response.mutable_kept()->Swap(outcome.mutable_kept());
   response.set_heartbeat_interval_ms(context.config.workers.heartbeat_interval_ms);
   response.set_grace_ms(grace_of(context, response.worker().spec()).count());
+  const v1::WorkerSpec& spec = response.worker().spec();
+  warn_of_listed_names(spec.queues(), "queue", response);
+  warn_of_listed_names(spec.task_types(), "task type", response);
+  warn_of_listed_names(spec.capabilities(), "capability", response);
   return response;
 }
 

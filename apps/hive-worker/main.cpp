@@ -379,6 +379,7 @@ int run(const worker_arguments& arguments) {
   const auto groups = executor::memory_groups::find(arguments.cgroup);
   if (!groups) return fail({groups.failure().code, groups.failure().message, "--cgroup"});
   options->features = known_worker_features();
+  options->features.emplace_back(worker_feature::declared_workflows);
   if (!*groups) std::erase(options->features, worker_feature::memory_limits);
   if (gpus->has_lone_slices()) options->features.emplace_back(worker_feature::lone_mig_slices);
   const auto remove_groups = [&groups] {

@@ -251,6 +251,10 @@ void worker_session::on_registered(const link_session_ptr& session, result<v1::R
   config::logger(component)->info("registered worker={} name=\"{}\" session={} slots={} endpoint={}",
                                   to_string(worker_id{reply->worker().id()}), options_.name, reply->worker().session(),
                                   options_.slots, session->endpoint);
+  if (!is_back) {
+    for (const std::string& warning : reply->warnings())
+      config::logger(component)->warn("the worker may not get the tasks that it is meant for: {}", warning);
+  }
   if (is_back) config::logger(component)->warn("connected again to a node endpoint={}", session->endpoint);
   changed_.notify_all();
   if (must_drain) request_drain();

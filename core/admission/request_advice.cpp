@@ -44,7 +44,7 @@ v1::Outcome with_request_warning(const context& on, v1::Outcome outcome) {
   const task_id id{outcome.id()};
   const auto status = load_status(on, id);
   if (status && !views::is_item(*status) && !is_final(status->state()))
-    outcome.set_warning(warn_of_request(on, id, *status, nullptr));
+    add_warning(outcome, warn_of_request(on, id, *status, nullptr));
   return outcome;
 }
 

@@ -50,14 +50,19 @@ void pause_for_bug(context& on, task_id id, v1::TaskStatus& status, const std::s
   admit_task(on, id, status);
 }
 
+std::vector<v1::JournalKey> read_next_due(const context& on, journal_id journal) {
+  std::vector<v1::JournalKey> due;
+  scan_index(on.tables, journal, journal_part::due, {}, [&](std::string_view at, std::string_view) {
+    due.push_back(unpack_key(at.substr(8)));
+    return due.size() < on.state.limits.sweep_steps_max;
+  });
+  return due;
+}
+
 /// [stores] Makes the next tries of the steps due now; below level 22, only of the persistent ones. False if there was
 /// none among the next due entries.
 bool hurry_failing_steps(const open_journal& journal) {
-  std::vector<v1::JournalKey> due;
-  scan_index(journal.on.tables, journal.name(), journal_part::due, {}, [&](std::string_view at, std::string_view) {
-    due.push_back(unpack_key(at.substr(8)));
-    return due.size() < journal.on.state.limits.sweep_steps_max;
-  });
+  std::vector<v1::JournalKey> due = read_next_due(journal.on, journal.name());
   std::erase_if(due, [&](const v1::JournalKey& one) {
     if (journal.on.has(feature::hurried_steps)) return one.kind() != v1::JournalKey::KIND_STEP;
     return !journal.require(one).is_persistent();
@@ -90,6 +95,11 @@ v1::TaskReport::Failed failure_of(const v1::JournalParking& parked) {
   failed.set_is_retryable(parked.is_retryable());
   if (parked.has_error()) *failed.mutable_error() = parked.error();
   return failed;
+}
+
+bool has_step_in_backoff(const context& on, task_id id, const v1::TaskStatus& status) {
+  return std::ranges::any_of(read_next_due(on, journal_of(id.value, status)),
+                             [](const v1::JournalKey& one) { return one.kind() == v1::JournalKey::KIND_STEP; });
 }
 
 v1::Outcome retry_parked(context& on, task_id id, v1::TaskStatus& status) {

@@ -12,6 +12,9 @@ bool park_task(context& on, task_id id, v1::TaskStatus& status, const v1::TaskRe
 /// The failure that a `parked` report stands for if it does not park its task.
 v1::TaskReport::Failed failure_of(const v1::JournalParking& parked);
 
+/// Whether retry_parked() would find a step of this suspended task whose next try it can make due now.
+bool has_step_in_backoff(const context& on, task_id id, const v1::TaskStatus& status);
+
 /// [stores] Ends the pause of a parked task. The outcome is a replay if its next attempt is on its way already.
 v1::Outcome retry_parked(context& on, task_id id, v1::TaskStatus& status);
 

@@ -9,6 +9,7 @@
 #include "base/task_scope.hpp"
 #include "core/admission/admission.hpp"
 #include "core/admission/request_advice.hpp"
+#include "core/admission/useless_calls.hpp"
 #include "core/journal/sender_keys.hpp"
 #include "core/journal/signal_keys.hpp"
 #include "core/journal/signals.hpp"
@@ -16,6 +17,7 @@
 #include "core/queries/request_warnings.hpp"
 #include "core/records/interrupted_holder.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/records/run_kinds.hpp"
 #include "core/records/untaken_signals.hpp"
 #include "core/requests/task_rules.hpp"
 #include "core/requests/unique_claims.hpp"
@@ -104,13 +106,20 @@ void keep_start(const open_journal& receiver, const v1::TaskSpec& start) {
   if (on.tables.get(table::signal_start, at) != row) on.tables.put(table::signal_start, at, row);
 }
 
+/// Empty unless the task is known not to read signals. The node itself reads those of a plan.
+std::string warn_of_unread_signal(const context& on, const v1::TaskStatus& status) {
+  return status.is_plan_parent() || has_begun_run(status) ? "" : describe_unread_signal(on, type_of(on, status));
+}
+
 /// [stores] Delivers a checked signal.
-v1::Outcome send_checked(const open_journal& receiver, const v1::SignalTaskRequest& command, bool is_initial) {
+v1::Outcome send_checked(const open_journal& receiver, const v1::SignalTaskRequest& command, bool is_initial,
+                         const std::string& warning) {
   const bool is_from_run = !command.on_behalf_of().empty() && receiver.on.has(feature::deliveries);
   const std::string_view by = is_from_run ? std::string_view{command.on_behalf_of(0)} : receiver.on.by;
   v1::JournalEntry signal = send_signal(receiver, command, by, is_initial);
   v1::Outcome outcome = accept(receiver.id, receiver.status);
   outcome.set_count(signal.key().count());
+  add_warning(outcome, warning);
   if (command.is_request()) outcome.mutable_journal()->mutable_entry()->set_allocated_origin(signal.release_origin());
   return outcome;
 }
@@ -127,14 +136,16 @@ v1::Outcome start_with_signal(context& on, const v1::SignalTaskRequest& command,
   }
   if (const auto full = check_queue_room(on, start, "start.")) return refuse(*full);
   if (const auto failure = check_signal_receiver({}, command.name(), command.value())) return refuse(*failure);
+  const std::string unread = describe_unread_signal(on, start.type());
+  if (const auto useless = refuse_useless_call(on, start.type(), unread)) return refuse(*useless);
   const task_id id = take_task_ids(on);
   v1::TaskStatus status = create_task(on, id, start, 0);
   const open_journal journal{on, id, status};
   keep_start(journal, start);
   status.mutable_keyed()->set_is_started_by_signal(true);
-  v1::Outcome outcome = send_checked(journal, command, /*is_initial=*/true);
+  v1::Outcome outcome = send_checked(journal, command, /*is_initial=*/true, unread);
   outcome.set_has_started(true);
-  if (asks_for_resources(start)) outcome.set_warning(warn_of_request(on, id, status, &start));
+  if (asks_for_resources(start)) add_warning(outcome, warn_of_request(on, id, status, &start));
   add_warning(outcome, warn_of_unset_limits(on.tables, start.limits()));
   return outcome;
 }
@@ -148,9 +159,11 @@ v1::Outcome signal_with_start(context& on, const v1::SignalTaskRequest& command)
   if (!status) throw broken_invariant{"a unique key points to no task"};
   if (const auto failure = check_holder_for_start(on, *holder, *status, *start)) return refuse(*failure);
   if (const auto failure = check_signal_receiver(*status, command.name(), command.value())) return refuse(*failure);
+  const std::string unread = warn_of_unread_signal(on, *status);
+  if (const auto useless = refuse_useless_call(on, start->type(), unread)) return refuse(*useless);
   const open_journal journal{on, *holder, *status};
   keep_start(journal, *start);
-  return send_checked(journal, command, /*is_initial=*/false);
+  return send_checked(journal, command, /*is_initial=*/false, unread);
 }
 
 result<task_id> find_receiver(const context& on, const v1::SignalTaskRequest& command) {
@@ -279,7 +292,9 @@ v1::Outcome apply_signal_task(context& on, const v1::SignalTaskRequest& command)
     return *std::move(repeated);
   if (const auto waits = check_not_interrupted(on, *id, *status)) return refuse(waits->code, waits->message);
   if (const auto failure = check_signal_receiver(*status, command.name(), command.value())) return refuse(*failure);
-  return send_checked(journal, command, /*is_initial=*/false);
+  const std::string unread = warn_of_unread_signal(on, *status);
+  if (const auto useless = refuse_useless_call(on, type_of(on, *status), unread)) return refuse(*useless);
+  return send_checked(journal, command, /*is_initial=*/false, unread);
 }
 
 void pass_on_signals(context& on, task_id id, v1::TaskStatus& status) {

@@ -8,6 +8,7 @@
 #include "core/admission/array_record.hpp"
 #include "core/admission/signature_budget.hpp"
 #include "core/admission/task_index.hpp"
+#include "core/admission/useless_calls.hpp"
 #include "core/admission/wakings.hpp"
 #include "core/attempts/parking.hpp"
 #include "core/listing/scope_view.hpp"
@@ -75,11 +76,24 @@ bool ends_parked_pause(const v1::MoveTask& command, const v1::TaskStatus& status
   return status.journal().has_parking() && command.has_delay_ms() && command.delay_ms() == 0;
 }
 
+bool only_moves_to_now(const v1::MoveTask& command) {
+  return command.queue().empty() && !command.has_priority() && command.has_delay_ms() && command.delay_ms() == 0;
+}
+
 /// Whether the move does nothing to the task's place but start its next attempt now.
 bool only_ends_pause(const context& on, const v1::MoveTask& command, const v1::TaskStatus& status) {
-  if (!command.queue().empty() || command.has_priority() || !command.has_delay_ms() || command.delay_ms() != 0)
-    return false;
-  return status.journal().has_parking() || is_part_in_backoff(on, status);
+  return only_moves_to_now(command) && (status.journal().has_parking() || is_part_in_backoff(on, status));
+}
+
+/// Empty unless the move is only to now, and the task waits for something else than a time that a move can change.
+std::string describe_useless_move(const context& on, const v1::MoveTask& command, const v1::TaskStatus& status) {
+  const task_id id{command.task_id()};
+  if (!on.has(feature::useless_calls) || !only_moves_to_now(command) || changes_version(on, command)) return {};
+  if (status.state() != v1::TASK_STATE_BLOCKED || status.not_before_unix_ms() > on.now) return {};
+  if (!is_suspended(status))
+    return "the move cannot start the task, which is blocked; hivectl task explain " + to_string(id) + " says why";
+  if (has_step_in_backoff(on, id, status)) return {};
+  return "the move cannot end a workflow's sleep or wait; to wake a run early, let it wait for a signal with a timeout";
 }
 
 std::optional<error> check_delay(const v1::MoveTask& command, const v1::TaskStatus& status) {
@@ -206,7 +220,8 @@ std::optional<error> check_task_move(const context& on, const v1::MoveTask& comm
   if (auto failure = check_waits(on, status)) return failure;
   if (auto failure = check_placement(on, command, status)) return failure;
   if (auto failure = check_plan_queue(on, command, status)) return failure;
-  return check_delay(command, status);
+  if (auto failure = check_delay(command, status)) return failure;
+  return refuse_useless_call(on, type_of(on, status), describe_useless_move(on, command, status));
 }
 
 v1::Outcome apply_move_task(context& on, const v1::MoveTask& command) {
@@ -224,6 +239,12 @@ v1::Outcome apply_move_task(context& on, const v1::MoveTask& command) {
     }
     v1::Outcome outcome = is_retry ? retry_parked(on, id, *status) : accept(id, *status);
     if (has_version) outcome.clear_is_replay();
+    return outcome;
+  }
+  if (std::string useless = describe_useless_move(on, command, *status); !useless.empty()) {
+    v1::Outcome outcome = accept(id, *status);
+    outcome.set_is_replay(true);
+    outcome.set_warning(std::move(useless));
     return outcome;
   }
 

@@ -298,6 +298,11 @@ expectation task_model::move_task(const v1::MoveTask& command) {
   if ((ends_pause || ends_backoff) && command.queue().empty() && !command.has_priority()) return retry_parked(id);
   if (task->is_parent || is_held(task->state) || is_final(task->state)) return refuse(errc::failed_precondition);
   if (command.has_delay_ms() && task->plan != 0 && !ends_pause) return refuse(errc::failed_precondition);
+  const bool is_only_to_now = command.queue().empty() && !command.has_priority() && command.delay_ms() == 0;
+  const auto delayed_until = task->spec.delay_ms() > 0 ? task->created + task->spec.delay_ms() : 0;
+  if (rules_level_ >= 23 && is_only_to_now && task->reason == v1::REASON_SUSPENDED &&
+      std::max(task->spec.not_before_unix_ms(), delayed_until) <= now_ && retry_parked(id).is_replay)
+    return accept(id, true);
   if (!command.queue().empty()) task->spec.set_queue(command.queue() == "default" ? "" : command.queue());
   if (command.has_priority()) task->spec.set_priority(command.priority());
   if (!command.has_delay_ms()) return accept(id);

@@ -1,5 +1,6 @@
 // What a worker offers when it registers. Nodes of earlier releases refuse some of it.
-import { HiveError, hasCode } from "../base/errors.js";
+import { HiveError, hasCode, invalid } from "../base/errors.js";
+import { hasEdition, isWorkflow, type TaskRef } from "../base/target.js";
 import type * as Api from "../generated/api.js";
 
 type Spec = Api.OpenSessionRequest;
@@ -8,10 +9,32 @@ type Open = (spec: Spec) => Promise<Api.Session>;
 const WORKFLOW_FIELDS = /^(version|workflows)\b/;
 const NEEDS_UPGRADE = "until all nodes run release 1.2.0 or later";
 
+function isOf2028({ app }: TaskRef): boolean {
+  return (app?.edition ?? 0) >= 2028;
+}
+
+/** The features that let the node tell which signals and moves can have no effect. */
+export function featuresOf(tasks: readonly TaskRef[]): string[] {
+  const features = {
+    declared_workflows: tasks.every((task) => hasEdition(task) || isWorkflow(task)),
+    strict_calls: tasks.every(isOf2028),
+  };
+  return Object.entries(features).flatMap(([name, applies]) => (applies ? name : []));
+}
+
+/** From edition 2028, throws for a list or a pattern. Before that, the node warns of them. */
+export function checkQueues({ queues }: Spec, tasks: readonly TaskRef[]): void {
+  const odd = queues?.find((name) => /[,*]/.test(name));
+  if (odd === undefined || !tasks.some(isOf2028)) return;
+  const nextStep = 'give each queue separately, as in ["mail", "default"]';
+  throw invalid("queues", `cannot be a list or a pattern, got '${odd}'`, nextStep);
+}
+
 export class Offer {
   /** Whether the session lacks the worker's version or its workflows. */
   isReduced = false;
   #hasWarned = false;
+  #isFirst = true;
 
   constructor(
     readonly whole: Spec,
@@ -24,6 +47,9 @@ export class Offer {
       try {
         const session = await open(spec);
         this.#noteAccepted(spec);
+        for (const text of this.#isFirst ? (session.warnings ?? []) : [])
+          this.warn(`the worker may not get the tasks that it is meant for: ${text}`);
+        this.#isFirst = false;
         return session;
       } catch (error) {
         spec = this.#afterRefusal(spec, error);

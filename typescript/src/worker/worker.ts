@@ -28,6 +28,7 @@ import { Relay, SIGNALS } from "../outbox/relay.js";
 import { Engine, type EngineOptions } from "./engine.js";
 import type { OnFailure } from "./failure_log.js";
 import { JOURNAL_CACHE_BYTES } from "./journal_cache.js";
+import { checkQueues, featuresOf } from "./offer.js";
 import { type Rehearsal, rehearse, REHEARSE_OPTIONS, type RehearseOptions } from "./rehearse.js";
 import type { Around } from "./services.js";
 import { HUNG_EXIT_STATUS } from "./session_protocol.js";
@@ -351,7 +352,9 @@ export class Worker implements AsyncDisposable {
       task_types: [...tasks.keys()],
       incarnation: randomInt(1, 2 ** 48),
       workflows: workflowTypes(this.#tasks),
+      features: [...(this.#options.spec.features ?? []), ...featuresOf(this.#tasks)],
     };
+    checkQueues(spec, this.#tasks);
     const { settings, logger } = Client.connectionOf(this[CLIENT]);
     const connection = new Connection(settings, logger, senderFor(settings, { isEager: true }));
     clearTimeout(exitTimer);

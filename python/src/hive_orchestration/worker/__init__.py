@@ -39,7 +39,7 @@ from .exiting import limit_exit
 from .hooks import Hooks
 from .monitor import Supervisor
 from .monitor_process import HUNG_STATUS
-from .offer import spec_of_functions
+from .offer import check_queues, features_of_functions, spec_of_functions
 from .options import JOURNAL_CACHE_BYTES, WorkerOptions, check_version
 from .signals import ending_by_signals, wait_handling_signals
 from .spawning import Recipe, check_not_importing
@@ -373,7 +373,8 @@ class Worker:
             "name": self.name,
             "incarnation": secrets.randbits(62),  # tells a worker that comes back from one that was started anew
         }
-        spec["features"] += gpus.features
+        spec["features"] += [*gpus.features, *features_of_functions(self._functions)]
+        check_queues(options.queues, options.edition)
         recipe = None
         if self._options.start_method == "spawn":
             recipe = Recipe(self, self._functions, self._hooks, options, self._imports)

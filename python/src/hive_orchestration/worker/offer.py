@@ -6,7 +6,7 @@ import logging
 import math
 import secrets
 import time
-from collections.abc import Mapping, Set
+from collections.abc import Iterable, Mapping, Set
 from typing import Any
 
 from ..authoring.edition import EDITION
@@ -37,6 +37,27 @@ def spec_of_functions(functions: Mapping[str, TaskFunction[Any, Any, Any]]) -> d
     return {"journal_level": JOURNAL_LEVEL, **{name: value for name, value in spec.items() if value}}
 
 
+def features_of_functions(functions: Mapping[str, TaskFunction[Any, Any, Any]]) -> list[str]:
+    """The features that let the node tell which signals and moves can have no effect."""
+    options = [one.durable for one in functions.values()]
+    features = {
+        "declared_workflows": all(one.has_edition or one.is_workflow for one in options),
+        "strict_calls": all(one.edition >= 2028 for one in options),
+    }
+    return [name for name, applies in features.items() if applies]
+
+
+def check_queues(queues: Iterable[str], edition: int) -> None:
+    """From edition 2028, raises InvalidArgumentError for a list or a pattern. Before that, the node warns of them."""
+    for name in queues:
+        if edition >= 2028 and ("," in name or "*" in name):
+            raise InvalidArgumentError(
+                f"cannot be a list or a pattern, got {name!r}",
+                field="queues",
+                next_step="give each queue separately, as in --queue mail --queue default",
+            )
+
+
 class Offer:
     """A worker's WorkerSpec, without the fields that its cluster has refused. Only one thread may use it."""
 
@@ -44,6 +65,7 @@ class Offer:
         self._whole = dict(spec)
         self._refused: set[str] = set()
         self._has_warned = False
+        self._logged: set[str] = set()  # the node's warnings
         has_edition = self._withheld_types({_GUARDED})
         self._need = f"edition {EDITION}" if has_edition else "workflows and versions"
         self._needed_release = "1.3.0" if has_edition else "1.2.0"
@@ -87,8 +109,11 @@ class Offer:
         """Whether the worker has only workflows, and the node does not support them yet."""
         return self._lacks_types_without(self._fields_in(refusal))
 
-    def note_accepted(self) -> None:
-        """The node has registered the worker with :meth:`spec`."""
+    def note_accepted(self, warnings: Iterable[str] = ()) -> None:
+        """The node has registered the worker with :meth:`spec`, and has answered with these warnings."""
+        for text in sorted(set(warnings) - self._logged):
+            self._logged.add(text)
+            _log.warning("the worker may not get the tasks that it is meant for: %s", text)
         if self._refused & _AWAITED_FIELDS:
             self.postpone_retry()
             return

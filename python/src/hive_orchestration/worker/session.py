@@ -61,6 +61,7 @@ class Session:
         self.grace: float = answer["grace_ms"] / 1000
         self.kept = {name_of(attempt) for attempt in answer.get("kept", ())}
         """The runs from earlier sessions that the node still leases to this worker."""
+        self.warnings: Collection[str] = answer.get("warnings", ())
         self._silent_since: Optional[float] = None
         self._list_due_at = -math.inf
         self.heard_at = -math.inf
@@ -215,7 +216,7 @@ class Registration:
             return session
         else:
             session = upgraded
-        self.offer.note_accepted()
+        self.offer.note_accepted(session.warnings)
         self._on_opened(session.kept)
         with self._changed:
             if not self.is_closed:
