@@ -204,6 +204,23 @@ void stall_a_run(const std::function<v1::Outcome(const v1::Command&)>& apply, st
   apply_text("cancel_task { task_id: " + task + " is_immediate: true }");
 }
 
+/// Nor do they often complete a cached step with a warning.
+void warn_of_a_cached_step(const std::function<v1::Outcome(const v1::Command&)>& apply, std::int64_t now_unix_ms) {
+  const auto apply_text = [&](const std::string& text) {
+    v1::Command command;
+    REQUIRE(google::protobuf::TextFormat::ParseFromString(text, &command));
+    command.set_time_unix_ms(now_unix_ms);
+    return apply(command);
+  };
+  const auto plan = apply_text(R"(create_plan { begin { step_count: 1 }
+      steps { step { name: "a" is_cached: true } task { type: "cached" cache {} } } })");
+  const auto worker =
+      std::to_string(apply_text(R"(register_worker { spec { name: "cached" slots: 1 task_types: "cached" } })").id());
+  apply_text("offer_slots { session: 1 slots: 1 worker_id: " + worker + " }");
+  apply_text("reporting_worker_id: " + worker + " report { task_id: " + std::to_string(plan.first_step_task_id()) +
+             R"( attempt: 1 completed { cache_warning: "reads /data" } })");
+}
+
 /// The text fields below `type` that have a v1::Wording beside them.
 void find_worded_fields(const google::protobuf::Descriptor& type, std::set<std::string>& found,
                         std::set<std::string> above = {}) {
@@ -248,6 +265,7 @@ TEST_CASE("a member that words every message differently answers and digests the
     if (seed > worded_histories) {
       apply_to_both(test::raise_command(rules_level_max));
       stall_a_run(apply_to_both, history.now_unix_ms() + 1000);
+      warn_of_a_cached_step(apply_to_both, history.now_unix_ms());
     }
     for (int i = 0; i < worded_history_commands; ++i) apply_to_both(history.generate());
     CHECK(check(tables).violations_size() == 0);
