@@ -9,23 +9,19 @@ type Open = (spec: Spec) => Promise<Api.Session>;
 const WORKFLOW_FIELDS = /^(version|workflows)\b/;
 const NEEDS_UPGRADE = "until all nodes run release 1.2.0 or later";
 
-function isOf2028({ app }: TaskRef): boolean {
-  return (app?.edition ?? 0) >= 2028;
-}
-
 /** The features that let the node tell which signals and moves can have no effect. */
 export function featuresOf(tasks: readonly TaskRef[]): string[] {
   const features = {
     declared_workflows: tasks.every((task) => hasEdition(task) || isWorkflow(task)),
-    strict_calls: tasks.every(isOf2028),
+    strict_calls: tasks.every(({ app }) => (app?.edition ?? 0) >= 2028),
   };
   return Object.entries(features).flatMap(([name, applies]) => (applies ? name : []));
 }
 
 /** From edition 2028, throws for a list or a pattern. Before that, the node warns of them. */
-export function checkQueues({ queues }: Spec, tasks: readonly TaskRef[]): void {
+export function checkQueues({ queues }: Spec, edition: number): void {
   const odd = queues?.find((name) => /[,*]/.test(name));
-  if (odd === undefined || !tasks.some(isOf2028)) return;
+  if (odd === undefined || edition < 2028) return;
   const nextStep = 'give each queue separately, as in ["mail", "default"]';
   throw invalid("queues", `cannot be a list or a pattern, got '${odd}'`, nextStep);
 }

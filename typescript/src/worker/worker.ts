@@ -354,7 +354,7 @@ export class Worker implements AsyncDisposable {
       workflows: workflowTypes(this.#tasks),
       features: [...(this.#options.spec.features ?? []), ...featuresOf(this.#tasks)],
     };
-    checkQueues(spec, this.#tasks);
+    checkQueues(spec, this[YEAR]);
     const { settings, logger } = Client.connectionOf(this[CLIENT]);
     const connection = new Connection(settings, logger, senderFor(settings, { isEager: true }));
     clearTimeout(exitTimer);
