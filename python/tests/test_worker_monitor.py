@@ -5,6 +5,7 @@ import re
 import signal
 import subprocess
 import sys
+import threading
 from collections.abc import Iterator
 from contextlib import closing, contextmanager, suppress
 from pathlib import Path
@@ -258,6 +259,28 @@ def test_the_monitor_sends_heartbeats_only_while_the_worker_lives_and_runs(tmp_p
         assert len(heartbeats) <= count + 1
         worker.process.kill()
         eventually(lambda: not is_alive(monitor) and not is_alive(stand_in), "the monitor has ended")
+
+
+def test_the_monitor_sends_the_results_of_the_process_that_it_kills(tmp_path) -> None:
+    """The worker's own request gets no answer, so it cannot know that the node has the result."""
+    script, results, is_over = Script(), [], threading.Event()
+
+    def answer(action, place, body):
+        if place == "heartbeat":
+            return 200, {"ended": [{"task_id": "task-2", "attempt": 1}] * (tmp_path / "held").exists()}
+        if place == "reports" and (completed := [one["task_id"] for one in body["reports"] if "completed" in one]):
+            results.append((completed, "prefetch" not in body))
+            if "prefetch" in body:  # only the worker asks for tasks
+                is_over.wait(START_SECONDS)
+        return script(action, place, body)
+
+    with FakeNode(answer) as node, program(tmp_path, "app.py", HIVE_URL=node.url) as worker:
+        script.claims.put([{**assignment(1), "spec": {"type": "shop.pid"}}])
+        eventually(lambda: results, "the first task has ended", START_SECONDS)
+        script.claims.put([assignment(2)])
+        assert worker.process.wait(SECONDS) == -signal.SIGKILL
+        eventually(lambda: (["task-1"], True) in results, "the monitor has reported")
+        is_over.set()
 
 
 def status_of(pid: int, field: str) -> int:

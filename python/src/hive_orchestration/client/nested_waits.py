@@ -10,6 +10,7 @@ from contextlib import AbstractContextManager, nullcontext
 from typing import Any, TypeVar
 
 from ..context import TaskError, current
+from ..context.interfaces import Waits
 from ..messages.durations import Duration, seconds_of
 from ..messages.exchange import QueryValue, Steps, get, in_path, once
 from ..messages.states import FINAL_STATES
@@ -30,18 +31,17 @@ def guarded(wait: Steps[T], settings: Settings, task_ids: Iterable[str], timeout
 
 def counted_wait() -> AbstractContextManager[None]:
     """Encloses a wait, so that the worker of the calling task knows of it."""
-    context = current.get(None)
-    return nullcontext() if context is None else context._hive_waiting()
+    return _waits_here() or nullcontext()
 
 
 def check_wait(settings: Settings, task_ids: Iterable[str], timeout: Duration | None) -> Steps[None]:
     """Raises TaskError if the calling task must not wait for one of these. Sends nothing outside such a task."""
-    context = current.get(None)
-    if context is None or (allowed := context._hive_allowed_waits(settings.urls)) is None or seconds_of(timeout) == 0:
+    waits = _waits_here()
+    if waits is None or not waits.checks(settings.urls) or seconds_of(timeout) == 0:
         return
     ends_at = Deadline(timeout).ends_at
     for task_id in task_ids:
-        if task_id in allowed:
+        if task_id in waits.allowed:
             continue
         query: dict[str, QueryValue] = {"with_payload": "false", "with_result": "false"}
         task = yield from once(get(f"/tasks/{in_path(task_id, 'task_id')}", query, ends_at=ends_at))
@@ -56,12 +56,17 @@ def check_wait(settings: Settings, task_ids: Iterable[str], timeout: Duration | 
                     check_spec(settings, one["spec"], one["id"])
             if not page.get("next_page_token"):
                 break
-        allowed.add(task_id)
+        waits.allowed.add(task_id)
 
 
 def check_spec(settings: Settings, spec: Mapping[str, Any], name: str) -> None:
     """The same for one unfinished task, which the message calls ``name``."""
-    context = current.get(None)
-    if context is not None and context._hive_allowed_waits(settings.urls) is not None and context._hive_could_run(spec):
+    waits = _waits_here()
+    if waits is not None and waits.checks(settings.urls) and waits.could_run(spec):
         problem = f"the task waits for {name} ({spec['type']}), which may need the slot that it holds"
         raise TaskError(f"{problem}; use ctx.call in a workflow", is_retryable=False)
+
+
+def _waits_here() -> Waits | None:
+    context = current.get(None)
+    return None if context is None else context._hive_waits()

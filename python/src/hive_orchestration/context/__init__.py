@@ -13,7 +13,7 @@ import weakref
 from contextlib import AbstractContextManager, nullcontext
 from datetime import timedelta
 from pathlib import Path
-from typing import Any, Dict, Iterable, Mapping, Optional, Sequence, Union
+from typing import Any, Dict, Iterable, Mapping, Optional, Union
 
 from ..base import providers
 from ..base.forks import lock_of_module
@@ -25,7 +25,7 @@ from ..messages.records import Id
 from ..messages.source_hashes import read_mark_for
 from ..resources import Share, shares_of
 from .durable_calls import DurableCalls
-from .interfaces import AttemptFiles, ContextCalls
+from .interfaces import AttemptFiles, ContextCalls, Waits
 
 _event_lock = lock_of_module()  # one for all: an event is rarely asked for
 _calls_lock = lock_of_module()
@@ -379,17 +379,9 @@ class Context(DurableCalls):
     def _hive_note_step(self, _name: str, _seconds: float) -> None:
         """A try is hung unless it ends or is given up within ``seconds``; 0 says that it has."""
 
-    def _hive_waiting(self) -> AbstractContextManager[None]:
-        """Encloses a wait for other tasks."""
-        return nullcontext()
-
-    def _hive_allowed_waits(self, _urls: Sequence[str]) -> Optional[set[str]]:
-        """The ids that were found safe to wait for; None if waits at these nodes need no check."""
+    def _hive_waits(self) -> Optional[Waits]:
+        """None without a worker, and after the attempt."""
         return None
-
-    def _hive_could_run(self, _spec: Mapping[str, Any]) -> bool:
-        """Whether this task's worker could get a task with that spec."""
-        return False
 
     def _hive_calls(self) -> ContextCalls:
         if self is _OUTSIDE:  # it is shared, so it keeps no journal

@@ -95,7 +95,7 @@ class _ChildRun(Run):
         if reason := self.child.ask(self, LEASES):
             self.stop(reason)
 
-    def note_wait(self, *, is_waiting: bool) -> None:
+    def note_wait(self, is_waiting: bool) -> None:
         if self._tell is not None:
             self.child.forward(self, WAITING, is_waiting)
 

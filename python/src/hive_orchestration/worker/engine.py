@@ -412,7 +412,10 @@ class Engine:
             report = run.node_link().cache_entries(report)
             for record in report.records:
                 self._outbox.put_quietly(Queued(run, "ask", record, Answer()))
-        self._outbox.put_quietly(Queued(run, "end", report.encode(run.name, run.ran_ms()), None, report))
+        text = report.encode(run.name, run.ran_ms())
+        if (monitor := self._handlers.monitor) is not None and report.kind == "completed" and not run.note_cancel:
+            monitor.add_result(run.name, text)  # not a workflow's, which must follow its records
+        self._outbox.put_quietly(Queued(run, "end", text, None, report))
         if is_idle:
             self._sender.send_here(keep=1)
         else:
@@ -567,5 +570,7 @@ class Engine:
         run.forget_failure()
         self._released.add(run.name)
         self._held.pop(run.name, None)
+        if self._handlers.monitor is not None:
+            self._handlers.monitor.remove_result(run.name)
         if self._imposed:
             self._imposed.pop(run.name, None)

@@ -58,13 +58,9 @@ class Handler:
         if (monitor := self._handlers.monitor) is not None:
             run, step = self.run, self.step
             function = run.function.function if step is None else step.function
-            self._record = monitor.add(
-                self.native_id,
-                self.thread_id,
-                run._ends_at or math.inf,
-                math.inf if step is None else step.hung_at,
-                f"{run.name}\n{getattr(function, '__name__', '')}\n{run.function.task_type}\n{self.step_name}",
-            )
+            text = f"{run.name}\n{getattr(function, '__name__', '')}\n{run.function.task_type}\n{self.step_name}"
+            times = run._ends_at or math.inf, math.inf if step is None else step.hung_at
+            self._record = monitor.add(self.native_id, self.thread_id, *times, text.encode("utf-8", "replace"))
 
     def __exit__(self, *_: object) -> None:
         self._handlers.running.discard(self)

@@ -22,7 +22,7 @@ from ..base import system
 from ..base.forks import renew_in_children
 from . import monitor_process
 from .exiting import flush_streams
-from .monitor_process import BOARD_BYTES, HURRY_AT, PULSE, RECORD, RECORDS_AT, SETTINGS_AT
+from .monitor_process import BOARD_BYTES, HURRY_AT, PULSE, RECORD, RECORDS_AT, RESULT, SETTINGS_AT, TEXT_BYTES
 from .session import Registration
 
 _log = logging.getLogger("hive_orchestration.worker")
@@ -97,6 +97,7 @@ class Monitor:
         self._process: subprocess.Popen[bytes] | None = None
         self._unused = itertools.count(RECORDS_AT, RECORD.size)
         self._free: list[int] = []
+        self._results: dict[str, int] = {}
         self._pulse_at, self._resumed_at = time.monotonic(), 0.0
         self._closed = threading.Event()
         self._writing = threading.Lock()  # so that no pulse follows close()
@@ -156,14 +157,14 @@ class Monitor:
         """Whether the process has stood still for longer than the session's grace, between then and now."""
         return time.monotonic() - self._pulse_at > self._registration.grace or self._resumed_at > since
 
-    def add(self, native_id: int, thread_id: int, ends_at: float, hung_at: float, text: str) -> int:
+    def add(self, native_id: int, thread_id: int, ends_at: float, hung_at: float, text: bytes) -> int:
         """Writes a :data:`RECORD`, and returns its place."""
         try:
             offset = self._free.pop()
         except IndexError:
             offset = next(self._unused)
         if offset < BOARD_BYTES:
-            RECORD.pack_into(self._board, offset, native_id, thread_id, ends_at, hung_at, text.encode(errors="replace"))
+            RECORD.pack_into(self._board, offset, native_id, thread_id, ends_at, hung_at, text)
         return offset
 
     def remove(self, offset: int) -> None:
@@ -171,6 +172,16 @@ class Monitor:
         if offset < BOARD_BYTES:
             self._board[offset : offset + len(_NO_THREAD)] = _NO_THREAD
             self._free.append(offset)
+
+    def add_result(self, name: str, report: bytes) -> None:
+        """Keeps a small last report of the run ``name``, which the monitor sends if it kills this process."""
+        if len(report) <= TEXT_BYTES and self._settings["kill_signal"]:
+            self._results[name] = self.add(RESULT, RESULT, 0.0, 0.0, report)
+
+    def remove_result(self, name: str) -> None:
+        """Undoes :meth:`add_result`, if that has kept a report."""
+        if offset := self._results.pop(name, 0):
+            self.remove(offset)
 
     def renew(self) -> None:
         """In a forked process: the board and the monitor are the parent's."""

@@ -17,7 +17,7 @@ import signal
 import struct
 import sys
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 
 TYPE_CHECKING = False  # importing typing would cost a megabyte
@@ -42,9 +42,12 @@ PULSE = struct.Struct("dd")
 HURRY_AT = PULSE.size
 """The byte that the supervisor sets at its second signal."""
 SETTINGS_AT, RECORDS_AT = HURRY_AT + 8, 64 * 1024
-RECORD = struct.Struct("QQdd480s")
+TEXT_BYTES = 992
+RECORD = struct.Struct(f"QQdd{TEXT_BYTES}s")
 """A handler: its thread's native id (0 once it has ended) and Python id, its run timeout, when its step is hung, and
 lines with the names of its run, function, task type and step."""
+RESULT = 2**64 - 1
+"""In place of both ids, if the text is a task's last report that the node has not acknowledged."""
 _RECORDS_MAX = 16_384
 BOARD_BYTES = RECORDS_AT + _RECORDS_MAX * RECORD.size
 """faulthandler appends the worker's stacks to the file."""
@@ -53,6 +56,7 @@ _KEEP_SECONDS = 300.0
 _LOOK_SECONDS = 0.1
 _SAMPLE_SECONDS = 0.5
 _REQUEST_SECONDS = 5.0
+_REPORTS_MAX = 500
 _BUSY_TICKS = 3  # in one sample; a thread that only asks for the lock uses far less than one
 _PAUSE_FIRST, _PAUSE_MAX = 0.5, 5.0
 _STEADY_SECONDS = 60.0  # after a process that has lived this long, the pause is the first one again
@@ -124,7 +128,7 @@ class _StandIn:
                 time.sleep(_LOOK_SECONDS)
                 continue
             holders = self._sample(sends_heartbeats=seconds < _KEEP_SECONDS)
-            handlers = self._handlers()
+            handlers = [_Handler(*record) for record in self._records() if record[0] != RESULT]
             hung = [one for one in handlers if settings["kill_signal"] and self._is_hung(one)]
             must_name = not is_named and seconds >= NAMING_SECONDS
             if not (must_name or (hung and seconds >= settings["kill_grace"])) or self._state() in "XZTt":
@@ -168,15 +172,13 @@ class _StandIn:
                 threads[int(name)] = (*state_of(f"{folder}/{name}"), wakes)
         return threads
 
-    def _handlers(self) -> list[_Handler]:
-        handlers = []
+    def _records(self) -> Iterator[tuple[int, int, float, float, bytes]]:
         for offset in range(RECORDS_AT, BOARD_BYTES, RECORD.size):
             record = RECORD.unpack_from(self._board, offset)
             if not record[1]:  # neither this record nor a later one was ever used
-                break
+                return
             if record[0]:
-                handlers.append(_Handler(*record))
-        return handlers
+                yield record
 
     def _is_hung(self, handler: _Handler) -> bool:
         asked_at: float = time.monotonic() - self._settings["kill_grace"]
@@ -213,12 +215,17 @@ class _StandIn:
             _log(level, f"{message} {handler.name}{self._stack_of(handler).rstrip()}")
 
     def _kill(self, blockers: Sequence[_Handler]) -> None:
+        """Then sends the results that the worker could not, or those tasks would run again."""
+        import json
+
         self._name("ERROR", "killing the worker's process, which a hung handler blocks", blockers)
         os.kill(self._pid, self._settings["kill_signal"])
+        reports = [json.loads(record[4].rstrip(b"\0")) for record in self._records() if record[0] == RESULT]
         for task_id, attempt in {one.attempt for one in blockers if one.hung_at < time.monotonic()}:
             failed = {"message": STEP_FAILURE, "is_retryable": True}
-            report = {"task_id": task_id, "attempt": attempt, "failed": failed, "journal": {"taken_signals": []}}
-            self._request("POST", "/reports", {"reports": [report]})
+            reports.append({"task_id": task_id, "attempt": attempt, "failed": failed, "journal": {"taken_signals": []}})
+        for first in range(0, len(reports), _REPORTS_MAX):
+            self._request("POST", "/reports", {"reports": reports[first : first + _REPORTS_MAX]})
         self._request("DELETE", "", None)  # so that the node requeues its tasks at once
 
     def _send_heartbeat(self) -> None:

@@ -7,7 +7,7 @@ import os
 import re
 import select
 from dataclasses import dataclass, field
-from typing import Any, Dict, Mapping, Optional, Sequence, Tuple, Union
+from typing import Any, Dict, Optional, Sequence, Tuple, Union
 
 from ..base import system
 from ..client import Client, chosen_client
@@ -120,16 +120,6 @@ class WorkerOptions:
     def needs_monitor(self) -> bool:
         """In process mode, no task can hold the worker's interpreter lock."""
         return self.contains_hung and not self.processes
-
-    def fits(self, spec: Mapping[str, Any]) -> bool:
-        """Whether the worker has the queue, capabilities, labels and pools that a task asks for."""
-        lacking = {name for name in spec.get("resources", ()) if self.resources.get(name, "0") in ("0", "[]")}
-        return (
-            (not self.queues or (spec.get("queue") or "default") in self.queues)
-            and set(spec.get("required_capabilities", ())) <= set(self.capabilities)
-            and spec.get("worker_selector", {}).items() <= self.labels.items()
-            and all(spec["resources"][name] == "0" for name in lacking)
-        )
 
     def detect(self) -> Tuple[Dict[str, str], GpuAssignment]:
         """The pools to offer on this machine, and how tasks get its GPUs."""

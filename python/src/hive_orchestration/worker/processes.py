@@ -397,7 +397,7 @@ class Processes:
                 elif kind == PROGRESS:
                     run.tell("progress", details[0])
                 elif kind == WAITING:
-                    run.note_wait(is_waiting=details[0])
+                    run.note_wait(*details)
                 elif kind == LEASES:
                     run.await_leases()
                     process.reply(run.stop_reason)

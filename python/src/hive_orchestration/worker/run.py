@@ -10,8 +10,8 @@ import logging
 import os
 import threading
 import time
-from collections.abc import Coroutine, Iterator
-from contextlib import AbstractContextManager, AsyncExitStack, ExitStack, contextmanager, nullcontext, suppress
+from collections.abc import Coroutine
+from contextlib import AbstractContextManager, AsyncExitStack, ExitStack, nullcontext, suppress
 from typing import TYPE_CHECKING, Any, Callable, Dict, List, Mapping, NamedTuple, Optional, Sequence, Tuple
 
 from ..base.interpreter import unhandled_error_of
@@ -42,6 +42,7 @@ from .hooks import Around, enter_hooks, enter_hooks_async
 from .options import WorkerOptions
 from .path_arguments import check_paths
 from .remote_failures import pack_failure
+from .waits import Waits
 
 if TYPE_CHECKING:
     from ..authoring.tasks import TaskFunction
@@ -92,7 +93,6 @@ class Run(Context):
 
     __slots__ = (
         "_activity",
-        "_allowed_waits",
         "_cache_warning",
         "_files",
         "_host",
@@ -100,6 +100,7 @@ class Run(Context):
         "_log_bytes",
         "_log_lock",
         "_tell",
+        "_waits",
         "arrived_at",
         "began_at",
         "entity",
@@ -147,7 +148,7 @@ class Run(Context):
         self.thread_id = 0
         self.waits: List[None] = []
         """An item for each of its waits for other tasks."""
-        self._allowed_waits: Optional[set[str]] = None
+        self._waits: Optional[Waits] = None
         self._cache_warning = ""
         self._activity: Optional[Activity] = None
         self._tell: Optional[Tell] = host.tell
@@ -389,28 +390,17 @@ class Run(Context):
             return _UNCHANGED
         return Handler(self._host.handlers, self._latest(), step, is_async=is_async)
 
-    @contextmanager
-    def _hive_waiting(self) -> Iterator[None]:
-        run = self._latest()
-        run.note_wait(is_waiting=True)
-        try:
-            yield
-        finally:
-            run.note_wait(is_waiting=False)
+    def _hive_waits(self) -> Optional[Waits]:
+        run, host = self._latest(), self._host
+        if run.has_ended or host.options is None or host.settings is None:
+            return None
+        urls = host.settings.urls if self.function.durable.edition >= 2028 else ()
+        run._waits = run._waits or Waits(host.options, host.functions, urls, run.note_wait)
+        return run._waits
 
-    def note_wait(self, *, is_waiting: bool) -> None:
+    def note_wait(self, is_waiting: bool) -> None:
         """A wait for other tasks begins or ends."""
         self.waits.append(None) if is_waiting else self.waits.pop()
-
-    def _hive_allowed_waits(self, urls: Sequence[str]) -> Optional[set[str]]:
-        settings = self.settings
-        if self.function.durable.edition < 2028 or self._latest().has_ended or settings is None:
-            return None
-        self._allowed_waits = self._allowed_waits or set()
-        return None if set(urls).isdisjoint(settings.urls) else self._allowed_waits
-
-    def _hive_could_run(self, spec: Mapping[str, Any]) -> bool:
-        return spec.get("type") in self._host.functions and bool(self._host.options and self._host.options.fits(spec))
 
     def check_cancel(self, stop: Callable[[], None]) -> bool:
         """Takes the node's notice of a cancel, if the task has a journal. Calls ``stop`` if the attempt is over."""

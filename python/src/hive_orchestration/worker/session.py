@@ -38,6 +38,7 @@ _ANSWER_SECONDS_MAX = 80.0
 _CONNECT_SECONDS = 10.0
 _SLOW_LINK_SECONDS = 120.0  # how long a link counts as slow after it has delayed a heartbeat
 _GRACE_SECONDS = 2.0  # until a node has said what it is
+_HEARTBEAT_SECONDS_MAX = 1.0  # a long grace must not delay the news of hung handlers
 _SHORT_LIST_MAX = 8
 _LIST_SECONDS = 1.0
 _PAUSE_FIRST = 0.05
@@ -281,7 +282,8 @@ class Registration:
         with self._changed:
             self._changed.wait_for(lambda: self._session is not None or self.is_closed)
             session = self._session
-        if session is None or not self.pause_within(session, session.grace / (8 if self.can_move else 4)):
+        share = 8 if self.can_move else 4
+        if session is None or not self.pause_within(session, min(session.grace / share, _HEARTBEAT_SECONDS_MAX)):
             return False
         sent_at = time.monotonic()
         timeout = self._patience_now()

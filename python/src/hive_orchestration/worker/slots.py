@@ -174,7 +174,7 @@ class Slots:
             return
         frame = sys._current_frames().get(run.thread_id)
         place = "\n" + "".join(traceback.format_stack(frame)).rstrip() if frame else ""
-        _log.warning("a task does not stop and keeps its slot; process mode can kill it %s%s", run.describe(), place)
+        _log.warning("a task does not stop; process mode can kill it %s%s", run.describe(), place)
 
     def close(self) -> None:
         """Ends the threads that are idle and the loop. To be called when no task runs any more, or none that

@@ -99,8 +99,8 @@ class Watchdog:
         self._find_hung(running, blockers)
         hung = [one in self._hung for one in blockers]
         self.is_loop_lost = any(hung) if is_certain else bool(hung) and all(hung)
-        listed = [_entry_of(one, keeps_slot=keeps) for one, keeps in self._hung.items()]
-        self.news = {"hung": listed[:_LISTED_MAX], "is_blocked": self._needs_loop and blocked_seconds > 0}
+        listed = {(one.run, one.step_name): _entry_of(one, keeps_slot=keeps) for one, keeps in self._hung.items()}
+        self.news = {"hung": list(listed.values())[:_LISTED_MAX], "is_blocked": self._needs_loop and blocked_seconds > 0}
         self._warn_of_waits(held)
         return self._reason_to_end(held) if self._options.contains_hung else ""
 
