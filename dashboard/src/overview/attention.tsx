@@ -187,7 +187,7 @@ function typeItem(stats: TypeStats, errors: ErrorGroup[]): Item {
   const failed = errors.filter((group) => coversGroup(stats, group)).reduce((sum, group) => sum + group.count, 0);
   return {
     key: `type ${stats.type}`,
-    kind: flagsOf(stats)[0].replace("_", " ").replace(/^./, (letter) => letter.toUpperCase()),
+    kind: words(flagsOf(stats)[0]).replace(/^./, (letter) => letter.toUpperCase()),
     tone: "failed",
     text: <Findings stats={stats} subject={<TypeLink type={stats.type} />} failed={failed} />,
   };
