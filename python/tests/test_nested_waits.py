@@ -18,6 +18,8 @@ from hive_orchestration import (
 )
 from hive_orchestration.worker import watchdog
 
+pytestmark = pytest.mark.filterwarnings("ignore:This process .* is multi-threaded")
+
 
 def shop(edition: int, **options: object):
     app = Hive("shop", edition=edition, start_method="fork", **options)

@@ -135,7 +135,10 @@ def test_run_exits_with_status_75_at_the_bound(hive_server, tmp_path) -> None:
     assert (get_task(innocent).result, get_task(innocent).attempt) == ("released", 1)
 
 
-@pytest.mark.parametrize("words", [pytest.param(("app.py",), marks=pytest.mark.long), COMMAND])
+@pytest.mark.parametrize(
+    "words",
+    [COMMAND, *(pytest.param(one, marks=pytest.mark.long) for one in [("app.py",), ("-m", "gevent.monkey", "app.py")])],
+)
 def test_an_idle_process_with_a_hung_thread_exits_on_sigterm(hive_server, tmp_path, words) -> None:
     with program(tmp_path, *words) as worker:
         worker.hang("shop.hang", "hung")
@@ -288,13 +291,16 @@ def status_of(pid: int, field: str) -> int:
 
 
 @pytest.mark.long
-def test_a_task_may_hold_the_lock_beside_a_hung_one_also_over_tls(tmp_path, monkeypatch) -> None:
+@pytest.mark.parametrize("has_token", [False, True])
+def test_a_task_may_hold_the_lock_beside_a_hung_one_also_over_tls(tmp_path, monkeypatch, has_token) -> None:
     with Server(environment=make_authority(tmp_path)) as server:
         for name, value in {**variables(tmp_path, "admin"), "HIVE_URL": server.url}.items():
             monkeypatch.setenv(name, value)
         set_client(None)
         try:
-            with program(tmp_path, "app.py") as worker:
+            secret = get_client().create_token("works", "worker").secret
+            token = {"HIVE_TOKEN": secret, "HIVE_CLIENT_TLS_CERTIFICATE": ""}
+            with program(tmp_path, "app.py", **(token if has_token else {})) as worker:
                 hung = worker.await_start("shop.hang", "hung")
                 holder = worker.await_start("job", "holder")
                 get_client().cancel_task(hung, grace=0.001)

@@ -28,6 +28,8 @@ from hive_orchestration.durable.drivers import steps
 from hive_orchestration.messages.exchange import get
 from hive_orchestration.worker import watchdog
 
+pytestmark = pytest.mark.filterwarnings("ignore:This process .* is multi-threaded")
+
 
 class Shop:
     """An app whose functions hang until the test ends, or sets ``released``."""

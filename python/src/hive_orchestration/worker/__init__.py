@@ -36,6 +36,7 @@ from ..messages.exchange import milliseconds
 from ..resources import amount_texts
 from .engine import Engine
 from .exiting import limit_exit
+from .greenlets import as_signal_handler
 from .hooks import Hooks
 from .monitor import Supervisor
 from .monitor_process import HUNG_STATUS
@@ -307,7 +308,7 @@ class Worker:
             self.stop() if supervisor is None or supervisor.is_hurried() else self.drain()
 
         try:
-            with ending_by_signals(self.drain, end_again):
+            with ending_by_signals(as_signal_handler(self.drain), as_signal_handler(end_again)):
                 engine.start(supervisor, owns_process=owns_process)
                 wait()
         except HiveError:

@@ -142,7 +142,7 @@ class Engine:
             options=options,
         )
         parts = self._handlers, self._slots, self._registration
-        needs_loop = all(function.is_async for function in functions.values())
+        needs_loop = not options.processes and all(function.is_async for function in functions.values())
         self._watchdog = Watchdog(self._name, options, parts, self._give_back, needs_loop=needs_loop)
         renew_in_children(self)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import importlib
 import sys
-from typing import Any
+from typing import Any, Callable
 
 _PATCHED_MODULES = ("os", "queue", "select", "signal", "socket", "ssl", "subprocess", "time")
 
@@ -12,6 +12,15 @@ _PATCHED_MODULES = ("os", "queue", "select", "signal", "socket", "ssl", "subproc
 def are_threads_greenlets() -> bool:
     """If so, a blocking system call stops all threads."""
     return _is_patched("threading")
+
+
+def as_signal_handler(function: Callable[[], None]) -> Callable[[], None]:
+    """gevent runs signal handlers in its event loop, where nothing may block, not even the start of a thread."""
+
+    def spawn() -> None:
+        sys.modules["gevent"].spawn(function)
+
+    return spawn if are_threads_greenlets() else function
 
 
 def patching_code() -> str:
