@@ -12,6 +12,7 @@ import os
 import sys
 import time
 from collections.abc import Coroutine
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -240,7 +241,10 @@ class Task:
             await self.do_wait(gate)
         except (TaskStoppedError, asyncio.CancelledError):
             if MODE == "async":
-                await asyncio.to_thread(self.do_block, gate)
+                # The stop flag can come before the cancel of the asyncio task, which must not end the wait either.
+                while not (self.folder / gate).exists():
+                    with suppress(asyncio.CancelledError):
+                        await asyncio.to_thread(self.do_block, gate)
             else:
                 self.do_block(gate)
 

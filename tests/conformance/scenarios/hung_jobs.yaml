@@ -27,7 +27,7 @@ scenarios:
       - submit: {as: workflow, actions: [{step: {name: work, actions: *ignoring}}]}
       - *cancel
       - *next_runs
-      - expect: {state: canceled, hung: {one_of: [[main], [main work], [main, main work]]}, workers: [active]}
+      - expect: {state: canceled, hung: {contains: main}, workers: [active]}
       - open: end
       - expect: {hung: []}
 
