@@ -413,7 +413,7 @@ class Engine:
             for record in report.records:
                 self._outbox.put_quietly(Queued(run, "ask", record, Answer()))
         text = report.encode(run.name, run.ran_ms())
-        if (monitor := self._handlers.monitor) is not None and report.kind == "completed" and not run.note_cancel:
+        if (monitor := self._handlers.monitor) is not None and report.kind == "completed" and run.note_cancel is None:
             monitor.add_result(run.name, text)  # not a workflow's, which must follow its records
         self._outbox.put_quietly(Queued(run, "end", text, None, report))
         if is_idle:

@@ -57,10 +57,11 @@ class Handler:
         self._handlers.running.add(self)
         if (monitor := self._handlers.monitor) is not None:
             run, step = self.run, self.step
-            function = run.function.function if step is None else step.function
-            text = f"{run.name}\n{getattr(function, '__name__', '')}\n{run.function.task_type}\n{self.step_name}"
-            times = run._ends_at or math.inf, math.inf if step is None else step.hung_at
-            self._record = monitor.add(self.native_id, self.thread_id, *times, text.encode("utf-8", "replace"))
+            function, hung_at = (run.function.function, math.inf) if step is None else (step.function, step.hung_at)
+            step_name = "" if self.is_function else self.step_name  # every task passes here, so it saves a call
+            text = f"{run.name}\n{getattr(function, '__name__', '')}\n{run.function.task_type}\n{step_name}"
+            ends_at, encoded = run._ends_at or math.inf, text.encode("utf-8", "replace")
+            self._record = monitor.add(self.native_id, self.thread_id, ends_at, hung_at, encoded)
 
     def __exit__(self, *_: object) -> None:
         self._handlers.running.discard(self)

@@ -172,7 +172,7 @@ class _StandIn:
                 threads[int(name)] = (*state_of(f"{folder}/{name}"), wakes)
         return threads
 
-    def _records(self) -> Iterator[tuple[int, int, float, float, bytes]]:
+    def _records(self) -> Iterator[tuple[Any, ...]]:
         for offset in range(RECORDS_AT, BOARD_BYTES, RECORD.size):
             record = RECORD.unpack_from(self._board, offset)
             if not record[1]:  # neither this record nor a later one was ever used

@@ -100,7 +100,8 @@ class Watchdog:
         hung = [one in self._hung for one in blockers]
         self.is_loop_lost = any(hung) if is_certain else bool(hung) and all(hung)
         listed = {(one.run, one.step_name): _entry_of(one, keeps_slot=keeps) for one, keeps in self._hung.items()}
-        self.news = {"hung": list(listed.values())[:_LISTED_MAX], "is_blocked": self._needs_loop and blocked_seconds > 0}
+        is_blocked = self._needs_loop and blocked_seconds > 0
+        self.news = {"hung": list(listed.values())[:_LISTED_MAX], "is_blocked": is_blocked}
         self._warn_of_waits(held)
         return self._reason_to_end(held) if self._options.contains_hung else ""
 
