@@ -1,1 +1,1 @@
-"""The parts of scripts/dev/stress/test-stopping."""
+"""The parts of scripts/dev/stress/test-stopping. test-hung-jobs also uses the nodes."""
