@@ -100,12 +100,9 @@ test("under 2027, a hung handler is named, and keeps its slot", async () => {
   await next.result();
 });
 
-longTest.each([
-  { edition: 2028, drainTimeout: "1h" },
-  { edition: 2027, drainTimeout: "0s" },
-])("under $edition, SIGTERM ends a process with a hung handler, after the program's own code", async (options) => {
+longTest("SIGTERM ends a process with a hung handler, after the program's own code", async () => {
   const { launch, hang, hung } = await stage();
-  const worker = launch(options);
+  const worker = launch({ drainTimeout: "1h" });
   await hang(worker, "hung");
   await expect.poll(hung).toHaveLength(1);
   worker.child.kill("SIGTERM");

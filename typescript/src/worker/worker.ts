@@ -40,7 +40,6 @@ const VERSION_BYTES_MAX = 64;
 const WORKFLOWS_MAX = 256;
 /** The time for the code after `run()`, if a handler has outlived the worker. */
 const EXIT_MS = 5000;
-const EXIT_MS_BEFORE_2028 = 30_000;
 const IMPORT_ADVICE = "import the modules that define the app's functions before you call run() or start()";
 
 /**
@@ -172,15 +171,15 @@ function workflowTypes(tasks: readonly TaskRef[]): Api.WorkflowType[] | undefine
   return types.length > 0 ? types : undefined;
 }
 
-/** Ends the process after this time, if a handler's socket or timer may be what keeps it alive. */
-function exitIfHeldUp(engine: Engine, ms: number): void {
+/** Ends the process after {@link EXIT_MS}, if a handler's socket or timer may be what keeps it alive. */
+function exitIfHeldUp(engine: Engine): void {
   if (!engine.hasRunningHandlers || !isMainThread) return;
   const exit = () => {
     if (!engine.hasRunningHandlers) return;
     engine.connection.logger.warn("the process exits, although handlers are still running");
     process.exit();
   };
-  exitTimer = setTimeout(exit, ms).unref();
+  exitTimer = setTimeout(exit, EXIT_MS).unref();
 }
 
 /** Runs task functions. It survives restarts and failovers of nodes, and handlers that block the event loop. */
@@ -270,29 +269,25 @@ export class Worker implements AsyncDisposable {
    * Rejects if the nodes refuse the worker.
    *
    * Under edition 2028, it ends the process with status 75 if it cannot get rid of handlers that ignore their timeout
-   * or cancel. Run it under a supervisor that restarts it.
-   *
-   * A handler that outlives the worker does not keep the process alive. The code after this call then has 5 s to
-   * finish. Earlier editions give it 30 s, and end the process only after SIGTERM.
+   * or cancel. Run it under a supervisor that restarts it. After any other end of the worker, a handler that still
+   * runs keeps the process alive for only 5 s, which is then the time for the code after this call.
    */
   async run(): Promise<void> {
     const intercept = (globalThis as Intercepting)[INTERCEPT];
     if (intercept) return intercept(this);
     const engine = this.#launch(isMainThread);
-    const { drainTimeoutMs } = this.#options;
-    const signals: string[] = [];
-    const onSignal = (signal: string) => engine.endWithin(signals.push(signal) === 1 ? drainTimeoutMs : 0);
+    let signals = 0;
+    const onSignal = () => engine.endWithin(signals++ === 0 ? this.#options.drainTimeoutMs : 0);
     for (const signal of SIGNALS) process.on(signal, onSignal);
     try {
       await this.#done;
     } catch (error) {
       if (error !== engine.hungError || !isMainThread) throw error;
-      if (signals.length === 0) process.exit(HUNG_EXIT_STATUS);
+      if (signals === 0) process.exit(HUNG_EXIT_STATUS);
     } finally {
       for (const signal of SIGNALS) process.off(signal, onSignal);
     }
-    if (this[YEAR] >= 2028) exitIfHeldUp(engine, EXIT_MS);
-    else if (signals.includes("SIGTERM")) exitIfHeldUp(engine, EXIT_MS_BEFORE_2028);
+    if (this[YEAR] >= 2028) exitIfHeldUp(engine);
   }
 
   /**
