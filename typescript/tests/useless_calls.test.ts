@@ -1,6 +1,6 @@
 // A call that can have no effect gets a warning, and is refused under edition 2028.
 import { expect, test } from "vitest";
-import { newApp, sharedNode } from "./scene.js";
+import { newApp, sharedNode, work } from "./scene.js";
 
 const { warnings } = await sharedNode();
 
@@ -24,6 +24,11 @@ test("a list or a pattern as a queue is refused under edition 2028, and gets a w
   await expect(startApp(2028, ["def*"])).rejects.toThrow("queues: cannot be a list or a pattern");
   await startApp(2027, ["mail,default"]);
   await expect.poll(() => warnings.join("\n"), { timeout: 30_000 }).toContain('"mail,default" is one exact name');
+});
+
+test("a worker without an app has the highest edition of its functions", async () => {
+  const tasks = ([2027, 2028] as const).map((edition) => newApp({ edition }).task("mail", () => {}));
+  await expect(work(tasks, { queues: ["def*"] })).rejects.toThrow("queues: cannot be a list or a pattern");
 });
 
 test("a useless signal or move is refused under edition 2028, and gets a warning before", async () => {

@@ -24,7 +24,7 @@ import type { Stored } from "../base/values.js";
 import { Client, followingProxy, getClient } from "../client/client.js";
 import { CLIENT_OPTIONS, type ClientOptions } from "../http/settings.js";
 import { followCallers, isInsideTask } from "./executing.js";
-import { ADD, CLIENT, Worker, WORKER_OPTIONS, type WorkerOptions, YEAR } from "./worker.js";
+import { ADD, CLIENT, EDITION_NUMBER, Worker, WORKER_OPTIONS, type WorkerOptions } from "./worker.js";
 
 /** The options of an app: its edition, and those of its worker and its client. */
 export interface HiveOptions extends WithUnits<Omit<WorkerOptions, "name" | "tasks">>, Omit<ClientOptions, "timeout"> {
@@ -119,7 +119,7 @@ export class Hive extends Worker {
     this.#client = client;
   }
 
-  protected override get [YEAR](): number {
+  protected override get [EDITION_NUMBER](): number {
     return this.#sender.edition ?? 0;
   }
 

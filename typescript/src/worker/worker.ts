@@ -52,7 +52,7 @@ export type Intercepting = { [INTERCEPT]?: (worker: Worker) => Promise<never> };
 /** For `Hive`. These are symbols, because a program's subclass of `Worker` may use any other name. */
 export const ADD = Symbol("hive.add");
 export const CLIENT = Symbol("hive.client");
-export const YEAR = Symbol("hive.year");
+export const EDITION_NUMBER = Symbol("hive.editionNumber");
 
 /** Which tasks a worker takes, how many it runs at a time, and when it shuts down. */
 export interface WorkerOptions {
@@ -242,9 +242,9 @@ export class Worker implements AsyncDisposable {
     return false;
   }
 
-  /** The number of the worker's edition, or 0. */
-  protected get [YEAR](): number {
-    return 0;
+  /** The edition of the worker's app, or else the highest of its functions. 0 without any. */
+  protected get [EDITION_NUMBER](): number {
+    return this.#tasks.reduce((highest, { app }) => Math.max(highest, app?.edition ?? 0), 0);
   }
 
   protected get [CLIENT](): Client {
@@ -287,7 +287,7 @@ export class Worker implements AsyncDisposable {
     } finally {
       for (const signal of SIGNALS) process.off(signal, onSignal);
     }
-    if (this[YEAR] >= 2028) exitIfHeldUp(engine);
+    if (this[EDITION_NUMBER] >= 2028) exitIfHeldUp(engine);
   }
 
   /**
@@ -349,11 +349,11 @@ export class Worker implements AsyncDisposable {
       workflows: workflowTypes(this.#tasks),
       features: [...(this.#options.spec.features ?? []), ...featuresOf(this.#tasks)],
     };
-    checkQueues(spec, this[YEAR]);
+    checkQueues(spec, this[EDITION_NUMBER]);
     const { settings, logger } = Client.connectionOf(this[CLIENT]);
     const connection = new Connection(settings, logger, senderFor(settings, { isEager: true }));
     clearTimeout(exitTimer);
-    const containsHung = this[YEAR] >= 2028;
+    const containsHung = this[EDITION_NUMBER] >= 2028;
     this.#engine = new Engine({ ...this.#options, spec, tasks, connection, containsHung, ownsProcess });
     const relay = this.#newRelay(this[CLIENT])?.start();
     this.#isRunning = true;
