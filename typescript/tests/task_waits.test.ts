@@ -1,7 +1,7 @@
 // A task that waits for another one, which may need its slot.
 import { type AppFunction, type Handle, task, type WorkflowContext } from "hive-orchestration";
 import { expect, test } from "vitest";
-import { collect, newApp, sharedNode, work } from "./scene.js";
+import { collect, newApp, ownNode, sharedNode, work } from "./scene.js";
 
 const { client, warnings } = await sharedNode();
 const REFUSAL = /waits for .* \(app\d+\.inner\), which may need the slot that it holds; use ctx\.call in a workflow/;
@@ -48,6 +48,7 @@ test("under 2028, a task may wait for one that has ended, or that its worker cou
   const app = newApp({ edition: 2028, slots: 1, queues: ["default"] });
   const inner = app.task("inner", () => 1);
   const foreign = task("foreign", () => 2);
+  const { client: otherCluster } = await ownNode();
   const outer = app.task(
     "outer",
     async (id: string): Promise<number[]> => [
@@ -56,14 +57,17 @@ test("under 2028, a task may wait for one that has ended, or that its worker cou
       await inner.run(undefined, { queue: "other" }),
       await inner.run(undefined, { requiredCapabilities: ["gpu"] }),
       await inner.run(undefined, { workerSelector: { region: "eu" } }),
+      await inner.run(undefined, { resources: { seats: 1 } }),
+      await (await otherCluster.submit(inner, undefined)).result(),
     ],
   );
   await app.start();
-  await work([inner, foreign], { capabilities: ["gpu"], labels: { region: "eu" } });
+  await work([inner, foreign], { capabilities: ["gpu"], labels: { region: "eu" }, resources: { seats: 1 } });
+  await work([inner], { client: otherCluster });
   const ended = await inner.submit();
   await ended.result();
   const handle = await outer.submit(ended.id);
-  expect(await handle.result()).toEqual([1, 2, 1, 1, 1]);
+  expect(await handle.result()).toEqual([1, 2, 1, 1, 1, 1, 1]);
 });
 
 test("under 2027, the worker warns once all its slots wait, and the waits go on", async () => {

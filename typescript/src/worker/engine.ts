@@ -124,7 +124,7 @@ export class Engine implements Services {
     this.around = options.around;
     this.failures = new FailureLog(this.connection.logger, options.onFailure);
     this.blockers = new Blockers(this, this.#shared, options.spec.task_types);
-    this.waits = new TaskWaits(options.spec, this.connection.logger);
+    this.waits = new TaskWaits(options.spec, this.connection);
     this.mode = options.replaysAlways ? "replay_always" : "worker";
     this.journalCache = new JournalCache(options.journalCacheBytes, (taskId) => this.#kept.take(taskId));
     // A running function cannot move into the async context that the hook makes for the next attempt.

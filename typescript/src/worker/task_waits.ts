@@ -1,13 +1,12 @@
 // A task that waits for another keeps its slot, so a worker whose slots all wait for tasks of its own never goes on.
 // Under edition 2028 such a wait is an error. Earlier editions get a warning once all slots wait.
 import { type Duration, milliseconds } from "../base/duration.js";
-import type { Logger } from "../base/logger.js";
 import type { TaskRef } from "../base/target.js";
 import { type Address, nameOf } from "../client/address.js";
 import { FINAL_STATES } from "../client/published.js";
 import { unscoped } from "../durable/drivers/places.js";
 import type * as Api from "../generated/api.js";
-import { inPath } from "../http/connection.js";
+import { type Connection, inPath } from "../http/connection.js";
 import { TaskError } from "../reports/failures.js";
 import { currentAttempt } from "./executing.js";
 
@@ -19,6 +18,8 @@ interface Waiting {
   readonly task: TaskRef;
   readonly services: { readonly waits?: TaskWaits };
 }
+
+const isNone = (amount: unknown = 0) => amount === "[]" || Number(amount) === 0;
 
 /** The specs of the tasks that must run before the wait can end, as far as one request shows them. */
 async function unfinishedOf(
@@ -47,7 +48,7 @@ export class TaskWaits {
 
   constructor(
     private readonly worker: Api.OpenSessionRequest & { slots: number },
-    private readonly logger: Logger,
+    private readonly connection: Connection,
   ) {}
 
   /** Throws if the wait is for a task that this worker could run. */
@@ -75,7 +76,7 @@ export class TaskWaits {
       if (!(await this.#ownTypeIn(awaited)) || this.#open.size < slots || this.#hasWarned) return;
       this.#hasWarned = true;
       const problem = `all slots wait for the results of other tasks name=${name} slots=${slots}`;
-      this.logger.warn(`${problem}: those tasks cannot start on this worker; use ctx.call in a workflow`);
+      this.connection.logger.warn(`${problem}: those tasks cannot start on this worker; use ctx.call in a workflow`);
     };
     const isFirst = !this.#open.has(attempt);
     count(1);
@@ -91,12 +92,15 @@ export class TaskWaits {
 
   /** The type of an awaited task that this worker could run. If the lookup fails, the wait itself reports why. */
   async #ownTypeIn(awaited: Address, signal?: AbortSignal): Promise<string | undefined> {
-    const { task_types = [], queues = [], capabilities = [], labels = {} } = this.worker;
-    const couldRun = ({ type = "", queue, required_capabilities = [], worker_selector = {} }: Api.TaskSpec) =>
-      task_types.includes(type) &&
-      (queues.length === 0 || queues.includes(queue || "default")) &&
-      required_capabilities.every((capability) => capabilities.includes(capability)) &&
-      Object.entries(worker_selector).every(([key, value]) => labels[key] === value);
+    const { urls } = this.connection.settings;
+    if (!awaited.connection.settings.urls.some((url) => urls.includes(url))) return undefined; // another cluster
+    const { task_types = [], queues = [], capabilities = [], labels = {}, resources: pools = {} } = this.worker;
+    const couldRun = (spec: Api.TaskSpec) =>
+      task_types.includes(spec.type ?? "") &&
+      (queues.length === 0 || queues.includes(spec.queue || "default")) &&
+      (spec.required_capabilities ?? []).every((capability) => capabilities.includes(capability)) &&
+      Object.entries(spec.worker_selector ?? {}).every(([key, value]) => labels[key] === value) &&
+      Object.entries(spec.resources ?? {}).every(([name, amount]) => isNone(amount) || !isNone(pools[name]));
     return (await unfinishedOf(awaited, signal).catch(() => [])).find(couldRun)?.type;
   }
 }
