@@ -273,15 +273,11 @@ def test_without_the_tasks_setting_the_worker_relays_what_a_view_has_submitted(p
 
 
 @needs_tasks_api
-def test_the_check_finds_djangos_tasks_and_survives_a_broken_module(project):
+def test_the_check_finds_djangos_tasks_without_importing_them(project):
     project.append("settings.py", "del TASKS")
-    tasks = project.folder / "shop/tasks.py"
-    tasks.write_text(tasks.read_text().partition("@task(")[0])  # the later tasks need queues and backends
+    project.append("billing/tasks/__init__.py", "raise SystemExit(1)")
     assert project.run("manage.py", "check") == 0
     assert project.log().count("hive.W001") == 1
-    project.append("shop/tasks.py", "raise KeyError('broken')")
-    assert project.run("manage.py", "check") == 0
-    assert "raised KeyError('broken')" in project.log()
 
 
 SMALL_APP = """

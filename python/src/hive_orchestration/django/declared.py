@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Iterable
 from types import ModuleType
 
@@ -41,19 +40,10 @@ def tasks_to_run(modules: Iterable[ModuleType]) -> dict[str, Task]:
     return dict(_tasks)
 
 
-def has_tasks() -> bool:
-    """Whether any module has a task, of any backend. Imports the apps' task modules."""
-    import_task_modules()
-    return bool(_tasks_in(module for module in sys.modules.copy().values() if type(module) is ModuleType))
-
-
 def _declare_all(modules: Iterable[ModuleType]) -> None:
     """Includes the tasks of other backends, because ``using(backend=...)`` can send them to hive."""
-    for task in _tasks_in(modules):
-        if len(task.module_path.encode()) <= TYPE_BYTES_MAX:
-            declare(task)
-
-
-def _tasks_in(modules: Iterable[ModuleType]) -> list[Task]:
-    """Avoids isinstance(), which would evaluate Django's lazy objects."""
-    return [value for module in modules for value in list(vars(module).values()) if issubclass(type(value), Task)]
+    for module in modules:
+        for value in list(vars(module).values()):
+            # isinstance() would evaluate Django's lazy objects.
+            if issubclass(type(value), Task) and len(value.module_path.encode()) <= TYPE_BYTES_MAX:
+                declare(value)
