@@ -5,12 +5,11 @@ From edition 2028, such a wait is an error if the worker could run the other tas
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
-from contextlib import AbstractContextManager, nullcontext
-from typing import Any, TypeVar
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import contextmanager
+from typing import Any, NamedTuple, TypeVar
 
 from ..context import TaskError, current
-from ..context.interfaces import Waits
 from ..messages.durations import Duration, seconds_of
 from ..messages.exchange import QueryValue, Steps, get, in_path, once
 from ..messages.states import FINAL_STATES
@@ -22,6 +21,19 @@ T = TypeVar("T")
 _PAGE = 1000
 
 
+class Waits(NamedTuple):
+    """What a worker provides for the waits of one attempt."""
+
+    urls: frozenset[str]
+    """A wait at one of these nodes is checked."""
+    could_run: Callable[[Mapping[str, Any]], bool]
+    """Whether the worker could run the task with this spec."""
+    on_change: Callable[[bool], None]
+    """Is told whether a wait begins or ends."""
+    allowed: set[str]
+    """The tasks that have passed the check."""
+
+
 def guarded(wait: Steps[T], settings: Settings, task_ids: Iterable[str], timeout: Duration | None) -> Steps[T]:
     """Carries out a wait for these tasks or plans, after :func:`check_wait` and inside :func:`counted_wait`."""
     yield from check_wait(settings, task_ids, timeout)
@@ -29,15 +41,22 @@ def guarded(wait: Steps[T], settings: Settings, task_ids: Iterable[str], timeout
         return (yield from wait)
 
 
-def counted_wait() -> AbstractContextManager[None]:
+@contextmanager
+def counted_wait() -> Iterator[None]:
     """Encloses a wait, so that the worker of the calling task knows of it."""
-    return _waits_here() or nullcontext()
+    if waits := _waits_here():
+        waits.on_change(True)
+    try:
+        yield
+    finally:
+        if waits:
+            waits.on_change(False)
 
 
 def check_wait(settings: Settings, task_ids: Iterable[str], timeout: Duration | None) -> Steps[None]:
     """Raises TaskError if the calling task must not wait for one of these. Sends nothing outside such a task."""
     waits = _waits_here()
-    if waits is None or not waits.checks(settings.urls) or seconds_of(timeout) == 0:
+    if waits is None or waits.urls.isdisjoint(settings.urls) or seconds_of(timeout) == 0:
         return
     ends_at = Deadline(timeout).ends_at
     for task_id in task_ids:
@@ -62,7 +81,7 @@ def check_wait(settings: Settings, task_ids: Iterable[str], timeout: Duration | 
 def check_spec(settings: Settings, spec: Mapping[str, Any], name: str) -> None:
     """The same for one unfinished task, which the message calls ``name``."""
     waits = _waits_here()
-    if waits is not None and waits.checks(settings.urls) and waits.could_run(spec):
+    if waits is not None and not waits.urls.isdisjoint(settings.urls) and waits.could_run(spec):
         problem = f"the task waits for {name} ({spec['type']}), which may need the slot that it holds"
         raise TaskError(f"{problem}; use ctx.call in a workflow", is_retryable=False)
 

@@ -25,7 +25,7 @@ from ..messages.records import Id
 from ..messages.source_hashes import read_mark_for
 from ..resources import Share, shares_of
 from .durable_calls import DurableCalls
-from .interfaces import AttemptFiles, ContextCalls, Waits
+from .interfaces import AttemptFiles, ContextCalls
 
 _event_lock = lock_of_module()  # one for all: an event is rarely asked for
 _calls_lock = lock_of_module()
@@ -379,8 +379,8 @@ class Context(DurableCalls):
     def _hive_note_step(self, _name: str, _seconds: float) -> None:
         """A try is hung unless it ends or is given up within ``seconds``; 0 says that it has."""
 
-    def _hive_waits(self) -> Optional[Waits]:
-        """None without a worker, and after the attempt."""
+    def _hive_waits(self) -> Any:
+        """The attempt's ``client.nested_waits.Waits``. None without a worker, and after the attempt."""
         return None
 
     def _hive_calls(self) -> ContextCalls:

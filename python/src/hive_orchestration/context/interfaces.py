@@ -20,21 +20,6 @@ class AttemptFiles(Protocol):
     def transfer(self, progress: Callable[[int, int], None] | None = None) -> Any: ...
 
 
-class Waits(Protocol):
-    """An attempt's waits for other tasks. Enter it for each. ``worker.waits`` implements it."""
-
-    allowed: set[str]
-    """The tasks that have passed the check."""
-
-    def __enter__(self) -> None: ...
-
-    def __exit__(self, *_: object) -> None: ...
-
-    def checks(self, urls: Sequence[str]) -> bool: ...
-
-    def could_run(self, spec: Mapping[str, Any]) -> bool: ...
-
-
 class UndoBlock(Protocol):
     """What ``ctx.undo`` returns: use it in ``with``, or in ``async with``. It never swallows an exception."""
 

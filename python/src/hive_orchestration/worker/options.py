@@ -7,7 +7,7 @@ import os
 import re
 import select
 from dataclasses import dataclass, field
-from typing import Any, Dict, Optional, Sequence, Tuple, Union
+from typing import Any, Collection, Dict, Mapping, Optional, Sequence, Tuple, Union
 
 from ..base import system
 from ..client import Client, chosen_client
@@ -120,6 +120,17 @@ class WorkerOptions:
     def needs_monitor(self) -> bool:
         """In process mode, no task can hold the worker's interpreter lock."""
         return self.contains_hung and not self.processes
+
+    def could_run(self, types: Collection[str], spec: Mapping[str, Any]) -> bool:
+        """Whether a worker for these task types has the type, queue, capabilities, labels and pools of a task."""
+        pools = [name for name, amount in spec.get("resources", {}).items() if amount != "0"]
+        return (
+            spec.get("type") in types
+            and (not self.queues or (spec.get("queue") or "default") in self.queues)
+            and set(spec.get("required_capabilities", ())) <= set(self.capabilities)
+            and spec.get("worker_selector", {}).items() <= self.labels.items()
+            and all(self.resources.get(name, "0") not in ("0", "[]") for name in pools)
+        )
 
     def detect(self) -> Tuple[Dict[str, str], GpuAssignment]:
         """The pools to offer on this machine, and how tasks get its GPUs."""

@@ -15,6 +15,7 @@ from contextlib import AbstractContextManager, AsyncExitStack, ExitStack, nullco
 from typing import TYPE_CHECKING, Any, Callable, Dict, List, Mapping, NamedTuple, Optional, Sequence, Tuple
 
 from ..base.interpreter import unhandled_error_of
+from ..client.nested_waits import Waits
 from ..context import Context, TaskError, current
 from ..durable.checks.bugs import STOPS, parking_line, parks_run
 from ..durable.checks.creates import FunctionCode
@@ -42,7 +43,6 @@ from .hooks import Around, enter_hooks, enter_hooks_async
 from .options import WorkerOptions
 from .path_arguments import check_paths
 from .remote_failures import pack_failure
-from .waits import Waits
 
 if TYPE_CHECKING:
     from ..authoring.tasks import TaskFunction
@@ -391,11 +391,12 @@ class Run(Context):
         return Handler(self._host.handlers, self._latest(), step, is_async=is_async)
 
     def _hive_waits(self) -> Optional[Waits]:
-        run, host = self._latest(), self._host
-        if run.has_ended or host.options is None or host.settings is None:
+        run, options, settings = self._latest(), self._host.options, self._host.settings
+        if run.has_ended or options is None or settings is None:
             return None
-        urls = host.settings.urls if self.function.durable.edition >= 2028 else ()
-        run._waits = run._waits or Waits(host.options, host.functions, urls, run.note_wait)
+        if run._waits is None:
+            urls = frozenset(settings.urls if self.function.durable.edition >= 2028 else ())
+            run._waits = Waits(urls, functools.partial(options.could_run, self._host.functions), run.note_wait, set())
         return run._waits
 
     def note_wait(self, is_waiting: bool) -> None:
