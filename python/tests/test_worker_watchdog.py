@@ -386,3 +386,11 @@ def test_an_older_node_gets_no_news_and_hung_handlers_keep_their_slots(released,
             app.wait(SECONDS)
     assert not any(heartbeats)
     eventually(lambda: "hung=2: they keep all slots" in caplog.text, "it says why")
+
+
+def test_a_subclass_of_worker_may_have_a_supervisor_of_its_own(hive_server) -> None:
+    worker = Worker()
+    worker._supervisor = "the program's own"
+    double = worker.task("double")(lambda number: 2 * number)
+    with worker:
+        assert double.submit(4).result(SECONDS) == 8

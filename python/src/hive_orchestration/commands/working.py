@@ -43,7 +43,7 @@ def run_worker(find: Callable[[], Worker], chosen: Mapping[str, Any], *, is_comm
         worker._override(**options, resources={**worker._options.resources, **resources})
         if is_command_line and supervisor is None and not is_detecting and worker._settled_options().needs_monitor:
             become_supervisor(folder, environment)
-        worker._use_supervisor(supervisor)
+        worker._hive_supervisor = supervisor
         return worker
 
     if is_detecting:

@@ -197,7 +197,7 @@ class Worker:
         self._hooks = Hooks()
         self._imports: List[str] = []  # for spawned children: the module that the command line names
         self._engine: Optional[Engine] = None
-        self._supervisor: Optional[Supervisor] = None
+        self._hive_supervisor: Optional[Supervisor] = None
         self.add(*tasks)
 
     def add(self, *functions: Callable[..., Any]) -> None:
@@ -301,7 +301,7 @@ class Worker:
 
     def _run_in_process(self, wait: Callable[[], object]) -> None:
         """Starts the worker as the owner of its process, and calls ``wait``."""
-        engine, supervisor = self._prepare(), self._supervisor
+        engine, supervisor = self._prepare(), self._hive_supervisor
         owns_process = threading.current_thread() is threading.main_thread()
 
         def end_again() -> None:
@@ -387,11 +387,9 @@ class Worker:
         """The options with the worker's edition, and with the lifetime that earlier processes have left."""
         options = self._options
         edition = options.edition or max((one.durable.edition for one in self._functions.values()), default=0)
-        left = max(options.lifetime - (self._supervisor.age if self._supervisor else 0.0), 0.001)
+        age = self._hive_supervisor.age if self._hive_supervisor else 0.0
+        left = max(options.lifetime - age, 0.001)
         return dataclasses.replace(options, edition=edition, lifetime=left if options.lifetime else 0.0)
-
-    def _use_supervisor(self, supervisor: Optional[Supervisor]) -> None:
-        self._supervisor = supervisor
 
     def _new_relays(self) -> tuple[Relay, ...]:
         if self._outbox is None:
