@@ -60,7 +60,7 @@ export interface EngineOptions {
   /** 0: no limit. */
   lifetimeMs: number;
   /** Edition 2028: hung handlers give their slots back, and the worker ends if it cannot get rid of them. */
-  containsHung: boolean;
+  abandonsHung: boolean;
   /** Whether the worker may end the process for that. */
   ownsProcess: boolean;
 }
@@ -138,7 +138,7 @@ export class Engine implements Services {
     this.#shares = new HeldShares(options.spec.resources);
     this.registered = this.#opened.wait();
     const retiresAt = options.lifetimeMs ? Date.now() + options.lifetimeMs : undefined;
-    const endsProcess = options.containsHung && options.ownsProcess;
+    const endsProcess = options.abandonsHung && options.ownsProcess;
     this.#registration = new Registration(
       this.connection,
       { spec: options.spec, retiresAt, endsProcess, probeKey: this.blockers.key },
@@ -237,7 +237,7 @@ export class Engine implements Services {
     const isIdle = idleExitMs > 0 && now - this.#busyAt >= Math.max(idleExitMs, session ? 0 : IDLE_WITHOUT_SESSION_MS);
     if (isIdle || this.hungError || (lifetimeMs > 0 && now - this.#startedAt >= lifetimeMs)) {
       // Running tasks may finish. The timeout then only limits the wait for a node that does not answer.
-      const ms = this.#slots.used === this.#hung.awaitedInVain ? drainTimeoutMs : Number.POSITIVE_INFINITY;
+      const ms = this.#slots.used === this.#hung.givenUpWithSlots ? drainTimeoutMs : Number.POSITIVE_INFINITY;
       this.#stopsAt = Math.min(now + ms, this.#stopsAt ?? Number.POSITIVE_INFINITY);
     }
     const isEnding = this.#stopsAt !== undefined;

@@ -13,7 +13,7 @@ const BOUND_MIN = 4;
 
 interface WorkerFacts {
   /** Without it, hung handlers are only named. */
-  containsHung: boolean;
+  abandonsHung: boolean;
   ownsProcess: boolean;
   spec: { name?: string };
   connection: { logger: Logger };
@@ -50,7 +50,7 @@ export class HungHandlers {
   }
 
   /** How many of those keep their slots. */
-  get awaitedInVain(): number {
+  get givenUpWithSlots(): number {
     return this.#attemptsWith((one) => one.isGivenUp && one.keepsSlot).size;
   }
 
@@ -58,7 +58,7 @@ export class HungHandlers {
   addAttempt(attempt: Attempt, canFreeSlot: boolean): void {
     if (this.#all.has(attempt)) return;
     for (const [key, { link, keepsSlot }] of this.#all) if (link === attempt && keepsSlot) this.#all.delete(key);
-    const keepsSlot = !this.worker.containsHung || !canFreeSlot || this.count >= this.#bound;
+    const keepsSlot = !this.worker.abandonsHung || !canFreeSlot || this.count >= this.#bound;
     if (!keepsSlot) this.slots.vacate(attempt);
     this.#add(attempt, { link: attempt, isGivenUp: true, keepsSlot });
   }
@@ -79,7 +79,7 @@ export class HungHandlers {
    * other attempts that began before `longSince`, or one long job would leave all slots idle.
    */
   checkBound(held: Iterable<Attempt>, longSince: number): HiveError | undefined {
-    if (!this.worker.containsHung || this.count === 0) return undefined;
+    if (!this.worker.abandonsHung || this.count === 0) return undefined;
     const hasUsableSlots = this.#attemptsWith((one) => one.keepsSlot).size < this.slots.count;
     if (hasUsableSlots) {
       if (this.count < this.#bound) return undefined;
@@ -97,7 +97,7 @@ export class HungHandlers {
 
   #attemptsWith(isWanted: (hung: Hung) => boolean): Set<Link> {
     const attempts = new Set<Link>();
-    for (const hung of this.worker.containsHung ? this.#all.values() : []) {
+    for (const hung of this.worker.abandonsHung ? this.#all.values() : []) {
       if (isWanted(hung) && (hung.link as Attempt).phase === "running") attempts.add(hung.link);
     }
     return attempts;

@@ -188,7 +188,7 @@ export class Worker implements AsyncDisposable {
   readonly name: string;
   readonly #client: Client | undefined;
   readonly #tasks: TaskRef[];
-  readonly #options: Omit<EngineOptions, "connection" | "tasks" | "containsHung" | "ownsProcess">;
+  readonly #options: Omit<EngineOptions, "connection" | "tasks" | "abandonsHung" | "ownsProcess">;
   readonly #newRelay: (client?: Client) => Relay | undefined;
   #isRunning = false;
   #engine: Engine | undefined;
@@ -353,8 +353,8 @@ export class Worker implements AsyncDisposable {
     const { settings, logger } = Client.connectionOf(this[CLIENT]);
     const connection = new Connection(settings, logger, senderFor(settings, { isEager: true }));
     clearTimeout(exitTimer);
-    const containsHung = this[EDITION_NUMBER] >= 2028;
-    this.#engine = new Engine({ ...this.#options, spec, tasks, connection, containsHung, ownsProcess });
+    const abandonsHung = this[EDITION_NUMBER] >= 2028;
+    this.#engine = new Engine({ ...this.#options, spec, tasks, connection, abandonsHung, ownsProcess });
     const relay = this.#newRelay(this[CLIENT])?.start();
     this.#isRunning = true;
     this.#done = this.#engine.done.finally(() => {

@@ -14,9 +14,10 @@ def check_conditions(spec: Mapping[str, Any]) -> None:
     """Raises InvalidArgumentError. The fields must have their types."""
     for condition in SPEC_CONDITIONS:
         for field, value, owner in _select(spec, condition["path"].split("."), ""):
-            applies = (value or "default" in condition) and ("if" not in condition or owner.get(condition["if"]))
-            tests = condition.keys() & _TESTS.keys() if applies else ()
-            if applies and all(_TESTS[name](value or condition["default"], condition[name], owner) for name in tests):
+            if not (value or "default" in condition) or ("if" in condition and not owner.get(condition["if"])):
+                continue
+            tests = condition.keys() & _TESTS.keys()
+            if all(_TESTS[name](value or condition["default"], condition[name], owner) for name in tests):
                 raise InvalidArgumentError(f"{condition['problem']}, got {value!r:.200}", field=field)
 
 

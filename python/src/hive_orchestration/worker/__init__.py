@@ -312,12 +312,12 @@ class Worker:
                 engine.start(supervisor, owns_process=owns_process)
                 wait()
         except HiveError:
-            if not (owns_process and engine.is_spent):
+            if not (owns_process and engine.has_given_up):
                 raise
         finally:
             if owns_process and engine.leaves_handlers:
-                limit_exit(HUNG_STATUS if engine.is_spent else int(engine.failure is not None))
-        if engine.is_spent:
+                limit_exit(HUNG_STATUS if engine.has_given_up else int(engine.failure is not None))
+        if engine.has_given_up:
             raise SystemExit(HUNG_STATUS)
 
     def start(self) -> None:

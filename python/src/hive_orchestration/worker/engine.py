@@ -85,7 +85,7 @@ class Engine:
         """Set when it has ended."""
         self.failure: Optional[HiveError] = None
         """Why the nodes refuse this worker for good, or why it has given up."""
-        self.is_spent = False
+        self.has_given_up = False
         """Whether it ends because of its hung handlers, and nobody has asked it to end."""
         self._owns_process = False
         self._handlers = Handlers()
@@ -193,7 +193,7 @@ class Engine:
     @property
     def leaves_handlers(self) -> bool:
         """Once it has ended: whether handlers still run that must not keep the process from exiting."""
-        return self._options.contains_hung and self._handlers.has_leftovers()
+        return self._options.abandons_hung and self._handlers.has_leftovers()
 
     def renew(self) -> None:
         """In a forked process: the worker is the parent's, and over here."""
@@ -223,7 +223,7 @@ class Engine:
     def end_on_request(self, seconds: float) -> None:
         """As :meth:`end_within`. Hung handlers are then no failure, because the worker was to end anyway."""
         if not self._registration.is_closed:
-            self.is_spent = False
+            self.has_given_up = False
         self.end_within(seconds)
 
     def ask(self, run: Run, report: bytes) -> Mapping[str, Any]:
@@ -272,7 +272,7 @@ class Engine:
         while not self.done.wait(LOOK_SECONDS) and not self._registration.is_closed:
             if (reason := self._watchdog.look(list(self._held.values()))) and not self.is_ending:
                 template = "the worker drains, because it cannot get rid of its hung handlers name=%s hung=%d: %s"
-                self.is_spent = True
+                self.has_given_up = True
                 self.end_within(_UNHURRIED_SECONDS)
                 self._start_thread(self._await_tasks)
                 _log.error(template, self._name, len(self._watchdog.news["hung"]), reason)
@@ -441,7 +441,7 @@ class Engine:
         self.guard(self._report_until_over)
         self.guard(self._registration.end)
         self._sender.close()
-        if self.is_spent and self.failure is None:
+        if self.has_given_up and self.failure is None:
             self.failure = FailedPreconditionError(
                 "the worker has stopped, because it cannot get rid of its hung handlers",
                 next_step="restart the process, and give the blocking calls of its tasks timeouts of their own",

@@ -112,14 +112,14 @@ class WorkerOptions:
         return self.processes or self.slots
 
     @property
-    def contains_hung(self) -> bool:
+    def abandons_hung(self) -> bool:
         """Whether hung handlers give their slots back, and can end the process that they run in."""
         return self.edition >= 2028
 
     @property
     def needs_monitor(self) -> bool:
         """In process mode, no task can hold the worker's interpreter lock."""
-        return self.contains_hung and not self.processes
+        return self.abandons_hung and not self.processes
 
     def could_run(self, types: Collection[str], spec: Mapping[str, Any]) -> bool:
         """Whether a worker for these task types has the type, queue, capabilities, labels and pools of a task."""

@@ -41,7 +41,7 @@ class ThreadJobs(ThreadPoolExecutor):
         with self._shutdown_lock:
             if self._size + hung > self._max_workers and not self._shutdown:
                 self._max_workers = self._size + hung
-                while len(self._threads) < self._max_workers:  # it takes some calls for idle threads
+                while len(self._threads) < self._max_workers:  # a call may count on an idle thread, and add none
                     self._adjust_thread_count()
 
     def call_after(self, task: Context, callback: Callable[[], None]) -> None:

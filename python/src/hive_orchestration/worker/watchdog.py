@@ -103,27 +103,25 @@ class Watchdog:
         is_blocked = self._needs_loop and blocked_seconds > 0
         self.news = {"hung": list(listed.values())[:_LISTED_MAX], "is_blocked": is_blocked}
         self._warn_of_waits(held)
-        return self._reason_to_end(held) if self._options.contains_hung else ""
+        return self._reason_to_end(held) if self._options.abandons_hung else ""
 
     def cannot_end(self, run: Run, *, ends_process: bool) -> bool:
         """Whether a drain must not wait for this attempt. A workflow that waits for its hung step must stay here as
         long as that step can run, or another worker's undo could overtake it."""
-        if not self._options.contains_hung or run.has_ended:
+        if not self._options.abandons_hung or run.has_ended:
             return False
         if self.is_loop_lost and run.function.is_async:
             return True
-        return any(one.run is run and (one.is_function or (keeps and ends_process)) for one, keeps in self._all_hung())
+        hung = self._hung.copy().items()
+        return any(one.run is run and (one.is_function or (keeps and ends_process)) for one, keeps in hung)
 
     def has_hung_step(self, run: Run) -> bool:
         """Whether a try of the attempt's workflow is hung."""
-        return any(one.run is run and one.step is not None for one, _ in self._all_hung())
-
-    def _all_hung(self) -> list[tuple[Handler, bool]]:
-        return list(self._hung.copy().items())
+        return any(one.run is run and one.step is not None for one in self._hung.copy())
 
     def _look_at_loop(self, running: Collection[Handler], seconds: float) -> tuple[list[Handler], bool]:
-        """Returns the tasks that a blocked loop has not started. The result is the handlers that may be blocking it,
-        and whether that is known of all."""
+        """Gives back the tasks that a blocked loop has not started. Returns the handlers that may be blocking it, and
+        whether it is certain that they do."""
         if not seconds:
             self._has_named_blocker = False
             return [], False
@@ -158,14 +156,14 @@ class Watchdog:
                 else:  # only its event loop may read where a coroutine waits
                     _call_soon(handler.task.get_loop(), _log_hung, handler)
         freed = sum(not keeps for keeps in self._hung.values())
-        for handler, keeps_slot in self._all_hung():
+        for handler, keeps_slot in self._hung.copy().items():
             if not handler.is_function:
                 self._hung[handler] = handler.step is not None and handler.step.is_awaited and not handler.run.has_ended
-            elif keeps_slot and self._options.contains_hung and ended is not None and freed < self._bound:
+            elif keeps_slot and self._options.abandons_hung and ended is not None and freed < self._bound:
                 self._slots.free_slot_of(handler.run)
                 self._hung[handler] = False
                 freed += 1
-        if self._options.contains_hung and self._hung:
+        if self._options.abandons_hung and self._hung:
             self._slots.thread_jobs.make_room(sum(not one.is_function and one.task is None for one in self._hung))
 
     def _is_hung(self, handler: Handler, ended: Collection[str] | None, blockers: Collection[Handler]) -> bool:
