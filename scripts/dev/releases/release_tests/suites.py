@@ -52,7 +52,8 @@ def read_report(report: Path, id_of: Callable[[dict[str, str]], str]) -> list[Ou
     for case in ET.parse(report).iter("testcase"):
         failures = [*case.findall("failure"), *case.findall("error")]
         skips = case.findall("skipped")
-        message = "\n".join(f"{one.get('message', '')}\n{one.text or ''}" for one in failures or skips)
+        parts = [*failures, *case.findall("system-out")] if failures else skips
+        message = "\n".join(f"{one.get('message', '')}\n{one.text or ''}" for one in parts)
         outcomes.append(
             Outcome(id_of(case.attrib), "failed" if failures else "skipped" if skips else "passed", message)
         )
@@ -76,7 +77,7 @@ class Runner:
     def run(self, suite: str, files: list[str]) -> list[Outcome]:
         report = self.tree / f"{suite}.xml"
         pytest = [self.python, "-B", "-m", "pytest", "-q", "-p", "no:cacheprovider", f"--junitxml={report}"]
-        pytest += ["--numprocesses", str(self.jobs), "--continue-on-collection-errors"]
+        pytest += ["--numprocesses", str(self.jobs), "--continue-on-collection-errors", "-o", "junit_logging=system-out"]
         pytest += ["-k", self.pattern] if self.pattern else []
         if suite == "python":
             below = [file.removeprefix("python/") for file in files]
