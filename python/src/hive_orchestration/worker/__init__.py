@@ -386,7 +386,7 @@ class Worker:
     def _settled_options(self) -> WorkerOptions:
         """The options with the worker's edition, and with the lifetime that earlier processes have left."""
         options = self._options
-        edition = options.edition or max((one.durable.edition for one in self._functions.values()), default=0)
+        edition = max((one.durable.edition for one in self._functions.values()), default=0)
         age = self._hive_supervisor.age if self._hive_supervisor else 0.0
         left = max(options.lifetime - age, 0.001)
         return dataclasses.replace(options, edition=edition, lifetime=left if options.lifetime else 0.0)

@@ -18,6 +18,7 @@ from ..errors import InvalidArgumentError
 from ..messages.durations import Duration
 from ..messages.specs import Limits
 from . import Worker
+from .options import WorkerOptions
 from .options import check_app
 
 if TYPE_CHECKING:
@@ -72,7 +73,6 @@ class Hive(Worker):
         self._start_method = options.get("start_method", START_METHOD)
         options.update(url=url, token=token, slots=slots, processes=processes, queues=queues)
         super().__init__(worker_name, **self._completed({**WORKER_DEFAULTS, **options}))
-        self._options = dataclasses.replace(self._options, edition=edition)
         self._point_link()
         self._own_attributes = {"_own_attributes", *vars(self)} - of_subclass
 
@@ -204,6 +204,9 @@ class Hive(Worker):
         if "processes" in options:
             options = {"start_method": self._start_method if options["processes"] else "fork", **options}
         return {**options, "app": name}
+
+    def _settled_options(self) -> WorkerOptions:
+        return dataclasses.replace(super()._settled_options(), edition=self._link.edition)
 
     def _state_for_cache(self) -> list[Any]:
         """What counts if a cached function names the app: its name, and what the program has stored on it."""
