@@ -2,6 +2,7 @@
 
 import asyncio
 import ctypes
+import dataclasses
 import os
 import threading
 import time
@@ -135,12 +136,31 @@ def test_at_the_bound_an_embedded_worker_finishes_other_tasks_and_says_why_it_st
     shop.started.get(timeout=SECONDS)
     for _ in range(4):
         shop.cancel_running(shop.hang)
-    eventually(lambda: "hung=4: they have reached their limit" in caplog.text, "the worker drains")
-    assert not shop.app.wait(0)
+    eventually(lambda: "hung=4: they have reached their limit" in caplog.text, "the worker pauses")
+    eventually(lambda: worker_view().get("is_blocked"), "the node knows")
+    assert "the worker drains" not in caplog.text
     may_end.set()
     with pytest.raises(FailedPreconditionError, match="cannot get rid of its hung handlers"):
         shop.app.wait(SECONDS)
     assert handle.result(SECONDS) == 1
+
+
+def test_a_task_that_outlasts_the_drain_timeout_lifts_the_pause(released) -> None:
+    shop = Shop(released, slots=2, drain_timeout=3600)
+    shop.app.start()
+    shop.hang.submit()
+    shop.started.get(timeout=SECONDS)
+    (long_run,) = shop.app._engine._held.values()
+    for _ in range(4):
+        shop.cancel_running(shop.hang)
+    eventually(lambda: worker_view().get("is_blocked"), "the worker pauses")
+    mail = shop.mail.submit()
+    assert mail.status() == "queued"
+    shop.app._engine._watchdog._options = dataclasses.replace(shop.app._engine._options, drain_timeout=0.0)
+    assert (mail.result(SECONDS), long_run.has_ended) == ("sent", False)
+    shop.app.stop()
+    released.set()
+    assert shop.app.wait(SECONDS)
 
 
 def test_a_long_task_puts_off_the_drain_until_no_slot_is_usable(released, caplog) -> None:

@@ -123,7 +123,7 @@ class Engine:
             self.ask,
             self.ask_soon,
             self._registration.fetch,
-            lambda: self.is_ending or self._registration.is_drained_by_node(),
+            lambda: self.is_ending or self._watchdog.is_paused or self._registration.is_drained_by_node(),
             self._slots.is_full,
             self._registration.holds_leases,
             options.replay_always,
@@ -433,6 +433,7 @@ class Engine:
                     is_drain_logged = True
                     _log.info("the worker is draining name=%s tasks=%d", self._name, len(self._held))
                 self._registration.drain()
+            if self.is_ending or self._watchdog.is_paused:
                 self._give_back(self._slots.take_waiting(), "the worker is stopping")
             self._look_after_tasks()
             self._sender.send_waiting()
@@ -513,7 +514,7 @@ class Engine:
 
     def request_for(self, session: Session, reports: Sequence[Queued]) -> Request:
         """The request with these reports. It asks for tasks if they free a slot."""
-        frees_slot = not self.is_ending and any(report.kind == "end" for report in reports)
+        frees_slot = not (self.is_ending or self._watchdog.is_paused) and any(one.kind == "end" for one in reports)
         prefetch = self._slots.pace.tasks_ahead(self._options.slot_count)
         return session.report_request([report.text for report in reports], prefetch, _CLAIM_MAX if frees_slot else 0)
 

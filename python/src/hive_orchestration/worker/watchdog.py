@@ -34,6 +34,7 @@ _RETURN_SECONDS_MIN, _RETURN_SECONDS_MAX = 1.0, 5.0
 _SPIN_SECONDS = 2.0
 _SPIN_TICKS = 20  # a tenth of a core, which is about what a thread gets beside nine others that want the lock
 _ALL_WAIT_SECONDS = 5.0
+_NEWS_SECONDS = 5.0  # within this time, a new session shows whether its node takes news
 
 
 class _LoopProbe:
@@ -78,12 +79,14 @@ class Watchdog:
         self._bound = max(options.slot_count, _HUNG_MIN)
         self._probe = _LoopProbe()
         self._hung: dict[Handler, bool] = {}  # whether each keeps a slot
-        self._looked_at = self._blocked_at = self._spin_at = self._busy_at = time.monotonic()
+        self._looked_at = self._blocked_at = self._spin_at = self._busy_at = self._news_at = time.monotonic()
         self._loop_blocked_at = -math.inf
         self._ticks: dict[int, int] = {}
         self._is_spinning = self._has_named_blocker = self._has_warned_of_waits = False
         self.is_loop_lost = False
         """Whether a hung handler blocks the event loop."""
+        self.is_paused = False
+        """Whether the worker takes no work, so that it can end once its running tasks have."""
         self.news: dict[str, Any] = {"hung": [], "is_blocked": False}
         """What the next heartbeat says."""
 
@@ -100,10 +103,11 @@ class Watchdog:
         hung = [one in self._hung for one in blockers]
         self.is_loop_lost = any(hung) if is_certain else bool(hung) and all(hung)
         listed = {(one.run, one.step_name): _entry_of(one, keeps_slot=keeps) for one, keeps in self._hung.items()}
-        is_blocked = self._needs_loop and blocked_seconds > 0
+        reason = self._reason_to_end(held) if self._options.abandons_hung else ""
+        is_blocked = self.is_paused or (self._needs_loop and blocked_seconds > 0)
         self.news = {"hung": list(listed.values())[:_LISTED_MAX], "is_blocked": is_blocked}
         self._warn_of_waits(held)
-        return self._reason_to_end(held) if self._options.abandons_hung else ""
+        return reason
 
     def cannot_end(self, run: Run, *, ends_process: bool) -> bool:
         """Whether a drain must not wait for this attempt. A workflow that waits for its hung step must stay here as
@@ -146,6 +150,8 @@ class Watchdog:
         for handler in [one for one in self._hung if one not in running]:
             del self._hung[handler]
             _log.info("a hung handler has ended %s", handler.describe())
+        if ended is not None or not self._registration.holds_leases():
+            self._news_at = now
         if blockers:
             self._loop_blocked_at = now
         for handler in running:
@@ -188,13 +194,17 @@ class Watchdog:
         beyond_bound = sum(not keeps for keeps in self._hung.values()) - self._bound
         if len(kept) + max(beyond_bound, 0) >= self._options.slot_count:
             return "they keep all slots"
-        if len(self._hung) < self._bound and not self._is_spinning:
-            return ""
-        # A drain would leave the other slots idle until a long task has ended.
-        long_ago, hung_runs = time.monotonic() - self._options.drain_timeout, {one.run for one in self._hung}
-        if any(0 < run.began_at < long_ago and not (run.stop_reason or run in hung_runs) for run in held):
-            return ""
-        return "one keeps using the CPU" if self._is_spinning else "they have reached their limit"
+        reason = "one keeps using the CPU" if self._is_spinning else "they have reached their limit"
+        now, hung_runs = time.monotonic(), {one.run for one in self._hung}
+        innocent = [run for run in held if run.began_at and not (run.has_ended or run.stop_reason or run in hung_runs)]
+        # A drain cannot be undone, and would leave the other slots idle until a long task has ended.
+        has_long_task = any(now - run.began_at > self._options.drain_timeout for run in innocent)
+        must_end = (self._is_spinning or len(self._hung) >= self._bound) and not has_long_task
+        was_paused, self.is_paused = self.is_paused, bool(must_end and innocent and now - self._news_at < _NEWS_SECONDS)
+        if self.is_paused and not was_paused:
+            template = "the worker pauses, because it cannot get rid of its hung handlers name=%s hung=%d: %s"
+            _log.warning(template, self._name, len(self._hung), reason)
+        return reason if must_end and not self.is_paused else ""
 
     def _measure_spinning(self) -> None:
         """A thread that computes makes every other wait 5 ms for the interpreter lock after each system call."""
