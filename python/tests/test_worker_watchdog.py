@@ -27,7 +27,7 @@ from hive_orchestration import (
 )
 from hive_orchestration.durable.drivers import steps
 from hive_orchestration.messages.exchange import get
-from hive_orchestration.worker import watchdog
+from hive_orchestration.worker import engine, watchdog
 
 pytestmark = pytest.mark.filterwarnings("ignore:This process .* is multi-threaded")
 
@@ -179,6 +179,38 @@ def test_a_long_task_puts_off_the_drain_until_no_slot_is_usable(released, caplog
     shop.app.drain()
     with suppress(FailedPreconditionError):  # the long task may have ended before the hung ones
         assert shop.app.wait(SECONDS)
+
+
+@pytest.mark.parametrize("is_asked_to_end", [False, True])
+def test_a_worker_that_has_given_up_keeps_its_results_until_a_node_takes_them(
+    released, monkeypatch, is_asked_to_end
+) -> None:
+    monkeypatch.setattr(engine, "_STOP_SECONDS", 0.0)
+    monkeypatch.setattr(watchdog.Watchdog, "_reason_to_end", lambda *_: "a reason" if refused else "")
+    script, refused = Script(), []
+
+    def answer(action, place, body):
+        if place == "reports" and "completed" in str(body) and not released.is_set():
+            refused.append(body)
+            return 503, {"code": "unavailable", "message": "no leader"}
+        return script(action, place, body)
+
+    with FakeNode(answer) as node:
+        app = Hive("shop", edition=2028, url=node.url, drain_timeout=0.001)
+        app.task("job", prefix=False)(lambda number: number)
+        app.start()
+        script.claims.put([assignment(1)])
+        eventually(lambda: app._engine.is_ending and time.monotonic() > app._engine._stops_at, "its time is over")
+        count = len(refused)
+        eventually(lambda: len(refused) > count + 2, "it keeps trying")
+        if is_asked_to_end:
+            app.drain()
+            assert app.wait(SECONDS)
+        else:
+            released.set()
+            with pytest.raises(FailedPreconditionError):
+                app.wait(SECONDS)
+        assert len(app._engine._held) == is_asked_to_end
 
 
 def test_a_hung_thread_that_spins_ends_the_worker(released, caplog, monkeypatch) -> None:

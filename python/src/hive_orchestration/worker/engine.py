@@ -215,10 +215,18 @@ class Engine:
         self._stops_at = min(now + seconds, self._stops_at or float("inf"))
         if self._last_resort is not None:
             self._last_resort.cancel()
-        self._last_resort = threading.Timer(self._stops_at - now + self._stop_seconds, self._registration.abort)
+        self._last_resort = threading.Timer(self._stops_at - now + self._stop_seconds, self._abort_if_due)
         self._last_resort.daemon = True
         self._last_resort.start()
         self._outbox.poke()
+
+    def _abort_if_due(self) -> None:
+        if not self._must_deliver():
+            self._registration.abort()
+
+    def _must_deliver(self) -> bool:
+        """Whether it waits for a node without a limit, because nobody has asked it to end, and reports are left."""
+        return self.has_given_up and self.failure is None and any(run.has_ended for run in list(self._held.values()))
 
     def end_on_request(self, seconds: float) -> None:
         """As :meth:`end_within`. Hung handlers are then no failure, because the worker was to end anyway."""
@@ -472,7 +480,7 @@ class Engine:
                 if not run.stop_reason and self._watchdog.has_hung_step(run):
                     self._ended(run, run.crashed(STEP_FAILURE))
                     is_idle = False
-            if is_idle or time.monotonic() > self._stops_at + self._stop_seconds:
+            if is_idle or (time.monotonic() > self._stops_at + self._stop_seconds and not self._must_deliver()):
                 self._registration.close()
             return self._registration.is_closed
 
