@@ -279,23 +279,72 @@ def test_a_step_that_was_given_up_is_a_hung_handler(released, is_async) -> None:
         eventually(lambda: not hung_at_node(), "the step has ended")
 
 
-@pytest.mark.long
-def test_a_step_that_blocks_the_loop_costs_its_workflow_an_attempt(released) -> None:
-    app = Hive("shop", edition=2028, kill_grace=0.05)
+@pytest.mark.parametrize("is_async", [False, True])
+def test_a_step_that_ignores_the_cancel_of_its_workflow_is_given_up(released, is_async) -> None:
+    shop, undone = Shop(released), []
 
-    async def block() -> None:
+    def order(ctx: Context) -> None:
+        try:
+            ctx.step("fetch", shop.block)
+        finally:
+            with ctx.shield():
+                ctx.step("clean", lambda: undone.append(1))
+
+    async def order_async(ctx: Context) -> None:
+        try:
+            await ctx.step("fetch", shop.block)
+        finally:
+            with ctx.shield():
+                await ctx.step("clean", lambda: undone.append(1))
+
+    workflow = shop.app.workflow(order_async if is_async else order)
+    with shop.app:
+        task_id = shop.cancel_running(workflow, grace=3600)
+        eventually(lambda: get_client().get_task(task_id).state == "canceled", "the workflow has ended")
+        assert (shop.mail.submit().result(SECONDS), undone) == ("sent", [1])
+        assert eventually(hung_at_node, "the node knows") == [(task_id, "fetch", False)]
+        released.set()
+        eventually(lambda: not hung_at_node(), "the step has ended")
+        assert (shop.mail.submit().result(SECONDS), undone) == ("sent", [1])
+        eventually(lambda: not shop.app._engine._slots._slotless and shop.app._engine._slots._free, "all is idle")
+        assert shop.app._engine._slots._free == 1
+
+
+def test_under_edition_2027_a_step_that_ignores_the_cancel_of_its_workflow_is_only_named(released) -> None:
+    shop = Shop(released, 2027)
+
+    @shop.app.workflow
+    def order(ctx: Context) -> None:
+        ctx.step("fetch", shop.block)
+
+    with shop.app:
+        task_id = shop.cancel_running(order, grace=3600)
+        assert eventually(hung_at_node, "the node knows")[0][:2] == (task_id, "fetch")
+        assert shop.mail.submit().status() == "queued"
+        released.set()
+
+
+@pytest.mark.long
+def test_a_step_that_blocks_the_loop_uses_up_its_own_attempts(released) -> None:
+    app, effects = Hive("shop", edition=2028, kill_grace=0.05), []
+
+    async def charge() -> None:
+        effects.append("charge")
         released.wait()
 
-    @app.workflow
+    @app.workflow(max_attempts=4)
     async def order(ctx: Context) -> None:
-        await ctx.step("block", block, step_timeout=1)
+        async with ctx.undo("refund", lambda: effects.append("refund")):
+            await ctx.step("charge", charge, step_timeout=1, max_attempts=2)
 
-    app.start()
-    task_id = order.submit().task_id
-    with pytest.raises(FailedPreconditionError):
-        app.wait(SECONDS)
-    status = get_client().blocking.send(get(f"/tasks/{task_id}")).json()["status"]
-    assert (status["failures"], status["returns"]) == (1, 0)
+    handle = order.submit()
+    for _ in range(2):
+        app.start()
+        with pytest.raises(FailedPreconditionError):
+            app.wait(SECONDS)
+    with app:
+        eventually(handle.is_done, "the workflow has ended")
+    assert (handle.status(), effects) == ("failed", ["charge", "charge", "refund"])
 
 
 def test_a_worker_that_is_embedded_keeps_a_workflow_whose_undo_must_wait_for_a_hung_step(released, caplog) -> None:

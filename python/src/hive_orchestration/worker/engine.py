@@ -278,12 +278,27 @@ class Engine:
 
     def _watch_handlers(self) -> None:
         while not self.done.wait(LOOK_SECONDS) and not self._registration.is_closed:
-            if (reason := self._watchdog.look(list(self._held.values()))) and not self.is_ending:
+            held = list(self._held.values())
+            if (reason := self._watchdog.look(held)) and not self.is_ending:
                 template = "the worker drains, because it cannot get rid of its hung handlers name=%s hung=%d: %s"
                 self.has_given_up = True
                 self.end_within(_UNHURRIED_SECONDS)
                 self._start_thread(self._await_tasks)
                 _log.error(template, self._name, len(self._watchdog.news["hung"]), reason)
+            for run in held if self._watchdog.news["hung"] else ():
+                if not run.stop_reason and any(step.strands_function for step in self._watchdog.hung_steps(run)):
+                    self._hand_on(run)
+
+    def _hand_on(self, run: Run) -> None:
+        """Records a workflow's hung tries as ended, and leaves the rest of it to its next attempt."""
+        steps = self._watchdog.hung_steps(run)
+        can_record = all(step.replayer.machine.ending is None for step in steps)
+        for step in steps:
+            step.abandon(is_attempt_over=True)
+        self._slots.stop(run, SHUT_DOWN)
+        self._slots.free_slot_of(run)
+        returned = Report("returned", {"why": "a step has ignored its timeout or cancel", "is_workers_cause": True})
+        self._ended(run, returned if can_record else run.crashed(STEP_FAILURE))
 
     def guard(self, work: Callable[[], None]) -> None:
         """A fault in here must not leave a worker that looks alive."""
@@ -477,8 +492,8 @@ class Engine:
         with self._taking:
             is_idle = self._registration.is_drained() and not self._awaited()
             for run in list(self._held.values()) if is_idle else ():
-                if not run.stop_reason and self._watchdog.has_hung_step(run):
-                    self._ended(run, run.crashed(STEP_FAILURE))
+                if not run.stop_reason and self._watchdog.hung_steps(run):
+                    self._hand_on(run)
                     is_idle = False
             if is_idle or (time.monotonic() > self._stops_at + self._stop_seconds and not self._must_deliver()):
                 self._registration.close()

@@ -13,7 +13,7 @@ import threading
 import time
 from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from ..base.awaiters import chain_of
 from ..durable.event_loop.activity import unowned_variables
@@ -23,6 +23,9 @@ from .options import WorkerOptions
 from .run import Run
 from .session import Registration
 from .slots import Slots
+
+if TYPE_CHECKING:
+    from ..durable.drivers.steps import Step
 
 _log = logging.getLogger("hive_orchestration.worker")
 
@@ -119,9 +122,9 @@ class Watchdog:
         hung = self._hung.copy().items()
         return any(one.run is run and (one.is_function or (keeps and ends_process)) for one, keeps in hung)
 
-    def has_hung_step(self, run: Run) -> bool:
-        """Whether a try of the attempt's workflow is hung."""
-        return any(one.run is run and one.step is not None for one in self._hung.copy())
+    def hung_steps(self, run: Run) -> list[Step]:
+        """The hung tries of the attempt's workflow."""
+        return [one.step for one in self._hung.copy() if one.run is run and one.step is not None]
 
     def _look_at_loop(self, running: Collection[Handler], seconds: float) -> tuple[list[Handler], bool]:
         """Gives back the tasks that a blocked loop has not started. Returns the handlers that may be blocking it, and
@@ -161,6 +164,8 @@ class Watchdog:
                     _log_hung(handler)
                 else:  # only its event loop may read where a coroutine waits
                     _call_soon(handler.task.get_loop(), _log_hung, handler)
+                if handler.step is not None and self._options.abandons_hung:
+                    handler.step.abandon()
         freed = sum(not keeps for keeps in self._hung.values())
         for handler, keeps_slot in self._hung.copy().items():
             if not handler.is_function:

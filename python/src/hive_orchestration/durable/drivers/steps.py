@@ -13,7 +13,7 @@ import threading
 import time
 from collections.abc import Awaitable, Mapping, Sequence
 from concurrent.futures import Future
-from contextlib import AbstractContextManager, nullcontext, suppress
+from contextlib import AbstractContextManager, suppress
 from types import FunctionType
 from typing import Any, Callable
 
@@ -44,10 +44,9 @@ from .places import in_step, step_jobs
 from .replayer import Chore, Replayer
 from .streaming import TryOutput
 
-_ABANDON_SECONDS = 5.0  # how long a body may ignore its timeout or its handle's cancel
+_ABANDON_SECONDS = 5.0  # how long a body may ignore its timeout or a cancel
 _JOB_POLL_SECONDS = 0.02
 _STOPPED: Mapping[str, Any] = {"outcome": CANCELED}
-_INLINE = nullcontext()  # the function is the handler of a step that runs on its thread
 
 
 @dataclasses.dataclass
@@ -125,7 +124,7 @@ class _Stop(enum.Enum):
     """The task is canceled, or the attempt is over."""
     TIMED_OUT = enum.auto()
     ABANDONED = enum.auto()
-    """The try has ignored its withdrawal or its timeout."""
+    """The try has ignored a cancel or its timeout."""
 
 
 class Step:
@@ -133,7 +132,7 @@ class Step:
 
     _stage = _Stage.RUNNING
     _reasons: frozenset[_Stop] = frozenset()  # empty unless it was asked to stop
-    _is_async = _has_own_thread = _was_interrupted = False
+    _is_async = _has_own_thread = _is_beside_function = _was_interrupted = False
     _due_at = 0.0
     _task: asyncio.Future[Any] | None = None
     _stop: Context | None = None
@@ -152,7 +151,7 @@ class Step:
 
     def launch(self) -> None:
         """See :class:`Try`."""
-        self._has_own_thread = True
+        self._has_own_thread = self._is_beside_function = True
         in_background("hive-step", lambda: self.replayer.carry_out(self, self.call))
 
     def run(self) -> Chore:
@@ -160,7 +159,7 @@ class Step:
         if not self._begin(blocks=True):
             return self._end(_STOPPED, blocks=True)
         try:
-            with self._as_handler() if self._has_own_thread else _INLINE:
+            with self._as_handler():
                 value = self._step.variables.copy().run(self._call)
         except BaseException as failure:
             return self._end(self._failed(failure), blocks=True)
@@ -169,7 +168,8 @@ class Step:
     def stop(self, *, is_withdrawal: bool) -> None:
         """See :class:`Try`."""
         if is_withdrawal:
-            self._set_alarm(_ABANDON_SECONDS, self._abandon)
+            self._set_alarm(_ABANDON_SECONDS, self.abandon)
+        if is_withdrawal or not self.replayer.is_stopped:  # otherwise the whole function counts as hung
             self._expect_end(0.0)
         self._ask_to_stop(_Stop.WITHDRAWN if is_withdrawal else _Stop.CANCELED)
 
@@ -229,7 +229,12 @@ class Step:
     @property
     def is_awaited(self) -> bool:
         """Whether its run waits for it even if it hangs, and so keeps its slot."""
-        return self._step.options.is_undoable and not self._has_ended
+        return (self._step.options.is_undoable or self._is_canceled) and not self._has_ended
+
+    @property
+    def strands_function(self) -> bool:
+        """Whether it was abandoned on its function's own thread, and the attempt has no other step left."""
+        return _Stop.ABANDONED in self._reasons and not (self._is_beside_function or self.replayer.running)
 
     def _expect_end(self, seconds: float) -> None:
         """The try is asked to stop in so many seconds."""
@@ -279,17 +284,22 @@ class Step:
     def _time_out(self) -> None:
         with self.replayer.lock:
             if not self._has_ended:
-                self._set_alarm(_ABANDON_SECONDS, self._abandon)
+                self._set_alarm(_ABANDON_SECONDS, self.abandon)
                 self._ask_to_stop(_Stop.TIMED_OUT)
 
-    def _abandon(self) -> None:
-        if self._step.options.is_undoable:
+    def abandon(self, *, is_attempt_over: bool = False) -> None:
+        """Ends a hung try without its body. While its attempt goes on, an undoable try only warns. Takes the lock."""
+        if self._has_ended:
+            return
+        if self._step.options.is_undoable and not is_attempt_over:
             problem = f"the step {self.key} has not stopped, and the run waits for it, so that no undo overtakes it"
             self.replayer.warn_once(f"{problem}; give its blocking calls timeouts of their own")
             return
         with self.replayer.lock:
+            if 0 < self._due_at < time.monotonic():  # a blocked event loop runs no alarm
+                self._ask_to_stop(_Stop.TIMED_OUT)
             self._ask_to_stop(_Stop.ABANDONED)
-        cause = "cancel" if self.call.is_withdrawn else "timeout"
+        cause = "cancel" if self.call.is_withdrawn or self._is_canceled else "timeout"
         message = f"the step {self.key} has ignored its {cause} for {_ABANDON_SECONDS:g} s, and its result is dropped"
         self._end(_STOPPED, blocks=False, warning=message)
 
@@ -528,6 +538,8 @@ class Step:
 
 class LoopStep(Step):
     """One try of an async function's step. A plain body runs on a thread, so that it does not hold up the loop."""
+
+    _is_beside_function = True
 
     def launch(self) -> None:
         assert self._step.turns is not None
