@@ -101,7 +101,7 @@ enum class feature : std::uint32_t {
   timer_lanes = 21,           // the owners of overdue timers take turns
   type_modules = 21,          // a task keeps the module of the function that its caller meant
   unfinished_work = 21,       // a completed function's message names its unfinished steps and children
-  useless_calls = 23,         // a move without an effect is refused, and a signal that no worker reads gets a warning
+  useless_calls = 23,         // a signal or move that can have no effect gets a warning, or is refused
   worker_features = 21,       // a task goes only to workers that declare the features that it needs
   worker_versions = 21,       // a run is pinned to the version of the worker that began it
 };
