@@ -1,3 +1,4 @@
+#include <iostream>
 #include <utility>
 
 #include "apps/hivectl/limits/limit_settings.hpp"
@@ -28,6 +29,10 @@ int change_hold(session& context, const held_options& told, bool is_released) {
                : fail_usage("select the tasks to hold with --queue, --type or --label", "hivectl hold create --help");
   const auto connection = context.connection();
   if (!connection) return context.failed_status;
+  if (!is_released && name.find_first_of(",*") != std::string::npos) {
+    std::cerr << "warning: " << one_line(name)
+              << " is one exact name, not a list or a pattern; create a hold for each name\n";
+  }
   const auto changed =
       is_released ? connection->release_hold(name, told.message) : connection->create_hold(name, told.message);
   return print_change(context, changed, name + (is_released ? "  released" : "  held"));

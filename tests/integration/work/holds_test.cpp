@@ -56,6 +56,7 @@ TEST_CASE("what is held starts nothing until it is released, also after a kill, 
   REQUIRE(server.ctl({"hold", "release", "--queue", "night"}).status == 0);
   CHECK_THAT(server.ctl({"queue", "list"}).output, !Catch::Contains("paused"));
   CHECK(server.ctl({"hold", "release", "--type", "nobody holds it"}).status == missing);
+  CHECK_THAT(server.ctl({"hold", "create", "--type", "mail*"}).output, Catch::Contains("type:mail* is one exact name"));
   CHECK(server.ctl({"hold", "create"}).status == usage);
   CHECK(server.ctl({"hold", "create", "--type", "a", "--queue", "b"}).status == usage);
   CHECK(server.ctl({"hold", "create", "--label", "team"}).status == invalid);
