@@ -18,6 +18,7 @@
 #include "core/queries/version_queries.hpp"
 #include "core/records/abandoned_rows.hpp"
 #include "core/state/rules_level.hpp"
+#include "core/tables/features.hpp"
 #include "core/tables/keys.hpp"
 #include "core/workers/attempts_max.hpp"
 
@@ -321,6 +322,8 @@ caf::result<v1::DeregisterWorkerResponse> worker_registry_state::serve(v1::Dereg
   auto& command = *work->commands.front().mutable_end_worker();
   command.set_worker_id(request.worker_id());
   command.set_session(request.session());
+  if (has_feature(context->rules_level, core::feature::isolated_blockers))
+    command.set_blocker_task_id(request.blocker_task_id());
   const auto respond = [this, worker = worker_id{request.worker_id()}](const v1::Outcome& outcome) {
     if (changed_session(*this, outcome) != nullptr) forget(worker, {});
     v1::DeregisterWorkerResponse response;

@@ -71,6 +71,8 @@ void explain_scheduled(const subject& on) {
     on.sum_up("The worker returned the task; it will be queued again at " + until + ".");
     if (!on.status.reason_text().empty()) on.add("The worker said: " + on.status.reason_text());
     on.add("It has been returned " + plural(on.status.returns(), "time") + " in a row; the delay grows each time.");
+  } else if (on.status.reason() == v1::REASON_WAITS_TO_RUN_ALONE && on.status.workers_lost() == 0) {
+    on.sum_up("Waiting for a worker without other tasks, because the task has blocked a worker's process.");
   } else if (on.status.reason() == v1::REASON_WAITS_TO_RUN_ALONE) {
     on.sum_up("Waiting for a worker without other tasks, because the task may be what crashes workers.");
     on.add("It lost " + plural(on.status.workers_lost(), "worker") +

@@ -44,6 +44,7 @@ enum class feature : std::uint32_t {
   holder_first = 21,          // a reservation does not block work that a holder of its limit waits for
   holder_types = 22,          // a create notices that a task of another type holds its unique key
   hurried_steps = 22,         // a move can end the backoff of a step or item
+  isolated_blockers = 23,     // a task that has blocked a worker's process runs its next attempts alone
   item_depth_limit = 21,      // items that are nested too deeply to be read back are refused
   item_failure_causes = 21,   // an array's message names an item's failed sub-plan or internal error
   journal_digests = 21,       // entries keep digests, positions and flags, and can be opened, withdrawn and shielded

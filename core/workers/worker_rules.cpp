@@ -384,6 +384,7 @@ v1::Outcome apply_end_worker(context& on, const v1::EndWorker& command) {
   count_worker(on, record->state(), 1);
   store_worker(on, *record);
   arm_timer(on, due_after(on.now, on.state.limits.retention_ms), timer_kind::worker_retention, id.value);
+  if (command.blocker_task_id() != 0) isolate_blocker(on, {command.blocker_task_id()}, id);
   const std::vector<task_id> leases = leases_of(on, id);
   if (command.is_lost() && !record->spec().resources().empty()) {
     for (const task_id task : leases) {

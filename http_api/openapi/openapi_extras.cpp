@@ -251,6 +251,9 @@ void describe_sessions(json& paths, type_describer& types) {
   paths[one + "/drain"]["post"] =
       session("DrainSession", "Drain the worker: assign it no new tasks.", nullptr, nothing);
   paths[one]["delete"] = session("CloseSession", "Close the session and requeue the worker's tasks.", nullptr, nothing);
+  paths[one]["delete"]["parameters"].push_back(describe_parameter(
+      "blocker", "query", {{"type", "string"}},
+      "The id of a task whose hung handler has blocked the worker's process. Its next attempts run alone"));
 }
 
 }  // namespace

@@ -343,10 +343,11 @@ void remote_worker::drain() {
   ask<v1::DrainWorkerResponse>(&node_directory::worker_registry, std::move(request), [](const auto&) {});
 }
 
-void remote_worker::leave() {
+void remote_worker::leave(std::uint64_t blocker) {
   v1::DeregisterWorkerRequest request;
   request.set_worker_id(worker_id_);
   request.set_session(session_);
+  if (does_leader_know_health_) request.set_blocker_task_id(blocker);
   if (stage_ == stage::registered)
     ask<v1::DeregisterWorkerResponse>(&node_directory::worker_registry, std::move(request), [](const auto&) {});
   end();

@@ -75,8 +75,8 @@ class remote_worker : public link_observer, public std::enable_shared_from_this<
   /// The answer brings up to `tasks_max` new tasks. Fails with unavailable while no node leads.
   void report(v1::ReportTasksRequest request, std::size_t tasks_max, report_callback done);
   void drain();
-  /// Deregisters the worker, which requeues its tasks.
-  void leave();
+  /// Deregisters the worker, which requeues its tasks. `blocker`: the task that has blocked its process, or 0.
+  void leave(std::uint64_t blocker = 0);
   /// Ends the session without telling the node, so that the worker can keep its tasks by opening another.
   void end(const error& why = {errc::unavailable, "a newer session of this worker replaced this one", {}});
   /// Whether the first registration has yet to be answered.

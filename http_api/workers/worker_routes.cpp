@@ -238,12 +238,21 @@ result<session_step> read_reports(api_call& call) {
   }};
 }
 
-template <void (remote_worker::*Action)()>
-result<session_step> read_action(api_call& call) {
+result<session_step> read_drain(api_call& call) {
   return session_step{[exchange = call.exchange](const auto& worker, const json_pool_ptr&) {
-    ((*worker).*Action)();
+    worker->drain();
     answer_json(exchange, json::object());
   }};
+}
+
+result<session_step> read_closing(api_call& call) {
+  const auto blocker = read_integer(take_field(call.query, "blocker"), "blocker", 1, ~std::uint64_t{0});
+  if (!blocker) return blocker.failure();
+  return session_step{
+      [exchange = call.exchange, task = blocker->value_or(0)](const auto& worker, const json_pool_ptr&) {
+        worker->leave(task);
+        answer_json(exchange, json::object());
+      }};
 }
 
 }  // namespace
@@ -262,10 +271,8 @@ worker_routes::worker_routes(api& routes) : node_(routes.node()), pool_(routes.p
   routes.add("POST /sessions/{session_id}/claim", in_session(read_claim), scopes::kept, "ReportTasks");
   routes.add("POST /sessions/{session_id}/reports", in_session(read_reports), scopes::kept, "ReportTasks");
   routes.add("POST /sessions/{session_id}/heartbeat", in_session(read_heartbeat), scopes::kept, "ReportTasks");
-  routes.add("POST /sessions/{session_id}/drain", in_session(read_action<&remote_worker::drain>), scopes::kept,
-             "ReportTasks");
-  routes.add("DELETE /sessions/{session_id}", in_session(read_action<&remote_worker::leave>), scopes::kept,
-             "RegisterWorker");
+  routes.add("POST /sessions/{session_id}/drain", in_session(read_drain), scopes::kept, "ReportTasks");
+  routes.add("DELETE /sessions/{session_id}", in_session(read_closing), scopes::kept, "RegisterWorker");
 }
 
 void worker_routes::end_all() {

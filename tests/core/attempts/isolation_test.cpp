@@ -1,4 +1,5 @@
-// A task fails as poison only if it loses a worker on which it ran alone.
+// A task fails as poison only if it loses a worker on which it ran alone. A task that has blocked a worker's
+// process runs alone too.
 #include <algorithm>
 #include <catch2/catch.hpp>
 
@@ -21,6 +22,15 @@ struct crashing_fixture : limit_fixture {
     auto again = worker.spec();
     again.set_incarnation(again.incarnation() + 1);
     worker = register_worker(again).worker();
+    check_tables();
+  }
+  /// The worker leaves and names the task that has blocked it. A fresh one replaces it.
+  void leave_blocked_by(std::uint64_t blocker) {
+    v1::Command command;
+    command.mutable_end_worker()->set_worker_id(worker.id());
+    command.mutable_end_worker()->set_blocker_task_id(blocker);
+    REQUIRE(is_ok(apply(std::move(command)).status()));
+    worker = registered("after " + std::to_string(worker.id()));
     check_tables();
   }
   /// Two tasks that have lost three workers together.
@@ -118,4 +128,25 @@ TEST_CASE("one busy worker empties itself for a suspect, and the others go on") 
     CHECK(hive.leased(reserved, 3) == std::vector{suspect, later});
   }
   hive.check_tables();
+}
+
+TEST_CASE("a task that has blocked a worker's process runs its next two attempts alone") {
+  crashing_fixture hive;
+  const auto blocker = hive.created();
+  const auto bystander = hive.created();
+  REQUIRE(hive.start_all(hive.worker) == std::vector{blocker, bystander});
+  hive.leave_blocked_by(blocker);
+  for (int i = 0; i < 2; ++i) {
+    CHECK(hive.start_all(hive.worker) == std::vector{blocker});
+    hive.leave_blocked_by(0);
+  }
+  CHECK(hive.start_all(hive.worker) == std::vector{blocker, bystander});
+}
+
+TEST_CASE("a worker cannot name a task that it never had as its blocker") {
+  crashing_fixture hive;
+  const auto first = hive.created();
+  const auto second = hive.created();
+  hive.leave_blocked_by(GENERATE_COPY(first, second + 1));
+  CHECK(hive.start_all(hive.worker) == std::vector{first, second});
 }

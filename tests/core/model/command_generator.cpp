@@ -307,6 +307,10 @@ void command_generator::fill_worker_command(v1::Command& command) {
       end.set_worker_id(some_worker());
       end.set_is_lost(!random_.is_one_in(3));
       if (random_.is_one_in(5)) end.set_session(1 + random_.below(2));
+      if (!model_.isolates_blockers() || end.is_lost()) break;
+      for (const auto& [id, task] : model_.tasks()) {
+        if (is_held(task) && task.worker == end.worker_id()) end.set_blocker_task_id(id);
+      }
       break;
     }
     default:

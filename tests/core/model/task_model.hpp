@@ -42,6 +42,7 @@ struct model_task {
   std::uint32_t failures = 0;
   v1::Reason failure_reason = v1::REASON_UNSPECIFIED;  // of the last attempt that failed
   std::uint32_t workers_lost = 0;
+  std::uint32_t runs_alone_until = 0;  // an attempt number
   std::uint32_t returns = 0;
   bool is_cancel_requested = false;
   bool is_parent = false;
@@ -129,6 +130,7 @@ class task_model {
   /// Until this is called, the model follows the rules of level 19 and below.
   void set_rules_level(std::uint32_t level) { rules_level_ = level; }
   [[nodiscard]] bool has_level_20() const { return rules_level_ >= 20; }
+  [[nodiscard]] bool isolates_blockers() const { return rules_level_ >= 23; }
   [[nodiscard]] bool has_outcome_retention() const { return rules_level_ >= 22; }
 
   [[nodiscard]] const std::map<std::uint64_t, model_task>& tasks() const { return tasks_; }
@@ -204,6 +206,9 @@ class task_model {
   /// Not set if the worker lacks the resources or the time for the task.
   [[nodiscard]] std::optional<model_grant> find_room(std::uint64_t worker, const model_task& task) const;
   [[nodiscard]] bool is_suspect(const model_task& task) const;
+  [[nodiscard]] bool must_run_alone(const model_task& task) const {
+    return is_suspect(task) || task.attempt < task.runs_alone_until;
+  }
   bool takes_tasks(std::uint64_t worker);
   bool admit_suspect(std::uint64_t worker, std::uint64_t id);
   void arm(std::int64_t due, core::timer_kind kind, std::uint64_t id) {

@@ -164,6 +164,7 @@ expectation task_model::end_worker(const v1::EndWorker& command) {
   for (auto& [id, task] : tasks_) {
     if (!is_held(task.state) || task.worker != command.worker_id()) continue;
     if (command.is_lost()) abandon(id);
+    if (id == command.blocker_task_id()) task.runs_alone_until = task.attempt + 2;
     take_away(id, command.is_lost(), was_alone);
   }
   if (!command.is_lost())
@@ -233,7 +234,7 @@ bool task_model::takes_tasks(std::uint64_t worker) {
   const model_task* const task = visible_task(isolated);
   if (task != nullptr && is_held(task->state) && task->worker == worker) return false;
   const bool is_put_off = task != nullptr && task->reason == v1::REASON_WAITS_TO_RUN_ALONE;
-  const bool is_queued = task != nullptr && task->state == v1::TASK_STATE_QUEUED && is_suspect(*task);
+  const bool is_queued = task != nullptr && task->state == v1::TASK_STATE_QUEUED && must_run_alone(*task);
   if ((is_put_off || is_queued) && leases_of(worker) > 0 && now_ < task->requeued + patience_ms) return false;
   if (is_put_off) requeue(isolated, v1::REASON_WORKER_LOST);
   isolated = 0;
@@ -242,7 +243,7 @@ bool task_model::takes_tasks(std::uint64_t worker) {
 
 bool task_model::admit_suspect(std::uint64_t worker, std::uint64_t id) {
   auto& task = tasks_.at(id);
-  if (!is_suspect(task)) return true;
+  if (!must_run_alone(task)) return true;
   const bool is_empty = leases_of(worker) == 0;
   if (!is_empty && now_ >= task.requeued + patience_ms) return true;
   const bool has_worker = std::any_of(workers_.begin(), workers_.end(), [id](const auto& one) {

@@ -3640,6 +3640,11 @@ export interface components {
             is_retrying?: boolean;
             /** @description The warnings that came with a result from elsewhere: from the task's plan or sub-plan, or from a reused step. */
             cache_warnings?: components["schemas"]["CacheWarning"][];
+            /**
+             * Format: uint32
+             * @description Internal. The task has blocked a worker's process, so its attempts up to this number run without other tasks.
+             */
+            runs_alone_until_attempt?: number;
         };
         /** @description A file or folder that a task has made. */
         NamedFile: {
@@ -5840,6 +5845,11 @@ export interface components {
             session?: number;
             /** @description If set, the request fails with `failed_precondition` unless this is the current `revision`. */
             expected_revision?: string;
+            /**
+             * @description Internal. The task whose hung handler has blocked the worker's process. Its next attempts run alone.
+             * @example task-0000000000001
+             */
+            blocker_task_id?: string;
         };
         /** @description The outcome of deregistering a worker. */
         DeregisterWorkerResponse: {
@@ -12145,6 +12155,8 @@ export interface operations {
                 session?: number;
                 /** @description If set, the request fails with `failed_precondition` unless this is the current `revision`. */
                 expected_revision?: string;
+                /** @description Internal. The task whose hung handler has blocked the worker's process. Its next attempts run alone. */
+                blocker_task_id?: string;
                 /** @description Server-side timeout, such as 10s; at most 10m */
                 timeout?: string;
             };
@@ -14477,7 +14489,10 @@ export interface operations {
     };
     CloseSession: {
         parameters: {
-            query?: never;
+            query?: {
+                /** @description The id of a task whose hung handler has blocked the worker's process. Its next attempts run alone */
+                blocker?: string;
+            };
             header?: never;
             path: {
                 /** @description The session. */
