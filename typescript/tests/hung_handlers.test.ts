@@ -117,7 +117,7 @@ test.each([false, true])(
     const worker = launch({ slots: 4, isEmbedded, drainTimeout: "1h" });
     const innocent = await submit("innocent", "waits");
     for (const name of "abcd") await hang(worker, name);
-    await expect.poll(async () => (await firstWorker())?.state).toBe("draining");
+    await expect.poll(firstWorker).toMatchObject({ state: "active", is_blocked: true });
     open("innocent");
     expect(await innocent.result()).toBe(1);
     if (isEmbedded) {
@@ -128,6 +128,19 @@ test.each([false, true])(
     expect(worker.log).toContain("hung=4: they have reached their limit");
   },
 );
+
+test("a task that outlasts the drain timeout lifts the pause", async () => {
+  const { launch, submit, hang, hung, open } = await stage();
+  const worker = launch({ slots: 4, drainTimeout: "4s" });
+  const first = await Promise.all([..."abc"].map((name) => hang(worker, name)));
+  await expect.poll(hung).toHaveLength(first.length);
+  const long = await submit("long", "waits");
+  await hang(worker, "d");
+  await expect.poll(hung).toHaveLength(4);
+  await (await submit("next")).result();
+  open("long");
+  expect([await long.result(), await worker.exit]).toEqual([1, 75]);
+});
 
 test("a blocked event loop keeps no task that it has not started, and no result", async () => {
   const { launch, submit, firstWorker, open } = await stage();

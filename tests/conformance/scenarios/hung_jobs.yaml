@@ -63,7 +63,7 @@ scenarios:
       - worker: SIGTERM
       - expect: {exit_status: 0, workers: []}
 
-  - name: at the bound, the worker lets a running step finish, and exits
+  - name: at the bound, the worker pauses until a running step has finished, and exits
     needs: [hung_handlers]
     setup: {node: *node, worker: {edition: 2028, slots: 4}}
     steps:
@@ -79,7 +79,7 @@ scenarios:
       - submit: {task: d, actions: [{note: began}, {linger: end}]}
       - expect: {notes: {contains: began}}
       - request: [POST, "/tasks/${d}/cancel", {}]
-      - expect: {workers: [draining]}
+      - expect: {blocked: [true], workers: [active]}
       - open: go
       - expect: {exit_status: 75}
       - check: {journal: [step work completed], failures: 0}

@@ -134,7 +134,9 @@ export class Engine implements Services {
       (attempt) => this.#run(attempt),
       () => this.#registration.holdsLeases && !this.#shared.isSeized,
     );
-    this.#hung = new HungHandlers(this.#slots, options, (hung) => this.#registration.wakeThread({ hung }));
+    this.#hung = new HungHandlers(this.#slots, options, (hung, isPaused) =>
+      this.#registration.wakeThread({ health: { hung, isPaused } }),
+    );
     this.#shares = new HeldShares(options.spec.resources);
     this.registered = this.#opened.wait();
     const retiresAt = options.lifetimeMs ? Date.now() + options.lifetimeMs : undefined;
@@ -146,9 +148,9 @@ export class Engine implements Services {
       {
         onOpened: (kept) => this.#onOpened(kept),
         onCancel: (attempts) => this.#heedCancels(attempts.map(nameOf)),
-        onHung: (names, canFreeSlots) => {
+        onHung: (names) => {
           for (const attempt of names.map((name) => this.#held.get(name)))
-            if (attempt?.phase === "running") this.#hung.addAttempt(attempt, canFreeSlots);
+            if (attempt?.phase === "running") this.#hung.addAttempt(attempt, this.#shared.nodeTakesNews);
         },
         onTaken: (names) => this.#onTaken(names),
         onFailure: (error) => this.#fail(error),
@@ -158,7 +160,11 @@ export class Engine implements Services {
   }
 
   isDraining(): boolean {
-    return this.#stopsAt !== undefined || (this.#registration.session?.isDrained ?? false);
+    return !this.#takesTasks || (this.#registration.session?.isDrained ?? false);
+  }
+
+  get #takesTasks(): boolean {
+    return this.#stopsAt === undefined && !this.#hung.isPaused;
   }
 
   get isMemoryShort(): boolean {
@@ -233,16 +239,16 @@ export class Engine implements Services {
     this.#lostResults = 0;
     this.#kept.trim(now);
     if (this.#held.size > this.#hung.givenUp) this.#busyAt = now;
-    if (this.#stopsAt === undefined) this.hungError = this.#hung.checkBound(this.#held.values(), now - drainTimeoutMs);
+    if (this.#stopsAt === undefined)
+      this.hungError = this.#hung.checkBound(this.#held.values(), now - drainTimeoutMs, this.#shared.nodeTakesNews);
     const isIdle = idleExitMs > 0 && now - this.#busyAt >= Math.max(idleExitMs, session ? 0 : IDLE_WITHOUT_SESSION_MS);
     if (isIdle || this.hungError || (lifetimeMs > 0 && now - this.#startedAt >= lifetimeMs)) {
       // Running tasks may finish. The timeout then only limits the wait for a node that does not answer.
       const ms = this.#slots.used === this.#hung.givenUpWithSlots ? drainTimeoutMs : Number.POSITIVE_INFINITY;
       this.#stopsAt = Math.min(now + ms, this.#stopsAt ?? Number.POSITIVE_INFINITY);
     }
-    const isEnding = this.#stopsAt !== undefined;
-    if (isEnding) session?.drain();
-    for (const attempt of this.#slots.takeWaiting(isEnding ? "all" : "late")) this.#giveBack(attempt);
+    if (this.#stopsAt !== undefined) session?.drain();
+    for (const attempt of this.#slots.takeWaiting(this.#takesTasks ? "late" : "all")) this.#giveBack(attempt);
     this.#slots.resume();
     for (const attempt of this.#held.values()) {
       if (attempt.timeLeftMs < -OVERTIME_MS) attempt.stop("timed_out");
@@ -319,7 +325,7 @@ export class Engine implements Services {
     this.#heldList.noteAdded(attempts);
     for (const attempt of attempts) {
       if (this.#taken.has(attempt.name)) this.#end(attempt, reportOfStop("taken"));
-      else if (this.#stopsAt !== undefined) this.#giveBack(attempt);
+      else if (!this.#takesTasks) this.#giveBack(attempt);
       else if (attempt.assignment.must_confirm_start) this.#confirm(attempt);
       else this.#slots.add(attempt);
     }
@@ -389,10 +395,7 @@ export class Engine implements Services {
   }
 
   #giveBack(attempt: Attempt): void {
-    const why =
-      this.#stopsAt === undefined
-        ? "the task was prefetched, but no slot became free in time"
-        : "the worker is stopping";
+    const why = this.#takesTasks ? "the task was prefetched, but no slot became free in time" : "the worker is stopping";
     this.#end(attempt, { returned: { why, is_untouched: true } });
   }
 
@@ -428,7 +431,7 @@ export class Engine implements Services {
     const session = await this.#registration.opened();
     if (!session) return undefined;
     // Only one request at a time takes tasks here. A late second response could bring a task that has already ended.
-    const takesTasks = !isLarge && this.#stopsAt === undefined && batch.some((report) => report.kind === "end");
+    const takesTasks = !isLarge && this.#takesTasks && batch.some((report) => report.kind === "end");
     const reports = new Raw(`[${batch.map((report) => report.text).join(",")}]`);
     const body = { reports, prefetch: Math.min(this.#slots.tasksAhead, this.#options.prefetchMax) };
     const query = { claim: takesTasks ? CLAIM_MAX : undefined };

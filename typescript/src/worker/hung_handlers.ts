@@ -10,6 +10,8 @@ import { describeHandler } from "./session_protocol.js";
 import type { Slots } from "./slots.js";
 
 const BOUND_MIN = 4;
+const CAUSE = "because it cannot get rid of its hung handlers";
+const AT_LIMIT = "they have reached their limit";
 
 interface WorkerFacts {
   /** Without it, hung handlers are only named. */
@@ -28,14 +30,16 @@ interface Hung {
 }
 
 export class HungHandlers {
+  /** Whether the worker takes no work, so that it can end once its running tasks have. */
+  isPaused = false;
   readonly #all = new Map<Attempt | StepTry, Hung>();
   readonly #bound: number;
 
   constructor(
     private readonly slots: Slots,
     private readonly worker: WorkerFacts,
-    /** Gets all hung handlers after each change. */
-    private readonly onChange: (hung: Api.HungHandler[]) => void,
+    /** Gets all hung handlers after each change of them, or of the pause. */
+    private readonly onChange: (hung: Api.HungHandler[], isPaused: boolean) => void,
   ) {
     this.#bound = Math.max(slots.count, BOUND_MIN);
   }
@@ -75,24 +79,34 @@ export class HungHandlers {
   }
 
   /**
-   * Logs and returns the reason if the worker must now drain and end. While it has usable slots, that waits for the
-   * other attempts that began before `longSince`, or one long job would leave all slots idle.
+   * Logs and returns the reason if the worker must now drain and end. A drain cannot be undone, so beside other
+   * attempts the worker only pauses, if the node allows that. Beside one that began before `longSince`, it works on, or
+   * one long job would leave all slots idle.
    */
-  checkBound(held: Iterable<Attempt>, longSince: number): HiveError | undefined {
-    if (!this.worker.abandonsHung || this.count === 0) return undefined;
+  checkBound(held: Iterable<Attempt>, longSince: number, canPause: boolean): HiveError | undefined {
+    if (!this.worker.abandonsHung) return undefined;
     const hasUsableSlots = this.#attemptsWith((one) => one.keepsSlot).size < this.slots.count;
-    if (hasUsableSlots) {
-      if (this.count < this.#bound) return undefined;
-      const heldUp = this.#attemptsWith((one) => one.keepsSlot || one.isGivenUp);
-      for (const one of held)
-        if (one.phase === "running" && one.beganAt < longSince && !heldUp.has(one)) return undefined;
-    }
-    const cause = "because it cannot get rid of its hung handlers";
-    const reason = hasUsableSlots ? "they have reached their limit" : "they keep all slots";
-    const { connection, spec } = this.worker;
-    connection.logger.warn(`the worker drains, ${cause} name=${spec.name} hung=${this.count}: ${reason}`);
+    if (hasUsableSlots && this.count < this.#bound) return this.#setPaused(false);
+    const heldUp = this.#attemptsWith((one) => one.keepsSlot || one.isGivenUp);
+    const others = [...held].filter((one) => one.phase === "running" && !heldUp.has(one));
+    if (others.some((one) => one.beganAt < longSince)) return this.#setPaused(false);
+    this.#setPaused(canPause && others.length > 0);
+    if (this.isPaused) return undefined;
+    this.#warn("drains", hasUsableSlots ? AT_LIMIT : "they keep all slots");
     const nextStep = "restart the process, and pass ctx.abortSignal to the calls that its tasks await";
-    return new HiveError("failed_precondition", `the worker has stopped, ${cause}`, { nextStep });
+    return new HiveError("failed_precondition", `the worker has stopped, ${CAUSE}`, { nextStep });
+  }
+
+  #setPaused(isPaused: boolean): undefined {
+    if (isPaused === this.isPaused) return;
+    this.isPaused = isPaused;
+    if (isPaused) this.#warn("pauses", AT_LIMIT);
+    this.#tell();
+  }
+
+  #warn(verb: string, reason: string): void {
+    const { connection, spec } = this.worker;
+    connection.logger.warn(`the worker ${verb}, ${CAUSE} name=${spec.name} hung=${this.count}: ${reason}`);
   }
 
   #attemptsWith(isWanted: (hung: Hung) => boolean): Set<Link> {
@@ -118,6 +132,7 @@ export class HungHandlers {
         step: step?.name.toWellFormed(),
         keeps_slot: keepsSlot,
       })),
+      this.isPaused,
     );
   }
 }

@@ -131,7 +131,7 @@ export class Session {
 export interface SessionListener {
   onOpened(kept: Api.TaskAttempt[]): void;
   onCancel(attempts: Api.TaskAttempt[]): void;
-  onHung(names: string[], canFreeSlots: boolean): void;
+  onHung(names: string[]): void;
   onTaken(names: string[]): void;
   /** The worker cannot go on. */
   onFailure(error: unknown): void;
@@ -223,7 +223,7 @@ export class Registration {
       this.#listener.onOpened(message.kept);
     } else if (message.kind === "left") this.#replace(undefined);
     else if (message.kind === "cancel") this.#listener.onCancel(message.attempts);
-    else if (message.kind === "hung") this.#listener.onHung(message.names, message.canFreeSlots);
+    else if (message.kind === "hung") this.#listener.onHung(message.names);
     else if (message.kind === "taken") this.#listener.onTaken(message.names);
     else if (message.kind === "exit") process.exit(HUNG_EXIT_STATUS);
     else if (message.kind === "warning") this.#connection.logger.warn(message.text);

@@ -67,8 +67,8 @@ export type ThreadMessage =
   | { kind: "opened"; number: number; url: string; path: string; graceMs: number; kept: Api.TaskAttempt[] }
   | { kind: "left" }
   | { kind: "cancel"; attempts: Api.TaskAttempt[] }
-  /** Attempts that have become hung. `canFreeSlots`: the node can stop counting them. */
-  | { kind: "hung"; names: string[]; canFreeSlots: boolean }
+  /** Attempts that have become hung. */
+  | { kind: "hung"; names: string[] }
   /** Attempts that the thread returns to the node, and that must never start. The worker then ends the seizure. */
   | { kind: "taken"; names: string[] }
   | { kind: "exit" }
@@ -79,6 +79,6 @@ export type ThreadMessage =
 export interface WorkerMessage {
   /** The number of a session that a node did not have when the worker asked. */
   unknownSession?: number;
-  /** All hung handlers. */
-  hung?: Api.HungHandler[];
+  /** All hung handlers, and whether the worker takes no tasks because of them. */
+  health?: { hung: Api.HungHandler[]; isPaused: boolean };
 }

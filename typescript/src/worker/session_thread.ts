@@ -44,7 +44,7 @@ const watch = new Watch(workerData as ThreadData, shared, { connection, tell, be
 
 worker.on("message", (message: WorkerMessage) => {
   unknownSession = message.unknownSession ?? unknownSession;
-  if (message.hung) watch.hung = message.hung;
+  watch.health = message.health ?? watch.health;
   endPause();
 });
 

@@ -78,15 +78,14 @@ function log(text: string): void {
 }
 
 export class Watch {
-  /** The hung handlers that the worker has listed. */
-  hung: Api.HungHandler[] = [];
+  /** What the worker has last said of its hung handlers. */
+  health = { hung: [] as Api.HungHandler[], isPaused: false };
   isEndingProcess = false;
   readonly #watchdog = new Watchdog();
   readonly #logsAfterMs = new Map<string | undefined, number>();
   #session: SessionPlace | undefined;
   /** Whether this session takes `hung` and `is_blocked`. Undefined before its first heartbeat. */
   #takesNews: boolean | undefined;
-  #couldFreeSlots = false;
   #sentNews = "{}";
   #hasSentBlock = false;
   #lastBlock: Block | undefined;
@@ -127,7 +126,7 @@ export class Watch {
   }
 
   noteAnswer({ ended }: Api.SessionHeartbeatResult): void {
-    this.#takesNews = this.#couldFreeSlots = ended !== undefined;
+    this.#takesNews = this.shared.nodeTakesNews = ended !== undefined;
     if (ended) this.#watchdog.noteEnded(ended);
     const block = this.#block;
     // An older node fills the free slots again, so returning more than once would only pass tasks to and fro.
@@ -153,14 +152,15 @@ export class Watch {
     if (!this.#takesNews) return {};
     const block = this.#block;
     const { task_id, attempt, step } = block?.hungBlocker ?? {};
-    const isListed = this.hung.some((one) => one.task_id === task_id && one.attempt === attempt && one.step === step);
-    const hung = task_id && !isListed ? [{ task_id, attempt, step, keeps_slot: true }, ...this.hung] : this.hung;
-    return { hung: hung.slice(0, RUNNING_MAX), is_blocked: block && true };
+    const { hung: listed, isPaused } = this.health;
+    const isListed = listed.some((one) => one.task_id === task_id && one.attempt === attempt && one.step === step);
+    const hung = task_id && !isListed ? [{ task_id, attempt, step, keeps_slot: true }, ...listed] : listed;
+    return { hung: hung.slice(0, RUNNING_MAX), is_blocked: block || isPaused ? true : undefined };
   }
 
   async #judge(): Promise<void> {
     const names = this.#watchdog.judge(marksOf(this.shared.readHeld()));
-    if (names.length > 0) this.thread.tell({ kind: "hung", names, canFreeSlots: this.#couldFreeSlots });
+    if (names.length > 0) this.thread.tell({ kind: "hung", names });
     const block = this.#block;
     if (!block || this.#watchdog.blockedMs < PROBE_AFTER_MS) return;
     const { blocker, stack } = await this.#findBlocker();
