@@ -14,23 +14,29 @@ import { childEnv, ownNode, pathOf, reaches, temporaryFolder } from "./scene.js"
 
 const TIMED = { runTimeout: "1h", maxAttempts: 1 } as const;
 
-/** Forwards to the node, but hides that it knows of hung handlers. Returns its URL and the bodies of the heartbeats. */
-async function asOlderNode(target: string) {
-  const heartbeats = new Set<string | undefined>();
+/** Forwards to the node, and returns its own URL. `see` can throw to fail a request. `changes` go into each answer. */
+async function proxy(target: string, see: (url: string, body?: string) => void, changes = {}) {
   const http = createServer(async (request, response) => {
     const { method, url = "" } = request;
     try {
       const body = (await text(request)) || undefined;
-      if (url.endsWith("/heartbeat")) heartbeats.add(body);
+      see(url, body);
       const answer = await fetch(target + url, { method, body });
-      response.writeHead(answer.status).end(JSON.stringify({ ...((await answer.json()) as object), ended: undefined }));
+      response.writeHead(answer.status).end(JSON.stringify({ ...((await answer.json()) as object), ...changes }));
     } catch {
       response.destroy();
     }
   });
   await once(http.listen(0, "127.0.0.1"), "listening");
   onTestFinished(() => http.close().closeAllConnections());
-  return { url: `http://127.0.0.1:${(http.address() as AddressInfo).port}`, heartbeats };
+  return `http://127.0.0.1:${(http.address() as AddressInfo).port}`;
+}
+
+/** Hides that the node knows of hung handlers. Returns the URL and the bodies of the heartbeats. */
+async function asOlderNode(target: string) {
+  const heartbeats = new Set<string | undefined>();
+  const see = (url: string, body?: string) => url.endsWith("/heartbeat") && heartbeats.add(body);
+  return { url: await proxy(target, see, { ended: undefined }), heartbeats };
 }
 
 async function stage() {
@@ -141,6 +147,25 @@ test("a task that outlasts the drain timeout lifts the pause", async () => {
   open("long");
   expect([await long.result(), await worker.exit]).toEqual([1, 75]);
 });
+
+for (const isAskedToEnd of [false, true]) {
+  longTest(`a worker that has given up waits for a node to take its results (SIGTERM: ${isAskedToEnd})`, async () => {
+    const { url, launch, submit, hang, hung, open } = await stage();
+    let refusalsLeft = isAskedToEnd ? Number.POSITIVE_INFINITY : 300; // these outlast the 5 s after the drain timeout
+    const refuse = (_: string, body = "") => {
+      if (body.includes('"completed"') && refusalsLeft-- > 0) throw new Error("the node is down");
+    };
+    const worker = launch({ url: await proxy(url, refuse), slots: 4, drainTimeout: "1ms" });
+    const innocent = await submit("innocent", "waits");
+    for (const name of "abcd") await hang(worker, name);
+    await expect.poll(hung).toHaveLength(4);
+    open("innocent");
+    await expect.poll(() => worker.log).toContain("the worker drains");
+    if (isAskedToEnd) worker.child.kill("SIGTERM");
+    expect(await worker.exit).toBe(isAskedToEnd ? 0 : 75);
+    expect((await innocent.get()).status.state).toBe(isAskedToEnd ? "queued" : "completed");
+  });
+}
 
 test("a blocked event loop keeps no task that it has not started, and no result", async () => {
   const { launch, submit, firstWorker, open } = await stage();

@@ -243,8 +243,11 @@ export class Engine implements Services {
       this.hungError = this.#hung.checkBound(this.#held.values(), now - drainTimeoutMs, this.#shared.nodeTakesNews);
     const isIdle = idleExitMs > 0 && now - this.#busyAt >= Math.max(idleExitMs, session ? 0 : IDLE_WITHOUT_SESSION_MS);
     if (isIdle || this.hungError || (lifetimeMs > 0 && now - this.#startedAt >= lifetimeMs)) {
-      // Running tasks may finish. The timeout then only limits the wait for a node that does not answer.
-      const ms = this.#slots.used === this.#hung.givenUpWithSlots ? drainTimeoutMs : Number.POSITIVE_INFINITY;
+      // Running tasks may finish. The timeout then only limits the wait for a node that does not answer. Nobody has
+      // asked for an end because of hung handlers, so that one also waits until a node has taken all results.
+      const owesResults = this.hungError && this.#held.size > this.#hung.givenUp;
+      const isBusy = owesResults || this.#slots.used !== this.#hung.givenUpWithSlots;
+      const ms = isBusy ? Number.POSITIVE_INFINITY : drainTimeoutMs;
       this.#stopsAt = Math.min(now + ms, this.#stopsAt ?? Number.POSITIVE_INFINITY);
     }
     if (this.#stopsAt !== undefined) session?.drain();
