@@ -31,6 +31,23 @@ scenarios:
       - open: end
       - expect: {hung: []}
 
+  - name: a step that ignores the cancel of its workflow is given up long before the undo period ends
+    needs: [hung_handlers]
+    steps:
+      - submit: &cleaning
+          as: workflow
+          actions:
+            - try:
+                actions: [{step: {name: work, actions: *ignoring}}]
+                catch: [{shield: [{step: {name: clean, actions: [{note: cleaned}]}}]}]
+      - &cancel_gently
+        - expect: {notes: [began]}
+        - request: [POST, "/tasks/${main}/cancel", {grace_ms: 3600000}]
+      - *next_runs
+      - expect: {state: canceled, notes: [began, stopped, cleaned], hung: [main work], workers: [active]}
+      - open: end
+      - expect: {hung: []}
+
   - name: a task that ignores its timeout gives its slot back
     needs: [hung_handlers]
     steps:
@@ -152,3 +169,14 @@ scenarios:
       - check: {task: next, state: queued}
       - open: end
       - expect: {task: next, state: completed, hung: []}
+
+  - name: before edition 2028, a step that ignores the cancel of its workflow is named, and the workflow waits for it
+    needs: [hung_handlers]
+    setup: {node: *node, worker: {slots: 1}}
+    steps:
+      - submit: *cleaning
+      - *cancel_gently
+      - expect: {hung: [main work]}
+      - check: {state: running, notes: [began, stopped]}
+      - open: end
+      - expect: {state: completed, hung: []}

@@ -76,11 +76,7 @@ export class Engine implements Services {
   readonly outbox = new Outbox((batch, isLarge) => this.#sendReports(batch, isLarge));
   readonly waits: TaskWaits;
   readonly blockers: Blockers;
-  readonly tries: TryWatch = {
-    run: (link, step, body) => this.blockers.runStep(link, step, body),
-    noteHung: (link, step, isAwaited) => this.#hung.addTry(link, step, isAwaited),
-    noteEnded: (step) => this.#hung.delete(step),
-  };
+  readonly tries: TryWatch;
   /** Resolves when the worker has ended. Rejects if it could not go on. */
   readonly done: Promise<void>;
   /** Resolves when the worker has registered for the first time. */
@@ -124,6 +120,12 @@ export class Engine implements Services {
     this.around = options.around;
     this.failures = new FailureLog(this.connection.logger, options.onFailure);
     this.blockers = new Blockers(this, this.#shared, options.spec.task_types);
+    this.tries = {
+      abandonsCanceled: options.abandonsHung,
+      run: (link, step, body) => this.blockers.runStep(link, step, body),
+      noteHung: (link, step, isAwaited) => this.#hung.addTry(link, step, isAwaited),
+      noteEnded: (step) => this.#hung.delete(step),
+    };
     this.waits = new TaskWaits(options.spec, this.connection);
     this.mode = options.replaysAlways ? "replay_always" : "worker";
     this.journalCache = new JournalCache(options.journalCacheBytes, (taskId) => this.#kept.take(taskId));

@@ -145,6 +145,14 @@ class Step implements StepTry {
     this.interrupt(reason);
   }
 
+  /** Makes the body count as hung if it ignores its task's cancel, for which the node may wait a whole undo period. */
+  watchCancel(reason: Error): void {
+    const { link } = this.steps;
+    const { tries } = link.services;
+    if (tries?.abandonsCanceled) this.interruptFirmly(reason);
+    else if (tries) unscoped(() => setTimeout(() => this.#isOver || tries.noteHung(link, this, true), ABANDON_MS).unref());
+  }
+
   /** Runs the body in its own scope, and resolves with its outcome. An abandoned body keeps that scope and its key. */
   run(): Promise<Outcome> {
     const { run, isUndoable } = this.body;
@@ -271,6 +279,7 @@ export class Steps {
     this.#stopReason ??= new TaskStoppedError("the task was canceled, or has timed out");
     this.#stopped++;
     one.isStopped = true;
+    if (this.machine.ending !== "stopped") one.watchCancel(this.#stopReason); // or else the whole attempt is watched
     one.interrupt(this.#stopReason);
     this.link.interrupt();
   }

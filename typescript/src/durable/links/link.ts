@@ -10,6 +10,8 @@ import type { Policy } from "../machine/policy.js";
 
 /** What a worker wants to know of the tries of steps, to deal with those that hang. */
 export interface TryWatch {
+  /** Whether a try that ignores its task's cancel is abandoned. Otherwise it is only named. */
+  readonly abandonsCanceled: boolean;
   /** Calls `body`, which runs the try up to its first `await`. */
   run<Value>(link: Link, step: StepTry, body: () => Value): Value;
   /** The try has ignored its signal for too long. `isAwaited`: the attempt waits for it all the same. */
