@@ -129,7 +129,7 @@ def test_run_exits_with_status_75_at_the_bound(hive_server, tmp_path) -> None:
         innocent = worker.await_start("shop.wait", "innocent")
         for number in range(4):
             worker.hang("shop.hang", str(number))
-        eventually(lambda: "the worker drains" in worker.output(), "the bound is reached")
+        eventually(lambda: "the worker pauses" in worker.output(), "the bound is reached")
         (tmp_path / "release").touch()
         assert worker.process.wait(SECONDS) == 75
     assert (get_task(innocent).result, get_task(innocent).attempt) == ("released", 1)
