@@ -22,13 +22,24 @@ from ..base import system
 from ..base.forks import renew_in_children
 from . import monitor_process
 from .exiting import flush_streams
-from .monitor_process import BOARD_BYTES, HURRY_AT, PULSE, RECORD, RECORDS_AT, RESULT, SETTINGS_AT, TEXT_BYTES
+from .monitor_process.board import (
+    BOARD_BYTES,
+    HURRY_AT,
+    PULSE,
+    RECORD,
+    RECORDS_AT,
+    RESULT,
+    SETTINGS_AT,
+    TEXT_BYTES,
+    new_board,
+)
 from .session import Registration
 
 _log = logging.getLogger("hive_orchestration.worker")
 
 _PATIENCE_MIN, _PATIENCE_MAX = 0.1, 1.0  # seconds
 _NO_THREAD = bytes(8)
+_MAIN = "import sys; sys.path += sys.argv[1:2]; from monitor_process.roles import main; sys.exit(main(*sys.argv[2:]))"
 
 
 class Supervisor(NamedTuple):
@@ -71,7 +82,7 @@ def become_supervisor(folder: str, environment: Mapping[str, str]) -> None:
 def _monitor_command() -> list[str]:
     if system.IS_WINDOWS or getattr(sys, "frozen", False) or not sys.executable:
         raise OSError("this program has no interpreter that can fork")
-    return [sys.executable, "-I", "-S", monitor_process.__file__]
+    return [sys.executable, "-I", "-S", "-B", "-c", _MAIN, os.path.dirname(__file__)]
 
 
 def _own_arguments() -> list[str]:
@@ -109,7 +120,7 @@ class Monitor:
             _log.warning("the worker has no monitor, so its heartbeats need the interpreter lock: %s", failure)
 
     def _connect(self) -> None:
-        file = monitor_process.new_board() if self._supervisor is None else os.dup(self._supervisor.board_file)
+        file = new_board() if self._supervisor is None else os.dup(self._supervisor.board_file)
         try:
             self._board = mmap.mmap(file, BOARD_BYTES)
             if self._supervisor is None:

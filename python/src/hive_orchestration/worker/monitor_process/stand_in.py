@@ -1,101 +1,37 @@
-"""The monitor: a small process that acts for a worker while one of its threads holds the interpreter lock.
-
-The worker writes a pulse, its session and its running handlers into a shared file, the board. When the pulse stops, the
-monitor sends the heartbeats, and kills the process if a hung handler blocks it. The monitor of a worker command is the
-worker's parent, and also starts fresh processes. Any other is the worker's child.
-
-This file runs as a script without the package. To stay small, it imports only what an idle monitor needs.
-"""
+"""Acts for a worker whose pulse has stopped: keeps its session, finds the lock's holder, and kills a hung one."""
 
 from __future__ import annotations
 
 import marshal
 import mmap
 import os
-import select
-import signal
-import struct
-import sys
 import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
+
+from . import (
+    GRACE_SECONDS,
+    HUNG_STATUS,
+    LOOK_SECONDS,
+    NAMED_MAX,
+    NAMING_SECONDS,
+    STEP_FAILURE,
+    ignore_signals,
+    log,
+    read,
+    state_of,
+)
+from .board import BOARD_BYTES, PULSE, RECORDS_AT, RESULT, SETTINGS_AT, records_of
 
 TYPE_CHECKING = False  # importing typing would cost a megabyte
 if TYPE_CHECKING:
     from typing import Any
 
-HUNG_STATUS = 75
-"""The exit status of a worker that cannot get rid of its hung handlers: EX_TEMPFAIL of sysexits.h."""
-SUPERVISOR_VARIABLE = "HIVE_SUPERVISOR"
-"""Has the board's descriptor, the supervisor's process id, and the seconds since the first worker process started."""
-GRACE_SECONDS = 10.0
-"""The node's default for how long a handler may ignore its timeout. It applies where no node decides."""
-NAMING_SECONDS = 10.0
-"""A handler that blocks others for this long is logged."""
-NAMED_MAX = 20
-"""The most handlers that are logged if the blocker is one of several."""
-STEP_FAILURE = "a step has ignored its timeout or cancel, so its worker had to stop"
-"""It costs the workflow an attempt. A mere return would let the same step stop one worker after another."""
-
-PULSE = struct.Struct("dd")
-"""At the board's start: the time of the last pulse, and the silence that counts as blocked, or 0 for none."""
-HURRY_AT = PULSE.size
-"""The byte that the supervisor sets at its second signal."""
-SETTINGS_AT, RECORDS_AT = HURRY_AT + 8, 64 * 1024
-TEXT_BYTES = 992
-RECORD = struct.Struct(f"QQdd{TEXT_BYTES}s")
-"""A handler: its thread's native id (0 once it has ended) and Python id, its run timeout, when its step is hung, and
-lines with the names of its run, function, task type and step."""
-RESULT = 2**64 - 1
-"""In place of both ids, if the text is a task's last report that the node has not acknowledged."""
-_RECORDS_MAX = 16_384
-BOARD_BYTES = RECORDS_AT + _RECORDS_MAX * RECORD.size
-"""faulthandler appends the worker's stacks to the file."""
-
 _KEEP_SECONDS = 300.0
-_LOOK_SECONDS = 0.1
 _SAMPLE_SECONDS = 0.5
 _REQUEST_SECONDS = 5.0
 _REPORTS_MAX = 500
 _BUSY_TICKS = 3  # in one sample; a thread that only asks for the lock uses far less than one
-_PAUSE_FIRST, _PAUSE_MAX = 0.5, 5.0
-_STEADY_SECONDS = 60.0  # after a process that has lived this long, the pause is the first one again
-_PR_SET_PDEATHSIG = 1
-_ENDING = (signal.SIGTERM, signal.SIGINT, getattr(signal, "SIGHUP", 0))
-_FORWARDED = (*_ENDING, *(getattr(signal, name, 0) for name in ("SIGQUIT", "SIGUSR1", "SIGUSR2")))
-
-
-def new_board() -> int:
-    """The descriptor of an empty board."""
-    if hasattr(os, "memfd_create"):
-        file = os.memfd_create("hive-monitor")
-    else:
-        import tempfile
-
-        with tempfile.TemporaryFile() as unnamed:
-            file = os.dup(unnamed.fileno())
-    os.ftruncate(file, BOARD_BYTES)
-    return file
-
-
-def state_of(path: str) -> tuple[str, int]:
-    """The state letter and the used CPU ticks of a process or thread, from its folder in /proc. X if it is gone."""
-    fields = _read(f"{path}/stat").rpartition(") ")[2].split()
-    return (fields[0], int(fields[11]) + int(fields[12])) if fields else ("X", 0)
-
-
-def _read(path: str) -> str:
-    try:
-        with open(path, encoding="utf-8", errors="replace") as file:
-            return file.read()
-    except OSError:
-        return ""
-
-
-def _log(level: str, message: str) -> None:
-    line = f"{time.strftime('%Y-%m-%d %H:%M:%S')} {level} hive_orchestration.worker: {message}\n"
-    with suppress(OSError):
-        os.write(2, line.encode(errors="replace"))
 
 
 class _Handler:
@@ -125,10 +61,10 @@ class _StandIn:
         while (state := self._state()) not in "XZ":
             seconds = time.monotonic() - self._pulse[0]
             if state in "Tt":  # the node must give a stopped worker up
-                time.sleep(_LOOK_SECONDS)
+                time.sleep(LOOK_SECONDS)
                 continue
             holders = self._sample(sends_heartbeats=seconds < _KEEP_SECONDS)
-            handlers = [_Handler(*record) for record in self._records() if record[0] != RESULT]
+            handlers = [_Handler(*record) for record in records_of(self._board) if record[0] != RESULT]
             hung = [one for one in handlers if settings["kill_signal"] and self._is_hung(one)]
             must_name = not is_named and seconds >= NAMING_SECONDS
             if not (must_name or (hung and seconds >= settings["kill_grace"])) or self._state() in "XZTt":
@@ -168,17 +104,9 @@ class _StandIn:
         threads, folder = {}, f"/proc/{self._pid}/task"
         with suppress(OSError):
             for name in os.listdir(folder):
-                wakes = _read(f"{folder}/{name}/status").partition("\nvoluntary_ctxt_switches:")[2].partition("\n")[0]
+                wakes = read(f"{folder}/{name}/status").partition("\nvoluntary_ctxt_switches:")[2].partition("\n")[0]
                 threads[int(name)] = (*state_of(f"{folder}/{name}"), wakes)
         return threads
-
-    def _records(self) -> Iterator[tuple[Any, ...]]:
-        for offset in range(RECORDS_AT, BOARD_BYTES, RECORD.size):
-            record = RECORD.unpack_from(self._board, offset)
-            if not record[1]:  # neither this record nor a later one was ever used
-                return
-            if record[0]:
-                yield record
 
     def _is_hung(self, handler: _Handler) -> bool:
         asked_at: float = time.monotonic() - self._settings["kill_grace"]
@@ -212,7 +140,7 @@ class _StandIn:
 
     def _name(self, level: str, message: str, handlers: Sequence[_Handler]) -> None:
         for handler in handlers[:NAMED_MAX]:
-            _log(level, f"{message} {handler.name}{self._stack_of(handler).rstrip()}")
+            log(level, f"{message} {handler.name}{self._stack_of(handler).rstrip()}")
 
     def _kill(self, blockers: Sequence[_Handler]) -> None:
         """Then sends the results that the worker could not, or those tasks would run again."""
@@ -220,7 +148,7 @@ class _StandIn:
 
         self._name("ERROR", "killing the worker's process, which a hung handler blocks", blockers)
         os.kill(self._pid, self._settings["kill_signal"])
-        reports = [json.loads(record[4].rstrip(b"\0")) for record in self._records() if record[0] == RESULT]
+        reports = [json.loads(record[4].rstrip(b"\0")) for record in records_of(self._board) if record[0] == RESULT]
         for task_id, attempt in {one.attempt for one in blockers if one.hung_at < time.monotonic()}:
             failed = {"message": STEP_FAILURE, "is_retryable": True}
             reports.append({"task_id": task_id, "attempt": attempt, "failed": failed, "journal": {"taken_signals": []}})
@@ -270,7 +198,7 @@ class _StandIn:
             connection.close()
 
 
-def _look(file: int, board: mmap.mmap, pid: int) -> bool:
+def look(file: int, board: mmap.mmap, pid: int) -> bool:
     """If the worker's pulse has stopped, stands in until that ends. Returns whether the worker was killed.
 
     The stand-in is a fork, so that the memory for HTTP and TLS is freed afterwards."""
@@ -285,113 +213,7 @@ def _look(file: int, board: mmap.mmap, pid: int) -> bool:
         return os.waitstatus_to_exitcode(os.waitpid(stand_in, 0)[1]) == HUNG_STATUS
     status = 0
     try:
-        _ignore_signals()
+        ignore_signals()
         status = HUNG_STATUS if _StandIn(file, board, pid).run() else 0
     finally:
         os._exit(status)
-
-
-def _ignore_signals() -> None:
-    """A service manager signals all processes, but the worker needs its monitor until it has drained."""
-    for number in _FORWARDED:
-        signal.signal(number, signal.SIG_IGN)
-
-
-def _watch(file: int, pid: int) -> None:
-    """Monitors the parent, until it ends or closes this process's standard input."""
-    _ignore_signals()
-    signal.signal(signal.SIGCHLD, signal.SIG_DFL)
-    board = mmap.mmap(file, BOARD_BYTES)
-    while not select.select([0], [], [], _LOOK_SECONDS)[0] and os.getppid() == pid:
-        _look(file, board, pid)
-
-
-class _Supervisor:
-    """Stands where the worker command stood: it gets the signals, and ends with the last worker's status."""
-
-    def __init__(self, command: Sequence[str]) -> None:
-        self._command = list(command)
-        self._began_at = time.monotonic()
-        self._worker: tuple[int, mmap.mmap] | None = None
-        self._is_ending = False
-        is_nohup = signal.getsignal(signal.SIGHUP) == signal.SIG_IGN
-        self._numbers = [number for number in _FORWARDED if not (is_nohup and number == signal.SIGHUP)]
-
-    def run(self) -> int:
-        """Returns the exit code of the last worker, or the negated number of the signal that has killed it."""
-        signal.signal(signal.SIGCHLD, signal.SIG_DFL)
-        for number in self._numbers:
-            signal.signal(number, self._forward)
-        pause = 0.0
-        while not self._is_ending:
-            began_at = time.monotonic()
-            if (code := self._run_worker()) != HUNG_STATUS:
-                return code
-            is_steady = time.monotonic() - began_at > _STEADY_SECONDS
-            pause = _PAUSE_FIRST if is_steady or not pause else min(2 * pause, _PAUSE_MAX)
-            if not self._is_ending:
-                _log("WARNING", f"starting a fresh worker process pause_seconds={pause:g}")
-            ends_at = time.monotonic() + pause
-            while not self._is_ending and time.monotonic() < ends_at:
-                time.sleep(_LOOK_SECONDS)
-        return 0
-
-    def _forward(self, number: int, _frame: object) -> None:
-        """Ctrl-C reaches the worker directly too. It therefore cannot count signals, and reads the board instead."""
-        if self._worker is not None:
-            pid, board = self._worker
-            if number in _ENDING and self._is_ending:
-                board[HURRY_AT] = 1
-            with suppress(ProcessLookupError):
-                os.kill(pid, number)
-        self._is_ending |= number in _ENDING
-
-    def _run_worker(self) -> int:
-        file, supervisor = new_board(), os.getpid()
-        board = mmap.mmap(file, BOARD_BYTES)
-        mask = signal.pthread_sigmask(signal.SIG_BLOCK, self._numbers)
-        if self._is_ending:
-            return 0
-        if (pid := os.fork()) == 0:
-            self._become_worker(file, supervisor, mask)
-        self._worker = pid, board
-        signal.pthread_sigmask(signal.SIG_SETMASK, mask)
-        was_killed = False
-        while (ended := os.waitpid(-1, os.WNOHANG))[0] != pid:  # as process 1, it also reaps orphans
-            if not ended[0]:
-                time.sleep(_LOOK_SECONDS)
-                was_killed |= _look(file, board, pid)
-        self._worker = None
-        os.close(file)
-        return HUNG_STATUS if was_killed else os.waitstatus_to_exitcode(ended[1])
-
-    def _become_worker(self, file: int, supervisor: int, mask: set[int | signal.Signals]) -> None:
-        with suppress(ImportError, AttributeError):  # only Linux can kill a child together with its parent
-            import ctypes
-
-            ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, int(signal.SIGKILL))
-        for number in self._numbers:
-            signal.signal(number, signal.SIG_DFL)
-        signal.pthread_sigmask(signal.SIG_SETMASK, mask)
-        os.set_inheritable(file, True)
-        os.environ[SUPERVISOR_VARIABLE] = f"{file} {supervisor} {time.monotonic() - self._began_at}"
-        os.execv(self._command[0], self._command)
-
-
-def _main(role: str, *arguments: str) -> int:
-    if role == "watch":
-        _watch(*map(int, arguments))
-    elif role == "check":
-        os.close(new_board())
-    elif (code := _Supervisor(arguments).run()) >= 0:
-        return code
-    else:
-        with suppress(OSError):  # SIGKILL has no handler
-            signal.signal(-code, signal.SIG_DFL)
-        os.kill(os.getpid(), -code)
-        return 128 - code  # process 1 outlives its own signals
-    return 0
-
-
-if __name__ == "__main__":
-    sys.exit(_main(*sys.argv[1:]))

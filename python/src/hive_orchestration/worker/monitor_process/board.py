@@ -1,0 +1,50 @@
+"""The layout of the board, the file that a worker shares with its monitor."""
+
+from __future__ import annotations
+
+import mmap
+import os
+import struct
+from collections.abc import Iterator
+
+TYPE_CHECKING = False  # importing typing would cost a megabyte
+if TYPE_CHECKING:
+    from typing import Any
+
+PULSE = struct.Struct("dd")
+"""At the board's start: the time of the last pulse, and the silence that counts as blocked, or 0 for none."""
+HURRY_AT = PULSE.size
+"""The byte that the supervisor sets at its second signal."""
+SETTINGS_AT, RECORDS_AT = HURRY_AT + 8, 64 * 1024
+TEXT_BYTES = 992
+RECORD = struct.Struct(f"QQdd{TEXT_BYTES}s")
+"""A handler: its thread's native id (0 once it has ended) and Python id, its run timeout, when its step is hung, and
+lines with the names of its run, function, task type and step."""
+RESULT = 2**64 - 1
+"""In place of both ids, if the text is a task's last report that the node has not acknowledged."""
+_RECORDS_MAX = 16_384
+BOARD_BYTES = RECORDS_AT + _RECORDS_MAX * RECORD.size
+"""faulthandler appends the worker's stacks to the file."""
+
+
+def new_board() -> int:
+    """The descriptor of an empty board."""
+    if hasattr(os, "memfd_create"):
+        file = os.memfd_create("hive-monitor")
+    else:
+        import tempfile
+
+        with tempfile.TemporaryFile() as unnamed:
+            file = os.dup(unnamed.fileno())
+    os.ftruncate(file, BOARD_BYTES)
+    return file
+
+
+def records_of(board: mmap.mmap) -> Iterator[tuple[Any, ...]]:
+    """The fields of each :data:`RECORD` that is in use."""
+    for offset in range(RECORDS_AT, BOARD_BYTES, RECORD.size):
+        record = RECORD.unpack_from(board, offset)
+        if not record[1]:  # neither this record nor a later one was ever used
+            return
+        if record[0]:
+            yield record

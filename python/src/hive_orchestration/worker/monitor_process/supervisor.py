@@ -1,0 +1,90 @@
+"""The monitor of a worker command: the worker's parent, which passes signals on and starts fresh processes."""
+
+from __future__ import annotations
+
+import mmap
+import os
+import signal
+import time
+from collections.abc import Sequence
+from contextlib import suppress
+
+from . import ENDING, FORWARDED, HUNG_STATUS, LOOK_SECONDS, SUPERVISOR_VARIABLE, log
+from .board import BOARD_BYTES, HURRY_AT, new_board
+from .stand_in import look
+
+_PAUSE_FIRST, _PAUSE_MAX = 0.5, 5.0
+_STEADY_SECONDS = 60.0  # after a process that has lived this long, the pause is the first one again
+_PR_SET_PDEATHSIG = 1
+
+
+class Supervisor:
+    """Stands where the worker command stood: it gets the signals, and ends with the last worker's status."""
+
+    def __init__(self, command: Sequence[str]) -> None:
+        self._command = list(command)
+        self._began_at = time.monotonic()
+        self._worker: tuple[int, mmap.mmap] | None = None
+        self._is_ending = False
+        is_nohup = signal.getsignal(signal.SIGHUP) == signal.SIG_IGN
+        self._numbers = [number for number in FORWARDED if not (is_nohup and number == signal.SIGHUP)]
+
+    def run(self) -> int:
+        """Returns the exit code of the last worker, or the negated number of the signal that has killed it."""
+        signal.signal(signal.SIGCHLD, signal.SIG_DFL)
+        for number in self._numbers:
+            signal.signal(number, self._forward)
+        pause = 0.0
+        while not self._is_ending:
+            began_at = time.monotonic()
+            if (code := self._run_worker()) != HUNG_STATUS:
+                return code
+            is_steady = time.monotonic() - began_at > _STEADY_SECONDS
+            pause = _PAUSE_FIRST if is_steady or not pause else min(2 * pause, _PAUSE_MAX)
+            if not self._is_ending:
+                log("WARNING", f"starting a fresh worker process pause_seconds={pause:g}")
+            ends_at = time.monotonic() + pause
+            while not self._is_ending and time.monotonic() < ends_at:
+                time.sleep(LOOK_SECONDS)
+        return 0
+
+    def _forward(self, number: int, _frame: object) -> None:
+        """Ctrl-C reaches the worker directly too. It therefore cannot count signals, and reads the board instead."""
+        if self._worker is not None:
+            pid, board = self._worker
+            if number in ENDING and self._is_ending:
+                board[HURRY_AT] = 1
+            with suppress(ProcessLookupError):
+                os.kill(pid, number)
+        self._is_ending |= number in ENDING
+
+    def _run_worker(self) -> int:
+        file, supervisor = new_board(), os.getpid()
+        board = mmap.mmap(file, BOARD_BYTES)
+        mask = signal.pthread_sigmask(signal.SIG_BLOCK, self._numbers)
+        if self._is_ending:
+            return 0
+        if (pid := os.fork()) == 0:
+            self._become_worker(file, supervisor, mask)
+        self._worker = pid, board
+        signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+        was_killed = False
+        while (ended := os.waitpid(-1, os.WNOHANG))[0] != pid:  # as process 1, it also reaps orphans
+            if not ended[0]:
+                time.sleep(LOOK_SECONDS)
+                was_killed |= look(file, board, pid)
+        self._worker = None
+        os.close(file)
+        return HUNG_STATUS if was_killed else os.waitstatus_to_exitcode(ended[1])
+
+    def _become_worker(self, file: int, supervisor: int, mask: set[int | signal.Signals]) -> None:
+        with suppress(ImportError, AttributeError):  # only Linux can kill a child together with its parent
+            import ctypes
+
+            ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, int(signal.SIGKILL))
+        for number in self._numbers:
+            signal.signal(number, signal.SIG_DFL)
+        signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+        os.set_inheritable(file, True)
+        os.environ[SUPERVISOR_VARIABLE] = f"{file} {supervisor} {time.monotonic() - self._began_at}"
+        os.execv(self._command[0], self._command)
