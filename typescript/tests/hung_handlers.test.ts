@@ -231,6 +231,18 @@ longTest("a long computation without a timeout is named, and not killed for a ne
   expect(await blocker.result()).toBe(1);
 });
 
+longTest("a long computation is not killed for the hung handler in whose async context it runs", async () => {
+  const { launch, submit, hang, hung, open } = await stage();
+  const worker = launch({});
+  await hang(worker, "hung", "startsQueue");
+  await expect.poll(hung).toHaveLength(1);
+  const long = await submit("long", "blocksInQueue");
+  await expect.poll(() => worker.log).toContain("blocks");
+  open("long");
+  expect(worker.log).toContain("a task blocks the event loop");
+  expect(await long.result()).toBe(1);
+});
+
 longTest("abandoned tries of steps count toward the bound", async () => {
   const { launch, submit } = await stage();
   const worker = launch({ slots: 4 });

@@ -72,6 +72,18 @@ test("a blocker is judged by its own time, and an unknown one only if all attemp
   expect(verdicts()).toEqual([false, false, false]);
 });
 
+test("a presumed blocker is hung only if all attempts are overdue, or after five minutes", () => {
+  const presumed = { ...ONE, isPresumed: true };
+  const verdictAfter = (ms: number, ended: (typeof ONE)[]) => {
+    const { watchdog, loop, pass } = watch(1000, NO_TIMEOUT);
+    loop.isBlocked = true;
+    pass(ms, ended);
+    return watchdog.isBlockerHung(presumed);
+  };
+  expect([verdictAfter(299_900, [ONE]), verdictAfter(300_000, [ONE])]).toEqual([false, true]);
+  expect([verdictAfter(3000, [ONE, TWO]), verdictAfter(600_000, [TWO])]).toEqual([true, false]);
+});
+
 test("an attempt either starts, or is seen as waiting by the thread that has seized it", () => {
   const attempts = [ONE, TWO].map((one) => ({ name: nameOf(one), phase: "waiting", timeLeftMs: 700 }));
   const [first, second] = attempts as [(typeof attempts)[0], (typeof attempts)[0]];

@@ -42,6 +42,8 @@ export interface Blocker extends HandlerName {
   graceLeftMs?: number;
   /** The record that fails that step's try. */
   record?: Api.JournalRecord;
+  /** The code only has this handler's async context, and may be doing the work of another task. */
+  isPresumed?: boolean;
 }
 
 /** What the session thread finds when it interrupts the worker's thread. */

@@ -13,6 +13,8 @@ const STOP_MS = 2000;
 /** The grace period after a run timeout, if no node tells of ended attempts. */
 const OWN_GRACE_MS = 10_000;
 const NODE_SILENCE_MS = 5000;
+/** How long code that is only presumed to be a hung handler's may block the attempts that are not overdue. */
+const PRESUMED_MS = 300_000;
 
 interface Running {
   timesOutAt: number;
@@ -98,7 +100,9 @@ export class Watchdog {
    */
   isBlockerHung(blocker: Blocker | undefined): boolean {
     if (this.blockedMs < (blocker ? STOP_MS : OWN_GRACE_MS)) return false;
-    if (!blocker) return this.#running.size > 0 && [...this.#running.values()].every((one) => one.isOverdue);
+    const areAllOverdue = [...this.#running.values()].every((one) => one.isOverdue);
+    if (!blocker) return this.#running.size > 0 && areAllOverdue;
+    if (blocker.isPresumed && !areAllOverdue && this.blockedMs < PRESUMED_MS) return false;
     return (blocker.graceLeftMs ?? 1) <= 0 || Boolean(this.#running.get(nameOf(blocker))?.isOverdue);
   }
 }

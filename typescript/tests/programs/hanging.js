@@ -8,6 +8,12 @@ const { isEmbedded, ...options } = JSON.parse(process.argv[2]);
 const app = new Hive("hanging", { grace: "1m", ...options });
 const say = (text) => writeSync(1, `${text}\n`);
 
+/** The jobs of a queue that all tasks share. Its loop has the async context of the task that has first used it. */
+let queue;
+async function serveQueue() {
+  for (; ; await sleep(10)) queue.shift()?.();
+}
+
 /** Each goes on until the file `gate` exists. */
 const WAYS = {
   async waits(gate) {
@@ -20,6 +26,12 @@ const WAYS = {
     await sleep(1);
     WAYS.blocks(gate);
   },
+  async startsQueue(gate) {
+    queue = [];
+    void serveQueue();
+    await WAYS.waits(gate);
+  },
+  blocksInQueue: (gate) => new Promise((resolve) => queue.push(() => resolve(WAYS.blocks(gate)))),
   // The shell ends with this process.
   callsNative: (gate) =>
     execFileSync("sh", ["-c", 'while [ ! -e "$0" ] && kill -0 $PPID; do sleep 0.05; done', gate], { stdio: "pipe" }),

@@ -13,7 +13,7 @@ export interface TryWatch {
   /** Whether a try that ignores its task's cancel is abandoned. Otherwise it is only named. */
   readonly abandonsCanceled: boolean;
   /** Calls `body`, which runs the try up to its first `await`. */
-  run<Value>(link: Link, step: StepTry, body: () => Value): Value;
+  run(link: Link, step: StepTry, body: () => unknown): Promise<unknown>;
   /** The try has ignored its signal for too long. `isAwaited`: the attempt waits for it all the same. */
   noteHung(link: Link, step: StepTry, isAwaited: boolean): void;
   noteEnded(step: StepTry): void;
