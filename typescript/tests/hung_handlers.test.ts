@@ -207,19 +207,6 @@ test.each([
   expect((await neighbor.get()).status).toMatchObject({ attempt: 1, failures: 0, returns: 0 });
 });
 
-test("a hung handler's child ends with the process, unlike a detached one and that of a finished task", async () => {
-  const { launch, submit, hang, open } = await stage();
-  const worker = launch({});
-  const exited = once(worker.child, "exit");
-  await (await submit("finished", "startsChild")).result();
-  await hang(worker, "hung", "blocksWithChildren");
-  await exited;
-  for (const name of ["finished", "hung-own", "hung-detached"]) open(name);
-  expect(await worker.exit).toBe(75); // this waits for the children, which share its stdout
-  const survivors = worker.said.filter((line) => line.endsWith("lives"));
-  expect(survivors.sort()).toEqual(["finished lives", "hung-detached lives"]);
-});
-
 test("a hung blocker does not end the host of an embedded worker", async () => {
   const { launch, submit, hang, hung, open } = await stage();
   const worker = launch({ isEmbedded: true });

@@ -17,7 +17,6 @@ import { Outbox, type Report } from "../reports/outbox.js";
 import { type Body, nameOf } from "../reports/reporter.js";
 import { Attempt } from "./attempt.js";
 import { Blockers } from "./blockers.js";
-import { killChildrenAtExit } from "./children.js";
 import { isolated, whileExecuting } from "./executing.js";
 import { FailureLog, type OnFailure } from "./failure_log.js";
 import { FunctionTypes } from "./function_types.js";
@@ -144,7 +143,6 @@ export class Engine implements Services {
     this.registered = this.#opened.wait();
     const retiresAt = options.lifetimeMs ? Date.now() + options.lifetimeMs : undefined;
     const endsProcess = options.abandonsHung && options.ownsProcess;
-    if (endsProcess) killChildrenAtExit();
     this.#registration = new Registration(
       this.connection,
       { spec: options.spec, retiresAt, endsProcess, probeKey: this.blockers.key },
@@ -402,9 +400,7 @@ export class Engine implements Services {
   }
 
   #giveBack(attempt: Attempt): void {
-    const why = this.#takesTasks
-      ? "the task was prefetched, but no slot became free in time"
-      : "the worker is stopping";
+    const why = this.#takesTasks ? "the task was prefetched, but no slot became free in time" : "the worker is stopping";
     this.#end(attempt, { returned: { why, is_untouched: true } });
   }
 

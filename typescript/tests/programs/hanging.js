@@ -1,5 +1,5 @@
 // A worker with jobs that hang in several ways. Its argument has the app's options as JSON, and `isEmbedded`.
-import { execFileSync, spawn } from "node:child_process";
+import { execFileSync } from "node:child_process";
 import { existsSync, writeSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Hive } from "hive-orchestration";
@@ -32,16 +32,6 @@ const WAYS = {
     await WAYS.waits(gate);
   },
   blocksInQueue: (gate) => new Promise((resolve) => queue.push(() => resolve(WAYS.blocks(gate)))),
-  /** The child prints the gate's name once that exists. It also ends with the test's folder. */
-  startsChild(gate, detached = false) {
-    const wait = 'while [ ! -e "$0" ] && [ -d "$(dirname "$0")" ]; do sleep 0.05; done';
-    spawn("sh", ["-c", `${wait}; echo "$(basename "$0") lives"`, gate], { stdio: "inherit", detached });
-  },
-  async blocksWithChildren(gate) {
-    WAYS.startsChild(`${gate}-own`);
-    WAYS.startsChild(`${gate}-detached`, true);
-    await WAYS.blocksLater(gate);
-  },
   // The shell ends with this process.
   callsNative: (gate) =>
     execFileSync("sh", ["-c", 'while [ ! -e "$0" ] && kill -0 $PPID; do sleep 0.05; done', gate], { stdio: "pipe" }),

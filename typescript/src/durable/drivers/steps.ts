@@ -149,9 +149,8 @@ class Step implements StepTry {
   watchCancel(reason: Error): void {
     const { link } = this.steps;
     const { tries } = link.services;
-    const noteIfHung = () => this.#isOver || tries?.noteHung(link, this, true);
     if (tries?.abandonsCanceled) this.interruptFirmly(reason);
-    else unscoped(() => setTimeout(noteIfHung, ABANDON_MS).unref());
+    else if (tries) unscoped(() => setTimeout(() => this.#isOver || tries.noteHung(link, this, true), ABANDON_MS).unref());
   }
 
   /** Runs the body in its own scope, and resolves with its outcome. An abandoned body keeps that scope and its key. */
