@@ -32,7 +32,8 @@ exiting.THREADS_SECONDS = 0.1
 app = Hive("shop", edition=int(os.environ.get("EDITION", 2028)), slots=4, kill_grace=0.05)
 
 def note(name):
-    Path(name).touch()
+    with open(name, "a") as file:
+        file.write(".")
 
 @app.task
 def pid() -> int:
@@ -55,6 +56,10 @@ def wait(ctx, name: str) -> str:
 def hold(number: int = 0, name: str = "held") -> None:
     note(name)
     ctypes.PyDLL(None).open(b"pipe", os.O_RDONLY)  # keeps the lock until the test opens the other end
+
+@app.task
+async def hold_on_loop() -> None:
+    hold()
 
 @app.task
 async def match(name: str) -> None:
@@ -284,6 +289,64 @@ def test_the_monitor_sends_the_results_of_the_process_that_it_kills(tmp_path) ->
         assert worker.process.wait(SECONDS) == -signal.SIGKILL
         eventually(lambda: (["task-1"], True) in results, "the monitor has reported")
         is_over.set()
+
+
+@pytest.mark.parametrize("has_dead_url", [False, True])
+def test_a_blocked_worker_keeps_its_tasks_through_a_restart_of_the_node(tmp_path, has_dead_url) -> None:
+    def is_blocked() -> bool:
+        return bool(get_client().blocking.send(get("/workers/named")).json()["worker"].get("is_blocked"))
+
+    with Server(environment={"HIVE_WORKERS_GRACE_MS": "10000"}) as server, Server() as dead:
+        dead.kill()
+        set_client(server.client)
+        urls = ",".join([dead.url] * has_dead_url + [server.url])
+        try:
+            with program(tmp_path, "app.py", HIVE_URL=urls, HIVE_WORKER_NAME="named") as worker:
+                tasks = worker.await_start("shop.wait", "innocent"), worker.await_start("job", "holder")
+                eventually(is_blocked, "the monitor stands in")
+                server.kill()
+                server.start()
+                eventually(is_blocked, "the monitor has a new session")
+                (tmp_path / "release").touch()
+                worker.release_lock()
+                ended = [get_task(one, wait=SECONDS) for one in tasks]
+                assert [(one.state, one.attempt) for one in ended] == [("completed", 1)] * 2
+        finally:
+            set_client(None)
+
+
+def test_the_monitor_returns_the_tasks_that_have_not_started(tmp_path) -> None:
+    """Tasks 2 and 3 have slots but wait for the event loop, 4 waits for a slot, and 5 is in an unread answer."""
+    script, unread = Script(), []
+
+    def sleep(number: int) -> dict:
+        return {**assignment(number), "spec": {"type": "shop.sleep", "payload": {"name": f"sleep-{number}"}}}
+
+    def answer(action, place, body):
+        if place == "heartbeat":
+            return 200, {"ended": []}
+        if place == "claim" and "max" not in body:  # only the worker limits its claims
+            return 200, {"tasks": [one for one in unread if one["task_id"] not in returned()]}
+        return script(action, place, body)
+
+    def returned() -> list[str]:
+        return sorted(one["task_id"] for one in script.reports if one.get("returned", {}).get("is_untouched"))
+
+    with FakeNode(answer) as node, program(tmp_path, *COMMAND, "--slots=3", HIVE_URL=node.url) as worker:
+        script.claims.put([{**assignment(1), "spec": {"type": "shop.hold_on_loop"}}, *map(sleep, (2, 3, 4))])
+        eventually((tmp_path / "held").exists, "the lock is held", START_SECONDS)
+        unread.append(sleep(5))
+        eventually(lambda: set(returned()) == {f"task-{number}" for number in (2, 3, 4, 5)}, "they are returned")
+        worker.release_lock()
+        eventually(lambda: script.completed() == ["task-1"], "the holder has ended")
+
+        def started() -> list[str]:
+            if script.claims.empty():  # the worker returns the answer to a claim that it has sent before the silence
+                script.claims.put([sleep(6), sleep(7), sleep(8)])
+            return sorted(one.name for one in tmp_path.glob("sleep-*"))
+
+        eventually(lambda: len(started()) >= 3, "all slots are free again")
+        assert started() == ["sleep-6", "sleep-7", "sleep-8"]
 
 
 def status_of(pid: int, field: str) -> int:

@@ -393,7 +393,7 @@ class Engine:
 
     def _heed_claim(self, answer: Mapping[str, Any], asked_at: float, keep: int = 0) -> bool:
         """Whether there was anything new. ``keep``: as in :meth:`Slots.add`."""
-        arrived_at = time.monotonic()
+        arrived_at, monitor = time.monotonic(), self._handlers.monitor
         ready: List[Run] = []
         news = 0
         for assignment in answer["tasks"]:
@@ -404,6 +404,8 @@ class Engine:
             news += 1
             self._busy_at = arrived_at
             self._held[run.name] = run
+            if monitor is not None:
+                monitor.hold(run.name)
             self._unenforced.warn_of(assignment, self._name)
             if "unreadable" in assignment:
                 self._ended(run, run.refused(f"the task's data cannot be read: {assignment['unreadable']}"))
@@ -415,7 +417,7 @@ class Engine:
                 self._outbox.put(run, "confirm", _STARTED.encode(run.name))
             else:
                 ready.append(run)
-        if ready and (monitor := self._handlers.monitor) is not None and monitor.was_blocked_since(asked_at):
+        if ready and monitor is not None and monitor.was_blocked_since(asked_at):
             self._give_back(ready, _SILENT)  # the answer has lain unread, so the node may have ended these attempts
             ready = []
         self._slots.add(ready, keep)
@@ -595,6 +597,6 @@ class Engine:
         self._released.add(run.name)
         self._held.pop(run.name, None)
         if self._handlers.monitor is not None:
-            self._handlers.monitor.remove_result(run.name)
+            self._handlers.monitor.release(run.name)
         if self._imposed:
             self._imposed.pop(run.name, None)

@@ -20,19 +20,8 @@ from typing import NamedTuple
 
 from ..base import system
 from ..base.forks import renew_in_children
-from . import monitor_process
 from .exiting import flush_streams
-from .monitor_process.board import (
-    BOARD_BYTES,
-    HURRY_AT,
-    PULSE,
-    RECORD,
-    RECORDS_AT,
-    RESULT,
-    SETTINGS_AT,
-    TEXT_BYTES,
-    new_board,
-)
+from .monitor_process import SUPERVISOR_VARIABLE, board
 from .session import Registration
 
 _log = logging.getLogger("hive_orchestration.worker")
@@ -53,7 +42,7 @@ class Supervisor(NamedTuple):
     @classmethod
     def find(cls) -> Supervisor | None:
         """Takes it out of the environment, so that no child process mistakes it for its own."""
-        if not (text := os.environ.pop(monitor_process.SUPERVISOR_VARIABLE, "")):
+        if not (text := os.environ.pop(SUPERVISOR_VARIABLE, "")):
             return None
         file, pid, age = text.split()
         os.set_inheritable(int(file), False)
@@ -61,7 +50,7 @@ class Supervisor(NamedTuple):
 
     def is_hurried(self) -> bool:
         """Whether it has had a second signal to end."""
-        return os.pread(self.board_file, 1, HURRY_AT) != b"\0"
+        return os.pread(self.board_file, 1, board.HURRY_AT) != b"\0"
 
 
 def become_supervisor(folder: str, environment: Mapping[str, str]) -> None:
@@ -104,11 +93,11 @@ class Monitor:
         self._registration = registration
         self._supervisor = supervisor
         self._settings = {"kill_grace": kill_grace, "kill_signal": 0, "stack_signal": 0}
-        self._board = mmap.mmap(-1, BOARD_BYTES)
+        self._board = mmap.mmap(-1, board.BOARD_BYTES)
         self._process: subprocess.Popen[bytes] | None = None
-        self._unused = itertools.count(RECORDS_AT, RECORD.size)
+        self._unused = itertools.count(board.RECORDS_AT, board.RECORD.size)
         self._free: list[int] = []
-        self._results: dict[str, int] = {}
+        self._held: dict[str, int] = {}  # the place of each run's record
         self._pulse_at, self._resumed_at = time.monotonic(), 0.0
         self._closed = threading.Event()
         self._writing = threading.Lock()  # so that no pulse follows close()
@@ -120,9 +109,9 @@ class Monitor:
             _log.warning("the worker has no monitor, so its heartbeats need the interpreter lock: %s", failure)
 
     def _connect(self) -> None:
-        file = new_board() if self._supervisor is None else os.dup(self._supervisor.board_file)
+        file = board.new_board() if self._supervisor is None else os.dup(self._supervisor.board_file)
         try:
-            self._board = mmap.mmap(file, BOARD_BYTES)
+            self._board = mmap.mmap(file, board.BOARD_BYTES)
             if self._supervisor is None:
                 command = [*_monitor_command(), "watch", str(file), str(os.getpid())]
                 pipe, none = subprocess.PIPE, subprocess.DEVNULL
@@ -159,9 +148,9 @@ class Monitor:
             if now - self._pulse_at > grace:
                 self._resumed_at = now
             self._pulse_at, patience = now, min(max(grace / 4, _PATIENCE_MIN), _PATIENCE_MAX)
-            if not self._closed.is_set() and len(settings) < RECORDS_AT - SETTINGS_AT:
-                self._board[SETTINGS_AT : SETTINGS_AT + len(settings)] = settings
-                PULSE.pack_into(self._board, 0, now, patience)
+            if not self._closed.is_set() and len(settings) < board.RECORDS_AT - board.SETTINGS_AT:
+                self._board[board.SETTINGS_AT : board.SETTINGS_AT + len(settings)] = settings
+                board.PULSE.pack_into(self._board, 0, now, patience)
         return patience
 
     def was_blocked_since(self, since: float) -> bool:
@@ -174,29 +163,40 @@ class Monitor:
             offset = self._free.pop()
         except IndexError:
             offset = next(self._unused)
-        if offset < BOARD_BYTES:
-            RECORD.pack_into(self._board, offset, native_id, thread_id, ends_at, hung_at, text)
+        if offset < board.BOARD_BYTES:
+            board.RECORD.pack_into(self._board, offset, native_id, thread_id, ends_at, hung_at, text)
         return offset
 
     def remove(self, offset: int) -> None:
         """Undoes :meth:`add`."""
-        if offset < BOARD_BYTES:
+        if offset < board.BOARD_BYTES:
             self._board[offset : offset + len(_NO_THREAD)] = _NO_THREAD
             self._free.append(offset)
 
+    def hold(self, name: str) -> None:
+        """Lists a run until :meth:`release`, so that the monitor can keep it in a new session, or return it."""
+        self._held[name] = self.add(board.HELD, board.HELD, 0.0, 0.0, b"{%b}" % name.encode())
+
+    def claim(self, name: str) -> bool:
+        """Whether the run may start. If so, the monitor will not return it."""
+        if (offset := self._held.get(name, board.BOARD_BYTES)) >= board.BOARD_BYTES:
+            return True
+        self._board[offset + board.BEGUN_AT] = 1
+        return not self._board[offset + board.RECALLED_AT]
+
     def add_result(self, name: str, report: bytes) -> None:
         """Keeps a small last report of the run ``name``, which the monitor sends if it kills this process."""
-        if len(report) <= TEXT_BYTES and self._settings["kill_signal"]:
-            self._results[name] = self.add(RESULT, RESULT, 0.0, 0.0, report)
+        if len(report) <= board.TEXT_BYTES and (offset := self._held.get(name, board.BOARD_BYTES)) < board.BOARD_BYTES:
+            self._board[offset + board.TEXT_AT : offset + board.RECORD.size] = report.ljust(board.TEXT_BYTES, b"\0")
 
-    def remove_result(self, name: str) -> None:
-        """Undoes :meth:`add_result`, if that has kept a report."""
-        if offset := self._results.pop(name, 0):
+    def release(self, name: str) -> None:
+        """Undoes :meth:`hold`."""
+        if offset := self._held.pop(name, 0):
             self.remove(offset)
 
     def renew(self) -> None:
         """In a forked process: the board and the monitor are the parent's."""
-        self._board = mmap.mmap(-1, BOARD_BYTES)
+        self._board = mmap.mmap(-1, board.BOARD_BYTES)
         if self._process is not None and self._process.stdin is not None:
             self._process.stdin.close()
 
@@ -204,7 +204,7 @@ class Monitor:
         """Ends the pulse, and a monitor that is a child."""
         with self._writing:
             self._closed.set()
-            PULSE.pack_into(self._board, 0, 0.0, 0.0)
+            board.PULSE.pack_into(self._board, 0, 0.0, 0.0)
         if self._process is not None:
             with self._process:
                 self._process.kill()

@@ -199,6 +199,7 @@ class Registration:
         self._patience = _GRACE_SECONDS / 4  # how long a node may take to answer before the worker moves
         self._slow_patience = self._slow_until = 0.0
         self._held = held
+        self._registered = b""  # the body that has opened the latest session
         self._on_opened = on_opened
         self._changed = threading.Condition()
         self._session: Optional[Session] = None
@@ -243,10 +244,14 @@ class Registration:
         return session.ended if session is not None and self.holds_leases() else None
 
     def describe_session(self) -> Dict[str, Any]:
-        """What another process needs to send this worker's heartbeats."""
+        """What another process needs to send this worker's heartbeats, and to open its next session."""
         session, credentials = self._session, self._settings.credentials
         return {
             "session_url": "" if session is None else session.address,
+            "api_urls": [url + API for url in self._settings.urls],
+            "registration": self._registered,
+            "grace": self.grace,
+            "timeout": self._patience_now() if self.can_move else _ANSWER_SECONDS,
             "headers": credentials.latest().headers,
             "tls": credentials.tls_settings,
         }
@@ -479,6 +484,7 @@ class Registration:
             reply = connections.send_to(url, Request("POST", f"{API}/sessions", body), _ANSWER_SECONDS)
             session = Session(connections, url, reply.json(), self._timeouts)
             session.note_heard(sent_at)
+            self._registered = body
         except BaseException:
             connections.close()
             raise

@@ -26,6 +26,7 @@ from ..reports.encoding import Report
 from ..resources.held_shares import PATIENCE_SECONDS, HeldShares
 from .handlers import Handler, Handlers
 from .kept_entities import KeptEntities
+from .monitor_process import BLOCKED_REASON
 from .processes import Processes
 from .run import CANCELED, LEASE_POLL_SECONDS, Run
 from .thread_jobs import ThreadJobs
@@ -228,7 +229,7 @@ class Slots:
         call: Callable[[Run], Report] = _execute if self._processes is None else self._processes.call
         run = self._plain.get()
         while run is not None:
-            while run is not None and not (run.function.is_async and self._has_loop):
+            while run is not None and not (run.function.is_async and self._has_loop) and (run := self._claim(run)):
                 self._note_start(run)
                 with Handler(self._handlers, run, is_async=False, is_function=True):
                     report = self._call_with_shares(run, call) if run.has_grant else call(run)
@@ -255,7 +256,7 @@ class Slots:
             await self.kept.serve(run.entity)
 
     async def _attempt_async(self, run: Run) -> None:
-        if not self._unstarted.pop(run, 0.0):  # it was returned while the loop was blocked
+        if not (self._unstarted.pop(run, 0.0) and self._claim(run)):  # it was returned while the loop was blocked
             self._tasks.pop(run, None)
             return
         self._note_start(run)
@@ -304,6 +305,16 @@ class Slots:
             return report
         finally:
             self._shares.release(shares)
+
+    def _claim(self, run: Run) -> Optional[Run]:
+        """The task, if it may start. None, and its slot is free, if the monitor may have returned it."""
+        if (monitor := self._handlers.monitor) is None or monitor.claim(run.name):
+            return run
+        self._ended(run, Report("returned", {"why": BLOCKED_REASON, "is_untouched": True}), False)
+        with self._lock:
+            self._free += 1
+        self.add(())
+        return None
 
     def _note_start(self, run: Run) -> None:
         current.set(run)

@@ -26,6 +26,8 @@ NAMED_MAX = 20
 """The most handlers that are logged if the blocker is one of several."""
 STEP_FAILURE = "a step has ignored its timeout or cancel, so its worker had to stop"
 """It costs the workflow an attempt. A mere return would let the same step stop one worker after another."""
+BLOCKED_REASON = "the worker's process is blocked"
+"""Why a task is returned unstarted."""
 LOOK_SECONDS = 0.1
 ENDING = (signal.SIGTERM, signal.SIGINT, getattr(signal, "SIGHUP", 0))
 FORWARDED = (*ENDING, *(getattr(signal, name, 0) for name in ("SIGQUIT", "SIGUSR1", "SIGUSR2")))

@@ -15,13 +15,16 @@ PULSE = struct.Struct("dd")
 """At the board's start: the time of the last pulse, and the silence that counts as blocked, or 0 for none."""
 HURRY_AT = PULSE.size
 """The byte that the supervisor sets at its second signal."""
-SETTINGS_AT, RECORDS_AT = HURRY_AT + 8, 64 * 1024
-TEXT_BYTES = 992
-RECORD = struct.Struct(f"QQdd{TEXT_BYTES}s")
+SETTINGS_AT, RECORDS_AT = HURRY_AT + 8, 4 * 1024 * 1024
+TEXT_BYTES = 990
+RECORD = struct.Struct(f"QQddxx{TEXT_BYTES}s")
 """A handler: its thread's native id (0 once it has ended) and Python id, its run timeout, when its step is hung, and
 lines with the names of its run, function, task type and step."""
-RESULT = 2**64 - 1
-"""In place of both ids, if the text is a task's last report that the node has not acknowledged."""
+HELD = 2**64 - 1
+"""In place of both ids, for an attempt that the worker holds. The text is its name as JSON, and later a small result."""
+BEGUN_AT, RECALLED_AT, TEXT_AT = range(32, 35)
+"""Places in such a record. To start the attempt, the worker sets the first byte and then reads the second. To return
+it, the monitor sets the second, pauses, and then reads the first. So at most one of them succeeds."""
 _RECORDS_MAX = 16_384
 BOARD_BYTES = RECORDS_AT + _RECORDS_MAX * RECORD.size
 """faulthandler appends the worker's stacks to the file."""
@@ -40,11 +43,11 @@ def new_board() -> int:
     return file
 
 
-def records_of(board: mmap.mmap) -> Iterator[tuple[Any, ...]]:
-    """The fields of each :data:`RECORD` that is in use."""
+def records_of(board: mmap.mmap) -> Iterator[tuple[int, tuple[Any, ...]]]:
+    """The place and the fields of each :data:`RECORD` that is in use."""
     for offset in range(RECORDS_AT, BOARD_BYTES, RECORD.size):
         record = RECORD.unpack_from(board, offset)
         if not record[1]:  # neither this record nor a later one was ever used
             return
         if record[0]:
-            yield record
+            yield offset, record

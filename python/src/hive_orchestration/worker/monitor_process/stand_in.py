@@ -10,6 +10,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 
 from . import (
+    BLOCKED_REASON,
     GRACE_SECONDS,
     HUNG_STATUS,
     LOOK_SECONDS,
@@ -21,7 +22,7 @@ from . import (
     read,
     state_of,
 )
-from .board import BOARD_BYTES, PULSE, RECORDS_AT, RESULT, SETTINGS_AT, records_of
+from .board import BEGUN_AT, BOARD_BYTES, HELD, PULSE, RECALLED_AT, RECORDS_AT, SETTINGS_AT, records_of
 
 TYPE_CHECKING = False  # importing typing would cost a megabyte
 if TYPE_CHECKING:
@@ -29,7 +30,6 @@ if TYPE_CHECKING:
 
 _KEEP_SECONDS = 300.0
 _SAMPLE_SECONDS = 0.5
-_REQUEST_SECONDS = 5.0
 _REPORTS_MAX = 500
 _BUSY_TICKS = 3  # in one sample; a thread that only asks for the lock uses far less than one
 
@@ -51,7 +51,9 @@ class _StandIn:
     def __init__(self, file: int, board: mmap.mmap, pid: int) -> None:
         self._file, self._board, self._pid = file, board, pid
         self._pulse = PULSE.unpack_from(board)
-        self._settings = marshal.loads(board[SETTINGS_AT:RECORDS_AT])
+        self._settings = marshal.loads(memoryview(board)[SETTINGS_AT:RECORDS_AT])
+        self._session: str = self._settings["session_url"]
+        self._returned: set[int] = set()  # the places of records
         self._ended: dict[tuple[str, int], float] | None = None  # since when the node lists each; None if it cannot
         self._stacks: dict[int, str] | None = None
 
@@ -63,8 +65,11 @@ class _StandIn:
             if state in "Tt":  # the node must give a stopped worker up
                 time.sleep(LOOK_SECONDS)
                 continue
+            recalled = self._recall() if self._ended is not None else {}  # an older node would send them back here
             holders = self._sample(sends_heartbeats=seconds < _KEEP_SECONDS)
-            handlers = [_Handler(*record) for record in records_of(self._board) if record[0] != RESULT]
+            if self._ended is not None and seconds < _KEEP_SECONDS:
+                self._return_unstarted(recalled, with_unread=seconds > settings["grace"])
+            handlers = [_Handler(*record) for _, record in records_of(self._board) if record[0] != HELD]
             hung = [one for one in handlers if settings["kill_signal"] and self._is_hung(one)]
             must_name = not is_named and seconds >= NAMING_SECONDS
             if not (must_name or (hung and seconds >= settings["kill_grace"])) or self._state() in "XZTt":
@@ -144,45 +149,102 @@ class _StandIn:
 
     def _kill(self, blockers: Sequence[_Handler]) -> None:
         """Then sends the results that the worker could not, or those tasks would run again."""
-        import json
-
         self._name("ERROR", "killing the worker's process, which a hung handler blocks", blockers)
         os.kill(self._pid, self._settings["kill_signal"])
-        reports = [json.loads(record[4].rstrip(b"\0")) for record in records_of(self._board) if record[0] == RESULT]
+        reports = [one for one in self._held().values() if "completed" in one]
         for task_id, attempt in {one.attempt for one in blockers if one.hung_at < time.monotonic()}:
             failed = {"message": STEP_FAILURE, "is_retryable": True}
             reports.append({"task_id": task_id, "attempt": attempt, "failed": failed, "journal": {"taken_signals": []}})
-        for first in range(0, len(reports), _REPORTS_MAX):
-            self._request("POST", "/reports", {"reports": reports[first : first + _REPORTS_MAX]})
-        self._request("DELETE", "", None)  # so that the node requeues its tasks at once
+        self._report(reports)
+        self._request("DELETE", self._session)  # so that the node requeues its tasks at once
+
+    def _held(self) -> dict[int, dict[str, Any]]:
+        """The attempts that the worker holds, by their places. One that it is just writing is left out."""
+        import json
+
+        held = {}
+        for offset, record in records_of(self._board):
+            with suppress(ValueError):
+                if record[0] == HELD:
+                    held[offset] = json.loads(record[4].rstrip(b"\0"))
+        return held
+
+    def _running(self) -> list[dict[str, Any]]:
+        return [{"task_id": one["task_id"], "attempt": one["attempt"]} for one in self._held().values()]
+
+    def _recall(self) -> dict[int, dict[str, Any]]:
+        """Keeps the attempts that have not begun from starting, unless one is just doing so."""
+        held = self._held().items()
+        recalled = {at: one for at, one in held if not self._board[at + BEGUN_AT] and at not in self._returned}
+        for offset in recalled:
+            self._board[offset + RECALLED_AT] = 1
+        return recalled
+
+    def _return_unstarted(self, recalled: Mapping[int, Any], *, with_unread: bool) -> None:
+        """``with_unread``: also the tasks in answers that the worker has not read. After a silence that is longer than
+        the grace, it starts none of those."""
+        unstarted = {at: one for at, one in recalled.items() if not self._board[at + BEGUN_AT]}
+        attempts = list(unstarted.values())
+        if with_unread and self._state() not in "XZ":
+            answer = self._request("POST", self._session + "/claim?wait=0s", {"running": self._running()})
+            attempts += answer.get("tasks", ())
+        returned = {"why": BLOCKED_REASON, "is_untouched": True}
+        reports = [{"task_id": one["task_id"], "attempt": one["attempt"], "returned": returned} for one in attempts]
+        if self._state() not in "XZ" and self._report(reports):
+            self._returned.update(unstarted)
+
+    def _report(self, reports: Sequence[object]) -> bool:
+        """Returns whether the node has answered."""
+        parts = [reports[first : first + _REPORTS_MAX] for first in range(0, len(reports), _REPORTS_MAX)]
+        return all("items" in self._request("POST", self._session + "/reports", {"reports": part}) for part in parts)
 
     def _send_heartbeat(self) -> None:
-        known = self._ended
-        answer = self._request("POST", "/heartbeat", {} if known is None else {"is_blocked": True})
+        known, session = self._ended, self._session
+        news, can_move = {} if known is None else {"is_blocked": True}, len(self._settings["api_urls"]) > 1
+        answer = self._request("POST", self._session + "/heartbeat", news, self._settings["timeout"])
+        is_gone = not self._session or answer.get("code") == "not_found"
+        if is_gone or (can_move and answer.get("should_move", not answer)):
+            answer = self._open_session()
         if "ended" not in answer:
             self._ended = None
             return
         attempts = [(one["task_id"], one["attempt"]) for one in answer["ended"]]
         self._ended = {attempt: (known or {}).get(attempt, time.monotonic()) for attempt in attempts}
-        if known is None:  # only this answer has shown that the node takes is_blocked
-            self._send_heartbeat()
+        if known is None or session != self._session:  # only this answer has shown that the node takes is_blocked
+            self._request("POST", self._session + "/heartbeat", {"is_blocked": True})
 
-    def _request(self, method: str, path: str, body: object) -> Mapping[str, Any]:
-        """The answer to a request of the session; empty if there is none."""
+    def _open_session(self) -> Mapping[str, Any]:
+        """Registers as the worker would, so that it keeps its attempts, and returns the answer to a first heartbeat.
+        The worker's own next session replaces this one."""
+        import json
+
+        settings = self._settings
+        settings["api_urls"].sort(key=self._session.startswith)  # the node that has failed comes last
+        for url in settings["api_urls"] if (running := self._running()) else ():
+            # A frozen node must get no registration, which would displace the worker's session when it thaws.
+            if self._request("GET", url + "/whoami", None, settings["timeout"]) and self._state() not in "XZTt":
+                body = {**json.loads(settings["registration"]), "running": running}
+                if "session_id" in (answer := self._request("POST", url + "/sessions", body)):
+                    self._session = f"{url}/sessions/{answer['session_id']}"
+                    return self._request("POST", self._session + "/heartbeat", {})
+        return {}
+
+    def _request(self, method: str, target: str, body: object = None, timeout: float = 5.0) -> Mapping[str, Any]:
+        """The answer to a request for this URL; empty if there is none."""
         import http.client
         import json
         import socket
         import ssl
         from urllib.parse import urlsplit
 
-        settings = self._settings
-        if not settings["session_url"]:
+        settings, url = self._settings, urlsplit(target)
+        if not url.netloc:  # there is no session
             return {}
-        url = urlsplit(settings["session_url"])
+        path = url.path + (url.query and f"?{url.query}")
         connection = http.client.HTTPConnection(url.netloc.rpartition("@")[2])
         try:
             address = url.hostname, url.port or (443 if url.scheme == "https" else 80)
-            connection.sock = socket.create_connection(address, _REQUEST_SECONDS)
+            connection.sock = socket.create_connection(address, timeout)
             if url.scheme == "https":
                 authority, certificate, key, server_name = settings["tls"]
                 context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
@@ -190,7 +252,7 @@ class _StandIn:
                 if certificate:
                     context.load_cert_chain(certificate, key or None)
                 connection.sock = context.wrap_socket(connection.sock, server_hostname=server_name or url.hostname)
-            connection.request(method, url.path + path, None if body is None else json.dumps(body), settings["headers"])
+            connection.request(method, path, None if body is None else json.dumps(body), settings["headers"])
             return dict(json.load(connection.getresponse()))
         except (OSError, TypeError, ValueError, http.client.HTTPException):
             return {}
