@@ -22,7 +22,7 @@ from hive_orchestration.resources.descendants import _children_of
 from hive_orchestration.testing import Server
 
 APP = """
-import asyncio, ctypes, os, re, sys, threading
+import asyncio, ctypes, os, re, subprocess, sys, threading
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from hive_orchestration import Hive
@@ -43,6 +43,14 @@ def pid() -> int:
 def hang(name: str) -> None:
     with ThreadPoolExecutor() as executor:
         executor.submit(lambda: (note(name), threading.Event().wait()))
+
+@app.task
+def detach() -> int:
+    return subprocess.Popen(["sleep", "600"], start_new_session=True).pid
+
+@app.task
+def call(name: str) -> None:
+    subprocess.run(["sh", "-c", f"trap '' TERM; sleep 600 & echo $! > new; mv new {name}; wait"])
 
 @app.task
 def wait(ctx, name: str) -> str:
@@ -176,6 +184,26 @@ def test_the_command_replaces_a_process_that_a_hung_handler_blocks(hive_server, 
         (killing,) = worker.output().split("killing the worker's process, which a hung handler blocks ")[1:]
         assert killing.startswith(f"task={task_id} type={blocker} attempt=1\n")
         assert "app.py" in killing
+
+
+@pytest.mark.parametrize("end", ["killed", pytest.param("drained", marks=pytest.mark.long)])
+def test_the_children_of_a_hung_handler_end_with_its_process(hive_server, tmp_path, end) -> None:
+    shell = "sh", "-c", 'sleep 600 & echo $! > sibling; exec "$@"', "sh"
+    with program(tmp_path, *COMMAND, prefix=shell) as worker:
+        detached = get_task(create_task("shop.detach"), wait=START_SECONDS).result
+        try:
+            worker.hang("shop.call", "grandchild")
+            eventually(lambda: "a handler is hung" in worker.output(), "it is hung")
+            if end == "killed":
+                worker.hang("shop.match", "blocker")
+                eventually(lambda: "starting a fresh worker process" in worker.output(), "the first process has ended")
+            else:
+                worker.process.terminate()
+                assert worker.process.wait(SECONDS) == 0
+            eventually(lambda: not is_alive(int((tmp_path / "grandchild").read_text())), "the grandchild has ended")
+            assert is_alive(detached) and is_alive(int((tmp_path / "sibling").read_text()))
+        finally:
+            os.kill(detached, signal.SIGKILL)
 
 
 @pytest.mark.long

@@ -39,6 +39,14 @@ def state_of(path: str) -> tuple[str, int]:
     return (fields[0], int(fields[11]) + int(fields[12])) if fields else ("X", 0)
 
 
+def threads_of(pid: int) -> list[int]:
+    """The native ids of a process's threads; none if it is gone."""
+    try:
+        return [int(name) for name in os.listdir(f"/proc/{pid}/task")]
+    except OSError:
+        return []
+
+
 def read(path: str) -> str:
     """The text of a file in /proc; empty if it is gone."""
     try:

@@ -21,6 +21,7 @@ from . import (
     log,
     read,
     state_of,
+    threads_of,
 )
 from .board import BEGUN_AT, BOARD_BYTES, HELD, PULSE, RECALLED_AT, RECORDS_AT, SETTINGS_AT, records_of
 
@@ -107,10 +108,9 @@ class _StandIn:
 
     def _threads(self) -> dict[int, tuple[str, int, str]]:
         threads, folder = {}, f"/proc/{self._pid}/task"
-        with suppress(OSError):
-            for name in os.listdir(folder):
-                wakes = read(f"{folder}/{name}/status").partition("\nvoluntary_ctxt_switches:")[2].partition("\n")[0]
-                threads[int(name)] = (*state_of(f"{folder}/{name}"), wakes)
+        for thread in threads_of(self._pid):
+            wakes = read(f"{folder}/{thread}/status").partition("\nvoluntary_ctxt_switches:")[2].partition("\n")[0]
+            threads[thread] = (*state_of(f"{folder}/{thread}"), wakes)
         return threads
 
     def _is_hung(self, handler: _Handler) -> bool:

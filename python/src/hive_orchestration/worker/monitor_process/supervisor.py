@@ -9,13 +9,14 @@ import time
 from collections.abc import Sequence
 from contextlib import suppress
 
-from . import ENDING, FORWARDED, HUNG_STATUS, LOOK_SECONDS, SUPERVISOR_VARIABLE, log
-from .board import BOARD_BYTES, HURRY_AT, new_board
+from . import ENDING, FORWARDED, HUNG_STATUS, LOOK_SECONDS, SUPERVISOR_VARIABLE, log, read, state_of, threads_of
+from .board import BOARD_BYTES, HELD, HURRY_AT, new_board, records_of
 from .stand_in import look
 
 _PAUSE_FIRST, _PAUSE_MAX = 0.5, 5.0
 _STEADY_SECONDS = 60.0  # after a process that has lived this long, the pause is the first one again
-_PR_SET_PDEATHSIG = 1
+_TERMINATE_SECONDS = 1.0
+_PR_SET_PDEATHSIG, _PR_SET_CHILD_SUBREAPER = 1, 36
 
 
 class Supervisor:
@@ -34,6 +35,7 @@ class Supervisor:
         signal.signal(signal.SIGCHLD, signal.SIG_DFL)
         for number in self._numbers:
             signal.signal(number, self._forward)
+        _prctl(_PR_SET_CHILD_SUBREAPER, 1)  # the orphans of a worker stay descendants of this process
         pause = 0.0
         while not self._is_ending:
             began_at = time.monotonic()
@@ -61,6 +63,7 @@ class Supervisor:
     def _run_worker(self) -> int:
         file, supervisor = new_board(), os.getpid()
         board = mmap.mmap(file, BOARD_BYTES)
+        earlier = _descendants(supervisor, set())
         mask = signal.pthread_sigmask(signal.SIG_BLOCK, self._numbers)
         if self._is_ending:
             return 0
@@ -69,22 +72,51 @@ class Supervisor:
         self._worker = pid, board
         signal.pthread_sigmask(signal.SIG_SETMASK, mask)
         was_killed = False
-        while (ended := os.waitpid(-1, os.WNOHANG))[0] != pid:  # as process 1, it also reaps orphans
+        while (ended := os.waitpid(-1, os.WNOHANG))[0] != pid:  # it also reaps orphans
             if not ended[0]:
                 time.sleep(LOOK_SECONDS)
                 was_killed |= look(file, board, pid)
         self._worker = None
         os.close(file)
+        if any(record[0] != HELD for _, record in records_of(board)):  # it has ended in the middle of a handler
+            _end_orphans(earlier)
         return HUNG_STATUS if was_killed else os.waitstatus_to_exitcode(ended[1])
 
     def _become_worker(self, file: int, supervisor: int, mask: set[int | signal.Signals]) -> None:
-        with suppress(ImportError, AttributeError):  # only Linux can kill a child together with its parent
-            import ctypes
-
-            ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, int(signal.SIGKILL))
+        _prctl(_PR_SET_PDEATHSIG, int(signal.SIGKILL))
         for number in self._numbers:
             signal.signal(number, signal.SIG_DFL)
         signal.pthread_sigmask(signal.SIG_SETMASK, mask)
         os.set_inheritable(file, True)
         os.environ[SUPERVISOR_VARIABLE] = f"{file} {supervisor} {time.monotonic() - self._began_at}"
         os.execv(self._command[0], self._command)
+
+
+def _prctl(option: int, value: int) -> None:
+    with suppress(ImportError, AttributeError):  # only Linux has it
+        import ctypes
+
+        ctypes.CDLL(None).prctl(option, value)
+
+
+def _descendants(parent: int, spared: set[int]) -> set[int]:
+    """Leaves out the trees of the ``spared`` processes, and of those that have detached into another session."""
+    found: set[int] = set()
+    for thread in threads_of(parent):
+        for child in set(map(int, read(f"/proc/{parent}/task/{thread}/children").split())) - spared:
+            with suppress(ProcessLookupError):
+                if os.getsid(child) == os.getsid(0) and state_of(f"/proc/{child}")[0] not in "XZ":
+                    found |= {child, *_descendants(child, spared)}
+    return found
+
+
+def _end_orphans(spared: set[int]) -> None:
+    """SIGTERM comes first, so that they can clean up, as the resource tracker of multiprocessing does."""
+    for number in (signal.SIGTERM, signal.SIGKILL):
+        ends_at, signaled = time.monotonic() + _TERMINATE_SECONDS, set[int]()
+        while (left := _descendants(os.getpid(), spared)) and time.monotonic() < ends_at:
+            for pid in left - signaled:
+                with suppress(OSError):
+                    os.kill(pid, number)
+            signaled |= left
+            time.sleep(LOOK_SECONDS)
