@@ -137,6 +137,10 @@ def worker_pid() -> int:
     return get_task(create_task("shop.pid"), wait=START_SECONDS).result
 
 
+def is_blocked() -> bool:
+    return any(one.get("is_blocked") for one in get_client().blocking.send(get("/workers")).json()["workers"])
+
+
 def test_run_exits_with_status_75_at_the_bound(hive_server, tmp_path) -> None:
     with program(tmp_path, "app.py") as worker:
         innocent = worker.await_start("shop.wait", "innocent")
@@ -201,7 +205,8 @@ def test_the_children_of_a_hung_handler_end_with_its_process(hive_server, tmp_pa
                 worker.process.terminate()
                 assert worker.process.wait(SECONDS) == 0
             eventually(lambda: not is_alive(int((tmp_path / "grandchild").read_text())), "the grandchild has ended")
-            assert is_alive(detached) and is_alive(int((tmp_path / "sibling").read_text()))
+            assert is_alive(detached)
+            assert is_alive(int((tmp_path / "sibling").read_text()))
         finally:
             os.kill(detached, signal.SIGKILL)
 
@@ -254,6 +259,18 @@ def test_a_signal_to_all_processes_counts_once_and_a_second_one_stops_tasks(hive
         worker.process.terminate()
         assert worker.process.wait(SECONDS) == 0
     assert get_task(task_id).status in ("pending", "queued")
+
+
+@pytest.mark.parametrize("signals", [1, 2])
+def test_a_held_lock_does_not_outlast_the_drain(hive_server, tmp_path, signals) -> None:
+    with program(tmp_path, *COMMAND, f"--drain-timeout={'1ms' if signals == 1 else '1h'}") as worker:
+        task_id = worker.await_start("shop.match", "holder")
+        eventually(is_blocked, "the monitor stands in")
+        for number in (signal.SIGTERM, signal.SIGINT)[:signals]:
+            worker.process.send_signal(number)
+        assert worker.process.wait(SECONDS) == 0
+        assert f"which is blocked at the end of its drain task={task_id}" in worker.output()
+    eventually(lambda: get_task(task_id).status in ("pending", "queued"), "the task is queued again")
 
 
 @pytest.mark.parametrize("victim", ["command", pytest.param("worker", marks=pytest.mark.long)])
@@ -321,15 +338,12 @@ def test_the_monitor_sends_the_results_of_the_process_that_it_kills(tmp_path) ->
 
 @pytest.mark.parametrize("has_dead_url", [False, True])
 def test_a_blocked_worker_keeps_its_tasks_through_a_restart_of_the_node(tmp_path, has_dead_url) -> None:
-    def is_blocked() -> bool:
-        return bool(get_client().blocking.send(get("/workers/named")).json()["worker"].get("is_blocked"))
-
     with Server(environment={"HIVE_WORKERS_GRACE_MS": "10000"}) as server, Server() as dead:
         dead.kill()
         set_client(server.client)
         urls = ",".join([dead.url] * has_dead_url + [server.url])
         try:
-            with program(tmp_path, "app.py", HIVE_URL=urls, HIVE_WORKER_NAME="named") as worker:
+            with program(tmp_path, "app.py", HIVE_URL=urls) as worker:
                 tasks = worker.await_start("shop.wait", "innocent"), worker.await_start("job", "holder")
                 eventually(is_blocked, "the monitor stands in")
                 server.kill()

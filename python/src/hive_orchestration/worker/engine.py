@@ -174,7 +174,7 @@ class Engine:
         """Begins to connect and work. With ``owns_process``, the process is killed if a hung handler blocks it."""
         self._owns_process = owns_process
         if self._options.needs_monitor:
-            monitor = self._handlers.monitor = Monitor(self._registration, self._options.kill_grace, supervisor)
+            monitor = self._handlers.monitor = Monitor(self._registration, self._options, supervisor)
             if owns_process:
                 monitor.allow_kill()
             self._cleanup.callback(monitor.close)

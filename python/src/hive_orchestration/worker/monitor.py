@@ -22,6 +22,7 @@ from ..base import system
 from ..base.forks import renew_in_children
 from .exiting import flush_streams
 from .monitor_process import SUPERVISOR_VARIABLE, board
+from .options import WorkerOptions
 from .session import Registration
 
 _log = logging.getLogger("hive_orchestration.worker")
@@ -50,7 +51,7 @@ class Supervisor(NamedTuple):
 
     def is_hurried(self) -> bool:
         """Whether it has had a second signal to end."""
-        return os.pread(self.board_file, 1, board.HURRY_AT) != b"\0"
+        return bool(board.SIGNALS.unpack(os.pread(self.board_file, board.SIGNALS.size, board.PULSE.size))[1])
 
 
 def become_supervisor(folder: str, environment: Mapping[str, str]) -> None:
@@ -88,11 +89,12 @@ def _own_arguments() -> list[str]:
 class Monitor:
     """Writes the board. Thread-safe. Where no monitor can be started, nobody reads it."""
 
-    def __init__(self, registration: Registration, kill_grace: float, supervisor: Supervisor | None) -> None:
+    def __init__(self, registration: Registration, options: WorkerOptions, supervisor: Supervisor | None) -> None:
         """Starts a monitor as a child, unless the ``supervisor`` is one."""
         self._registration = registration
         self._supervisor = supervisor
-        self._settings = {"kill_grace": kill_grace, "kill_signal": 0, "stack_signal": 0}
+        self._settings = {"kill_grace": options.kill_grace, "drain_timeout": options.drain_timeout}
+        self._settings.update(kill_signal=0, stack_signal=0)
         self._board = mmap.mmap(-1, board.BOARD_BYTES)
         self._process: subprocess.Popen[bytes] | None = None
         self._unused = itertools.count(board.RECORDS_AT, board.RECORD.size)

@@ -13,15 +13,15 @@ if TYPE_CHECKING:
 
 PULSE = struct.Struct("dd")
 """At the board's start: the time of the last pulse, and the silence that counts as blocked, or 0 for none."""
-HURRY_AT = PULSE.size
-"""The byte that the supervisor sets at its second signal."""
-SETTINGS_AT, RECORDS_AT = HURRY_AT + 8, 4 * 1024 * 1024
+SIGNALS = struct.Struct("dd")
+"""Behind the pulse: when the supervisor has had its first and its second signal to end, or 0."""
+SETTINGS_AT, RECORDS_AT = PULSE.size + SIGNALS.size, 4 * 1024 * 1024
 TEXT_BYTES = 990
 RECORD = struct.Struct(f"QQddxx{TEXT_BYTES}s")
 """A handler: its thread's native id (0 once it has ended) and Python id, its run timeout, when its step is hung, and
 lines with the names of its run, function, task type and step."""
 HELD = 2**64 - 1
-"""In place of both ids, for an attempt that the worker holds. The text is its name as JSON, and later a small result."""
+"""In place of both ids, for an attempt that the worker holds. The text is its name as JSON, then a small result."""
 BEGUN_AT, RECALLED_AT, TEXT_AT = range(32, 35)
 """Places in such a record. To start the attempt, the worker sets the first byte and then reads the second. To return
 it, the monitor sets the second, pauses, and then reads the first. So at most one of them succeeds."""

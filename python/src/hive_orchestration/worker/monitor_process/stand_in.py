@@ -23,7 +23,7 @@ from . import (
     state_of,
     threads_of,
 )
-from .board import BEGUN_AT, BOARD_BYTES, HELD, PULSE, RECALLED_AT, RECORDS_AT, SETTINGS_AT, records_of
+from .board import BEGUN_AT, BOARD_BYTES, HELD, PULSE, RECALLED_AT, RECORDS_AT, SETTINGS_AT, SIGNALS, records_of
 
 TYPE_CHECKING = False  # importing typing would cost a megabyte
 if TYPE_CHECKING:
@@ -72,13 +72,16 @@ class _StandIn:
                 self._return_unstarted(recalled, with_unread=seconds > settings["grace"])
             handlers = [_Handler(*record) for _, record in records_of(self._board) if record[0] != HELD]
             hung = [one for one in handlers if settings["kill_signal"] and self._is_hung(one)]
+            if self._is_drain_over() and self._state() not in "XZTt":
+                self._kill("which is blocked at the end of its drain", self._suspects(handlers, holders) or handlers)
+                return True
             must_name = not is_named and seconds >= NAMING_SECONDS
             if not (must_name or (hung and seconds >= settings["kill_grace"])) or self._state() in "XZTt":
                 continue
             suspects = self._suspects(handlers, holders)
             is_certain = suspects and {one.attempt for one in suspects} <= {one.attempt for one in hung}
             if hung and (is_certain or seconds >= _KEEP_SECONDS) and self._state() not in "XZTt":
-                self._kill([one for one in hung if one in suspects] or hung)
+                self._kill("which a hung handler blocks", [one for one in hung if one in suspects] or hung)
                 return True
             if must_name:
                 is_named = True
@@ -112,6 +115,12 @@ class _StandIn:
             wakes = read(f"{folder}/{thread}/status").partition("\nvoluntary_ctxt_switches:")[2].partition("\n")[0]
             threads[thread] = (*state_of(f"{folder}/{thread}"), wakes)
         return threads
+
+    def _is_drain_over(self) -> bool:
+        """Whether the worker should have stopped its tasks, and has had the kill grace to do so."""
+        first, second = SIGNALS.unpack_from(self._board, PULSE.size)
+        stops_at = min(first + self._settings["drain_timeout"], second or float("inf"))
+        return bool(first and time.monotonic() > max(stops_at, self._pulse[0]) + self._settings["kill_grace"])
 
     def _is_hung(self, handler: _Handler) -> bool:
         asked_at: float = time.monotonic() - self._settings["kill_grace"]
@@ -147,9 +156,9 @@ class _StandIn:
         for handler in handlers[:NAMED_MAX]:
             log(level, f"{message} {handler.name}{self._stack_of(handler).rstrip()}")
 
-    def _kill(self, blockers: Sequence[_Handler]) -> None:
+    def _kill(self, why: str, blockers: Sequence[_Handler]) -> None:
         """Then sends the results that the worker could not, or those tasks would run again."""
-        self._name("ERROR", "killing the worker's process, which a hung handler blocks", blockers)
+        self._name("ERROR", f"killing the worker's process, {why}", blockers)
         os.kill(self._pid, self._settings["kill_signal"])
         reports = [one for one in self._held().values() if "completed" in one]
         for task_id, attempt in {one.attempt for one in blockers if one.hung_at < time.monotonic()}:

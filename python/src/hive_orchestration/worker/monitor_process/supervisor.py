@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 
 from . import ENDING, FORWARDED, HUNG_STATUS, LOOK_SECONDS, SUPERVISOR_VARIABLE, log, read, state_of, threads_of
-from .board import BOARD_BYTES, HELD, HURRY_AT, new_board, records_of
+from .board import BOARD_BYTES, HELD, PULSE, SIGNALS, new_board, records_of
 from .stand_in import look
 
 _PAUSE_FIRST, _PAUSE_MAX = 0.5, 5.0
@@ -54,8 +54,8 @@ class Supervisor:
         """Ctrl-C reaches the worker directly too. It therefore cannot count signals, and reads the board instead."""
         if self._worker is not None:
             pid, board = self._worker
-            if number in ENDING and self._is_ending:
-                board[HURRY_AT] = 1
+            if number in ENDING and not (times := SIGNALS.unpack_from(board, PULSE.size))[1]:
+                SIGNALS.pack_into(board, PULSE.size, times[0] or time.monotonic(), times[0] and time.monotonic())
             with suppress(ProcessLookupError):
                 os.kill(pid, number)
         self._is_ending |= number in ENDING
