@@ -18,8 +18,7 @@ from ..errors import InvalidArgumentError
 from ..messages.durations import Duration
 from ..messages.specs import Limits
 from . import Worker
-from .options import WorkerOptions
-from .options import check_app
+from .options import WorkerOptions, check_app
 
 if TYPE_CHECKING:
     from typing_extensions import Concatenate, ParamSpec

@@ -89,6 +89,7 @@ class Engine:
         """Whether it ends because of its hung handlers, and nobody has asked it to end."""
         self._owns_process = False
         self._handlers = Handlers()
+        self._watchdog: Watchdog
         self._name = spec["name"]
         self._functions = dict(functions)
         self._options = options
