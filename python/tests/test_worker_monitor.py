@@ -79,6 +79,11 @@ async def sleep(name: str) -> None:
     note(name)
     await asyncio.sleep(600)
 
+@app.task
+async def block(ctx, name: str) -> None:
+    if ctx.attempt < 5:
+        re.match("(a+)+$", "a" * 99 + "b") if name == "lock" else threading.Event().wait()
+
 @app.workflow
 def parse(ctx) -> int:
     return ctx.step("parse", lambda: ctypes.PyDLL(None).sleep(600) if ctx.attempt == 1 else 7, step_timeout=1)
@@ -209,6 +214,21 @@ def test_the_children_of_a_hung_handler_end_with_its_process(hive_server, tmp_pa
             assert is_alive(int((tmp_path / "sibling").read_text()))
         finally:
             os.kill(detached, signal.SIGKILL)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("blocked", ["lock", "loop"])
+def test_the_retries_of_a_blocker_do_not_end_the_same_task_each_time(hive_server, tmp_path, blocked) -> None:
+    with program(tmp_path, *COMMAND) as worker:
+        worker.await_start("shop.sleep", "innocent")
+        blocker = create_task("shop.block", {"name": blocked}, max_attempts=5, run_timeout=1, backoff=0.001)
+
+        def is_settled() -> bool:
+            task = get_client().blocking.send(get(f"/tasks/{blocker}")).json()["status"]
+            return task["state"] == "completed" or task.get("reason") == "waits_to_run_alone"
+
+        eventually(is_settled, "the blocker has ended, or waits for the other task", START_SECONDS)
+        assert len((tmp_path / "innocent").read_text()) <= 3
 
 
 @pytest.mark.long

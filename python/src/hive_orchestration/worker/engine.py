@@ -466,7 +466,7 @@ class Engine:
 
     def _tell(self) -> None:
         self.guard(self._report_until_over)
-        self.guard(self._registration.end)
+        self.guard(lambda: self._registration.end(self._watchdog.blocker))
         self._sender.close()
         if self.has_given_up and self.failure is None:
             self.failure = FailedPreconditionError(

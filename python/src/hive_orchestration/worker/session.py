@@ -143,9 +143,10 @@ class Session:
         self._send(self._post("/drain", b"{}"))
         self.is_draining = True
 
-    def end(self, connections: BlockingConnections) -> None:
+    def end(self, connections: BlockingConnections, blocker: str = "") -> None:
         """Deregisters, also after :meth:`abandon`; what the worker still holds is queued again."""
-        connections.send_to(self.url, Request("DELETE", self._path), _ANSWER_SECONDS)
+        query = f"?blocker={blocker}" if blocker and self.ended is not None else ""
+        connections.send_to(self.url, Request("DELETE", self._path + query), _ANSWER_SECONDS)
 
     def _post(self, path: str, body: bytes) -> Request:
         return Request("POST", self._path + path, body)
@@ -378,11 +379,12 @@ class Registration:
         session = self._session
         return session is not None and session.is_drained
 
-    def end(self) -> None:
-        """Deregisters, if the node can be reached, and ends attempts to register."""
+    def end(self, blocker: str = "") -> None:
+        """Deregisters, if the node can be reached, and ends attempts to register. ``blocker``: the id of a task whose
+        hung handler blocks the event loop. The node then runs it alone."""
         self.close()
         if self._session is not None:
-            self._deregister(self._session)
+            self._deregister(self._session, blocker)
         self._connections.close()  # a registration that ends later still needs them to deregister
         self._reads.abort()  # a workflow's last poll of its journal may still be under way
 
@@ -398,9 +400,9 @@ class Registration:
         if (session := self._session) is not None:
             session.abandon()
 
-    def _deregister(self, session: Session) -> None:
+    def _deregister(self, session: Session, blocker: str = "") -> None:
         try:
-            session.end(self._connections)
+            session.end(self._connections, blocker)
         except HiveError as failure:
             _log.warning("the worker stopped, but could not unregister: %s", failure)
         finally:

@@ -88,6 +88,8 @@ class Watchdog:
         self._is_spinning = self._has_named_blocker = self._has_warned_of_waits = False
         self.is_loop_lost = False
         """Whether a hung handler blocks the event loop."""
+        self.blocker = ""
+        """The id of that handler's task, if it is known."""
         self.is_paused = False
         """Whether the worker takes no work, so that it can end once its running tasks have."""
         self.news: dict[str, Any] = {"hung": [], "is_blocked": False}
@@ -105,6 +107,8 @@ class Watchdog:
         self._find_hung(running, blockers)
         hung = [one in self._hung for one in blockers]
         self.is_loop_lost = any(hung) if is_certain else bool(hung) and all(hung)
+        tasks = {one.run.task_id for one in blockers}
+        self.blocker = tasks.pop() if self.is_loop_lost and is_certain and len(tasks) == 1 else ""
         listed = {(one.run, one.step_name): _entry_of(one, keeps_slot=keeps) for one, keeps in self._hung.items()}
         reason = self._reason_to_end(held) if self._options.abandons_hung else ""
         is_blocked = self.is_paused or (self._needs_loop and blocked_seconds > 0)

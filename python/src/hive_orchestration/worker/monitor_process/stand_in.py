@@ -81,7 +81,8 @@ class _StandIn:
             suspects = self._suspects(handlers, holders)
             is_certain = suspects and {one.attempt for one in suspects} <= {one.attempt for one in hung}
             if hung and (is_certain or seconds >= _KEEP_SECONDS) and self._state() not in "XZTt":
-                self._kill("which a hung handler blocks", [one for one in hung if one in suspects] or hung)
+                blocker = suspects[0].attempt[0] if is_certain and len({one.attempt for one in suspects}) == 1 else ""
+                self._kill("which a hung handler blocks", [one for one in hung if one in suspects] or hung, blocker)
                 return True
             if must_name:
                 is_named = True
@@ -156,8 +157,9 @@ class _StandIn:
         for handler in handlers[:NAMED_MAX]:
             log(level, f"{message} {handler.name}{self._stack_of(handler).rstrip()}")
 
-    def _kill(self, why: str, blockers: Sequence[_Handler]) -> None:
-        """Then sends the results that the worker could not, or those tasks would run again."""
+    def _kill(self, why: str, blockers: Sequence[_Handler], known: str = "") -> None:
+        """Then sends the results that the worker could not, or those tasks would run again. ``known``: the id of
+        the one task that has blocked it, which the node then runs alone."""
         self._name("ERROR", f"killing the worker's process, {why}", blockers)
         os.kill(self._pid, self._settings["kill_signal"])
         reports = [one for one in self._held().values() if "completed" in one]
@@ -165,7 +167,8 @@ class _StandIn:
             failed = {"message": STEP_FAILURE, "is_retryable": True}
             reports.append({"task_id": task_id, "attempt": attempt, "failed": failed, "journal": {"taken_signals": []}})
         self._report(reports)
-        self._request("DELETE", self._session)  # so that the node requeues its tasks at once
+        query = f"?blocker={known}" if known and self._ended is not None else ""
+        self._request("DELETE", self._session + query)  # so that the node requeues its tasks at once
 
     def _held(self) -> dict[int, dict[str, Any]]:
         """The attempts that the worker holds, by their places. One that it is just writing is left out."""
