@@ -92,6 +92,7 @@ if __name__ == "__main__":
     if os.environ.get("NO_PROCESSES"):
         sys.executable = "/nowhere"
     app.run()
+    sys.exit(int(os.environ.get("STATUS", 0)))
 """
 COMMAND = ("-m", "hive_orchestration", "worker", "app")
 
@@ -167,6 +168,15 @@ def test_an_idle_process_with_a_hung_thread_exits_on_sigterm(hive_server, tmp_pa
         eventually(lambda: "a handler is hung" in worker.output(), "it is hung")
         worker.process.terminate()
         assert worker.process.wait(SECONDS) == 0
+
+
+@pytest.mark.skipif(sys.version_info >= (3, 15), reason="its wait for threads cannot be interrupted")
+def test_a_hung_thread_leaves_the_program_its_exit_status(hive_server, tmp_path) -> None:
+    with program(tmp_path, "app.py", STATUS="3") as worker:
+        worker.hang("shop.hang", "hung")
+        eventually(lambda: "a handler is hung" in worker.output(), "it is hung")
+        worker.process.terminate()
+        assert worker.process.wait(SECONDS) == 3
 
 
 @pytest.mark.long

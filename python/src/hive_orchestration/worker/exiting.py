@@ -5,17 +5,20 @@ from __future__ import annotations
 import atexit
 import logging
 import os
+import signal
 import sys
 import threading
 from collections.abc import Callable
 from contextlib import suppress
 
+from ..base import system
 from . import sentry
 
 _log = logging.getLogger("hive_orchestration.worker")
 
 THREADS_SECONDS = 5.0
 _SLOW_SECONDS = 0.5
+_INTERRUPT_SECONDS = 5.0  # in case the main thread does not get the signal
 
 
 def finish_process(threads_seconds: float, on_slow: Callable[[], None]) -> None:
@@ -53,18 +56,30 @@ def finish_process(threads_seconds: float, on_slow: Callable[[], None]) -> None:
 
 def limit_exit(status: int) -> None:
     """When the interpreter exits, it joins the threads of executors, and a hung one never ends. After this call, it
-    waits only ``THREADS_SECONDS`` for threads, runs the exit handlers, and then exits with ``status``."""
+    waits only ``THREADS_SECONDS`` for threads, and then goes on to exit with the program's status.
+
+    Python does not reveal that status. Where the wait cannot be interrupted, the process exits with ``status``."""
     exiting, joined = threading.Event(), threading.Event()
+    join_threads = threading._shutdown  # type: ignore[attr-defined]
+
+    def join_briefly() -> None:
+        signal.signal(signal.SIGALRM, signal.default_int_handler)
+        with suppress(KeyboardInterrupt):
+            signal.setitimer(signal.ITIMER_REAL, THREADS_SECONDS)
+            join_threads()
+        signal.setitimer(signal.ITIMER_REAL, 0)
 
     def watch() -> None:
         exiting.wait()
-        if not joined.wait(THREADS_SECONDS):
+        if not joined.wait(THREADS_SECONDS + can_interrupt * _INTERRUPT_SECONDS):
             try:
                 atexit._run_exitfuncs()
                 flush_streams()
             finally:
                 os._exit(status)
 
+    if can_interrupt := not system.IS_WINDOWS and sys.version_info < (3, 15):  # later ones join until none is left
+        threading._shutdown = join_briefly  # type: ignore[attr-defined]
     threading.Thread(target=watch, name="hive-exit", daemon=True).start()
     threading._register_atexit(exiting.set)  # type: ignore[attr-defined]  # these run before the threads are joined
     atexit.register(joined.set)
