@@ -1,6 +1,7 @@
 """A task that waits for the result of another task."""
 
 import asyncio
+import threading
 
 import pytest
 from waiting_for import SECONDS, eventually
@@ -142,3 +143,43 @@ def test_edition_2027_warns_once_all_slots_wait(hive_server, caplog, monkeypatch
         with Worker(tasks=[price]):
             assert wait_all(handles, SECONDS) == [1, 2]
     assert caplog.text.count("all slots wait") == 1
+
+
+@pytest.mark.parametrize("edition", [2027, 2028])
+def test_a_wait_for_another_workers_task_causes_no_warning(hive_server, caplog, monkeypatch, edition) -> None:
+    looked, warn = threading.Event(), watchdog.Watchdog._warn_of_waits
+    monkeypatch.setattr(watchdog, "_ALL_WAIT_SECONDS", 0.0)
+    monkeypatch.setattr(watchdog.Watchdog, "_warn_of_waits", lambda *given: (warn(*given), looked.set()))
+    app, price = shop(edition, queues=["default"])
+
+    @app.task
+    def quote() -> int:
+        return price.with_options(queue="other").submit(7).result(SECONDS)
+
+    with app:
+        handle = quote.submit()
+        assert looked.wait(SECONDS)
+        with Worker(tasks=[price]):
+            assert handle.result(SECONDS) == 7
+    assert "all slots wait" not in caplog.text
+
+
+@pytest.mark.parametrize("address", ["start", "key", "id"])
+def test_a_request_is_a_wait_for_its_receiver(hive_server, address) -> None:
+    app, _ = shop(2028)
+
+    @app.workflow
+    def cart(ctx: Context) -> None:
+        ctx.request("total").reply(7)
+
+    @app.task
+    def quote() -> int:
+        if address == "start":
+            return cart.keyed("ada").request("total")
+        handle = cart.with_options(unique="ada").submit()
+        if address == "id":
+            return handle.request("total")
+        return get_client().request_task(None, "total", unique_key="ada")
+
+    with app, pytest.raises(TaskFailedError, match=r"waits for .* \(shop.cart\).* use ctx.call"):
+        quote.submit().result(SECONDS)

@@ -78,7 +78,7 @@ class Handle(Messaging, Generic[T]):
             task_id, part = self._hive_id(), self.client.here(has_edition=self._has_edition)
             await part.run(check_wait(self.client.settings, [task_id], timeout))
             try:
-                with counted_wait():
+                with counted_wait(self.client.settings, [task_id]):
                     self.ended = await asyncio.wait_for(part.waiter.end_of(task_id), timeout)
             except asyncio.TimeoutError:
                 raise DeadlineExceededError(f"{self.task_id} did not finish within {timeout:g} s") from None
@@ -283,7 +283,7 @@ def _all(handles: Sequence[Handle[Any]], timeout: Optional[Duration]) -> Steps[N
     line, deadline = deque(by_id), Deadline(timeout)
     yield from check_wait(handles[0].client.settings, by_id, timeout)
     while line:
-        with counted_wait():
+        with counted_wait(handles[0].client.settings, line):
             ended = yield from next_ends(line, deadline)
         for task in ended:
             for handle in by_id[task.id]:

@@ -26,6 +26,7 @@ from ..messages.specs import Spec
 from ..messages.specs import unique_key as new_key
 from .core import ClientCore
 from .journal_calls import plain_value, signaled
+from .nested_waits import check_request, counted_wait
 from .submit_timeout import SubmitClock
 from .targets import LATE_SECONDS, Target, ask, checked_key, checked_wait, decoder, long_poll
 from .waiting import Deadline, as_poll
@@ -62,8 +63,9 @@ class Message:
             body = {"value": plain_value(value, "value"), "idempotency_key": self.key}
             if is_request:
                 body["is_request"] = True
-            if (start := new_start()) is not None:
-                body["start"] = start
+            self.start = new_start()
+            if self.start is not None:
+                body["start"] = self.start
             if target.unique_key:
                 self._path = "/signals"
                 body.update(name=name, unique_key=target.unique_key)
@@ -129,8 +131,10 @@ class _Exchange:
     def send(self) -> Steps[Mapping[str, Any] | DeadlineExceededError]:
         """The node's answer. If the caller's time runs out, the error is returned: it is not a submit_timeout's."""
         self._deadline = Deadline(self._timeout)  # an awaitable may have been created long ago
+        message = self._message
+        yield from check_request(message.client.settings, message.target, message.start, self._timeout)
         try:
-            answer: Mapping[str, Any] = yield from self._message.post(self._deadline)
+            answer: Mapping[str, Any] = yield from message.post(self._deadline)
         except DeadlineExceededError as failure:
             if self._deadline.seconds_left():
                 raise
@@ -148,7 +152,8 @@ class _Exchange:
                 return self._value_of(answer["reply"])
             if not self._deadline.seconds_left():
                 raise self._timed_out((yield from self._explanation()))
-            answer = yield from self._poll()
+            with counted_wait(self._message.client.settings, [self._task_id]):
+                answer = yield from self._poll()
 
     def _poll(self) -> Steps[Mapping[str, Any]]:
         target = self._message.target

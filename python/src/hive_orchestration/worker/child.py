@@ -95,9 +95,9 @@ class _ChildRun(Run):
         if reason := self.child.ask(self, LEASES):
             self.stop(reason)
 
-    def note_wait(self, is_waiting: bool) -> None:
+    def note_wait(self, task_ids: tuple[str, ...], is_waiting: bool) -> None:
         if self._tell is not None:
-            self.child.forward(self, WAITING, is_waiting)
+            self.child.forward(self, WAITING, task_ids, is_waiting)
 
     def _hive_note_step(self, name: str, seconds: float) -> None:
         if self._tell is not None and self._host.options is not None and self._host.options.abandons_hung:

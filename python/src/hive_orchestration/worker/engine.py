@@ -144,7 +144,7 @@ class Engine:
         )
         parts = self._handlers, self._slots, self._registration
         needs_loop = not options.processes and all(function.is_async for function in functions.values())
-        self._watchdog = Watchdog(self._name, options, parts, self._give_back, needs_loop=needs_loop)
+        self._watchdog = Watchdog(self._name, options, parts, self._give_back, functions, needs_loop=needs_loop)
         renew_in_children(self)
 
     def _open_slots(self, shares: HeldShares, recipe: Optional[Recipe]) -> Slots:

@@ -146,7 +146,7 @@ class Run(Context):
         self.entity: Optional[KeptEntity] = None
         """Set if the function can outlast this attempt, or comes from an earlier one."""
         self.thread_id = 0
-        self.waits: List[None] = []
+        self.waits: List[tuple[str, ...]] = []
         """An item for each of its waits for other tasks."""
         self._waits: Optional[Waits] = None
         self._cache_warning = ""
@@ -395,13 +395,13 @@ class Run(Context):
         if run.has_ended or options is None or settings is None:
             return None
         if run._waits is None:
-            urls = frozenset(settings.urls if self.function.durable.edition >= 2028 else ())
-            run._waits = Waits(urls, functools.partial(options.could_run, self._host.functions), run.note_wait, set())
+            urls, could_run = frozenset(settings.urls), functools.partial(options.could_run, self._host.functions)
+            run._waits = Waits(urls, self.function.durable.edition >= 2028, could_run, run.note_wait, set())
         return run._waits
 
-    def note_wait(self, is_waiting: bool) -> None:
-        """A wait for other tasks begins or ends."""
-        self.waits.append(None) if is_waiting else self.waits.pop()
+    def note_wait(self, task_ids: tuple[str, ...], is_waiting: bool) -> None:
+        """A wait for these tasks begins or ends."""
+        self.waits.append(task_ids) if is_waiting else self.waits.remove(task_ids)
 
     def check_cancel(self, stop: Callable[[], None]) -> bool:
         """Takes the node's notice of a cancel, if the task has a journal. Calls ``stop`` if the attempt is over."""

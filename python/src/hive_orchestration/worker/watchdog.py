@@ -16,7 +16,9 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 from ..base.awaiters import chain_of
+from ..client.nested_waits import unfinished_of
 from ..durable.event_loop.activity import unowned_variables
+from ..errors import HiveError
 from .handlers import Handler, Handlers
 from .monitor_process import GRACE_SECONDS, NAMED_MAX, NAMING_SECONDS, state_of
 from .options import WorkerOptions
@@ -70,6 +72,7 @@ class Watchdog:
         options: WorkerOptions,
         parts: tuple[Handlers, Slots, Registration],
         give_back: Callable[[Sequence[Run], str], None],
+        types: Collection[str],
         *,
         needs_loop: bool,
     ) -> None:
@@ -78,6 +81,8 @@ class Watchdog:
         self._options = options
         self._handlers, self._slots, self._registration = parts
         self._give_back = give_back
+        self._types = types
+        self._awaited: set[str] = set()  # the tasks that have been looked up
         self._needs_loop = needs_loop
         self._bound = max(options.slot_count, _HUNG_MIN)
         self._probe = _LoopProbe()
@@ -113,7 +118,7 @@ class Watchdog:
         reason = self._reason_to_end(held) if self._options.abandons_hung else ""
         is_blocked = self.is_paused or (self._needs_loop and blocked_seconds > 0)
         self.news = {"hung": list(listed.values())[:_LISTED_MAX], "is_blocked": is_blocked}
-        self._warn_of_waits(held)
+        self._look_at_waits(held)
         return reason
 
     def cannot_end(self, run: Run, *, ends_process: bool) -> bool:
@@ -225,17 +230,29 @@ class Watchdog:
         self._is_spinning = sum(used - self._ticks.get(thread, used) for thread, used in ticks.items()) >= _SPIN_TICKS
         self._ticks, self._spin_at = ticks, time.monotonic()
 
-    def _warn_of_waits(self, held: Collection[Run]) -> None:
-        slots = self._options.slot_count
-        if sum(bool(run.waits) and not run.has_ended for run in held) < slots:
+    def _look_at_waits(self, held: Collection[Run]) -> None:
+        waits = [run.waits.copy() for run in held if run.waits and not run.has_ended]
+        if len(waits) < self._options.slot_count:
             self._busy_at = time.monotonic()
         elif time.monotonic() - self._busy_at > _ALL_WAIT_SECONDS and not self._has_warned_of_waits:
+            awaited = {task_id for of_run in waits for wait in of_run for task_id in wait}
+            if new := awaited - self._awaited:
+                threading.Thread(target=self._warn_of_waits, args=(new,), name="hive-waits", daemon=True).start()
+            self._awaited, self._busy_at = awaited, time.monotonic()
+
+    def _warn_of_waits(self, task_ids: Collection[str]) -> None:
+        """Warns, unless the node shows that only other workers can run these tasks."""
+        with suppress(HiveError):
+            tasks = (one for task_id in task_ids for one in self._registration.fetch(unfinished_of(task_id, math.inf)))
+            if not any(self._options.could_run(self._types, one["spec"]) for one in tasks):
+                return
+        if not self._has_warned_of_waits and not self._registration.is_closed:
             self._has_warned_of_waits = True
             _log.warning(
                 "all slots wait for the results of other tasks name=%s slots=%d: those tasks cannot start on this"
                 " worker; use ctx.call in a workflow",
                 self._name,
-                slots,
+                self._options.slot_count,
             )
 
 
