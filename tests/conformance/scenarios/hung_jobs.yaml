@@ -150,6 +150,24 @@ scenarios:
       - open: go
       - expect: {task: innocent, state: completed, failures: 0}
 
+  - name: the retries of a task that has blocked its process repeat no other task
+    needs: [hung_handlers, branches]
+    setup: *two_slots
+    steps:
+      - submit: {task: innocent, actions: [{note: waits}, {wait: go}]}
+      - expect: {notes: [waits]}
+      - submit:
+          actions: [{timer: 100}, {note: blocks}, {block: end}]
+          spec: {priority: 1, timeouts: {run_ms: 3000}, retry: {max_attempts: 3, backoff_initial_ms: 1}}
+      - &replace_worker
+        - expect: {exit_status: 75}
+        - worker: start
+      - *replace_worker
+      - *replace_worker
+      - open: go
+      - expect: {task: innocent, state: completed, failures: 0}
+      - check: {state: failed, notes: [waits, blocks, blocks, blocks, waits]}
+
   - name: a step that blocks the event loop beyond its timeout ends the process
     needs: [hung_handlers, branches]
     setup: *two_slots

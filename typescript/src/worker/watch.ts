@@ -239,7 +239,9 @@ export class Watch {
     const leave = async () => {
       await this.#ask("POST", "/drain", {});
       await this.#report(block, [...this.shared.readEnds(), ...reports]);
-      await this.#ask("DELETE", "");
+      // The node then runs the blocker's retries alone, or each would end the same other tasks again.
+      const known = this.#takesNews && !blocker?.isPresumed ? blocker : undefined;
+      await this.#ask("DELETE", "", undefined, { blocker: known?.task_id });
     };
     await Promise.race([leave().catch(() => {}), sleep(ANSWER_MS)]);
     this.thread.tell({ kind: "exit" }); // in case the block ends
