@@ -246,13 +246,13 @@ result<session_step> read_drain(api_call& call) {
 }
 
 result<session_step> read_closing(api_call& call) {
-  const auto blocker = read_integer(take_field(call.query, "blocker"), "blocker", 1, ~std::uint64_t{0});
+  const auto named = take_field(call.query, "blocker");
+  const auto blocker = named.empty() ? result<task_id>{task_id{}} : parse_task_id(named, "blocker");
   if (!blocker) return blocker.failure();
-  return session_step{
-      [exchange = call.exchange, task = blocker->value_or(0)](const auto& worker, const json_pool_ptr&) {
-        worker->leave(task);
-        answer_json(exchange, json::object());
-      }};
+  return session_step{[exchange = call.exchange, task = *blocker](const auto& worker, const json_pool_ptr&) {
+    worker->leave(task.value);
+    answer_json(exchange, json::object());
+  }};
 }
 
 }  // namespace
