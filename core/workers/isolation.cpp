@@ -32,10 +32,6 @@ bool has_reserved_worker(const context& on, task_id id) {
   });
 }
 
-bool must_run_alone(const context& on, const v1::TaskStatus& status) {
-  return is_suspect(on, status) || status.attempt() < status.runs_alone_until_attempt();
-}
-
 }  // namespace
 
 void isolate_blocker(context& on, task_id id, worker_id worker) {
@@ -58,7 +54,7 @@ bool takes_tasks(context& on, worker_entry& worker) {
   auto status = load_status(on, id);
   if (status && is_held(status->state()) && status->worker_id() == worker.record.id()) return false;
   const bool is_put_off = status && status->reason() == v1::REASON_WAITS_TO_RUN_ALONE;
-  const bool is_queued = status && status->state() == v1::TASK_STATE_QUEUED && must_run_alone(on, *status);
+  const bool is_queued = status && status->state() == v1::TASK_STATE_QUEUED && is_suspect(on, *status);
   if ((is_put_off || is_queued) && worker.held > 0 && may_wait_for_empty_worker(on, *status)) return false;
   set_isolated_task(on, worker, {});
   if (is_put_off) requeue_task(on, id, *status, v1::REASON_WORKER_LOST);
@@ -66,13 +62,13 @@ bool takes_tasks(context& on, worker_entry& worker) {
 }
 
 bool admit_suspect(context& on, worker_entry& worker, task_id id, v1::TaskStatus& status) {
-  if (!must_run_alone(on, status)) return true;
+  if (!is_suspect(on, status) && status.attempt() >= status.runs_alone_until_attempt()) return true;
   if (worker.held == 0) {
     set_isolated_task(on, worker, id);
     return true;
   }
   if (!may_wait_for_empty_worker(on, status)) return true;
-  if (!has_reserved_worker(on, id)) set_isolated_task(on, worker, id);
+  if (is_suspect(on, status) && !has_reserved_worker(on, id)) set_isolated_task(on, worker, id);
   transition(on, id, status, v1::TASK_STATE_SCHEDULED, v1::REASON_WAITS_TO_RUN_ALONE);
   status.set_due_unix_ms(due_after(on.now, suspect_pause_ms));
   arm_timer(on, status.due_unix_ms(), timer_kind::ready, id.value);

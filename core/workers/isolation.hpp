@@ -3,10 +3,12 @@
 #include "core/state/machine_state.hpp"
 
 /// Internal to core: a task that is suspected of crashing workers runs alone before it fails as poison.
-/// So does a task that has blocked a worker's process, or each of its retries would end the same other tasks.
 ///
 /// When a suspect comes up for a worker that holds other tasks, that worker is reserved for it and gets no new tasks.
 /// Only one worker is reserved for a suspect, so the others go on working. Any empty worker can take the suspect.
+///
+/// A task that has blocked a worker's process runs alone too, or each of its retries would end the same other tasks.
+/// It waits for an empty worker without reserving one, because a bad task must not delay good ones.
 namespace hive::core {
 
 /// Whether the task has lost as many workers in a row as a poison task does.

@@ -143,6 +143,17 @@ TEST_CASE("a task that has blocked a worker's process runs its next two attempts
   CHECK(hive.start_all(hive.worker) == std::vector{blocker, bystander});
 }
 
+TEST_CASE("a task that has blocked a worker's process keeps no other task from a busy worker") {
+  crashing_fixture hive;
+  const auto long_job = hive.created();
+  const auto blocker = hive.created();
+  REQUIRE(hive.start_all(hive.worker) == std::vector{long_job, blocker});
+  hive.leave_blocked_by(blocker);
+  CHECK(hive.start_all(hive.worker) == std::vector{long_job});
+  const auto mail = hive.created();
+  CHECK(hive.start_all(hive.worker) == std::vector{mail});
+}
+
 TEST_CASE("a worker cannot name a task that it never had as its blocker") {
   crashing_fixture hive;
   const auto first = hive.created();

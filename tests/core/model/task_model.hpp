@@ -206,9 +206,6 @@ class task_model {
   /// Not set if the worker lacks the resources or the time for the task.
   [[nodiscard]] std::optional<model_grant> find_room(std::uint64_t worker, const model_task& task) const;
   [[nodiscard]] bool is_suspect(const model_task& task) const;
-  [[nodiscard]] bool must_run_alone(const model_task& task) const {
-    return is_suspect(task) || task.attempt < task.runs_alone_until;
-  }
   bool takes_tasks(std::uint64_t worker);
   bool admit_suspect(std::uint64_t worker, std::uint64_t id);
   void arm(std::int64_t due, core::timer_kind kind, std::uint64_t id) {

@@ -234,7 +234,7 @@ bool task_model::takes_tasks(std::uint64_t worker) {
   const model_task* const task = visible_task(isolated);
   if (task != nullptr && is_held(task->state) && task->worker == worker) return false;
   const bool is_put_off = task != nullptr && task->reason == v1::REASON_WAITS_TO_RUN_ALONE;
-  const bool is_queued = task != nullptr && task->state == v1::TASK_STATE_QUEUED && must_run_alone(*task);
+  const bool is_queued = task != nullptr && task->state == v1::TASK_STATE_QUEUED && is_suspect(*task);
   if ((is_put_off || is_queued) && leases_of(worker) > 0 && now_ < task->requeued + patience_ms) return false;
   if (is_put_off) requeue(isolated, v1::REASON_WORKER_LOST);
   isolated = 0;
@@ -243,13 +243,13 @@ bool task_model::takes_tasks(std::uint64_t worker) {
 
 bool task_model::admit_suspect(std::uint64_t worker, std::uint64_t id) {
   auto& task = tasks_.at(id);
-  if (!must_run_alone(task)) return true;
+  if (!is_suspect(task) && task.attempt >= task.runs_alone_until) return true;
   const bool is_empty = leases_of(worker) == 0;
   if (!is_empty && now_ >= task.requeued + patience_ms) return true;
   const bool has_worker = std::any_of(workers_.begin(), workers_.end(), [id](const auto& one) {
     return one.second.isolated_task == id && one.second.state == v1::WORKER_STATE_ACTIVE;
   });
-  if (is_empty || !has_worker) workers_.at(worker).isolated_task = id;
+  if (is_empty || (is_suspect(task) && !has_worker)) workers_.at(worker).isolated_task = id;
   if (is_empty) return true;
   task.state = v1::TASK_STATE_SCHEDULED;
   task.reason = v1::REASON_WAITS_TO_RUN_ALONE;
