@@ -21,7 +21,8 @@ void mark_replaced(context& on, task_id id) {
 
 void replace_previous_task(context& on, task_id id, const v1::Unique& unique) {
   const bool newest_wins = unique.on_conflict() == v1::Unique::REPLACE || unique.on_conflict() == v1::Unique::RESTART;
-  if (!newest_wins || !on.has(feature::replaced_tasks)) return;
+  const bool is_serial = unique.is_serial() && on.has(feature::serial_keys);
+  if (!(newest_wins || is_serial) || !on.has(feature::replaced_tasks)) return;
   if (const task_id previous = read_newest_holder(on, unique.key()); previous.is_set()) mark_replaced(on, previous);
   on.tables.put(table::newest_holder, unique.key(), key{}.u64(id.value));
 }

@@ -280,6 +280,24 @@ TEST_CASE("a bulk retry does not revive a task that a newer one has replaced") {
   hive.check_tables();
 }
 
+TEST_CASE("a bulk retry revives only the newest task of a serial key") {
+  bulk_fixture hive;
+  v1::TaskSpec serial = hive.spec();
+  serial.mutable_unique()->set_key("index");
+  serial.mutable_unique()->set_lasting(v1::Unique::WAITING);
+  serial.mutable_unique()->set_on_conflict(v1::Unique::RETURN);
+  serial.mutable_unique()->set_is_serial(true);
+  std::uint64_t newest = 0;
+  for (int i = 0; i < 2; ++i) {
+    newest = hive.created(serial);
+    REQUIRE(hive.leased(hive.worker) == std::vector{newest});
+    REQUIRE(is_ok(hive.fail(hive.worker, newest, 1, /*is_retryable=*/false).status()));
+  }
+  CHECK(hive.run(bulk_fixture::change(v1::BulkChange::ACTION_RETRY)).changed() == 1);
+  CHECK(hive.status(newest).state() == v1::TASK_STATE_QUEUED);
+  hive.check_tables();
+}
+
 TEST_CASE("after its successor is purged, a replaced task can be retried by its id but not in bulk") {
   bulk_fixture hive;
   const auto older = hive.failed_with_key(v1::Unique::REPLACE);
