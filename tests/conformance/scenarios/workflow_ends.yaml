@@ -141,7 +141,7 @@ scenarios:
       - submit:
           as: workflow
           spec: &limited {limits: [{name: "${id}"}]}
-          actions:
+          actions: &leaves_child
             - start:
                 as: kid
                 action:
@@ -157,6 +157,19 @@ scenarios:
       - expect: {reason: suspended, notes: [debit, undoing]}
       - open: end
       - expect: {state: failed, message: {contains: declined}}
+      - expect: {task: next, state: completed, notes: [debit, undoing, undone, next]}
+
+  - name: a failed workflow keeps its serial key until its child has cleaned up
+    steps:
+      - submit:
+          as: workflow
+          spec: &serial {unique: {key: "${id}", lasting: waiting, is_serial: true}}
+          actions: *leaves_child
+      - expect: {notes: [debit], children: [blocked]}
+      - submit: {task: next, actions: [{note: next}], spec: *serial}
+      - *go
+      - expect: {reason: suspended, notes: [debit, undoing]}
+      - open: end
       - expect: {task: next, state: completed, notes: [debit, undoing, undone, next]}
 
   - name: a retry repeats a workflow's failed refund, and not the failure that led to it

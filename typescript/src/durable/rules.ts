@@ -47,6 +47,7 @@ export function policyFor(task: TaskRef, assignment: Api.TaskAssignment, mode: M
     parks: onBug === "park",
     limits: hasLimits && !keepLimits,
     kept_limits: hasLimits && keepLimits,
+    serial_key: assignment.spec.unique?.is_serial,
     replay_always: mode === "replay_always",
     unguarded: !assignment.is_guarded,
     old_journal: !assignment.step_key_prefix,

@@ -27,13 +27,15 @@ class Rules(NamedTuple):
         """The rules of an attempt that a node has assigned. ``more``: further traits."""
         options, prefix = function.durable, assignment.get("step_key_prefix", "")
         level = assignment.get("journal_level", 0)
-        has_limits = bool(assignment.get("spec", {}).get("limits"))
+        spec = assignment.get("spec", {})
+        has_limits = bool(spec.get("limits"))
         policy = _policy_of(
             options,
             structured=assignment.get("is_structured"),
             parks=options.on_bug == "park",
             limits=has_limits,
             kept_limits=has_limits and options.keep_limits,
+            serial_key=spec.get("unique", {}).get("is_serial"),
             unguarded=not assignment.get("is_guarded"),
             old_journal=not prefix,
             level_21=level < JOURNAL_LEVEL,

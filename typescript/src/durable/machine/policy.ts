@@ -30,7 +30,7 @@ const PLAIN = {
   hasDigests: true,
   /** Each step has an entry before its body runs, so that changed code cannot overlook a lost one. */
   opensSteps: false,
-  /** A structured function's end also cancels and awaits the children, which would outlast the run's limits. */
+  /** A structured function's end also cancels and awaits the children, which would outlast its limits or key. */
   ownsChildren: false,
   /** A timer outside steps may be a deadline, so new calls do not wait for it. */
   allowsDeadlines: true,
@@ -85,6 +85,7 @@ const ROWS = {
   parks: { parks: true },
   limits: { lingers: false },
   kept_limits: { ownsChildren: true },
+  serial_key: { ownsChildren: true },
   replay_always: { keepsEntities: false, lingers: false, replaysAlways: true },
   unguarded: { predatesEdition: true },
   old_journal: { hasDigests: false, keepsValues: false },

@@ -40,7 +40,7 @@ class Policy(NamedTuple):
     opens_steps: bool = False
     """Each step has an entry before its body runs, so that changed code cannot overlook a lost one."""
     owns_children: bool = False
-    """A structured function's end also cancels and awaits the children, which would outlast the run's limits."""
+    """A structured function's end also cancels and awaits the children, which would outlast its limits or key."""
     allows_deadlines: bool = True
     """A timer outside steps may be a deadline, so new calls do not wait for it."""
     keeps_values: bool = False
@@ -120,6 +120,7 @@ _ROWS: dict[str, dict[str, Any]] = {
     "parks": {"parks": True},
     "limits": {"lingers": False},
     "kept_limits": {"lingers": False, "owns_children": True},
+    "serial_key": {"owns_children": True},
     "replay_always": {"keeps_entities": False, "lingers": False, "replays_always": True},
     "unguarded": {"predates_edition": True},
     "old_journal": {"has_digests": False, "keeps_values": False, "follows_changed_arguments": False},
