@@ -251,6 +251,15 @@ longTest("abandoned tries of steps count toward the bound", async () => {
   expect(worker.log.match(/a handler is hung .* step=work/g)).toHaveLength(4);
 });
 
+longTest("a hung step of an undo block ends only as many workers as it has attempts", async () => {
+  const { launch, submit } = await stage();
+  const run = await submit("charge", "waits", {}, "order");
+  for (let i = 0; i < 2; i++) expect(await launch({ slots: 1 }).exit).toBe(75);
+  const last = launch({ slots: 1 });
+  await expect(run.result()).rejects.toThrow("StepTimeout");
+  await expect.poll(() => last.said).toEqual(["refund"]);
+});
+
 for (const way of ["blocksLater", "callsNative"]) {
   longTest(`a step that ${way} beyond its timeout fails that try, and ends the process`, async () => {
     const { launch, submit } = await stage();

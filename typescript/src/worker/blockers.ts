@@ -12,7 +12,7 @@ import type { Listed } from "./held_list.js";
 import type { Blocker, HandlerName, Sighting } from "./session_protocol.js";
 import type { Shared } from "./shared_memory.js";
 
-/** Those of the probe itself, and of the expression that has called it. */
+/** The stack frames of the probe and its caller. */
 const OWN_FRAMES = 2;
 const AWAITER_MARK = "hiveSuspectedAwaiter";
 
@@ -69,7 +69,7 @@ export class Blockers {
     if (this.key) Reflect.defineProperty(this.#root, Symbol.for(this.key), { value: probe, configurable: true });
   }
 
-  /** Calls `code`, which runs a handler up to its first `await`. A text would cost too much for each task. */
+  /** Calls `code`, which runs a handler up to its first `await`. Writes indexes, because JSON is too slow. */
   runHandler({ place, task, context }: Attempt, code: () => unknown): Promise<unknown> {
     this.shared.noteCall(place, this.#typeIndexes.get(task.type));
     try {
@@ -82,6 +82,7 @@ export class Blockers {
 
   /** Calls `code`, which runs a step up to its first `await`. */
   runStep(link: Link, step: StepTry, code: () => unknown): Promise<unknown> {
+    this.shared.noteTurn(); // or an earlier computation would count against the step's timeout
     this.shared.step.write(JSON.stringify(blockerOf(link, step)));
     try {
       return this.#await(step, code);

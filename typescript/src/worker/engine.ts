@@ -198,6 +198,8 @@ export class Engine implements Services {
     for (; !this.#isOver(); await this.#changed.wait()) this.#lookAfterTasks();
     clearInterval(ticker);
     this.#kept.clear();
+    if (this.#hung.givenUp > 0)
+      await Promise.race([this.#hung.recordGivenUp(), sleep(STOP_MS, undefined, { ref: false })]);
     this.outbox.close();
     for (const attempt of this.#held.values()) attempt.stop("shut_down");
     if (this.#held.size > 0)

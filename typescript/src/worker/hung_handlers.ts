@@ -73,6 +73,15 @@ export class HungHandlers {
     this.#add(step, { link, step, isGivenUp: isAwaited && this.worker.ownsProcess, keepsSlot: isAwaited });
   }
 
+  /** Records the tries that a drain leaves behind as timed out. Uncounted, one could end every worker in turn. */
+  async recordGivenUp(): Promise<void> {
+    const answers = Array.from(this.worker.abandonsHung ? this.#all.values() : [], ({ link, step, isGivenUp }) => {
+      const record = isGivenUp && step?.timeoutRecord();
+      return record && new Promise((resolve) => link.ask({ record }, resolve));
+    });
+    await Promise.all(answers);
+  }
+
   /** Call when a handler or a try has ended. */
   delete(handler: Attempt | StepTry): void {
     if (this.count > 0 && this.#all.delete(handler)) this.#tell();

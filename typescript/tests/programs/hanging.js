@@ -52,6 +52,10 @@ app.task("logged", ({ name }, ctx) => {
 app.workflow("flow", (input, ctx) =>
   ctx.step("work", () => job(input, ctx), { timeout: "100ms", maxAttempts: 1 }).catch(({ errorType }) => errorType),
 );
+app.workflow("order", (input, ctx) => {
+  const charge = () => ctx.step("charge", () => job(input, ctx), { timeout: "100ms", maxAttempts: 2 });
+  return ctx.undo("refund", () => say("refund"), charge);
+});
 
 if (isEmbedded) {
   await (await app.start()).wait().catch(({ message }) => say(message));
