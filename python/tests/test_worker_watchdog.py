@@ -434,6 +434,33 @@ def test_a_blocked_loop_returns_the_tasks_that_it_has_not_started(hive_server) -
         assert (sorted(starts), worker._engine._slots._free) == ([0, 1], 4)
 
 
+@pytest.mark.parametrize("edition", [2027, 2028])
+def test_a_retiring_worker_lets_a_plain_task_finish_beside_a_hung_blocker(released, edition) -> None:
+    shop, may_end = Shop(released, edition, slots=2, lifetime=1, drain_timeout=0.1), threading.Event()
+
+    @shop.app.task
+    async def block() -> None:
+        shop.block()
+
+    @shop.app.task
+    def long() -> bool:
+        shop.started.put(None)
+        may_end.wait(SECONDS)
+        return current_context().is_canceled
+
+    good, bad = long.submit(), block.submit().task_id
+    with shop.app:
+        shop.started.get(timeout=SECONDS)
+        shop.started.get(timeout=SECONDS)
+        get_client().cancel_task(bad, grace=0.001)
+        eventually(lambda: worker_view().get("hung_handlers"), "the blocker is hung")
+        eventually(lambda: worker_view()["state"] == "draining", "the worker retires")
+        time.sleep(2)  # longer than it takes to find a blocked loop
+        may_end.set()
+        assert good.result(SECONDS) is False
+        released.set()
+
+
 def test_a_worker_whose_only_loop_is_blocked_says_so_and_ends_if_the_blocker_hangs(released, caplog) -> None:
     app, started = Hive("shop", edition=2028, slots=2, kill_grace=0.05, worker_name="shop"), SimpleQueue()
 

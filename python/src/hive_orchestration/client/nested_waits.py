@@ -72,7 +72,8 @@ def check_wait(settings: Settings, task_ids: Iterable[str], timeout: Duration | 
 
 
 def check_request(settings: Settings, target: Target, start: Spec | None, timeout: Duration | None) -> Steps[None]:
-    """The same for the receiver of a request. ``start`` is the task that the request creates if its key is free."""
+    """Raises TaskError if a request's receiver may need the caller's slot. ``start`` is the task that the request
+    creates if its key is free."""
     if not _strict_waits(settings, timeout):
         return
     if start is not None:
@@ -97,7 +98,7 @@ def unfinished_of(task_id: str, ends_at: float) -> Steps[list[Mapping[str, Any]]
 
 
 def check_spec(settings: Settings, spec: Mapping[str, Any], name: str) -> None:
-    """The same for one unfinished task, which the message calls ``name``."""
+    """Raises TaskError if this unfinished task may need the caller's slot. The message calls it ``name``."""
     if (waits := _strict_waits(settings, None)) and waits.could_run(spec):
         problem = f"the task waits for {name} ({spec['type']}), which may need the slot that it holds"
         raise TaskError(f"{problem}; use ctx.call in a workflow", is_retryable=False)

@@ -268,7 +268,7 @@ class Engine:
 
     def _await_tasks(self) -> None:
         while not self.done.wait(_LOOK_SECONDS):
-            if self._watchdog.is_loop_lost or all(run.has_ended for run in self._awaited()):
+            if all(run.has_ended for run in self._awaited()):
                 self.end_within(self._options.drain_timeout)  # in case no node takes the last reports
                 return
 
@@ -288,9 +288,9 @@ class Engine:
                 _log.error(template, self._name, len(self._watchdog.news["hung"]), reason)
             for run in held if self._watchdog.news["hung"] else ():
                 if not run.stop_reason and any(step.strands_function for step in self._watchdog.hung_steps(run)):
-                    self._hand_on(run)
+                    self._return_workflow(run)
 
-    def _hand_on(self, run: Run) -> None:
+    def _return_workflow(self, run: Run) -> None:
         """Records a workflow's hung tries as ended, and leaves the rest of it to its next attempt."""
         steps = self._watchdog.hung_steps(run)
         can_record = all(step.replayer.machine.ending is None for step in steps)
@@ -496,7 +496,7 @@ class Engine:
             is_idle = self._registration.is_drained() and not self._awaited()
             for run in list(self._held.values()) if is_idle else ():
                 if not run.stop_reason and self._watchdog.hung_steps(run):
-                    self._hand_on(run)
+                    self._return_workflow(run)
                     is_idle = False
             if is_idle or (time.monotonic() > self._stops_at + self._stop_seconds and not self._must_deliver()):
                 self._registration.close()

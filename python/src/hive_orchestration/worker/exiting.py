@@ -1,4 +1,4 @@
-"""How a child process ends after its stop hooks: as an interpreter does, but within a time limit."""
+"""Ends a worker or child process after its stop hooks, as an interpreter does, but within a time limit."""
 
 from __future__ import annotations
 

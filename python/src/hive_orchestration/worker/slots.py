@@ -95,7 +95,8 @@ class Slots:
         self._idle: SimpleQueue[None] = SimpleQueue()  # an item for each idle thread; a Semaphore is slow
         self._loop_thread: Optional[LoopThread] = None
         self.thread_jobs = ThreadJobs()
-        self._unstarted: Dict[Run, float] = {}  # since when each waits for the loop; who pops one starts or returns it
+        # Since when each run waits for the loop. The thread that removes a run starts or returns it.
+        self._unstarted: Dict[Run, float] = {}
         self._slotless: Set[Run] = set()  # hung, and their slots are free again
         self._tasks: Dict[Run, asyncio.Task[None]] = {}  # a loop holds its tasks only weakly
 

@@ -91,10 +91,9 @@ class Watchdog:
         self._loop_blocked_at = -math.inf
         self._ticks: dict[int, int] = {}
         self._is_spinning = self._has_named_blocker = self._has_warned_of_waits = False
-        self.is_loop_lost = False
-        """Whether a hung handler blocks the event loop."""
+        self._is_loop_lost = False
         self.blocker = ""
-        """The id of that handler's task, if it is known."""
+        """The id of the task whose hung handler blocks the event loop and so ends the worker, if it is known."""
         self.is_paused = False
         """Whether the worker takes no work, so that it can end once its running tasks have."""
         self.news: dict[str, Any] = {"hung": [], "is_blocked": False}
@@ -111,9 +110,9 @@ class Watchdog:
         blockers, is_certain = self._look_at_loop(running, blocked_seconds)
         self._find_hung(running, blockers)
         hung = [one in self._hung for one in blockers]
-        self.is_loop_lost = any(hung) if is_certain else bool(hung) and all(hung)
+        self._is_loop_lost = self._options.abandons_hung and (any(hung) if is_certain else bool(hung) and all(hung))
         tasks = {one.run.task_id for one in blockers}
-        self.blocker = tasks.pop() if self.is_loop_lost and is_certain and len(tasks) == 1 else ""
+        self.blocker = tasks.pop() if self._is_loop_lost and is_certain and len(tasks) == 1 else ""
         listed = {(one.run, one.step_name): _entry_of(one, keeps_slot=keeps) for one, keeps in self._hung.items()}
         reason = self._reason_to_end(held) if self._options.abandons_hung else ""
         is_blocked = self.is_paused or (self._needs_loop and blocked_seconds > 0)
@@ -126,7 +125,7 @@ class Watchdog:
         long as that step can run, or another worker's undo could overtake it."""
         if not self._options.abandons_hung or run.has_ended:
             return False
-        if self.is_loop_lost and run.function.is_async:
+        if self._is_loop_lost and run.function.is_async:
             return True
         hung = self._hung.copy().items()
         return any(one.run is run and (one.is_function or (keeps and ends_process)) for one, keeps in hung)
@@ -201,7 +200,7 @@ class Watchdog:
         return bool(run.seconds_over > GRACE_SECONDS if ended is None else run.name in ended)
 
     def _reason_to_end(self, held: Collection[Run]) -> str:
-        if self.is_loop_lost:
+        if self._is_loop_lost:
             return "one blocks the event loop"
         self._measure_spinning()
         kept = {one.run for one, keeps in self._hung.items() if keeps}

@@ -25,6 +25,7 @@ HELD = 2**64 - 1
 BEGUN_AT, RECALLED_AT, TEXT_AT = range(32, 35)
 """Places in such a record. To start the attempt, the worker sets the first byte and then reads the second. To return
 it, the monitor sets the second, pauses, and then reads the first. So at most one of them succeeds."""
+_GAP_MAX = 64  # places are taken in order, but a thread can lose the interpreter lock before it writes its record
 _RECORDS_MAX = 16_384
 BOARD_BYTES = RECORDS_AT + _RECORDS_MAX * RECORD.size
 """faulthandler appends the worker's stacks to the file."""
@@ -45,9 +46,11 @@ def new_board() -> int:
 
 def records_of(board: mmap.mmap) -> Iterator[tuple[int, tuple[Any, ...]]]:
     """The place and the fields of each :data:`RECORD` that is in use."""
+    unused = 0
     for offset in range(RECORDS_AT, BOARD_BYTES, RECORD.size):
         record = RECORD.unpack_from(board, offset)
-        if not record[1]:  # neither this record nor a later one was ever used
+        unused = 0 if record[1] else unused + 1
+        if unused > _GAP_MAX:
             return
         if record[0]:
             yield offset, record

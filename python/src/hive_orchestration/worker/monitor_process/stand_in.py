@@ -158,8 +158,8 @@ class _StandIn:
             log(level, f"{message} {handler.name}{self._stack_of(handler).rstrip()}")
 
     def _kill(self, why: str, blockers: Sequence[_Handler], known: str = "") -> None:
-        """Then sends the results that the worker could not, or those tasks would run again. ``known``: the id of
-        the one task that has blocked it, which the node then runs alone."""
+        """Kills the worker, and sends its unsent results, or those tasks would run again. ``known``: the id of the
+        one task that has blocked it, which the node then runs alone."""
         self._name("ERROR", f"killing the worker's process, {why}", blockers)
         os.kill(self._pid, self._settings["kill_signal"])
         reports = [one for one in self._held().values() if "completed" in one]
