@@ -163,6 +163,19 @@ def test_async_code_joins_under_edition_2028_and_is_warned_before(node, caplog):
         assert (relay(), hive.wait_all(handles, SECONDS)) == (2, [6, 9, 12])
 
 
+def test_a_blocking_submit_in_an_async_receiver_does_not_escape_the_transaction_silently(node, caplog):
+    async def receiver(function):
+        return function.submit(1)
+
+    with rolled_back():
+        with pytest.raises(hive.FailedPreconditionError, match="await submit_async"):
+            async_to_sync(receiver)(triple)
+        async_to_sync(receiver)(day)
+    assert "calendar.day is submitted by a blocking call in async code" in caplog.text
+    assert async_to_sync(receiver)(triple).status() == "queued"
+    assert len(sent()) == 2
+
+
 @pytest.mark.parametrize(("outer", "inner"), [("default", "other"), ("other", "default")])
 def test_a_call_in_two_transactions_needs_both_commits(node, outer, inner):
     with rolled_back(outer), transaction.atomic(inner):

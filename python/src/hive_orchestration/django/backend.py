@@ -24,7 +24,7 @@ from .deferred import defer, find_unsent, is_key
 from .results import aware, payload_of, ready_result, set_fields, stored_result, unsent_result
 from .running import DjangoFunction
 from .tasks_api import BaseTaskBackend, InvalidTask, Task, TaskResult, TaskResultDoesNotExist, signals, task_backends
-from .transactions import atomic_aliases
+from .transactions import atomic_aliases, check_outer_transaction
 
 _OPTIONS = (
     "edition",
@@ -116,8 +116,10 @@ class HiveBackend(BaseTaskBackend):
 
     def _join_transaction(self, task: Task, spec: Spec) -> TaskResult | None:
         """Returns None if the task is to be sent at once."""
-        is_eager = tasks.submit_hook is not None
-        if not self._edition or is_eager or not (aliases := atomic_aliases()):
+        if not self._edition or tasks.submit_hook is not None:
+            return None
+        check_outer_transaction(spec["type"], self._edition, "aenqueue")
+        if not (aliases := atomic_aliases()):
             return None
         return self._announce(task, spec, defer(spec, aliases, self._function_of(task).submit_spec))
 

@@ -23,7 +23,7 @@ from ..outbox import maintenance, submitting
 from .deferred import Countdown, choose_outbox
 from .joined_handles import mark_uncommitted, new_id
 from .sqlite_locks import note_joined
-from .transactions import atomic_aliases
+from .transactions import atomic_aliases, check_outer_transaction
 
 _log = logging.getLogger("hive_orchestration.django")
 
@@ -38,6 +38,8 @@ def join(function: Function, specs: Sequence[Spec]) -> list[Handle[Any]] | None:
     """The handles of the saved calls, or None outside a transaction. In eager mode, the calls run in place instead.
 
     Checks all calls before it saves one, and raises FailedPreconditionError if the outbox cannot take them."""
+    if tasks.submit_hook is None:
+        check_outer_transaction(function.task_type, function.durable.edition, "submit_async or map_async")
     aliases: Sequence[str] = _transactions_to_join()
     if not aliases or not specs:
         return None

@@ -1,19 +1,24 @@
-"""Finds transactions that would lose a task's writes, or that a submit would miss. Looks only at the calling thread."""
+"""Finds transactions that would lose a task's writes, or that a submit would miss."""
 
 from __future__ import annotations
 
 import logging
 from collections.abc import Mapping, Sequence
+from concurrent import futures
 from contextlib import suppress
 from typing import Any
 
+from asgiref.sync import AsyncToSync
 from django.db import DEFAULT_DB_ALIAS, connections
 from django.db.transaction import TransactionManagementError
 
+from ..client.core import is_loop_running
 from ..errors import FailedPreconditionError
+from ..messages.node_warnings import warn_once
 
 _log = logging.getLogger("hive_orchestration.django")
 
+_CALLER_SECONDS = 1.0
 _IN_TRANSACTION = (2, 3)  # libpq's PQTRANS_INTRANS and PQTRANS_INERROR
 
 
@@ -47,12 +52,27 @@ def raise_if_rolled_back(aliases: Sequence[str]) -> None:
 
 
 def atomic_aliases() -> list[str]:
-    """The databases with an open ``atomic`` block. That of a ``TestCase`` does not count, because it never commits."""
+    """The databases with an open ``atomic`` block on this thread. That of a ``TestCase`` never commits, so it does not
+    count."""
     return [
         one.alias
         for one in connections.all(initialized_only=True)
         if any(not getattr(block, "_from_testcase", False) for block in one.atomic_blocks)
     ]
+
+
+def check_outer_transaction(name: str, edition: int, async_call: str) -> None:
+    """Refuses a blocking submit in async code that runs inside its caller's ``atomic`` block, as an async signal
+    receiver does. The transaction belongs to the caller's thread. Before edition 2028, it only warns."""
+    caller, aliases = getattr(AsyncToSync.executors, "current", None), []
+    if caller is not None and is_loop_running():
+        with suppress(RuntimeError, futures.TimeoutError):  # the caller has returned, or waits for this event loop
+            aliases = caller.submit(atomic_aliases).result(_CALLER_SECONDS)
+    problem = f"{name} is submitted by a blocking call in async code, which cannot join the open transaction"
+    if aliases and edition >= 2028:
+        raise FailedPreconditionError(problem, next_step=f"await {async_call}")
+    if aliases:
+        warn_once(f"{problem}, so it runs even after a rollback; use edition 2028, and await {async_call}")
 
 
 def check_default_is_meant(explicit_call: str) -> None:
