@@ -77,7 +77,8 @@ class Runner:
     def run(self, suite: str, files: list[str]) -> list[Outcome]:
         report = self.tree / f"{suite}.xml"
         pytest = [self.python, "-B", "-m", "pytest", "-q", "-p", "no:cacheprovider", f"--junitxml={report}"]
-        pytest += ["--numprocesses", str(self.jobs), "--continue-on-collection-errors", "-o", "junit_logging=system-out"]
+        pytest += ["--numprocesses", str(self.jobs), "--continue-on-collection-errors"]
+        pytest += ["-o", "junit_logging=system-out"]
         pytest += ["-k", self.pattern] if self.pattern else []
         if suite == "python":
             below = [file.removeprefix("python/") for file in files]
