@@ -38,7 +38,7 @@ class Handlers:
 
 
 class Handler:
-    """An attempt's function, a try of a step, or a job of ``asyncio.to_thread``. Enter it where that code runs."""
+    """An attempt's function, a try of a step, or an event loop's thread job. Enter it where that code runs."""
 
     __slots__ = ("_handlers", "_record", "is_function", "native_id", "run", "step", "task", "thread_id")
 

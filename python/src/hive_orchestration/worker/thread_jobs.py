@@ -8,7 +8,8 @@ from typing import Any, Callable, TypeVar
 from ..base.framework import call_in_scope
 from ..base.running_loop import separate_loop
 from ..context import Context, current
-from ..durable.drivers.places import in_step, step_jobs
+from ..durable.drivers.places import step_jobs
+from ..durable.event_loop.activity import watched_job
 
 _Result = TypeVar("_Result")
 
@@ -22,14 +23,8 @@ class ThreadJobs(ThreadPoolExecutor):
         self._size = self._max_workers
 
     def submit(self, function: Callable[..., _Result], /, *args: Any, **kwargs: Any) -> Future[_Result]:
-        owner, step = current.get(None), in_step.get()
-
-        def call() -> _Result:
-            with (owner or Context())._hive_handler(step if hasattr(step, "hung_at") else None, is_async=False):
-                return call_in_scope(function, *args, **kwargs)
-
-        job = super().submit(call)
-        self._owners[job] = owner
+        job = super().submit(watched_job(call_in_scope), function, *args, **kwargs)
+        self._owners[job] = current.get(None)
         job.add_done_callback(self._owners.pop)
         if (jobs := step_jobs.get()) is not None:
             jobs.add(job)

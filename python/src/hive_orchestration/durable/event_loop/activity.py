@@ -12,7 +12,7 @@ import functools
 import itertools
 import math
 from collections.abc import Iterable
-from concurrent.futures import Future
+from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import suppress
 from typing import Any, Callable
 from weakref import WeakSet
@@ -20,7 +20,7 @@ from weakref import WeakSet
 from ...base.awaiters import variables_of
 from ...base.forks import lock_of_module
 from ...base.interpreter import bound_to, handles_of, is_task_step, is_timeout, unhandled_error_of
-from ...context import current
+from ...context import Context, current
 from ..drivers.places import in_hook, in_step, note_task
 from ..outcomes import Suspended
 
@@ -245,6 +245,17 @@ def _set_timer(loop: Any, schedule: Callable[..., Any], when: float, callback: A
     return timer.handle
 
 
+def watched_job(function: Callable[..., Any]) -> Callable[..., Any]:
+    """Wraps a job for another thread, so that the worker notices if it outlives the calling task's stop."""
+    owner, step = current.get(None), in_step.get()
+
+    def call(*args: Any, **kwargs: Any) -> Any:
+        with (owner or Context())._hive_handler(step if hasattr(step, "hung_at") else None, is_async=False):
+            return function(*args, **kwargs)
+
+    return call
+
+
 @functools.cache
 def _telling_class(base: Any) -> Any:
     class Telling(base):  # type: ignore[misc]
@@ -276,7 +287,8 @@ def _telling_class(base: Any) -> Any:
             return task
 
         def run_in_executor(self, executor: Any, func: Any, *args: Any) -> Any:
-            job = base.run_in_executor(self, executor, func, *args)
+            is_thread_pool = type(executor) is ThreadPoolExecutor  # a subclass may pickle the function
+            job = base.run_in_executor(self, executor, watched_job(func) if is_thread_pool else func, *args)
             if not isinstance(unhandled_error_of(job), Suspended):
                 return job
             # In Python 3.14, a fast job is done at once. Its joins must first be prepared for the suspension.
