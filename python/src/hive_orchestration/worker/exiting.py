@@ -8,6 +8,7 @@ import os
 import signal
 import sys
 import threading
+import time
 from collections.abc import Callable
 from contextlib import suppress
 
@@ -17,6 +18,7 @@ from . import sentry
 _log = logging.getLogger("hive_orchestration.worker")
 
 THREADS_SECONDS = 5.0
+EXIT_SECONDS = 30.0
 _SLOW_SECONDS = 0.5
 _INTERRUPT_SECONDS = 5.0  # in case the main thread does not get the signal
 
@@ -58,7 +60,8 @@ def limit_exit(status: int) -> None:
     """When the interpreter exits, it joins the threads of executors, and a hung one never ends. After this call, it
     waits only ``THREADS_SECONDS`` for threads, and then goes on to exit with the program's status.
 
-    Python does not reveal that status. Where the wait cannot be interrupted, the process exits with ``status``."""
+    Python does not reveal that status. The process exits with ``status`` where the wait cannot be interrupted, or
+    after ``EXIT_SECONDS``, because an exit handler may wait for the hung thread too."""
     exiting, joined = threading.Event(), threading.Event()
     join_threads = threading._shutdown  # type: ignore[attr-defined]
 
@@ -78,9 +81,15 @@ def limit_exit(status: int) -> None:
             finally:
                 os._exit(status)
 
+    def give_up() -> None:
+        exiting.wait()
+        time.sleep(EXIT_SECONDS)
+        os._exit(status)
+
     if can_interrupt := not system.IS_WINDOWS and sys.version_info < (3, 15):  # later ones join until none is left
         threading._shutdown = join_briefly  # type: ignore[attr-defined]
-    threading.Thread(target=watch, name="hive-exit", daemon=True).start()
+    for target in (watch, give_up):
+        threading.Thread(target=target, name="hive-exit", daemon=True).start()
     threading._register_atexit(exiting.set)  # type: ignore[attr-defined]  # these run before the threads are joined
     atexit.register(joined.set)
 
