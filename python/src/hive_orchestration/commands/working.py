@@ -10,7 +10,7 @@ from typing import Any
 from ..development import ChangeWatcher
 from ..errors import HiveError, InvalidArgumentError
 from ..worker import LOG_FORMAT, Worker
-from ..worker.monitor import Supervisor, become_supervisor
+from ..worker.monitor import Start, Supervisor, become_supervisor
 from .flags import worker_options
 
 
@@ -20,7 +20,7 @@ def run_worker(find: Callable[[], Worker], chosen: Mapping[str, Any], *, is_comm
     ``is_command_line``: running this process's command line again starts the same worker. If the worker may need a
     fresh process, this one then becomes its supervisor. Only the import shows that, so the worker imports again."""
     supervisor = Supervisor.find()
-    folder, environment = os.getcwd(), dict(os.environ)
+    start = Start.note()
     options = worker_options(chosen)
     level = options.pop("log_level", None)
     watcher = ChangeWatcher() if options.pop("exit_on_change", False) else None
@@ -42,7 +42,7 @@ def run_worker(find: Callable[[], Worker], chosen: Mapping[str, Any], *, is_comm
             logging.root.setLevel(level.upper())
         worker._override(**options, resources={**worker._options.resources, **resources})
         if is_command_line and supervisor is None and not is_detecting and worker._settled_options().needs_monitor:
-            become_supervisor(folder, environment)
+            become_supervisor(start)
         worker._hive_supervisor = supervisor
         return worker
 

@@ -22,6 +22,7 @@ from ..base import system
 from ..base.forks import renew_in_children
 from .exiting import flush_streams
 from .monitor_process import SUPERVISOR_VARIABLE, board
+from .monitor_process.supervisor import descendants
 from .options import WorkerOptions
 from .session import Registration
 
@@ -54,10 +55,28 @@ class Supervisor(NamedTuple):
         return bool(board.SIGNALS.unpack(os.pread(self.board_file, board.SIGNALS.size, board.PULSE.size))[1])
 
 
-def become_supervisor(folder: str, environment: Mapping[str, str]) -> None:
-    """Replaces this process with a monitor, which runs its command line again with this folder and environment.
+class Start(NamedTuple):
+    """This process before it has imported the program."""
 
-    The process keeps its id, so a service manager sees no restart. Returns only if no monitor can be started."""
+    folder: str
+    environment: Mapping[str, str]
+    children: set[int]
+
+    @classmethod
+    def note(cls) -> Start:
+        """Call before the import."""
+        return cls(os.getcwd(), dict(os.environ), _children(set()))
+
+
+def become_supervisor(start: Start) -> None:
+    """Replaces this process with a monitor, which runs its command line again as it was at the ``start``.
+
+    The process keeps its id, so a service manager sees no restart. Returns only if no monitor can be started,
+    or if the import has started something that a second import would duplicate."""
+    if not system.IS_WINDOWS and (started := _started_since(start)):
+        advice = "start it in an on_start hook, or restart the command when it exits"
+        _log.warning("the command cannot replace a hung worker, because an import has started %s; %s", started, advice)
+        return
     try:
         subprocess.run([*_monitor_command(), "check"], check=True, capture_output=True)
     except (OSError, subprocess.CalledProcessError):
@@ -65,8 +84,19 @@ def become_supervisor(folder: str, environment: Mapping[str, str]) -> None:
     command = [*_monitor_command(), "supervise", sys.executable, *_own_arguments()]
     atexit._run_exitfuncs()  # the import may have made lock files or temporary folders
     flush_streams()
-    os.chdir(folder)
-    os.execve(command[0], command, environment)
+    os.chdir(start.folder)
+    os.execve(command[0], command, start.environment)
+
+
+def _started_since(start: Start) -> str:
+    """Names what would outlive an ``exec``; empty if nothing would."""
+    if any(signal.getitimer(one)[0] for one in (signal.ITIMER_REAL, signal.ITIMER_VIRTUAL, signal.ITIMER_PROF)):
+        return "a timer"
+    return "a process" if _children(start.children) else ""
+
+
+def _children(spared: set[int]) -> set[int]:
+    return descendants(os.getpid(), spared) if sys.platform == "linux" else set()
 
 
 def _monitor_command() -> list[str]:

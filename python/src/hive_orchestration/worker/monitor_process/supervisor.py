@@ -63,7 +63,7 @@ class Supervisor:
     def _run_worker(self) -> int:
         file, supervisor = new_board(), os.getpid()
         board = mmap.mmap(file, BOARD_BYTES)
-        earlier = _descendants(supervisor, set())
+        earlier = descendants(supervisor, set())
         mask = signal.pthread_sigmask(signal.SIG_BLOCK, self._numbers)
         if self._is_ending:
             return 0
@@ -99,14 +99,14 @@ def _prctl(option: int, value: int) -> None:
         ctypes.CDLL(None).prctl(option, value)
 
 
-def _descendants(parent: int, spared: set[int]) -> set[int]:
+def descendants(parent: int, spared: set[int]) -> set[int]:
     """Leaves out the trees of the ``spared`` processes, and of those that have detached into another session."""
     found: set[int] = set()
     for thread in threads_of(parent):
         for child in set(map(int, read(f"/proc/{parent}/task/{thread}/children").split())) - spared:
             with suppress(ProcessLookupError):
                 if os.getsid(child) == os.getsid(0) and state_of(f"/proc/{child}")[0] not in "XZ":
-                    found |= {child, *_descendants(child, spared)}
+                    found |= {child, *descendants(child, spared)}
     return found
 
 
@@ -114,7 +114,7 @@ def _end_orphans(spared: set[int]) -> None:
     """SIGTERM comes first, so that they can clean up, as the resource tracker of multiprocessing does."""
     for number in (signal.SIGTERM, signal.SIGKILL):
         ends_at, signaled = time.monotonic() + _TERMINATE_SECONDS, set[int]()
-        while (left := _descendants(os.getpid(), spared)) and time.monotonic() < ends_at:
+        while (left := descendants(os.getpid(), spared)) and time.monotonic() < ends_at:
             for pid in left - signaled:
                 with suppress(OSError):
                     os.kill(pid, number)
