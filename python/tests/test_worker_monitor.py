@@ -22,7 +22,7 @@ from hive_orchestration.resources.descendants import _children_of
 from hive_orchestration.testing import Server
 
 APP = """
-import asyncio, ctypes, os, re, subprocess, sys, threading
+import asyncio, atexit, ctypes, os, re, signal, subprocess, sys, threading
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from hive_orchestration import Hive
@@ -30,6 +30,8 @@ from hive_orchestration.worker import exiting
 
 exiting.THREADS_SECONDS = 0.1
 app = Hive("shop", edition=int(os.environ.get("EDITION", 2028)), slots=4, kill_grace=0.05)
+
+exec(os.environ.get("AT_IMPORT", ""))
 
 def note(name):
     with open(name, "a") as file:
@@ -43,6 +45,11 @@ def pid() -> int:
 def hang(name: str) -> None:
     with ThreadPoolExecutor() as executor:
         executor.submit(lambda: (note(name), threading.Event().wait()))
+
+@app.task
+async def hang_in_pool(name: str) -> None:
+    loop = asyncio.get_running_loop()
+    await loop.run_in_executor(ThreadPoolExecutor(), lambda: (note(name), threading.Event().wait()))
 
 @app.task
 def detach() -> int:
@@ -87,6 +94,16 @@ async def block(ctx, name: str) -> None:
 @app.workflow
 def parse(ctx) -> int:
     return ctx.step("parse", lambda: ctypes.PyDLL(None).sleep(600) if ctx.attempt == 1 else 7, step_timeout=1)
+
+@app.workflow
+def outlast(ctx, name: str) -> None:
+    def work():
+        note(name)
+        while not Path("release").exists():
+            threading.Event().wait(0.05)
+        hold()
+
+    ctx.step("work", work, step_timeout=2)
 
 if __name__ == "__main__":
     if os.environ.get("NO_PROCESSES"):
@@ -177,6 +194,31 @@ def test_a_hung_thread_leaves_the_program_its_exit_status(hive_server, tmp_path)
         eventually(lambda: "a handler is hung" in worker.output(), "it is hung")
         worker.process.terminate()
         assert worker.process.wait(SECONDS) == 3
+
+
+def test_an_exit_handler_that_hangs_does_not_keep_the_process(hive_server, tmp_path) -> None:
+    at_import = "exiting.EXIT_SECONDS = 1; atexit.register(threading.Event().wait)"
+    with program(tmp_path, "app.py", AT_IMPORT=at_import) as worker:
+        worker.hang("shop.hang", "hung")
+        eventually(lambda: "a handler is hung" in worker.output(), "it is hung")
+        worker.process.terminate()
+        assert worker.process.wait(SECONDS) == 0
+
+
+@pytest.mark.long
+def test_a_hung_job_of_the_programs_own_thread_pool_is_named(hive_server, tmp_path) -> None:
+    with program(tmp_path, "app.py") as worker:
+        task_id = worker.hang("shop.hang_in_pool", "hung")
+        eventually(lambda: f"a handler is hung task={task_id}" in worker.output(), "it is named")
+
+
+@pytest.mark.parametrize(
+    ("what", "code"), [("a timer", "signal.alarm(3600)"), ("a process", "helper = subprocess.Popen('cat', stdin=-1)")]
+)
+def test_the_command_does_not_repeat_an_import_that_has_started_something(hive_server, tmp_path, what, code) -> None:
+    with program(tmp_path, *COMMAND, AT_IMPORT=code) as worker:
+        assert worker_pid() == worker.process.pid
+        assert f"because an import has started {what}" in worker.output()
 
 
 @pytest.mark.long
@@ -383,6 +425,24 @@ def test_a_blocked_worker_keeps_its_tasks_through_a_restart_of_the_node(tmp_path
                 worker.release_lock()
                 ended = [get_task(one, wait=SECONDS) for one in tasks]
                 assert [(one.state, one.attempt) for one in ended] == [("completed", 1)] * 2
+        finally:
+            set_client(None)
+
+
+@pytest.mark.long
+def test_the_monitor_kills_a_blocked_worker_only_when_a_node_can_take_its_results(tmp_path) -> None:
+    with Server(environment={"HIVE_WORKERS_GRACE_MS": "10000"}) as server:
+        set_client(server.client)
+        try:
+            with program(tmp_path, "app.py", HIVE_URL=server.url) as worker:
+                create_task("shop.outlast", {"name": "began"})
+                eventually((tmp_path / "began").exists, "the step has started", START_SECONDS)
+                server.kill()
+                (tmp_path / "release").touch()
+                eventually(lambda: "blocks the worker's process" in worker.output(), "the blocker is overdue")
+                assert worker.process.poll() is None
+                server.start()
+                assert worker.process.wait(SECONDS) == -signal.SIGKILL
         finally:
             set_client(None)
 

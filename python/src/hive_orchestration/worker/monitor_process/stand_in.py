@@ -56,6 +56,7 @@ class _StandIn:
         self._session: str = self._settings["session_url"]
         self._returned: set[int] = set()  # the places of records
         self._ended: dict[tuple[str, int], float] | None = None  # since when the node lists each; None if it cannot
+        self._has_node = False  # whether the last heartbeat had an answer
         self._stacks: dict[int, str] | None = None
 
     def run(self) -> bool:
@@ -80,7 +81,8 @@ class _StandIn:
                 continue
             suspects = self._suspects(handlers, holders)
             is_certain = suspects and {one.attempt for one in suspects} <= {one.attempt for one in hung}
-            if hung and (is_certain or seconds >= _KEEP_SECONDS) and self._state() not in "XZTt":
+            # In an outage, a kill would lose the unsent results, and a fresh process would have nothing to do.
+            if hung and ((is_certain and self._has_node) or seconds >= _KEEP_SECONDS) and self._state() not in "XZTt":
                 blocker = suspects[0].attempt[0] if is_certain and len({one.attempt for one in suspects}) == 1 else ""
                 self._kill("which a hung handler blocks", [one for one in hung if one in suspects] or hung, blocker)
                 return True
@@ -217,6 +219,7 @@ class _StandIn:
         is_gone = not self._session or answer.get("code") == "not_found"
         if is_gone or (can_move and answer.get("should_move", not answer)):
             answer = self._open_session()
+        self._has_node = bool(answer) and "code" not in answer
         if "ended" not in answer:
             self._ended = None
             return
