@@ -7,6 +7,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Api, TaskOptions } from "hive-orchestration";
 import { expect, onTestFinished } from "vitest";
 import { longTest, test } from "./run_length.js";
@@ -249,6 +250,33 @@ longTest("abandoned tries of steps count toward the bound", async () => {
   await Promise.all([..."abcd"].map((name) => submit(name, "waits", {}, "flow")));
   expect(await worker.exit).toBe(75);
   expect(worker.log.match(/a handler is hung .* step=work/g)).toHaveLength(4);
+});
+
+longTest("a handler that is stuck in a system call does not keep the process alive", async () => {
+  const { launch, hang, hung } = await stage();
+  const worker = launch({});
+  await hang(worker, "pipe", "readsPipe");
+  await expect.poll(hung).toHaveLength(1);
+  worker.child.kill("SIGTERM");
+  expect(await worker.exit).toBe("SIGKILL");
+});
+
+longTest("a blocked process ends only when a node can take its results", async () => {
+  const { url, launch, submit } = await stage();
+  let isDown = false;
+  const refuse = () => {
+    if (isDown) throw new Error("the node is down");
+  };
+  const run = await submit("step", "blocksLater", {}, "flow");
+  const worker = launch({ url: await proxy(url, refuse) });
+  await expect.poll(() => worker.said).toContain("step");
+  isDown = true;
+  await expect.poll(() => worker.log).toContain("killing the worker's process");
+  await sleep(6000); // longer than its last requests may take
+  isDown = false;
+  expect(await worker.exit).toBe(75);
+  const next = launch({});
+  expect([await run.result(), next.said]).toEqual(["StepTimeout", []]);
 });
 
 longTest("a hung step of an undo block ends only as many workers as it has attempts", async () => {

@@ -27,6 +27,8 @@ const SUSPECTS_MAX = 16;
 const PROBE_AFTER_MS = 2000;
 const PROBE_MS = 250;
 const EXIT_MS = 2000;
+/** How long a blocked process waits for a node to take its results. */
+const OUTAGE_MS = 300_000;
 /** A longer block is logged. That time doubles for the blocker's type, whose long computations may be normal. */
 const LOG_AFTER_MS = 10_000;
 
@@ -129,6 +131,8 @@ export class Watch {
     this.#takesNews = this.shared.nodeTakesNews = ended !== undefined;
     if (ended) this.#watchdog.noteEnded(ended);
     const block = this.#block;
+    if (block?.logged === "hung" && this.data.endsProcess && !this.isEndingProcess)
+      return void this.#endProcess(block, block.hungBlocker);
     // An older node fills the free slots again, so returning more than once would only pass tasks to and fro.
     if (!block || this.#isRelieving || !(ended ? this.#hasSentBlock : !block.isRelieved)) return;
     this.#isRelieving = true;
@@ -175,7 +179,10 @@ export class Watch {
       if (block.logged !== "hung") log(`${text}\n${stack}`);
       block.logged = "hung";
       block.hungBlocker = blocker;
-      if (this.data.endsProcess) await this.#endProcess(block, blocker);
+      if (!this.data.endsProcess) return;
+      // The next heartbeat's answer ends the process. In an outage, that would lose the unsent results.
+      if (blockedMs < OUTAGE_MS) this.thread.beatNow();
+      else await this.#endProcess(block, blocker);
     } else if (!block.logged && blockedMs >= (this.#logsAfterMs.get(blocker?.type) ?? LOG_AFTER_MS)) {
       log(`a task blocks the event loop ${subject}\n${stack}`);
       block.logged = "blocker";

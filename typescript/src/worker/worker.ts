@@ -1,4 +1,5 @@
 // biome-ignore-all lint/complexity/noArguments: checkArguments also needs those that have no parameter
+import { spawn } from "node:child_process";
 import { randomBytes, randomInt } from "node:crypto";
 import { statSync } from "node:fs";
 import { hostname } from "node:os";
@@ -171,13 +172,21 @@ function workflowTypes(tasks: readonly TaskRef[]): Api.WorkflowType[] | undefine
   return types.length > 0 ? types : undefined;
 }
 
+/** Exits beside hung handlers. Node.js then waits for its pool of threads, where one may be stuck in a system call. */
+function exitForcibly(status?: number): never {
+  // The shell kills this process, unless the end of its input first shows that it has exited.
+  const script = `(sleep ${EXIT_MS / 1000}; kill -KILL ${process.pid}) & read line; kill $!`;
+  spawn("sh", ["-c", script], { stdio: ["pipe", "ignore", "ignore"] }).on("error", () => {});
+  process.exit(status ?? process.exitCode);
+}
+
 /** Ends the process after {@link EXIT_MS}, if a handler's socket or timer may be what keeps it alive. */
 function exitIfHeldUp(engine: Engine): void {
   if (!engine.hasRunningHandlers || !isMainThread) return;
   const exit = () => {
     if (!engine.hasRunningHandlers) return;
     engine.connection.logger.warn("the process exits, although handlers are still running");
-    process.exit();
+    exitForcibly();
   };
   exitTimer = setTimeout(exit, EXIT_MS).unref();
 }
@@ -283,7 +292,7 @@ export class Worker implements AsyncDisposable {
       await this.#done;
     } catch (error) {
       if (error !== engine.hungError || !isMainThread) throw error;
-      if (signals === 0) process.exit(HUNG_EXIT_STATUS);
+      if (signals === 0) exitForcibly(HUNG_EXIT_STATUS);
     } finally {
       for (const signal of SIGNALS) process.off(signal, onSignal);
     }

@@ -1,6 +1,7 @@
 // A worker with jobs that hang in several ways. Its argument has the app's options as JSON, and `isEmbedded`.
 import { execFileSync } from "node:child_process";
 import { existsSync, writeSync } from "node:fs";
+import { readFile } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Hive } from "hive-orchestration";
 
@@ -32,6 +33,11 @@ const WAYS = {
     await WAYS.waits(gate);
   },
   blocksInQueue: (gate) => new Promise((resolve) => queue.push(() => resolve(WAYS.blocks(gate)))),
+  // Opening a pipe without a writer occupies a thread of Node's pool.
+  readsPipe(gate) {
+    execFileSync("mkfifo", [gate]);
+    return readFile(gate);
+  },
   // The shell ends with this process.
   callsNative: (gate) =>
     execFileSync("sh", ["-c", 'while [ ! -e "$0" ] && kill -0 $PPID; do sleep 0.05; done', gate], { stdio: "pipe" }),
