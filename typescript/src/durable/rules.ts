@@ -8,7 +8,8 @@ import type { Link } from "./links/link.js";
 import { type Policy, policyOf } from "./machine/policy.js";
 
 /** The journal protocol that this package implements. */
-export const JOURNAL_LEVEL = 22;
+export const JOURNAL_LEVEL = 23;
+const UNDO_LEVEL = 22;
 const WORKFLOW_LEVEL = 21;
 
 /** Throws for a call that older nodes do not know. */
@@ -43,6 +44,7 @@ export function policyFor(task: TaskRef, assignment: Api.TaskAssignment, mode: M
     fail: onChange === "fail",
     strict: onChange === "strict",
     edition: hasEdition(task),
+    edition_2028: (task.app?.edition ?? 0) >= 2028,
     app_workflow: hasEdition(task) && isWorkflow(task),
     parks: onBug === "park",
     limits: hasLimits && !keepLimits,
@@ -51,7 +53,8 @@ export function policyFor(task: TaskRef, assignment: Api.TaskAssignment, mode: M
     replay_always: mode === "replay_always",
     unguarded: !assignment.is_guarded,
     old_journal: !assignment.step_key_prefix,
-    level_21: (assignment.journal_level ?? 0) < JOURNAL_LEVEL,
+    level_22: (assignment.journal_level ?? 0) < JOURNAL_LEVEL,
+    level_21: (assignment.journal_level ?? 0) < UNDO_LEVEL,
     old_node: (assignment.journal_level ?? 0) < WORKFLOW_LEVEL,
     local: mode === "local",
     dry: mode === "dry",

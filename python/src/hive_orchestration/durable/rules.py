@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 
 from ..authoring.durable_options import DurableOptions
 from ..authoring.tasks import TaskFunction
-from ..messages.entries import JOURNAL_LEVEL, WORKFLOW_LEVEL
+from ..messages.entries import JOURNAL_LEVEL, UNDO_LEVEL, WORKFLOW_LEVEL
 from .checks.bugs import Foreseen
 from .machine.policy import Policy, policy_of
 
@@ -38,7 +38,8 @@ class Rules(NamedTuple):
             serial_key=spec.get("unique", {}).get("is_serial"),
             unguarded=not assignment.get("is_guarded"),
             old_journal=not prefix,
-            level_21=level < JOURNAL_LEVEL,
+            level_22=level < JOURNAL_LEVEL,
+            level_21=level < UNDO_LEVEL,
             old_node=level < WORKFLOW_LEVEL,
             **more,
         )
@@ -53,6 +54,6 @@ class Rules(NamedTuple):
 
 @functools.cache
 def _policy_of(options: DurableOptions, **traits: bool | None) -> Policy:
-    traits.update(workflow=options.is_workflow, edition=options.has_edition)
+    traits.update(workflow=options.is_workflow, edition=options.has_edition, edition_2028=options.edition >= 2028)
     traits.update(app_workflow=options.is_workflow and options.has_edition)
     return policy_of(options.on_change, *(trait for trait, applies in traits.items() if applies))

@@ -15,8 +15,10 @@ STEP, SLEEP, APPROVAL, SIGNAL, CALL, TIMEOUT = "step", "sleep", "approval", "sig
 ASK = "ask"
 COMPLETED, FAILED, TIMED_OUT, CANCELED, WITHDRAWN = "completed", "failed", "timed_out", "canceled", "withdrawn"
 
-JOURNAL_LEVEL = 22
+JOURNAL_LEVEL = 23
 """The journal protocol that this package implements."""
+UNDO_LEVEL = 22
+"""The first level with undos, persistent steps and messages between runs."""
 WORKFLOW_LEVEL = 21
 """The first level with digests, shields and parking."""
 DEFAULT_ATTEMPTS = 3

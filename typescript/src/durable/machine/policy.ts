@@ -21,6 +21,8 @@ const PLAIN = {
   isStrict: false,
   /** The function belongs to an app, so the rules that all editions share apply. */
   hasEdition: false,
+  /** The app's edition is 2028 or later. */
+  hasEdition2028: false,
   /** The journal began outside an app, so its code may have gone on where an app's calls throw. */
   predatesEdition: false,
 
@@ -46,6 +48,8 @@ const PLAIN = {
   hasLevel: true,
   /** The node takes undos, and messages between runs. */
   hasUndo: true,
+  /** The node takes the arguments of steps, persistent calls, and the mark of a try that has timed out. */
+  hasLevel23: true,
   /** A function that only waits may keep its slot for a moment. */
   lingers: true,
   /** An entity that is suspended between two messages stays in memory, and the next attempt continues it. */
@@ -71,6 +75,7 @@ const ROWS = {
     keepsValues: true,
     stepAttempts: 10,
   },
+  edition_2028: { hasEdition2028: true },
   workflow: { allowsCalls: true, isWorkflow: true },
   structured: { bugs: ["lost_timer"], allowsDeadlines: false, isStructured: true, opensSteps: true },
   warn: {},
@@ -89,6 +94,7 @@ const ROWS = {
   replay_always: { keepsEntities: false, lingers: false, replaysAlways: true },
   unguarded: { predatesEdition: true },
   old_journal: { hasDigests: false, keepsValues: false },
+  level_22: { hasLevel23: false },
   level_21: { hasUndo: false },
   old_node: {
     hasLevel: false,

@@ -28,6 +28,8 @@ class Policy(NamedTuple):
     """Every recorded entry must be asked for, and no timer outside steps may be pending during a journal call."""
     has_edition: bool = False
     """The function belongs to an app, so the rules that all editions share apply."""
+    has_edition_2028: bool = False
+    """The app's edition is 2028 or later."""
     predates_edition: bool = False
     """The journal began outside an app, so its code may have gone on where an app's calls raise."""
 
@@ -55,6 +57,8 @@ class Policy(NamedTuple):
     """The node takes shields, withdrawals, sends and parking."""
     has_undo: bool = True
     """The node takes undo entries, persistent steps, and messages to other runs."""
+    has_level_23: bool = True
+    """The node takes the arguments of steps, persistent calls, and the mark of a try that has timed out."""
     lingers: bool = True
     """A function that only waits may keep its slot for a moment."""
     keeps_entities: bool = False
@@ -93,6 +97,7 @@ _ROWS: dict[str, dict[str, Any]] = {
         "keeps_values": True,
         "step_attempts": 10,
     },
+    "edition_2028": {"has_edition_2028": True},
     "workflow": {
         "bugs": {kinds.CONDITION, kinds.LOST_TIMER},
         "allows_calls": True,
@@ -124,6 +129,7 @@ _ROWS: dict[str, dict[str, Any]] = {
     "replay_always": {"keeps_entities": False, "lingers": False, "replays_always": True},
     "unguarded": {"predates_edition": True},
     "old_journal": {"has_digests": False, "keeps_values": False, "follows_changed_arguments": False},
+    "level_22": {"has_level_23": False},
     "level_21": {"has_undo": False},
     "old_node": {"has_level": False, "has_undo": False, "opens_steps": False, "parks": False},
     "local": {"has_node": False, "is_local": True, "parks": False},
