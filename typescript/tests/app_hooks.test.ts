@@ -36,6 +36,11 @@ test("no task sees the values of the request that has first imported the package
   await expect.poll(() => lines).toEqual(["nobody Ada"]);
 });
 
+test("an idle app turns promise hooks off, but not while a task runs", async () => {
+  const { lines } = launch(server.url, process.execPath, [pathOf("programs/idle_app.js")]);
+  await expect.poll(() => lines).toEqual(["inside", "inside", "off", "inside", "off"]);
+});
+
 test("a submit hook labels each call in its caller's context", async () => {
   const [app, user] = [newApp(), newStorage()];
   const ship = app.task<number>("ship", { labels: { team: "shop" } });

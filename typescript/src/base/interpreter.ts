@@ -107,6 +107,11 @@ export function watchAwaits(promise: object, onAwait: () => void): void {
 /** The symbols under which a resource has its AsyncLocalStorage values, before Node.js 24 and since. */
 const CONTEXT_SYMBOLS: readonly unknown[] = ["kResourceStore", "context_frame"];
 
+/** Whether the storage keeps promise hooks on while it is enabled, as it does before Node.js 24. */
+export function usesPromiseHooks(storage: object): boolean {
+  return "kResourceStore" in storage;
+}
+
 /** A context without AsyncLocalStorage values, for which no runtime has a public API. Bun imports modules in one. */
 export function emptyContext(): AsyncResource {
   const create = () => new AsyncResource("HIVE_SCOPE", { requireManualDestroy: true });

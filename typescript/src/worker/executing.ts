@@ -1,8 +1,8 @@
 // Whether the workers of this process are executing attempts, and whether the running code belongs to one.
 import { AsyncLocalStorage } from "node:async_hooks";
-import { emptyContext } from "../base/interpreter.js";
+import { emptyContext, usesPromiseHooks } from "../base/interpreter.js";
 import { hasEdition, type TaskRef } from "../base/target.js";
-import { captureContext, currentScope } from "../durable/drivers/places.js";
+import { captureContext, currentScope, IDLE_MS } from "../durable/drivers/places.js";
 
 /** A request can start the worker, and can even be the first to import this package. */
 const rootContext = emptyContext();
@@ -15,8 +15,18 @@ interface Caller {
 }
 
 let count = 0;
-/** Only apps need it, and before Node.js 24 it slows down all promises of the process. */
+/** Only apps need it. Before Node.js 24 it slows down all promises of the process, so it is disabled while idle. */
 let callers: AsyncLocalStorage<Caller> | undefined;
+let idleTimer: NodeJS.Timeout | undefined;
+
+/** No code is inside a task now. A kept entity's promises hold their caller, and the next `run` shows it again. */
+function disableIfIdle(): void {
+  if (count === 0) callers?.disable();
+}
+
+function disableLater(): void {
+  idleTimer = idleTimer?.refresh() ?? rootContext.runInAsyncScope(() => setTimeout(disableIfIdle, IDLE_MS).unref());
+}
 
 export async function whileExecuting<Value>(attempt: object, execute: () => Promise<Value>): Promise<Value> {
   const caller: Caller = { attempt };
@@ -24,7 +34,7 @@ export async function whileExecuting<Value>(attempt: object, execute: () => Prom
   try {
     return await (callers ? callers.run(caller, execute) : execute());
   } finally {
-    count--;
+    if (--count === 0 && callers && usesPromiseHooks(callers)) disableLater();
     caller.attempt = undefined; // a shared socket or timer can outlive it
   }
 }

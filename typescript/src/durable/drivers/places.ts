@@ -15,7 +15,8 @@ import { Restarting } from "./restarts.js";
 
 const SCOPE = Symbol("hive.scope");
 const CONTEXT_TYPE = "HIVE_SCOPE";
-const IDLE_MS = 1000; // switching the hook for every attempt would cost more than it saves
+/** How long hooks stay on without use. Switching them for every attempt would cost more than it saves. */
+export const IDLE_MS = 1000;
 
 type Carrier = { [SCOPE]?: Scope };
 
