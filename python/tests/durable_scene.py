@@ -87,7 +87,8 @@ class Scene:
             return functools.partial(self.task, edition=edition, **options)
         if inspect.isgeneratorfunction(function):
             function = (as_async if self.mode.startswith("async") else as_plain)(function)
-        declare = functools.partial(task, _app=Hive("app", edition=2027)._link, prefix=False) if edition else task
+        app = edition and Hive("app", edition=2027 if edition is True else edition)
+        declare = functools.partial(task, _app=app._link, prefix=False) if app else task
         made = declare(function, **{"backoff": 0.005, **options})
         self.functions[made.task_type] = made
         return made

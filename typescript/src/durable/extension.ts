@@ -186,6 +186,16 @@ export class Runtime {
     return this.#replayer.refuse(message);
   }
 
+  /** Reports a wrong idea of the state. From edition 2028, that is a bug. */
+  noteMisreading(message: string): void {
+    this.#replayer.noteMisreading(message);
+  }
+
+  /** Sets the one listener that is called right before the function gets a result. */
+  onDelivery(listener: (() => void) | undefined): void {
+    this.#replayer.onDelivery = listener;
+  }
+
   /** Notes that the function serves messages, so that a bug parks the run even if it has recorded nothing. */
   expectRequests(): void {
     this.#replayer.tell((machine) => machine.noteServing());

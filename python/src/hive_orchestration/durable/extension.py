@@ -27,7 +27,7 @@ from .drivers.shields import shields_here
 from .drivers.steps import step_here
 from .event_loop.pending import Pending
 from .machine.calls import Call
-from .machine.findings import described
+from .machine.findings import MISREAD, described
 from .machine.protocol import Pause, Phase
 from .machine.signals import Claim
 from .machine.state import MachineState
@@ -179,6 +179,35 @@ class Runtime:
         """Writes to the task's log, also during a replay."""
         self._replayer.warn(message)
         self._replayer.log_warnings()
+
+    def note_misreading(self, message: str) -> None:
+        """Reports a wrong idea of a signal or a state, unless an earlier attempt has gone on with it. From edition 2028
+        that is a bug, except after the task's cancel, so that the cleanup can run."""
+        with self._replayer as machine:
+            finding = machine.policy.finding(MISREAD, message)
+            if machine.is_canceled or machine.is_cancel_pending:
+                finding = finding._replace(is_bug=False)
+            if machine.has_gone_further or not (finding.is_bug or machine.policy.starts_work):
+                return
+            if finding.is_bug:
+                machine.note_serving()  # or a run that has recorded nothing would fail
+            machine.found(finding)
+        self._replayer.log_warnings()
+
+    def raise_if_over(self) -> None:
+        """Unwinds the caller once the attempt has an ending."""
+        self._replayer.raise_if_over()
+
+    def has_lost_race(self) -> bool:
+        """Whether somebody has awaited the calling asyncio task, and nobody does any more."""
+        driver = self._caller.driver()
+        return driver is not None and driver.branches.has_lost_race(asyncio.current_task())
+
+    def has_moved_on(self, signal: str) -> bool:
+        """Whether an async function has ended, or awaits a signal of this name. Call on its event loop."""
+        driver = self._caller.drivers[asyncio.get_running_loop()]
+        calls = (call for wait in driver.listeners.awaited for call in wait.calls())
+        return driver.branches.main is None or any(call.is_signal and call.key.name == signal for call in calls)
 
     def review_at_rest(self, review: Callable[[], bool]) -> None:
         """In an async function, calls ``review`` whenever the code is at rest, until it returns False."""

@@ -306,6 +306,10 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
     const outcome = (entry: Entry) => {
       if (entry.key.kind !== "signal") return throws ? this.#giveUp(entry, new SignalTimeoutError(name)) : fallback;
       const value = signalOutcome(entry, schema, this.#replayer.seen);
+      if (fallback === false && timeout !== undefined && !schema && (value ?? null) === null) {
+        const problem = `the signal ${name} has no value, and so would read like the default false`;
+        this.#replayer.noteMisreading(`${problem}; catch SignalTimeoutError instead of passing that default`);
+      }
       return predatesEdition ? value : (value ?? null); // an empty signal must not look like a timeout
     };
     return Pending.of(this.#replayer, this.#waitForSignal(name, timeout), outcome);
@@ -529,9 +533,11 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
       return [unscoped(() => Promise.allSettled([member])).then(() => outcome)];
     });
     const firstEnd = unscoped(() => Promise.race(ends));
+    const followed = replayer.races.followed.beginRace();
     const decide = (outcome: () => unknown) => {
       const findsLostSignals = replayer.link.policy.hasEdition;
       if (findsLostSignals) for (const branch of branches) replayer.races.noteLoser(branch);
+      replayer.races.followed.endRace(followed, findsLostSignals ? branches : []);
       if (!replayer.machine.metCancel) for (const member of list) batches.get(member as object)?.cancel();
       return outcome();
     };

@@ -8,17 +8,12 @@
 // 3. The function has a later wait for the same name, or it restarts. With a known loser, a return counts too,
 //    but only warns if it would have dropped the signal anyway.
 import { watchAwaits } from "../../base/interpreter.js";
-import { Call, type Wait } from "../machine/calls.js";
+import type { Call, Wait } from "../machine/calls.js";
+import { type Losers, signalsOf } from "./losers.js";
 
 const ADVICE =
   "pass ctx.signal(...) itself to ctx.first, because a promise that has lost a race goes on waiting; " +
   "if no race is meant, use ctx.all";
-
-/** The calls whose signals a delivered wait has taken. */
-function signalsOf(wait: Wait): Call[] {
-  if (!(wait instanceof Call)) return (wait.isAll ? wait.members : [wait.winner as Wait]).flatMap(signalsOf);
-  return wait.entry?.key.kind === "signal" && wait.entry.outcome === "completed" ? [wait] : [];
-}
 
 /** Watches one attempt for lost signals. A turn lasts from one delivery to the next, so a replay finds the same. */
 export class Races {
@@ -36,7 +31,11 @@ export class Races {
   readonly #ignored = new Map<Wait, { signals: Call[]; watchedAt: number; hasLosers: boolean }>();
   #delivered: readonly Wait[] = [];
 
-  constructor(private readonly onLoss: (kind: "lost_signal" | "leftover", message: string) => void) {}
+  /** `followed` finds the losers that act on their signals, or still wait for them. */
+  constructor(
+    private readonly onLoss: (kind: "lost_signal" | "leftover", message: string) => void,
+    readonly followed: Losers,
+  ) {}
 
   /** Notes that the function does something with this turn's result, so its signals are not lost. */
   noteAction(): void {
@@ -51,11 +50,13 @@ export class Races {
 
   noteCall(call: Call): void {
     this.noteAction();
+    this.followed.noteCall(call);
     if (call.isSignal) this.#latest.set(call.key.name, { call, turn: this.#turn });
   }
 
   noteWatch(wait: Wait): void {
     this.noteAction();
+    this.followed.noteWatch(wait);
     if (this.#latest.size > 0) this.#watchedAt.set(wait, this.#turn);
   }
 
@@ -91,6 +92,7 @@ export class Races {
   }
 
   noteDelivery(waits: readonly Wait[]): void {
+    this.followed.noteDelivery(waits);
     this.#hasLosers = this.losers.size > 0;
     for (const wait of waits) {
       const watchedAt = this.#watchedAt.get(wait) ?? this.#turn;
@@ -119,6 +121,7 @@ export class Races {
       const problem = `the signal ${name} may be lost: a wait that the function has left behind has taken it`;
       this.onLoss(missed ? "lost_signal" : "leftover", `${problem}; ${ADVICE}`);
     }
+    this.followed.check(when !== "rest");
   }
 
   /** Marks the wait's signals as possibly lost. Returns whether it has taken any. */

@@ -4,6 +4,7 @@ import { HiveError, TaskStoppedError } from "../../base/errors.js";
 import type { Answer } from "../../reports/advice.js";
 import { finalFailure } from "../../reports/failures.js";
 import type { Body } from "../../reports/reporter.js";
+import { Losers } from "../checks/losers.js";
 import { OutsideWork } from "../checks/outside.js";
 import { Races } from "../checks/races.js";
 import { Strays } from "../checks/strays.js";
@@ -34,7 +35,12 @@ export class Replayer {
   readonly functionEnd: FunctionEnd;
   readonly outside: OutsideWork;
   readonly restart = new Restart(this);
-  readonly races = new Races((kind, message) => this.findInCode(kind, message));
+  readonly races = new Races(
+    (kind, message) => this.findInCode(kind, message),
+    new Losers((message) => this.noteMisreading(message)),
+  );
+  /** Is called right before the function gets a result. */
+  onDelivery: (() => void) | undefined;
   readonly strays = new Strays();
   readonly #firstLink: Link;
   readonly #host: Host;
@@ -168,6 +174,14 @@ export class Replayer {
   /** Like {@link find}, for a mistake that every attempt makes. A replay repeats the bug, but not the warning. */
   findInCode(kind: FindingKind, message: string): void {
     if (!this.machine.isReplaying || this.machine.policy.bugs.includes(kind)) this.find(kind, message);
+  }
+
+  /** Reports a wrong idea of a signal or a state, unless an earlier attempt has gone on with it. */
+  noteMisreading(message: string): void {
+    if (this.machine.hasGoneFurther) return;
+    // Without this, a run that has recorded nothing would fail instead of being parked.
+    if (this.machine.policy.hasEdition2028) this.tell((machine) => machine.noteServing());
+    this.find("misread", message);
   }
 
   /** Sets the one listener that is called if the function is suspended with nothing left to do. */
@@ -357,6 +371,7 @@ export class Replayer {
 
   #deliver(waits: readonly Wait[]): void {
     this.races.noteDelivery(waits);
+    this.onDelivery?.();
     for (const wait of waits) {
       this.#resumers.get(wait)?.();
       this.#resumers.delete(wait);

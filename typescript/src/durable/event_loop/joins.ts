@@ -4,6 +4,7 @@
 // the native behavior. No hook is needed, so this works in every runtime.
 import { HiveError } from "../../base/errors.js";
 import { batches } from "../api/handles.js";
+import type { Race } from "../checks/losers.js";
 import { type Activity, currentScope } from "../drivers/places.js";
 import type { Replayer } from "../drivers/replayer.js";
 import { Group } from "../machine/calls.js";
@@ -30,11 +31,16 @@ let isInstalled: boolean | undefined;
 class Join {
   /** Each tells one unfinished member that the join has ended without it. */
   readonly #releases = new Set<() => void>();
+  readonly #race: Race | undefined;
+  /** The members that are no journal calls, and that the join has ended without. */
+  readonly #losers: Promise<unknown>[] = [];
 
   constructor(
     private readonly replayer: Replayer,
     private readonly kind: Kind,
-  ) {}
+  ) {
+    this.#race = kind.endsAtValue ? replayer.races.followed.beginRace() : undefined;
+  }
 
   /** The promises to pass to the native function, which also handles an error of the iteration. */
   *promisesOf(members: Iterable<unknown>): Generator<Promise<unknown>> {
@@ -53,7 +59,10 @@ class Join {
     if (!kind.endsAtValue) batches.get(member as object)?.noteAwaited();
     const promise = Promise.resolve(member);
     replayer.races.noteMember(promise);
-    return this.#follow(promise, () => replayer.races.noteLoser(promise));
+    return this.#follow(promise, () => {
+      replayer.races.noteLoser(promise);
+      this.#losers.push(promise);
+    });
   }
 
   #follow(promise: Promise<unknown>, release: () => void): Promise<unknown> {
@@ -71,6 +80,7 @@ class Join {
     if (!endsJoin) return;
     for (const release of this.#releases) release();
     this.#releases.clear();
+    if (this.#race) this.replayer.races.followed.endRace(this.#race, this.#losers);
   }
 }
 

@@ -35,6 +35,7 @@ import {
 } from "./entity_state.js";
 import { HandlerWork } from "./handler_work.js";
 import { PassedState } from "./passed_state.js";
+import { removeTraps, setTraps } from "./stale_reads.js";
 
 const UNHANDLED_NAMES_MAX = 20;
 
@@ -259,7 +260,14 @@ class Entity {
       });
     }
     const state = parse(this.text) as object;
-    const result = await route.handle(state, value, this.#context);
+    let result: unknown;
+    try {
+      if (this.records.saved("state") === undefined) this.#watchStaleReads(request.name);
+      result = await route.handle(state, value, this.#context);
+    } finally {
+      removeTraps();
+      this.runtime.onDelivery(undefined);
+    }
     const { isChanged } = this.passed;
     if (!isChanged && !this.passed.takeLostChange()) return [state, result];
     const problem = "changes the object that was passed to ctx.serve, which is only for reading";
@@ -267,6 +275,22 @@ class Entity {
     if (isChanged || this.runtime.hasEdition) throw invalid(`handlers.${request.name}`, problem, advice);
     this.runtime.warn(`the handler of ${request.name} ${problem}; ${advice}`);
     return [state, result];
+  }
+
+  /** Reports the handler's first read of an outdated part of the object that was passed to `ctx.serve`. */
+  #watchStaleReads(name: string): void {
+    const { runtime } = this;
+    const parts = this.passed.staleParts();
+    if (parts.length === 0) return;
+    const onRead = () => {
+      runtime.onDelivery(undefined);
+      runtime.noteMisreading(
+        `the handler of ${name} reads a part of the state from before ctx.serve, which is stale; read the handler's ` +
+          "first parameter instead, or pass ctx.serve a structuredClone of a constant that handlers read",
+      );
+    };
+    setTraps(parts, onRead);
+    runtime.onDelivery(() => void Promise.resolve().then(() => setTraps(parts, onRead)));
   }
 }
 

@@ -3,6 +3,7 @@
 import { invalid } from "../../base/errors.js";
 import { parse } from "../../base/json.js";
 import { stateText } from "./entity_state.js";
+import { findStale, type StalePart } from "./stale_reads.js";
 
 const COPY_ADVICE = "pass a new object, as in ctx.serve({ ...initial, ...input.state }, ...)";
 
@@ -19,7 +20,7 @@ export class PassedState {
   readonly isFirstUse: boolean;
   readonly #use: Use;
   /** The nested objects from before the first update, to which the program may still refer, and their JSON. */
-  #first: { parts: unknown[]; text: string } | undefined;
+  #first: { parts: object; text: string } | undefined;
   /** The JSON that the object was last given. */
   text: string;
 
@@ -40,8 +41,18 @@ export class PassedState {
       refill(value, this.#use.firstText);
     }
     this.checkIsOwn();
-    const parts = Object.values(value).filter((part) => typeof part === "object" && part !== null);
-    if (parts.length > 0) this.#first = { parts, text: stateText(parts) };
+    const nested = Object.entries(value).filter(([, part]) => typeof part === "object" && part !== null);
+    const parts = Object.fromEntries(nested);
+    if (nested.length > 0) this.#first = { parts, text: stateText(parts) };
+  }
+
+  /** The nested objects from before the first update whose content differs from the current state. */
+  staleParts(): StalePart[] {
+    const found: StalePart[] = [];
+    for (const [key, part] of Object.entries(this.#first?.parts ?? {})) {
+      findStale(part, Reflect.get(this.value, key) ?? {}, found);
+    }
+    return found;
   }
 
   /** True, once, if other code has changed a nested object that an update has replaced. */
@@ -70,7 +81,7 @@ export class PassedState {
   }
 }
 
-function isUnchanged(parts: unknown[], text: string): boolean {
+function isUnchanged(parts: object, text: string): boolean {
   try {
     return stateText(parts) === text;
   } catch {

@@ -9,6 +9,7 @@ const REMARKS = [
   "lazy_shield", // a shield returns a thenable whose calls it would not cover
   "leftover", // the function's end drops a signal, a cancel or unfinished work
   "lost_signal", // a wait that the function has left behind has taken a signal
+  "misread", // the function would go on with a wrong idea of a signal, or of an entity's state
   "mutated", // a block has changed the arguments of its undo
   "order", // outside work or a guard has decided which of two equal calls came first
   "overrun", // a step has finished after its timeout
@@ -35,7 +36,14 @@ export type FindingKind =
   | "usage";
 
 /** The kinds that only warn once the task is canceled, so that the cancel reaches the function's cleanup. */
-export const YIELD_TO_CANCEL: readonly FindingKind[] = ["hidden_timer", "lost_signal", "order", "prompt", "withdrawal"];
+export const YIELD_TO_CANCEL: readonly FindingKind[] = [
+  "hidden_timer",
+  "lost_signal",
+  "misread",
+  "order",
+  "prompt",
+  "withdrawal",
+];
 
 /** A warning for the user, or a bug that ends the attempt. */
 export interface Finding {

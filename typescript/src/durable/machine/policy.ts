@@ -75,7 +75,7 @@ const ROWS = {
     keepsValues: true,
     stepAttempts: 10,
   },
-  edition_2028: { hasEdition2028: true },
+  edition_2028: { bugs: ["misread"], hasEdition2028: true },
   workflow: { allowsCalls: true, isWorkflow: true },
   structured: { bugs: ["lost_timer"], allowsDeadlines: false, isStructured: true, opensSteps: true },
   warn: {},

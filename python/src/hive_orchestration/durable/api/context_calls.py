@@ -239,6 +239,8 @@ class ContextCalls:
         outcome = self._reader(result_type, None if default is NO_DEFAULT else default)
         if default is NO_DEFAULT and policy.has_edition:
             outcome = functools.partial(values.required_signal, outcome, is_bug=policy.predates_edition)
+        if default is False and timeout is not None and result_type is None:
+            outcome = functools.partial(self._unless_bare, outcome)
         return self.caller.wait(call, _timeout_of(timeout), outcome, waits=waits)
 
     def request(self, name: str, *, timeout: Duration | None = None, result_type: Any = None, waits: bool) -> Any:
@@ -476,6 +478,14 @@ class ContextCalls:
         outcome = values.signal_reader(result_type, default, note_misfit, is_strict=replayer.policy.is_workflow)
         codec = None if result_type is values.UNCHECKED else values.codec_for(result_type, is_strict=True)
         return stable(replayer, codec, outcome)
+
+    def _unless_bare(self, outcome: Outcome, entry: Entry) -> Any:
+        """The result of a wait whose default is False. Reports a signal that a condition would take for the timeout."""
+        if (value := outcome(entry)) is None:
+            problem = f"{described(entry.key)} has no value, and so would read like the default False"
+            self.runtime.note_misreading(f"{problem}; catch SignalTimeoutError instead of passing that default")
+            self.replayer.raise_if_over()
+        return value
 
     def _receive(self, call: Call, decode: Outcome, entry: Entry) -> Request | None:
         if entry.key.kind != SIGNAL:

@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 import asyncio
+import functools
 import inspect
 import weakref
 from collections.abc import Sequence
-from typing import Any
+from typing import Any, Callable
 
 from ...base.awaiters import awaiters_of, chain_of
-from ...base.interpreter import unhandled_error_of
+from ...base.interpreter import override, unhandled_error_of
 from ...base.running_loop import running_loop
-from ...context import Context
 from ...errors import InvalidArgumentError
 from ...messages.durations import Duration
 from ...messages.entries import check_name, suffixed_name
@@ -73,6 +73,7 @@ class _Batch:
         self._result_type = result_type
         self._claim = Claim(name)
         self._values: list[Any] = []
+        self._is_keyed = False  # whether a successor would have got one of its signals
 
     def run(self, max_wait: Duration, quiet: Duration | None, max_size: int, timeout: Duration | None) -> Script:
         try:
@@ -85,7 +86,8 @@ class _Batch:
         self._runtime.keep(self._claim, left)
         if self._values and running_loop() is not None:
             holders = chain_of(asyncio.current_task(), end=self._runtime.main_task)
-            self._runtime.review_at_rest(_Holders(self._ctx, self._name, len(self._values), holders).review)
+            loser = holders[0] if self._is_keyed and self._runtime.has_lost_race() else None
+            self._runtime.review_at_rest(_Holders(self._runtime, self._name, len(self._values), holders, loser).review)
         return self._values
 
     def _collect(self, max_wait: Duration, quiet: Duration | None, max_size: int, timeout: Duration | None) -> Script:
@@ -126,6 +128,7 @@ class _Batch:
             self._ctx.log(f"hive: the batch skips a signal: {described(entry.key)} {flaw}", "stderr")
         else:
             self._values.append(value)
+            self._is_keyed |= bool(entry.fields.get("origin", {}).get("has_start"))
         return True
 
     def _give_back(self) -> None:
@@ -140,10 +143,20 @@ class _Holders:
     """Logs a batch whose values have ended up in a task that nothing awaits, such as the loser of a race.
 
     Such a batch is not canceled, because its task may handle the values itself. asyncio does not tell whether anybody
-    reads a task's result later."""
+    reads a task's result later. So only a known ``loser`` with keyed signals is followed beyond its end."""
 
-    def __init__(self, context: Context, name: str, count: int, holders: Sequence[asyncio.Future[Any]]) -> None:
-        self._context = context
+    def __init__(
+        self,
+        runtime: Runtime,
+        name: str,
+        count: int,
+        holders: Sequence[asyncio.Future[Any]],
+        loser: asyncio.Future[Any] | None,
+    ) -> None:
+        self._runtime = runtime
+        self._name = name
+        self._loser = loser
+        self._is_unread = False
         self._text = f"the batch {name!r} has returned {count} {'value' if count == 1 else 'values'}"
         self._are_awaited = {holder: _has_awaiter(holder) for holder in holders}
         _last_batches.update(dict.fromkeys(holders, id(self)))
@@ -155,9 +168,25 @@ class _Holders:
         for holder in holders:
             if holder.done() and not self._are_awaited[holder] and _has_result(holder):
                 what = f"{self._text} to a task that nothing awaits"
-                self._context.log(f"hive: {what}; unless the function reads its result, they are lost", "stderr")
+                self._runtime.context.log(
+                    f"hive: {what}; unless the function reads its result, they are lost", "stderr"
+                )
+                if holder is self._loser and self._runtime.machine.policy.has_edition_2028:
+                    self._is_unread = True
+                    reads = ("result", "add_done_callback")
+                    override(holder, **{name: functools.partial(self._read, getattr(holder, name)) for name in reads})
         self._are_awaited = {holder: _has_awaiter(holder) for holder in holders if not holder.done()}
-        return bool(self._are_awaited)
+        if self._is_unread and self._runtime.has_moved_on(self._name):
+            self._is_unread = False
+            self._runtime.note_misreading(
+                f"{self._text} to a task that has lost a race, which the run then misses; cancel that task after the"
+                " race, read its result(), or pass the batch itself to ctx.first"
+            )
+        return bool(self._are_awaited) or self._is_unread
+
+    def _read(self, method: Callable[..., Any], *args: Any, **options: Any) -> Any:
+        self._is_unread = False
+        return method(*args, **options)
 
 
 _last_batches: weakref.WeakKeyDictionary[Any, int] = weakref.WeakKeyDictionary()  # only a task's last batch counts

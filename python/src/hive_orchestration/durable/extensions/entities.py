@@ -270,6 +270,7 @@ class _Entity:
         return (yield from self._run_handler(request, value, persists=persists, must_keep=must_keep))
 
     def _run_handler(self, request: Request, value: Any, *, persists: bool, must_keep: bool) -> Script:
+        self._check_references(request)
         outer, scope = in_scope.get(), self._work.new_scope(persists=persists, must_keep=must_keep)
         in_scope.set(scope)
         try:
@@ -294,6 +295,17 @@ class _Entity:
             return (yield from self._undo(request, scope, why))
         in_scope.set(outer)
         return (yield from self._finish(request, scope, reply, must_keep=must_keep))
+
+    def _check_references(self, request: Request) -> None:
+        """Reports a handler that would read an outdated part of the state, and unwinds it if that is a bug."""
+        if self._records is None or self._records.has_ended(request):
+            return
+        if place := self._state.stale_place(self._handlers[request.name]):
+            self._runtime.note_misreading(
+                f"the handler of {request.name!r} refers to {place} from before ctx.serve, which is stale; read the"
+                " handler's parameter state instead, or pass ctx.serve a copy of a constant that handlers read"
+            )
+            self._runtime.raise_if_over()
 
     def _finish(self, request: Request, scope: Scope, reply: Any, *, must_keep: bool) -> Script:
         state = self._state

@@ -7,12 +7,13 @@ import functools
 import inspect
 import json
 from collections import deque
-from collections.abc import Iterator, Mapping
+from collections.abc import Container, Iterator, Mapping
 from contextlib import suppress
 from copy import deepcopy
 from datetime import date, time, timedelta
 from enum import Enum
 from numbers import Number
+from types import FunctionType, MethodType
 from typing import TYPE_CHECKING, Any
 from uuid import UUID
 
@@ -77,9 +78,17 @@ class EntityState:
         for key, part in self._replaced.items():
             if not _is_same(part, self._copies[key]):
                 self._replaced = self._copies = {}
-                place = f"[{key!r:.40}]" if isinstance(self.value, (dict, list)) else f".{key}"
+                place = _step_to(key, self.value)
                 return f"a reference to {PARAMETER}{place} from before ctx.serve was changed, but the state has a copy"
         return ""
+
+    def stale_place(self, handler: object) -> str:
+        """Names a part of the state that has changed, although the handler has a reference to it from before ``serve``.
+        Empty if there is none."""
+        held = _held_by(handler) if self._replaced else {}
+        kinds: dict[int, Any] = {key: type(one) for key, one in held.items() if one is not self.value}
+        ids = {key for key, kind in kinds.items() if _has_parts(kind)}
+        return _stale_place(self._replaced, self.value, ids, PARAMETER) if ids else ""
 
     def encode(self) -> bytes:
         """The JSON of the state as it is now. Raises InvalidArgumentError."""
@@ -222,6 +231,42 @@ def _parts_of(state: Any) -> dict[Any, Any]:
     else:
         parts = ((name, getattr(state, name, None)) for name in fields_of(type(state)) or ())
     return {key: part for key, part in parts if _has_parts(part.__class__)}
+
+
+def _step_to(key: Any, owner: Any) -> str:
+    return f"[{key!r:.40}]" if isinstance(owner, (dict, list)) else f".{key}"
+
+
+def _stale_place(old_parts: Mapping[Any, Any], owner: Any, ids: Container[int], path: str) -> str:
+    """The path of the first old part, at any depth, that has one of these ids and differs from the owner's part."""
+    parts = _parts_of(owner)
+    for key, old in old_parts.items():
+        if not (_is_same(old, part := parts.get(key)) and _is_same(part, old)):
+            place = path + _step_to(key, owner)
+            if found := place if id(old) in ids else _stale_place(_parts_of(old), part, ids, place):
+                return found
+    return ""
+
+
+def _held_by(function: object) -> dict[int, Any]:
+    """The objects that a function has captured or bound, also through other functions, by their ids."""
+    held: dict[int, Any] = {}
+    waiting: list[Any] = [function]
+    while waiting:
+        one = waiting.pop()
+        if id(one) in held:
+            continue
+        held[id(one)] = one
+        if type(one) is FunctionType:
+            waiting += [*(one.__defaults__ or ()), *(one.__kwdefaults__ or {}).values()]
+            for cell in one.__closure__ or ():
+                with suppress(ValueError):  # the variable has no value yet
+                    waiting.append(cell.cell_contents)
+        elif type(one) is MethodType:
+            waiting += [one.__func__, one.__self__, *getattr(one.__self__, "__dict__", {}).values()]
+        elif type(one) is functools.partial:
+            waiting += [one.func, *one.args, *one.keywords.values()]
+    return held
 
 
 @functools.lru_cache(maxsize=128)

@@ -11,6 +11,7 @@ OUTSIDE, STALL, USAGE, EXCEPTION, RESULT = "outside", "stall", "usage", "excepti
 LOST_TIMER, MODIFIED, CONDITION, WITHDRAWAL = "lost_timer", "modified", "condition", "withdrawal"
 ORDER, RACE, SHIELD, THREADS, UNWOUND = "order", "race", "shield", "threads", "unwound"
 OVERLOOKED, STRAY, MUTATED, PROMPT, LOST_SIGNAL = "overlooked", "stray", "mutated", "prompt", "lost_signal"
+MISREAD = "misread"
 CHANGES = {UNASKED, MARKER, SWAPPED, AMBIGUOUS, LOST_TIMER}
 EDITION_BUGS = {LOST_SIGNAL, ORDER, PROMPT, RACE, SHIELD, UNWOUND, WITHDRAWAL}
 

@@ -97,7 +97,7 @@ _ROWS: dict[str, dict[str, Any]] = {
         "keeps_values": True,
         "step_attempts": 10,
     },
-    "edition_2028": {"has_edition_2028": True},
+    "edition_2028": {"bugs": {kinds.MISREAD}, "has_edition_2028": True},
     "workflow": {
         "bugs": {kinds.CONDITION, kinds.LOST_TIMER},
         "allows_calls": True,

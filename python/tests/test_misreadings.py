@@ -1,0 +1,157 @@
+"""Edition 2028 parks a run that would go on with a wrong idea of a signal or of its state. Edition 2027 warns."""
+
+import asyncio
+import functools
+
+import pytest
+from durable_scene import only_async, scene, stop  # noqa: F401
+from waiting_for import SECONDS
+
+from hive_orchestration import SignalTimeoutError
+
+# ruff: noqa: F811 - the fixture is imported
+
+editions = pytest.mark.parametrize("edition", [2027, 2028])
+
+
+def subscription(scene, edition):
+    @scene.workflow(edition=edition)
+    def subscribe(ctx):
+        is_stopped = yield ctx.signal("stop", timeout="1h", default=False)
+        yield ctx.step("note", scene.note, "stopped" if is_stopped else "billed")
+        return (yield ctx.signal("end"))
+
+    return subscribe
+
+
+def test_a_bare_signal_for_a_false_default_parks_the_run_until_the_code_is_fixed(scene):
+    handle = subscription(scene, 2028).submit()
+    handle.signal("stop")
+    worker = scene.work()
+    assert "the signal stop has no value" in scene.wait_parked(handle)
+    assert scene.notes() == []
+    stop(worker)
+
+    @scene.workflow(edition=2028)
+    def subscribe(ctx):
+        try:
+            yield ctx.signal("stop", timeout="1h")
+        except SignalTimeoutError:
+            return "billed"
+        return "stopped"
+
+    scene.work()
+    scene.client.retry_task(handle.task_id)
+    assert handle.result(SECONDS) == "stopped"
+
+
+def test_a_run_that_was_warned_of_a_bare_signal_continues_under_2028(scene):
+    handle = subscription(scene, 2027).submit()
+    handle.signal("stop")
+    worker = scene.work()
+    scene.wait_note("billed")
+    scene.wait_suspended(handle)
+    stop(worker)
+    subscription(scene, 2028)
+    scene.work()
+    handle.signal("end", 1)
+    assert handle.result(SECONDS) == 1
+    assert scene.log(handle).count("has no value") == 1
+
+
+def test_a_run_that_a_bare_signal_has_parked_can_be_canceled(scene):
+    handle = subscription(scene, 2028).submit()
+    handle.signal("stop")
+    scene.work()
+    scene.wait_parked(handle)
+    handle.cancel()
+    assert scene.ended(handle).state == "canceled"
+
+
+@pytest.mark.parametrize(("default", "value"), [(False, False), (None, None), (True, None)])
+def test_other_signals_and_defaults_are_no_mistake(scene, default, value):
+    @scene.workflow(edition=2028)
+    def wait(ctx):
+        return [(yield ctx.signal("stop", timeout="1h", default=default))]
+
+    handle = wait.submit()
+    handle.signal("stop", value)
+    scene.work()
+    assert handle.result(SECONDS) == [value]
+    assert not scene.log(handle)
+
+
+def block(ctx, state, user):
+    state["users"]["blocked"][user] = True
+
+
+def is_listed(blocked, ctx, state, user):
+    return user in blocked
+
+
+@editions
+@pytest.mark.parametrize("way", ["closure", "partial"])
+def test_a_handler_with_a_stale_part_of_the_state_is_reported(scene, edition, way):
+    @scene.workflow(edition=edition)
+    def payouts(ctx, state):
+        blocked = state["users"]["blocked"]
+        check = (lambda _, __, user: user in blocked) if way == "closure" else functools.partial(is_listed, blocked)
+        yield ctx.serve(state, {"block": block, "check": check}, idle="1h")
+
+    handle = payouts.submit({"users": {"blocked": {}}})
+    scene.work()
+    assert handle.request("check", "eve", timeout=SECONDS) is False
+    handle.request("block", "eve", timeout=SECONDS)
+    assert not scene.log(handle)
+    if edition == 2028:
+        handle.signal("check", "eve")
+        finding = scene.wait_parked(handle)
+    else:
+        handle.request("check", "eve", timeout=SECONDS)
+        finding = scene.log(handle)
+    assert "the handler of 'check' refers to state['users']['blocked'] from before ctx.serve" in finding
+
+
+def test_a_handler_may_capture_the_whole_state_and_its_unchanged_parts(scene):
+    @scene.workflow(edition=2028)
+    def payouts(ctx, state):
+        admins = state["admins"]
+        handlers = {"block": block, "check": lambda _, __, user: [user in state["users"]["blocked"], user in admins]}
+        yield ctx.serve(state, handlers)
+
+    handle = payouts.submit({"users": {"blocked": {}}, "admins": ["ada"]})
+    handle.signal("block", "eve")
+    scene.work()
+    assert handle.request("check", "eve", timeout=SECONDS) == [True, False]
+
+
+def race_a_batch(scene, edition, then):
+    @scene.workflow(edition=edition)
+    async def cart(ctx):
+        async def collect():
+            return await ctx.batch("add", max_wait="1h", max_size=1)
+
+        await ctx.step("open", int)
+        loser = asyncio.create_task(collect())
+        await ctx.first(loser, ctx.signal("close"))
+        await ctx.signal("paid")
+        if then == "wait":
+            await ctx.signal("add")
+        return loser.result() if then == "read" else None
+
+    keyed = cart.keyed("cart")
+    sent = [keyed.signal(name, name) for name in ("close", "add", "paid")]
+    scene.work()
+    return cart.handle(sent[0].task_id)
+
+
+@only_async
+@pytest.mark.parametrize(("edition", "then"), [(2027, "return"), (2028, "return"), (2028, "wait")])
+def test_a_losing_batch_that_takes_keyed_signals_is_reported(scene, edition, then):
+    finding = scene.finding(race_a_batch(scene, edition, then), is_bug=edition == 2028)
+    assert "the batch 'add' has returned 1 value to a task" in finding
+
+
+@only_async
+def test_a_losing_batch_may_be_read_later(scene):
+    assert race_a_batch(scene, 2028, "read").result(SECONDS) == ["add"]
