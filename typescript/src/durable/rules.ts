@@ -73,6 +73,13 @@ function inheritedTries(link: Link): number {
   return Number.isFinite(chosen) ? chosen : link.policy.stepAttempts;
 }
 
+/** Whether a step parks its run instead of failing after its tries, because nobody has chosen their number. */
+export function keepsTrying({ policy, task, assignment }: Link, own: Api.RetryPolicy | undefined): boolean {
+  const { retry: sent } = assignment.spec;
+  const isDefault = sent?.has_default_attempts || !sent?.max_attempts || sent.max_attempts === sent.fallback_attempts;
+  return policy.hasEdition2028 && policy.hasUndo && isDefault && !own?.max_attempts && !task.options.maxAttempts;
+}
+
 /** The retry policy to send with a step's failures. The node takes the missing fields from the task. */
 export function stepRetry(link: Link, own: Api.RetryPolicy | undefined, isPersistent: boolean): typeof own {
   if (!link.policy.hasEdition) return own;

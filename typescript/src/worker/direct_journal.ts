@@ -5,8 +5,9 @@ import { type Entry, Key } from "../durable/entries.js";
 import type { StepEnd } from "../durable/machine/calls.js";
 import type * as Api from "../generated/api.js";
 
-/** A node would retry such a step for ever. */
-const PERSISTENT_TRIES_MAX = 100;
+/** The tries of a step that a node would retry for ever. */
+const PERSISTENT_TRIES_MAX = 10;
+const PERSISTENT_TRIES_MAX_OF_2027 = 100;
 
 /** The fields that close an entry. */
 export type Outcome = Partial<Entry>;
@@ -32,6 +33,7 @@ export interface Child {
 /** What a journal needs of its direct call. */
 export interface Host {
   readonly maxAttempts: number;
+  readonly policy: { readonly hasEdition2028: boolean };
   readonly now: Date;
   /** Resolves with the outcome of the sender's entry. */
   deliver(delivery: Delivery, isRequest: boolean): Promise<Outcome>;
@@ -47,6 +49,14 @@ export interface Host {
 /** The outcome of a message that has failed, with one of the node's error types. */
 export function failedMessage(type: "Rejected" | "Unanswered" | "Undeliverable", message = ""): Outcome {
   return { outcome: "failed", error: { type }, message };
+}
+
+/** The error that ends a direct call in which a step or child keeps failing. */
+export function wouldPark(problem: string, message = ""): HiveError {
+  const nextStep = "to give up instead, set maxAttempts, or throw a TaskError that is not retryable";
+  return new HiveError("failed_precondition", `${problem}, so the run would park and keep trying: ${message}`, {
+    nextStep,
+  });
 }
 
 export class MemoryJournal {
@@ -139,9 +149,11 @@ export class MemoryJournal {
 
   #hasTriesLeft(key: Key, { try_number = 1, retry, is_persistent, message }: StepEnd): boolean {
     if (retry?.max_attempts || !is_persistent) return try_number < (retry?.max_attempts || this.host.maxAttempts);
-    if (try_number < PERSISTENT_TRIES_MAX) return true;
-    const problem = `the step ${key} has failed ${try_number} times, and would keep its run parked`;
-    throw new HiveError("failed_precondition", `${problem}: ${message}`);
+    const { hasEdition2028 } = this.host.policy;
+    if (try_number < (hasEdition2028 ? PERSISTENT_TRIES_MAX : PERSISTENT_TRIES_MAX_OF_2027)) return true;
+    const problem = `the step ${key} has failed ${try_number} times`;
+    if (hasEdition2028) throw wouldPark(problem, message);
+    throw new HiveError("failed_precondition", `${problem}, and would keep its run parked: ${message}`);
   }
 
   #reply({ request, value, is_rejected, message }: NonNullable<Api.JournalRecord["reply"]>): Outcome {

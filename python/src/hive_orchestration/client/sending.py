@@ -179,7 +179,7 @@ class _Exchange:
             self._task_id,
             self._message.key,
             f"{self._message.subject} got no reply within {self._timeout:g} s ({why})",
-            next_step=f"it may still be handled; {self._again}",
+            next_step=f"it stays pending, and may still be handled; {self._again}",
         )
 
     def _value_of(self, reply: Mapping[str, Any]) -> Any:

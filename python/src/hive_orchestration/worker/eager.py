@@ -88,7 +88,8 @@ def eager() -> Iterator[None]:
     """Inside the block, ``submit`` and ``map`` of task functions run at once and return finished handles.
 
     Arguments and results still travel as JSON, failures are retried without a delay, and ``result()`` raises
-    TaskFailedError. Delays, timeouts, limits and a worker's hooks do not apply.
+    TaskFailedError. Delays, timeouts, limits and a worker's hooks do not apply. From edition 2028, the call itself
+    raises TaskError if a step keeps failing, so that a node would park the run.
 
     Until the block ends, ``get_task``, handles, ``get_journal`` and ``get_task_logs`` find these tasks by their ids,
     and a handle has the published state and the stream of an ended task. Only an app honors idempotency keys.
@@ -347,7 +348,11 @@ def _attempts_until_rest(
             break
     if link.output.published or link.output.items:
         _store.set_output(task_id, link.output.published, link.output.items)
-    return _end(task, _outcome(report), link.page())
+    ended = _end(task, _outcome(report), link.page())
+    parking, link.parking = link.parking, None
+    if parking is not None:
+        raise parking
+    return ended
 
 
 def _begin(spec: Spec, place: Mapping[str, Any], edition: int) -> Dict[str, Any]:

@@ -36,6 +36,7 @@ import { batches, Started, startBranch, startPromise } from "./handles.js";
 import { checkNextInput, type RunInput } from "./inputs.js";
 import { askFor, type MessageTarget, sendMessage } from "./messages.js";
 import { type IncomingRequest, requestOutcome } from "./requests.js";
+import { Siblings } from "./siblings.js";
 import {
   type DurableStepOptions,
   prepareStep,
@@ -82,20 +83,24 @@ export type Winner<List extends readonly unknown[]> = {
   };
 }[number];
 
+type OnEnd = (hasFailed: boolean) => void;
+
 /** Like one member of `Promise.allSettled`, but a restart passes through. */
-async function endOf(promise: unknown, onEnd?: () => void): Promise<PromiseSettledResult<unknown>> {
+async function endOf(promise: unknown, onEnd?: OnEnd): Promise<PromiseSettledResult<unknown>> {
+  let hasFailed = false;
   try {
     return { status: "fulfilled", value: await promise };
   } catch (reason) {
     if (reason instanceof Restarting) throw reason;
+    hasFailed = true;
     return { status: "rejected", reason };
   } finally {
-    onEnd?.();
+    onEnd?.(hasFailed);
   }
 }
 
 /** Waits for all, and then throws a cancel, or else the first failure, unless failures count as results. */
-async function allOf(promises: readonly unknown[], returnsErrors: boolean, onEnd?: () => void): Promise<unknown[]> {
+async function allOf(promises: readonly unknown[], returnsErrors: boolean, onEnd?: OnEnd): Promise<unknown[]> {
   const ends = await Promise.all(Array.from(promises, (promise) => endOf(promise, onEnd)));
   const errors = ends.flatMap((end) => (end.status === "rejected" ? [end.reason] : []));
   const cancel = errors.find((error) => error instanceof TaskStoppedError);
@@ -165,7 +170,8 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
 
   /**
    * Calls `run` unless its result is recorded, and resolves once the result is durable. An error is retried by `how`,
-   * or else by the task's policy. After the last try this throws StepFailed.
+   * or else by the task's policy. After the last try this throws StepFailed. From edition 2028, a step has a last try
+   * only if `maxAttempts` is set: after the default ten, it parks the run and keeps trying.
    *
    * A replay knows a step only by its name and count, so in a loop the name should identify the item.
    */
@@ -483,7 +489,11 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
     const promises = this.#promisesOf(list);
     const calls = promises.filter((one) => this.#isCall(one));
     for (const promise of promises) batches.get(promise as object)?.noteAwaited();
-    const noteResult = () => this.#source.activity.owner.isDurable && this.#source.replayer.races.noteCollected();
+    const siblings = this.#source.policy.hasEdition2028 && !returnExceptions ? new Siblings(promises) : undefined;
+    const noteResult = (hasFailed: boolean) => {
+      if (hasFailed) siblings?.noteRejection();
+      if (this.#source.activity.owner.isDurable) this.#source.replayer.races.noteCollected();
+    };
     if (calls.length < promises.length) return allOf(promises, returnExceptions, noteResult);
     const waits = calls.map(({ wait }) => wait);
     const values = () => calls.map(async (call) => call.value());

@@ -9,6 +9,7 @@ import { checkName, cutName } from "../entries.js";
 import { Pending } from "../event_loop/pending.js";
 import { Branch, Call } from "../machine/calls.js";
 import { isCancel, stepOutcome } from "../results/values.js";
+import { branchOf } from "./siblings.js";
 
 /** The batches by their promises, so that `ctx.first` can cancel a loser, and `ctx.all` can mark one as awaited. */
 export const batches = new WeakMap<object, { cancel(): void; noteAwaited(): void }>();
@@ -97,5 +98,6 @@ export function startBranch(replayer: Replayer, run: () => unknown): Started {
   const branch = new Branch();
   const promise = new Scope(parent.activity, parent, { branches: [branch] }).run(async () => run());
   replayer.strays.noteStart(promise, branch);
+  branchOf.set(promise, branch);
   return startPromise(parent.activity, promise, () => replayer.cancel(branch));
 }

@@ -12,7 +12,8 @@ import { Pending } from "../event_loop/pending.js";
 import { RUN } from "../machine/calls.js";
 import { classesByName, type ErrorClass, typedOutcome } from "../results/typed_errors.js";
 import { stepOutcome } from "../results/values.js";
-import { requireLevel, stepRetry } from "../rules.js";
+import { keepsTrying, requireLevel, stepRetry } from "../rules.js";
+import { hasFailedSibling } from "./siblings.js";
 
 /** The options of `ctx.step`. The retry options default to those of the task. */
 export interface DurableStepOptions extends RetryOptions {
@@ -75,7 +76,8 @@ export function prepareStep(replayer: Replayer, name: string, code: StepFunction
     const isPersistent = branches.some(({ traits }) => traits.persists);
     const retry = stepRetry(link, own, isPersistent);
     const call = replayer.call({ kind: "step", name, body: RUN, fingerprint, isSingle: retry?.max_attempts === 1 });
-    replayer.steps.add(call, { run, retry, raises, timeoutMs, isPersistent, isUndoable });
+    const mayGoOn = () => !isPersistent && keepsTrying(link, own) && !hasFailedSibling(call, branches);
+    replayer.steps.add(call, { run, retry, raises, timeoutMs, isPersistent, isUndoable, keepsTrying: mayGoOn });
     return Pending.of(replayer, call, raises ? (entry) => typedOutcome(entry, raises) : stepOutcome);
   };
 }

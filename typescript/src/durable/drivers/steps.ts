@@ -12,7 +12,7 @@ import type { Call, StepEnd } from "../machine/calls.js";
 import type { Machine } from "../machine/core.js";
 import type { FindingKind } from "../machine/findings.js";
 import type { RunStep, StopStep } from "../machine/protocol.js";
-import { type ErrorClass, errorFields } from "../results/typed_errors.js";
+import { type ErrorClass, errorFields, isListed } from "../results/typed_errors.js";
 import { type Thrown, withdrawal } from "../results/values.js";
 import { captureContext, holdScopes, releaseScopes, Scope, type StepTry, unscoped } from "./places.js";
 import { BIND_ADVICE, TryOutput, StreamBudget } from "./streaming.js";
@@ -37,6 +37,8 @@ export interface StepBody {
   retry: Api.RetryPolicy | undefined;
   /** It is retried without limit, unless `retry` has one. */
   isPersistent: boolean;
+  /** Whether it parks its run and goes on, once it has used up the tries in `retry`. */
+  keepsTrying(): boolean;
   /** It is in the block of an undo, which must not overtake it, so it is never abandoned. */
   isUndoable: boolean;
   /** The timeout of each try, or 0 for none. */
@@ -87,12 +89,20 @@ class Step implements StepTry {
   }
 
   timeoutRecord(): Api.JournalRecord | undefined {
-    const { timeoutMs, retry, isPersistent } = this.body;
+    const { timeoutMs } = this.body;
     if (!timeoutMs || this.#isOver) return undefined;
     const message = `StepTimeout: ${timeoutMessage(timeoutMs)}`;
     const failure = { message, is_retryable: true, error: { type: "StepTimeout", traceback: "" } };
-    const end = { outcome: "failed", ...failure, retry, is_persistent: isPersistent || undefined } as const;
+    const end = { outcome: "failed", ...failure, ...this.retryFields(false) } as const;
     return this.steps.machine.previewStepEnd(this.call, end, this.hangsAt);
+  }
+
+  /** The fields that tell the node whether to try again. `isExpected`: the error is listed in `raises`. */
+  retryFields(isExpected: boolean): Pick<StepEnd, "retry" | "is_persistent"> {
+    const { retry, isPersistent, keepsTrying } = this.body;
+    const goesOn = this.number >= (retry?.max_attempts ?? 0) && !isExpected && keepsTrying();
+    if (goesOn) return { retry: { ...retry, max_attempts: undefined }, is_persistent: true };
+    return { retry, is_persistent: isPersistent || undefined };
   }
 
   /** The try's abort signal. It is created on first use, which shows whether the body can have noticed a stop. */
@@ -325,7 +335,7 @@ export class Steps {
     return call.isWithdrawn || this.replayer.machine.ending !== undefined;
   }
 
-  #failed(call: Call, { retry, raises, isPersistent }: StepBody, one: Step, thrown: unknown): StepEnd {
+  #failed(call: Call, { raises, isPersistent }: StepBody, one: Step, thrown: unknown): StepEnd {
     const { link } = this;
     if (one.isStopped || this.#isUnwanted(call)) return { outcome: "canceled" };
     const reason = one.streamError ?? one.reason;
@@ -334,10 +344,12 @@ export class Steps {
     const details = reason ? failure.message : failure.error?.traceback;
     link.log(`a try of the step ${call.key} failed\n${details ?? ""}`);
     // An entity must tell a step's own refusal from used-up tries, also in a replay.
-    const isChosen = !reason && !failure.is_retryable;
-    const mark = isPersistent && isChosen ? { is_final: true } : undefined;
+    const isChosen = !reason && !failure.is_retryable && (thrown instanceof TaskError || retryIf);
+    const mayBeMarked = isPersistent || (link.policy.hasEdition2028 && link.policy.hasUndo);
+    const mark = mayBeMarked && isChosen ? { is_final: true } : undefined;
     const fields = (raises && !reason && errorFields(thrown, raises, (message) => link.warn(message), mark)) || mark;
-    return { outcome: "failed", ...failure, retry, error_fields: fields, is_persistent: isPersistent || undefined };
+    const isExpected = Boolean(raises && !reason && isListed(thrown, raises));
+    return { outcome: "failed", ...failure, error_fields: fields, ...one.retryFields(isExpected) };
   }
 
   #report(call: Call, end: StepEnd): void {

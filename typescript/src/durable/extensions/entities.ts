@@ -198,7 +198,8 @@ class Entity {
     let text: string;
     // The sender of a request learns of its failure, but that of a signal relies on the entity.
     const persists = runtime.hasEdition && !request.expectsReply;
-    const branch = new Branch({ isMessage: true, sparesDetached: true, persists });
+    const hasOwnRetries = persists && !runtime.machine.policy.hasEdition2028;
+    const branch = new Branch({ isMessage: true, sparesDetached: true, persists: hasOwnRetries });
     try {
       const run = () => this.#run(request, { keepsRefusal: mayDrop || !persists });
       const [state, result] = await runtime.runIn("ctx.serve", [this.work.branch, branch], run);

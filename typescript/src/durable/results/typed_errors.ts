@@ -40,6 +40,11 @@ function listedClassOf(error: unknown, classes: ReadonlyMap<string, ErrorClass>)
   return undefined;
 }
 
+/** Whether the error, or the cause of a TaskError, has one of these classes. */
+export function isListed(thrown: unknown, classes: ReadonlyMap<string, ErrorClass>): boolean {
+  return [thrown, thrown instanceof TaskError && thrown.cause].some((error) => listedClassOf(error, classes));
+}
+
 /** The fields that are JSON, and the names of the others, such as a socket. */
 function jsonFields(error: Error): { fields: Record<string, Raw>; omitted?: string[] } {
   const omitted: string[] = [];

@@ -376,6 +376,8 @@ class ContextCalls:
     def all(self, handles: Sequence[Any], *, return_exceptions: bool) -> Any:
         """See :meth:`Context.all`."""
         driver = self.caller.driver()
+        if self.replayer.policy.has_edition_2028 and not return_exceptions:
+            handles = groups.as_siblings(handles, starts_tasks=driver is not None)
         if driver is not None and not all(isinstance(handle, Pending) for handle in handles):
             return groups.gathered(list(map(groups.future_of, handles)), return_exceptions)
         return self.caller.group(handles, functools.partial(all_values, return_exceptions), is_all=True)

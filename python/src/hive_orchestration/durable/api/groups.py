@@ -1,15 +1,50 @@
-"""``ctx.all`` and ``ctx.first`` over coroutines of the function's own, which the machine does not know."""
+"""What the machine does not know of ``ctx.all`` and ``ctx.first``: the function's own coroutines, and siblings."""
 
 from __future__ import annotations
 
 import asyncio
+import contextvars
 from collections.abc import Sequence
 from typing import Any
 
 from ...base.awaiters import Join
 from ...base.interpreter import allow_dropping
-from ..event_loop.pending import Pending, SlowToCancel
+from ...messages.entries import FAILED
+from ..event_loop.pending import Pending, SlowToCancel, has_ended
+from ..machine.calls import Call
 from ..outcomes import Suspended
+from .handles import Handle
+
+_enclosing: contextvars.ContextVar[tuple[Sequence[object], ...]] = contextvars.ContextVar("hive_siblings", default=())
+"""In the coroutines of ``ctx.all``: the members of each such group around the running code."""
+
+
+def as_siblings(members: Sequence[Any], *, starts_tasks: bool) -> list[Any]:
+    """Notes that the failure of one of these members fails their ``ctx.all``, and returns them. With ``starts_tasks``,
+    coroutines become futures."""
+    siblings: list[Any] = []
+    token = _enclosing.set((*_enclosing.get(), siblings))
+    try:
+        siblings += map(future_of, members) if starts_tasks else members
+    finally:
+        _enclosing.reset(token)
+    for member in siblings:
+        for call in member.wait.calls() if isinstance(member, Handle) else ():
+            call.add_siblings(siblings)
+    return siblings
+
+
+def has_failed_sibling(call: Call, variables: contextvars.Context) -> bool:
+    """Whether a ``ctx.all`` only waits for this call to raise another's error. ``variables``: those of the caller."""
+    return any(_has_failed(one) for members in (*call.siblings, *variables.get(_enclosing, ())) for one in members)
+
+
+def _has_failed(member: object) -> bool:
+    if isinstance(member, Handle) and isinstance(call := member.wait, Call):
+        return call.entry is not None and call.entry.outcome == FAILED
+    if not isinstance(member, asyncio.Future) or not has_ended(member) or member.cancelled():
+        return False
+    return isinstance(asyncio.Future.exception(member), Exception)
 
 
 def future_of(member: Any) -> asyncio.Future[Any]:

@@ -77,7 +77,8 @@ def reply_outcome(codec: Codec | None, entry: Entry) -> Any:
     fields, receiver = entry.fields, entry.fields.get("receiver_task_id", "")
     if entry.outcome == TIMED_OUT:
         message = f"the request {entry.key.name!r} got no reply in time"
-        raise standing_for(entry, RequestTimeoutError._of(receiver, "", message, "it may still be handled"))
+        advice = "it stays pending, and may still be handled"
+        raise standing_for(entry, RequestTimeoutError._of(receiver, "", message, advice))
     if error := _ERRORS.get(fields.get("error", {}).get("type")):
         raise standing_for(entry, error._of(receiver, "", fields.get("message", "")))
     reply = plain_outcome(entry)

@@ -30,6 +30,9 @@ class Options(NamedTuple):
 
     retry: Mapping[str, int]
     persists: bool
+    """Whether the step parks its run from its first failure, and ends only by a deliberate error or its own limit."""
+    keeps_trying: bool
+    """Whether the step parks its run after the tries in ``retry``, because nobody has chosen that number."""
     is_undoable: bool
     """Whether the step is in an undo block. A stopped try then lasts until its threads have ended, so that the undo
     cannot overtake its effect."""
@@ -68,13 +71,14 @@ class StepOptions:
         policy = self._replayer.policy
         persists = scope is not None and scope.persists and policy.has_undo
         retry = self._take_retry(name, function, kwargs) if kwargs else {}
+        has_own_rule = persists or retry.get("max_attempts")
+        keeps_trying = policy.has_edition_2028 and policy.has_undo and not has_own_rule and self._has_default_attempts()
         if policy.step_attempts:
             retry = {**self._inherited_retry(persists=persists), **retry}
         timeout = self._take_timeout(name, function, kwargs) if "step_timeout" in kwargs else 0.0
         raises = self._take_raises(name, function, kwargs) if "raises" in kwargs else ()
-        return Options(
-            retry, persists, scope is not None and scope.is_undoable, timeout, raises, kwargs.pop("result_type", None)
-        )
+        is_undoable = scope is not None and scope.is_undoable
+        return Options(retry, persists, keeps_trying, is_undoable, timeout, raises, kwargs.pop("result_type", None))
 
     def _take_retry(self, name: str, function: Callable[..., Any], kwargs: dict[str, Any]) -> dict[str, int]:
         replayer = self._replayer
@@ -89,13 +93,19 @@ class StepOptions:
 
     def _inherited_retry(self, *, persists: bool) -> dict[str, int]:
         """The retry policy that a step inherits from the workflow. The task's sender or queue can lower the tries."""
-        replayer = self._replayer
+        replayer, policy = self._replayer, self._replayer.policy
         retry = dict(replayer.declared_retry)
         sent = replayer.context._assignment["spec"].get("retry", {})
         chosen = retry.pop("max_attempts", 0), 0 if sent.get("has_default_attempts") else sent.get("max_attempts")
-        if not (persists and replayer.policy.has_node):  # local tries have no pause, and must end
-            retry["max_attempts"] = min(filter(None, chosen), default=replayer.policy.step_attempts)
+        if not (persists and (policy.has_node or policy.has_edition_2028)):  # edition 2027 limits local tries
+            retry["max_attempts"] = min(filter(None, chosen), default=policy.step_attempts)
         return retry
+
+    def _has_default_attempts(self) -> bool:
+        """Whether neither the workflow, nor its sender, nor its queue has set ``max_attempts``."""
+        sent = self._replayer.context._assignment["spec"].get("retry", {})
+        is_default = sent.get("has_default_attempts") or sent.get("max_attempts") == sent.get("fallback_attempts")
+        return is_default and not self._replayer.declared_retry.get("max_attempts")
 
     def _take_timeout(self, name: str, function: Callable[..., Any], kwargs: dict[str, Any]) -> float:
         """Removes ``step_timeout`` from ``kwargs``, and returns it in seconds; 0 for none."""

@@ -331,6 +331,8 @@ class Replayer:
         with self.lock:
             if "journal" in item:
                 self.attempts_left = item["journal"].get("attempts_left") or self.attempts_left
+            if "would_park" in item:  # only from a local link
+                self.machine.note(USAGE, item["would_park"])
             self.machine.answered(send, item, time.monotonic())
             if "status" not in item and send.call is not None and self.machine.has_closed(send.call.key):
                 self._steps.pop(send.call, None)  # frees its arguments

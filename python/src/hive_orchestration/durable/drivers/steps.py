@@ -32,6 +32,7 @@ from ...values.codec import Codec, MissingAnnotationError
 from ...values.dict_keys import check_keys
 from ...values.time_zones import check_zones
 from ..api.changed_arguments import Argument, ChangedArguments, can_change, copied, states_of
+from ..api.groups import has_failed_sibling
 from ..api.step_options import Options, misfit_of
 from ..event_loop.turns import Turns
 from ..links.link import in_background
@@ -451,14 +452,17 @@ class Step:
             is_retryable = not isinstance(failure, replayer.foreseen)
         report = failure_report(failure, text, is_retryable)
         report.pop("hold_limits_ms", None)
-        if self._step.options.persists and not report["is_retryable"]:
+        may_be_marked = self._step.options.persists or (replayer.policy.has_edition_2028 and replayer.policy.has_undo)
+        if may_be_marked and not report["is_retryable"] and isinstance(failure, (TaskError, replayer.foreseen)):
             report["error_fields"] = {"is_final": True}  # an entity must tell this from used-up tries
         if self._step.options.raises:
             fields, remark = error_fields(failure, self._step.options.raises, report.get("error_fields", {}))
             report.update(fields)
             if remark:
                 context.log(f"hive: {remark}", "stderr")
-        return {"outcome": FAILED, **report, **self._retry_fields()}
+        cause = failure.__cause__ if type(failure) is TaskError else None
+        is_listed = any(isinstance(one, self._step.options.raises) for one in (failure, cause))
+        return {"outcome": FAILED, **report, **self._retry_fields(is_listed=is_listed)}
 
     def _check_signature(self) -> None:
         """Reports a bug if the step's arguments do not fit its function, because no retry can help that."""
@@ -466,8 +470,14 @@ class Step:
             advice = "; for a time limit, pass step_timeout" if "timeout" in self._step.kwargs else ""
             self.replayer.note(USAGE, f"the step {self.key} cannot call its function: {why}{advice}")
 
-    def _retry_fields(self) -> Mapping[str, Any]:
-        fields = {"retry": self._step.options.retry, "is_persistent": self._step.options.persists}
+    def _retry_fields(self, *, is_listed: bool = False) -> Mapping[str, Any]:
+        """The fields that tell the node whether to try again. A step that has used up the default attempts goes on,
+        unless the function expects this error in ``raises``, or has a sibling's failure to deal with."""
+        step, options = self._step, self._step.options
+        is_used_up = options.keeps_trying and self._number >= options.retry["max_attempts"]
+        if is_used_up and not is_listed and not has_failed_sibling(self.call, step.variables):
+            return {"retry": {**options.retry, "max_attempts": 0}, "is_persistent": True}
+        fields = {"retry": options.retry, "is_persistent": options.persists}
         return {name: value for name, value in fields.items() if value}
 
     def _end(self, end: Mapping[str, Any], *, blocks: bool, warning: str = "") -> Chore:

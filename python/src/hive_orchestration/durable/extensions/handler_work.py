@@ -26,8 +26,9 @@ class HandlerWork:
         self._forgotten: dict[Call, None] = {}  # steps; the entity's own wait would make them look awaited
 
     def new_scope(self, *, persists: bool, must_keep: bool) -> Scope:
-        """The scope for one call of a handler. ``persists``: its steps retry without a limit. ``must_keep``: an invalid
-        state is a bug, and so undoes nothing."""
+        """The scope for one call of a handler. ``persists``: before edition 2028, its steps retry without a limit.
+        ``must_keep``: an invalid state is a bug, and so undoes nothing."""
+        persists = persists and not self._runtime.machine.policy.has_edition_2028
         expects = (lambda _: False) if must_keep else is_refused_assignment
         self._scopes.append(scope := Scope(self._runtime.context, persists=persists, is_message=True, expects=expects))
         return scope

@@ -12,6 +12,7 @@ from typing import Any, Callable
 
 from ...authoring.tasks import TaskFunction
 from ...base.running_loop import separate_loop
+from ...context import TaskError
 from ...messages.answers import Task
 from ...messages.entries import (
     APPROVAL,
@@ -34,6 +35,18 @@ from .link import Answer, Item
 
 _LAST_TIME = datetime(9000, 1, 1, tzinfo=timezone.utc)
 _KEPT_FIELDS = ("digest", "position", "is_marker", "is_memo", "is_inserted", "is_shielded", "undo")
+_PERSISTENT_TRIES_MAX = 10
+
+
+class WouldParkError(TaskError):
+    """A step or child keeps failing in a run without a node, which must not try for ever."""
+
+    @classmethod
+    def of(cls, subject: str, tries: int, message: str) -> WouldParkError:
+        """The error for the step or child ``subject``, whose last try has failed with ``message``."""
+        problem = f"{subject} has failed {tries} times, so the run would park and keep trying: {message}"
+        advice = "to give up instead, set max_attempts, or raise a TaskError that is not retryable"
+        return cls(f"{problem}; {advice}", is_retryable=False)
 
 
 class LocalLink:
@@ -53,6 +66,8 @@ class LocalLink:
     ) -> None:
         """``run_in_place`` runs a child to its end. It is None for a replay, which starts no work."""
         self.output = LocalOutput()
+        self.parking: WouldParkError | None = None
+        """Why the attempt has ended, if a node would have parked the run."""
         self._run_in_place = run_in_place
         self._lock = threading.RLock()
         self._approvals = {name: list(answers) for name, answers in (approvals or {}).items()}
@@ -84,6 +99,13 @@ class LocalLink:
         self._children[key] = child
 
     def ask(self, report: bytes) -> Item:
+        try:
+            return self._take(report)
+        except WouldParkError as parking:  # also that of a child, or of an entity that was asked
+            self.parking = parking
+            return {"would_park": str(parking)}
+
+    def _take(self, report: bytes) -> Item:
         sent = json.loads(report)
         with self._lock:
             self.output.add(sent)
@@ -167,9 +189,13 @@ class LocalLink:
     def _apply_step(self, key: Key, step: Mapping[str, Any] | None) -> Mapping[str, Any]:
         if step is None:
             return {"key": key.json()}
-        tries_max = step.get("retry", {}).get("max_attempts") or self._tries_max
+        own_max = step.get("retry", {}).get("max_attempts")
+        is_endless = step.get("is_persistent") and not own_max
+        tries_max = _PERSISTENT_TRIES_MAX if is_endless else own_max or self._tries_max
         if step.get("is_retryable") and step["try_number"] < tries_max:
             return {"key": key.json(), "tries": step["try_number"]}
+        if step.get("is_retryable") and is_endless:
+            raise WouldParkError.of(f"the step {key}", step["try_number"], step["message"])
         return self._close(key, **step)
 
     def _apply_wait(self, key: Key, record: Mapping[str, Any]) -> Mapping[str, Any]:

@@ -39,6 +39,8 @@ class Call(Wait):
     """Whether the function has canceled the call."""
     undo_after: int | None = None
     """For the call of an undo: the highest number that the function had received when it entered the block."""
+    siblings: tuple[Sequence[object], ...] = ()
+    """The members of each ``ctx.all`` that waits for this call, and then raises. Only drivers read them."""
 
     def __init__(
         self,
@@ -108,6 +110,10 @@ class Call(Wait):
     def mark_as_undo(self, after_number: int) -> None:
         """Sets :attr:`undo_after`. Call before the call's work is queued."""
         self.undo_after = after_number
+
+    def add_siblings(self, members: Sequence[object]) -> None:
+        """Adds a group to :attr:`siblings`."""
+        self.siblings += (members,)
 
     def withdraw(self, position: int) -> None:
         """Notes that the function has canceled the call, at this position."""

@@ -1,0 +1,219 @@
+"""Under edition 2028, a workflow outlasts an outage."""
+
+import asyncio
+from collections import Counter
+from contextlib import suppress
+
+import pytest
+from durable_scene import as_async, as_plain
+from waiting_for import SECONDS, eventually
+
+from hive_orchestration import Context, Hive, StepFailed, TaskError, TaskFailedError, get_client, testing
+
+FAST = {"backoff": 0.001, "backoff_max": 0.001}
+both_kinds = pytest.mark.parametrize("kind", [as_plain, as_async])
+
+
+class Service:
+    """Counts its calls by name, and fails them while it is down."""
+
+    def __init__(self):
+        self.is_down = True
+        self.calls = Counter()
+
+    def call(self, name="mail"):
+        self.calls[name] += 1
+        if self.is_down:
+            raise ConnectionError("503")
+        return name
+
+    def refund(self):
+        self.calls["refund"] += 1
+
+
+def decline():
+    raise TaskError("declined", is_retryable=False)
+
+
+@pytest.fixture
+def service():
+    return Service()
+
+
+@pytest.fixture
+def app(hive_server):
+    return Hive("shop", edition=2028, slots=1)
+
+
+def parking_of(task_id):
+    return eventually(lambda: get_client().get_task(task_id).parking, "the run is parked")
+
+
+def order_of(app, service, **options):
+    @app.workflow(**FAST, **options)
+    async def order(ctx: Context):
+        async with ctx.undo("refund", service.refund):
+            return await ctx.step("mail", service.call)
+
+    return order
+
+
+def test_a_step_parks_after_the_default_attempts_and_goes_on_by_itself(app, service):
+    order = order_of(app, service)
+    with app:
+        run = order.submit()
+        parking = parking_of(run.task_id)
+        assert (parking["cause"], parking["count"] >= 10) == ("step", True)
+        eventually(lambda: service.calls["mail"] > 12, "it keeps trying")
+        service.is_down = False
+        assert (run.result(SECONDS), service.calls["refund"]) == ("mail", 0)
+
+
+@pytest.mark.parametrize(("chooser", "tries"), [("workflow", 10), ("sender", 10), ("queue", 3)])
+def test_attempts_that_somebody_has_chosen_end_the_step(app, service, chooser, tries):
+    order = order_of(app, service, queue="orders", **({"max_attempts": tries} if chooser == "workflow" else {}))
+    if chooser == "queue":
+        get_client().set_queue("orders", max_attempts=tries)
+    with app, pytest.raises(TaskFailedError, match="503"):
+        (order.with_options(max_attempts=tries) if chooser == "sender" else order).submit().result(SECONDS)
+    assert service.calls == {"mail": tries, "refund": 1}
+
+
+def test_only_a_listed_error_ends_a_step_with_raises(app, service):
+    @app.workflow(**FAST)
+    def order(ctx: Context):
+        with suppress(StepFailed):
+            ctx.step("own", service.call, "own", max_attempts=10)
+        with suppress(ConnectionError):
+            ctx.step("listed", service.call, "listed", raises=[ConnectionError])
+        ctx.step("other", service.call, "other", raises=[KeyError])
+
+    with app:
+        run = order.submit()
+        assert "other" in parking_of(run.task_id)["message"]
+        service.is_down = False
+        run.result(SECONDS)
+    assert (service.calls["own"], service.calls["listed"]) == (10, 10)
+
+
+@both_kinds
+def test_a_failed_sibling_ends_a_step_unless_errors_are_results(app, service, kind):
+    @app.workflow(**FAST)
+    @kind
+    def order(ctx: Context, collects: bool):
+        steps = [ctx.start(ctx.step, "pay", decline), ctx.start(ctx.step, "mail", service.call)]
+        return (yield ctx.all(steps, return_exceptions=collects))[1]
+
+    with app:
+        with pytest.raises(TaskFailedError, match="declined"):
+            order.submit(False).result(SECONDS)
+        assert service.calls["mail"] == 10
+        run = order.submit(True)
+        parking_of(run.task_id)
+        service.is_down = False
+        assert run.result(SECONDS) == "mail"
+
+
+def test_a_failed_coroutine_ends_only_the_steps_of_its_own_group(app, service):
+    @app.workflow(**FAST)
+    async def order(ctx: Context):
+        async def branch(name, *call):
+            await ctx.step(name, *call)
+
+        other = asyncio.ensure_future(branch("other", service.call, "other"))
+        with suppress(StepFailed):
+            await ctx.all([branch("pay", decline), branch("mail", service.call)])
+        ctx.publish("stage", "declined")
+        await other
+
+    with app:
+        run = order.submit()
+        eventually(lambda: run.published("stage") and service.calls["other"] > 11, "only the group has failed")
+        service.is_down = False
+        run.result(SECONDS)
+    assert service.calls["mail"] == 10
+
+
+@pytest.mark.parametrize("event", ["signal", "cancel"])
+def test_a_signal_or_cancel_reaches_a_parked_run_before_its_next_try(app, service, event):
+    def mail():
+        service.calls["mail"] += 1
+        raise TaskError("503", retry_after=3600 if service.calls["mail"] == 10 else 0)
+
+    @app.workflow(**FAST)
+    async def order(ctx: Context):
+        async with ctx.undo("refund", service.refund):
+            await ctx.first([ctx.step("mail", mail), ctx.signal("stop")])
+            decline()
+
+    with app:
+        run = order.submit()
+        parking_of(run.task_id)
+        run.signal("stop") if event == "signal" else run.cancel()
+        ended = get_client().get_task(run.task_id, wait=SECONDS)
+    assert (ended.state, service.calls) == ("failed" if event == "signal" else "canceled", {"mail": 10, "refund": 1})
+
+
+def wallet_of(app, service):
+    async def withdraw(ctx, state, cents: int):
+        await ctx.step("pay", service.call if cents else decline)
+        state["balance"] -= cents
+        return state["balance"]
+
+    @app.workflow(**FAST)
+    async def wallet(ctx: Context, state=None):
+        await ctx.serve(state or {"balance": 100}, {"withdraw": withdraw})
+
+    return wallet
+
+
+def test_an_entity_keeps_a_request_through_an_outage_and_rejects_a_declined_signal(app, service):
+    wallet = wallet_of(app, service).keyed("ada")
+    with app:
+        task_id = wallet.signal("withdraw", 0).task_id
+        with pytest.raises(TimeoutError, match="stays pending"):
+            wallet.request("withdraw", 30, timeout=0.5)
+        parking_of(task_id)
+        service.is_down = False
+        assert wallet.request("withdraw", 5, timeout=SECONDS) == 65
+
+
+@both_kinds
+def test_a_direct_call_says_that_the_run_would_park(service, kind):
+    @Hive("shop", edition=2028).workflow
+    @kind
+    def order(ctx: Context):
+        with suppress(StepFailed):
+            yield ctx.step("mail", service.call)
+
+    with pytest.raises(TaskError, match=r"the step mail has failed 10 times, so the run would park.*503"):
+        asyncio.run(order()) if kind is as_async else order()
+    assert service.calls == {"mail": 10}
+
+
+def test_eager_mode_says_that_a_run_its_parent_or_an_entity_would_park(service):
+    app = Hive("shop", edition=2028)
+    order, wallet = order_of(app, service), wallet_of(app, service)
+
+    @app.workflow
+    def parent(ctx: Context):
+        with suppress(TaskFailedError):
+            ctx.call(order)
+
+    with testing.eager():
+        for start in (order.submit, parent.submit, lambda: wallet.keyed("ada").signal("withdraw", 30)):
+            with pytest.raises(TaskError, match="would park"):
+                start()
+    assert service.calls == {"mail": 30}
+
+
+@pytest.mark.parametrize(("edition", "message"), [(2027, "503"), (2028, "would park")])
+def test_a_local_undo_that_keeps_failing_ends(service, edition, message):
+    @Hive("shop", edition=edition).workflow
+    def order(ctx: Context):
+        with ctx.undo("refund", service.call):
+            decline()
+
+    with pytest.raises((TaskError, StepFailed), match=message) as raised:
+        order()
+    assert (isinstance(raised.value, StepFailed), service.calls) == (edition == 2027, {"mail": 10})

@@ -1,0 +1,39 @@
+// Tells a step that another member of its `ctx.all` has failed for good. The step then no longer outlasts an outage,
+// because the group's error would have to wait for that.
+import { Pending } from "../event_loop/pending.js";
+import { type Branch, Call, type Wait } from "../machine/calls.js";
+
+/** The branches of `ctx.start` by their promises. Other promises do not show which calls they make. */
+export const branchOf = new WeakMap<object, Branch>();
+const groupsOf = new WeakMap<Call | Branch, Siblings[]>();
+
+function callsOf(wait: Wait): Call[] {
+  return wait instanceof Call ? [wait] : wait.members.flatMap(callsOf);
+}
+
+/** The members of one `ctx.all` that throws their first failure. */
+export class Siblings {
+  #hasRejected = false;
+
+  constructor(private readonly members: readonly unknown[]) {
+    for (const member of members) {
+      const parts = member instanceof Pending ? callsOf(member.wait) : [branchOf.get(member as object)];
+      for (const part of parts) if (part) groupsOf.set(part, [...(groupsOf.get(part) ?? []), this]);
+    }
+  }
+
+  noteRejection(): void {
+    this.#hasRejected = true;
+  }
+
+  get hasFailed(): boolean {
+    const isFailedCall = (one: unknown) =>
+      one instanceof Pending && one.wait instanceof Call && one.wait.entry?.outcome === "failed";
+    return this.#hasRejected || this.members.some(isFailedCall);
+  }
+}
+
+/** Whether a `ctx.all` only waits for this call, or for one of its branches, to throw another's error. */
+export function hasFailedSibling(call: Call, branches: readonly Branch[]): boolean {
+  return [call, ...branches].some((part) => groupsOf.get(part)?.some(({ hasFailed }) => hasFailed));
+}

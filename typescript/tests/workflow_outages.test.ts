@@ -1,0 +1,119 @@
+// Under edition 2028, a workflow outlasts an outage.
+import { type Handle, StepFailed, TaskError, type WorkflowContext } from "hive-orchestration";
+import { expect } from "vitest";
+import { test } from "./run_length.js";
+import { bugOf, newApp, sharedNode } from "./scene.js";
+
+const FAST = { backoff: "1ms", backoffMax: "1ms" } as const;
+const { client } = await sharedNode();
+
+class Unreachable extends Error {}
+
+function decline(): never {
+  throw new TaskError("declined", { isRetryable: false });
+}
+
+/** An app, and a service that counts its calls by name, and fails them while it is down. */
+function stage() {
+  const app = newApp({ edition: 2028, slots: 1 });
+  const calls: Record<string, number> = {};
+  const count = (name: string) => {
+    calls[name] = (calls[name] ?? 0) + 1;
+  };
+  const service = { isDown: true };
+  const step = (ctx: WorkflowContext, name: string, how = {}) => {
+    const call = () => {
+      count(name);
+      if (service.isDown) throw new Unreachable("503");
+      return name;
+    };
+    return ctx.step(name, call, how);
+  };
+  const order = (options = {}) =>
+    app.workflow("order", { ...FAST, ...options }, (_, ctx) =>
+      ctx.undo(
+        "refund",
+        () => count("refund"),
+        () => step(ctx, "mail"),
+      ),
+    );
+  const recover = async (run: Handle) => {
+    await bugOf(run);
+    service.isDown = false;
+    return run.result();
+  };
+  return { app, calls, service, step, order, recover };
+}
+
+test("a step parks after the default attempts, and goes on by itself", async () => {
+  const { app, calls, order, recover } = stage();
+  const flow = order();
+  await app.start();
+  const run = await flow.submit();
+  await expect.poll(() => calls.mail).toBeGreaterThan(12);
+  expect([await recover(run), calls.refund]).toEqual(["mail", undefined]);
+});
+
+test.each(["workflow", "sender", "queue"])("attempts that the %s has chosen end the step", async (chooser) => {
+  const { app, calls, order } = stage();
+  const maxAttempts = chooser === "queue" ? 3 : 10;
+  const flow = order({ queue: chooser, ...(chooser === "workflow" && { maxAttempts }) });
+  if (chooser === "queue") await client.setQueue("queue", { maxAttempts });
+  await app.start();
+  await expect(flow.run(undefined, chooser === "sender" ? { maxAttempts } : {})).rejects.toThrow("503");
+  expect(calls).toEqual({ mail: maxAttempts, refund: 1 });
+});
+
+test("only a listed error ends a step with raises", async () => {
+  const { app, calls, step, recover } = stage();
+  const flow = app.workflow("order", FAST, async (_, ctx) => {
+    const own = await step(ctx, "own", { maxAttempts: 10 }).catch((error) => error instanceof StepFailed);
+    const listed = await step(ctx, "listed", { raises: [Unreachable] }).catch((error) => error instanceof Unreachable);
+    return [own, listed, await step(ctx, "other", { raises: [RangeError] })];
+  });
+  await app.start();
+  expect(await recover(await flow.submit())).toEqual([true, true, "other"]);
+  expect(calls).toMatchObject({ own: 10, listed: 10 });
+});
+
+test.each(["calls", "branches"])("a failed sibling ends only the steps of its own group of %s", async (kind) => {
+  const { app, calls, step, recover } = stage();
+  const flow = app.workflow("order", FAST, async (_, ctx) => {
+    const members = [() => ctx.step("pay", decline), () => step(ctx, "mail")];
+    const others = ctx.all([ctx.step("other pay", decline), step(ctx, "other")], { returnExceptions: true });
+    const group = ctx.all(members.map((member) => (kind === "calls" ? member() : ctx.start(member))));
+    const noteFailure = (error: Error) => ctx.publish("error", error.message);
+    return (await Promise.all([others, group.catch(noteFailure)]))[0][1];
+  });
+  await app.start();
+  const run = await flow.submit();
+  await expect.poll(() => run.published("error")).toContain("declined");
+  await expect.poll(() => calls.other).toBeGreaterThan(11);
+  expect([await recover(run), calls.mail]).toEqual(["other", 10]);
+});
+
+test("an entity keeps a request through an outage, and rejects a declined signal", async () => {
+  const { app, calls, service, step } = stage();
+  const entity = app.workflow("wallet", FAST, ({ state }: { state?: { balance: number } }, ctx) =>
+    ctx.serve(state ?? { balance: 100 }, {
+      async withdraw(now, cents: number) {
+        await (cents ? step(ctx, "pay") : ctx.step("pay", decline));
+        now.balance -= cents;
+        return now.balance;
+      },
+    }),
+  );
+  await app.start();
+  const wallet = entity.keyed("ada", {});
+  await wallet.signal("withdraw", 0);
+  await expect(wallet.request("withdraw", 30, { timeout: "500ms" })).rejects.toThrow("is not withdrawn");
+  await expect.poll(() => calls.pay).toBeGreaterThan(11);
+  service.isDown = false;
+  expect(await wallet.request("withdraw", 5)).toBe(65);
+});
+
+test("a direct call says that the run would park", async () => {
+  const { calls, order } = stage();
+  await expect(order().invoke()).rejects.toThrow(/the step mail has failed 10 times, so the run would park.*503/);
+  expect(calls).toEqual({ mail: 10 });
+});
