@@ -1,5 +1,5 @@
 /**
- * A real node for tests, and replays without one.
+ * A real node for tests, and replays and drills without one.
  *
  * @module
  */
@@ -20,6 +20,7 @@ import { Client } from "./client/client.js";
 import { pageOf, type SavedJournal } from "./durable/links/saved.js";
 import { DryRun } from "./worker/dry_run.js";
 
+export { type DrillOptions, type DrillRun, drill } from "./worker/drill.js";
 export type { SavedJournal };
 
 const READY_MS = 20_000;

@@ -7,7 +7,8 @@
             task_id = server.client.create_task("greet", {"name": "you"})
 
 With pytest there is a fixture, ``hive_server``, which also makes the node the default one of the test. Unit tests
-that need no node use :func:`eager`, or the fixture ``hive_eager``.
+that need no node use :func:`eager`, or the fixture ``hive_eager``. :func:`drill` tests how a workflow
+copes with faults.
 """
 
 from __future__ import annotations
@@ -32,9 +33,10 @@ from .base.ports import reserve_unbound_port
 from .client import Client
 from .durable.links.dry_run import Replay, replay
 from .errors import NotFoundError, UnavailableError
+from .worker.drill import DrillRun, drill
 from .worker.eager import eager
 
-__all__ = ["Replay", "Server", "eager", "find_program", "replay"]
+__all__ = ["DrillRun", "Replay", "Server", "drill", "eager", "find_program", "replay"]
 
 _READY_SECONDS = 20.0
 _END_SECONDS = 10.0

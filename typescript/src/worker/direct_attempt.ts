@@ -6,6 +6,7 @@ import { roundTrip } from "../base/values.js";
 import { Client, clientOf } from "../client/client.js";
 import type { Delivery } from "../durable/api/messages.js";
 import type { Entry, Key } from "../durable/entries.js";
+import type { TryWatch } from "../durable/links/link.js";
 import type { Files } from "../files/transfer.js";
 import type * as Api from "../generated/api.js";
 import { consoleLogger } from "../http/settings.js";
@@ -23,6 +24,16 @@ import { assignmentOf, servicesOf } from "./dry_run.js";
 /** The node's default. */
 const NODE_ATTEMPTS = 3;
 
+/** How a drill interferes with one run of a direct call. */
+export interface Faults extends TryWatch {
+  /** Whether the run's cancel takes the place of the outcome with which this entry is about to close. */
+  cancelsAt(key: Key, entry: Entry): boolean;
+  /** The function to run as the next child of this name, and the faults of that child. */
+  ofChild(name: string, task: TaskRef): [TaskRef, Faults];
+  /** The called function has come to an end, and no run is stuck or parked. */
+  noteEnd(outcome: Outcome): void;
+}
+
 /** What the attempts of one direct call share. */
 export interface Family {
   readonly clock: Clock;
@@ -30,7 +41,7 @@ export interface Family {
   readonly mail: Pick<Host, "deliver">;
   join(attempt: DirectAttempt): void;
   leave(attempt: DirectAttempt): void;
-  startChild(name: string, spec: Api.TaskSpec | undefined, task: TaskRef | undefined): Child;
+  startChild(name: string, spec: Api.TaskSpec | undefined, task: TaskRef | undefined, faults?: Faults): Child;
   takeApproval(name: string): object | undefined;
   /** Counts a timer, retry or restart, so that an endless function fails. */
   countSkip(): void;
@@ -41,6 +52,7 @@ export interface Family {
 export interface Given extends DirectOptions {
   spec: Api.TaskSpec;
   itemCount?: number;
+  faults?: Faults;
 }
 
 /** Passes the log and the progress to the call's hooks. */
@@ -84,6 +96,7 @@ export class DirectAttempt extends Attempt implements Host {
       journal: { ...page, entries } as Api.JournalPage,
     });
     const services = servicesOf(task, "local", () => Client.connectionOf(clientOf(task)));
+    if (given.faults) Object.assign(services, { tries: given.faults });
     super("", assignment, task, services, new DirectReporter(services.outbox, given));
     this.memory = new MemoryJournal(this, entries);
     this.#family = family;
@@ -191,6 +204,10 @@ export class DirectAttempt extends Attempt implements Host {
     return this.spec.retry?.max_attempts || this.spec.retry?.fallback_attempts || NODE_ATTEMPTS;
   }
 
+  get isDrilled(): boolean {
+    return this.#given.faults !== undefined;
+  }
+
   get now(): Date {
     return this.#family.clock.now;
   }
@@ -205,12 +222,16 @@ export class DirectAttempt extends Attempt implements Host {
   }
 
   startChild(name: string, spec: Api.TaskSpec | undefined): Child | string {
-    const start = () => this.#family.startChild(name, spec, this.#childTasks.get(spec?.type));
+    const start = () => this.#family.startChild(name, spec, this.#childTasks.get(spec?.type), this.#given.faults);
     return spec && followsNode(this.task) ? this.#family.checks.admit(spec, start) : start();
   }
 
   takeApproval(name: string): object | undefined {
     return this.#family.takeApproval(name);
+  }
+
+  cancelsAt(key: Key, entry: Entry): boolean {
+    return this.#given.faults?.cancelsAt(key, entry) ?? false;
   }
 
   noteRetry(): void {

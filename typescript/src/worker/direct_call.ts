@@ -12,7 +12,7 @@ import { tolerateJournalErrors } from "../durable/event_loop/rejections.js";
 import type * as Api from "../generated/api.js";
 import { consoleLogger } from "../http/settings.js";
 import { startArray } from "./direct_array.js";
-import { DirectAttempt, type Family } from "./direct_attempt.js";
+import { DirectAttempt, type Family, type Faults } from "./direct_attempt.js";
 import { ChildChecks, checkFields, followsNode } from "./direct_checks.js";
 import { Clock } from "./direct_clock.js";
 import type { Child } from "./direct_journal.js";
@@ -81,13 +81,14 @@ class DirectCall implements Family {
     this.#approvals = new Map(Object.entries(options.approvals ?? {}).map(([name, answers]) => [name, [...answers]]));
   }
 
-  async run(task: TaskRef, spec: Api.TaskSpec): Promise<unknown> {
-    const run = this.mail.add(new Run(this, task, { ...this.#options, spec }));
+  async run(task: TaskRef, spec: Api.TaskSpec, faults: Faults | undefined): Promise<unknown> {
+    const run = this.mail.add(new Run(this, task, { ...this.#options, spec, faults }));
     const { outcome, value, content_type, message = "" } = await run.ended;
     this.#hasReturned = true;
     this.mail.close();
     for (const child of this.#children) await child; // the list grows while detached children run
     if (this.#failure) throw this.#failure.error;
+    faults?.noteEnd({ outcome, message });
     if (outcome !== "completed") throw run.thrown ? run.thrown.error : refusal(message);
     return decode(value, content_type);
   }
@@ -102,12 +103,13 @@ class DirectCall implements Family {
     this.clock.noteEnded(attempt);
   }
 
-  startChild(name: string, spec: Api.TaskSpec | undefined, named: TaskRef | undefined): Child {
+  startChild(name: string, spec: Api.TaskSpec | undefined, named: TaskRef | undefined, ofParent?: Faults): Child {
     if (!spec) throw refusal(`a direct call cannot run the plan ${name}`, "test it with a Server");
     const { tasks, onLog } = this.#options;
     const task = tasks?.find(({ type }) => type === spec.type) ?? named;
     if (!task?.handler) throw refusal(`the child ${spec.type} has no handler`, "pass one in the option tasks");
-    const start = (item = {}) => this.mail.add(new Run(this, task, { ...item, spec, onLog }));
+    const [drilled = task, faults] = ofParent?.ofChild(name, task) ?? [];
+    const start = (item = {}) => this.mail.add(new Run(this, drilled, { ...item, spec, onLog, faults }));
     const child = spec.fan_out ? startArray(spec.fan_out, start) : start();
     this.#children.push(child.ended);
     return child;
@@ -165,7 +167,12 @@ class DirectCall implements Family {
 }
 
 /** Resolves with what `task.run(input)` would give, and rejects with the handler's own error. */
-export async function callDirectly(task: TaskRef, input: unknown, options: DirectOptions = {}): Promise<unknown> {
+export async function callDirectly(
+  task: TaskRef,
+  input: unknown,
+  options: DirectOptions = {},
+  faults?: Faults,
+): Promise<unknown> {
   checkOptions(options);
   if (!task.handler) throw refusal(`${task.type} has no handler`, "call the result of implement(), or use run()");
   const scope = currentScope();
@@ -176,6 +183,6 @@ export async function callDirectly(task: TaskRef, input: unknown, options: Direc
   if (followsNode(task)) checkFields({ ...spec, unique: undefined }); // a declared one may leave its key to each call
   if (task.config.input) await validate(task.config.input, roundTrip(input, "payload"), "payload");
   const release = tolerateJournalErrors();
-  const result = await new DirectCall(options).run(task, spec).finally(release);
+  const result = await new DirectCall(options).run(task, spec, faults).finally(release);
   return task.config.output ? validate(task.config.output, result, "result") : result;
 }

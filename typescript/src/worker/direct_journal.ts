@@ -35,12 +35,16 @@ export interface Host {
   readonly maxAttempts: number;
   readonly policy: { readonly hasEdition2028: boolean };
   readonly now: Date;
+  /** A drill lets children run to their end, because one that is stopped here would skip its undos. */
+  readonly isDrilled: boolean;
   /** Resolves with the outcome of the sender's entry. */
   deliver(delivery: Delivery, isRequest: boolean): Promise<Outcome>;
   startTimer(wait: NonNullable<Api.JournalRecord["wait"]>, fire: () => void): void;
   /** Returns the child, or why a node would refuse it. Throws if the child needs a node. */
   startChild(name: string, spec: Api.TaskSpec | undefined): Child | string;
   takeApproval(name: string): object | undefined;
+  /** Whether a drill cancels the run, instead of letting this entry close as it is. */
+  cancelsAt(key: Key, entry: Entry): boolean;
   noteRetry(): void;
   /** An entry was closed by something other than the function's own record. */
   wake(): void;
@@ -113,6 +117,7 @@ export class MemoryJournal {
 
   /** Stops the children that do not outlive the function. */
   stopChildren(): void {
+    if (this.host.isDrilled) return;
     for (const { child, isDetached } of this.#children.values()) if (!isDetached) child.stop();
   }
 
@@ -120,6 +125,7 @@ export class MemoryJournal {
   #apply(key: Key, { step, wait, call, send, reply, withdraw, deliver }: Api.JournalRecord): Outcome | undefined {
     const { host } = this;
     if (withdraw) {
+      if (host.isDrilled && this.#children.has(key.id)) return undefined;
       this.#children.get(key.id)?.child.stop();
       return { outcome: "withdrawn" };
     }
@@ -178,9 +184,21 @@ export class MemoryJournal {
 
   #close(key: Key, outcome: Outcome): void {
     const end = { key: key.toJSON(), number: this.closed.length + 1, closed_at: this.host.now.toISOString() };
-    const entry = { ...this.#entries.get(key.id), ...outcome, ...end };
+    const open = this.#entries.get(key.id);
+    const isCanceled = this.host.cancelsAt(key, { ...open, ...outcome } as Entry);
+    const entry = { ...open, ...(isCanceled ? { outcome: "canceled" } : outcome), ...end };
     this.#entries.set(key.id, entry as Entry);
     this.closed.push(entry as Entry);
+    if (isCanceled) this.#cancelWaits();
+  }
+
+  /** Steps and children may be running, so they end by themselves. */
+  #cancelWaits(): void {
+    for (const entry of this.#entries.values()) {
+      const key = Key.of(entry);
+      const isWait = key.kind !== "step" && key.kind !== "call";
+      if (isWait && !entry.number && !entry.is_shielded) this.#close(key, { outcome: "canceled" });
+    }
   }
 
   #closeAndWake(key: Key, outcome: Outcome): void {

@@ -11,7 +11,7 @@ import logging
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from datetime import datetime, timezone
-from typing import Any, Dict, Generator, Iterator, List, Mapping, Optional, Tuple, cast
+from typing import Any, Callable, Dict, Generator, Iterator, List, Mapping, Optional, Tuple, cast
 
 from ..authoring.tasks import TaskFunction, submitting_to
 from ..base import framework
@@ -46,6 +46,8 @@ _lines: Dict[str, Line] = {}  # by the serial keys of the running tasks
 Attempts = Generator[Run, Report, Task]
 """Yields each attempt to run, is sent its report, and returns the ended task."""
 
+NewLink = Callable[[TaskFunction[Any, Any, Any], Spec], EagerLink]
+
 
 class _EagerRun(Run):
     __slots__ = ("link", "status")
@@ -64,6 +66,9 @@ class _EagerRun(Run):
     def _new_link(self) -> Link:
         self.link.begin_attempt(self._suspend)
         return self.link
+
+    def _begin(self) -> Any:
+        return self.link.around_task(self, super()._begin)
 
     def _suspend(self) -> None:
         assert self._durable is not None
@@ -141,6 +146,10 @@ def _link_options(function: TaskFunction[Any, Any, Any], spec: Spec) -> Dict[str
     return {"max_attempts": _attempts_max(spec), "run_in_place": run_child}
 
 
+def _new_link(function: TaskFunction[Any, Any, Any], spec: Spec) -> EagerLink:
+    return EagerLink(**_link_options(function, spec))
+
+
 def _run_child(parent_edition: int, function: TaskFunction[Any, Any, Any], spec: Spec) -> Task:
     try:
         return _run(function, _attempts(function, spec, parent_edition))
@@ -194,7 +203,12 @@ def _handle(function: TaskFunction[Any, Any, Any], task: Task) -> Handle[Any]:
     return handle
 
 
-def _attempts(function: TaskFunction[Any, Any, Any], spec: Spec, parent_edition: Optional[int] = None) -> Attempts:
+def _attempts(
+    function: TaskFunction[Any, Any, Any],
+    spec: Spec,
+    parent_edition: Optional[int] = None,
+    new_link: NewLink = _new_link,
+) -> Attempts:
     """A child is checked under its parent's edition. If a node would refuse it, it fails without an id."""
     is_child = parent_edition is not None
     edition = function.durable.edition if parent_edition is None else parent_edition
@@ -220,9 +234,9 @@ def _attempts(function: TaskFunction[Any, Any, Any], spec: Spec, parent_edition:
         if key:
             _lines[key] = Line(stored["type"])
     try:
-        ended = yield from _attempts_of_all(function, *new, edition)
+        ended = yield from _attempts_of_all(function, new, edition, new_link)
         while key and (following := _next_in_line(key)):
-            yield from _attempts_of_all(function, *following, edition)
+            yield from _attempts_of_all(function, following, edition, _new_link)
     except BaseException:
         _lines.pop(key, None)
         raise
@@ -249,18 +263,22 @@ def _next_in_line(key: str) -> Optional[Waiting]:
         return following
 
 
-def _attempts_of_all(
-    function: TaskFunction[Any, Any, Any], created: Dict[str, Any], sent: bytes, items: List[Any], edition: int
-) -> Attempts:
+def _attempts_of_all(function: TaskFunction[Any, Any, Any], new: Waiting, edition: int, new_link: NewLink) -> Attempts:
     """The attempts of a task, or of the items of an array."""
+
+    def attempts_of(task: Dict[str, Any], place: Mapping[str, Any]) -> Attempts:
+        spec = json.loads(sent)
+        return _attempts_until_rest(function, task, new_link(function, spec), place, spec)
+
+    created, sent, items = new
     stored = created["spec"]
     if (fan_out := stored.get("fan_out")) is None:
-        return (yield from _attempts_of_one(function, created, sent, {}))
+        return (yield from attempts_of(created, {}))
     item_spec = {name: value for name, value in stored.items() if name != "fan_out"}
     ended = []
     for index, item in enumerate(items):
         place = {"item": item, "item_index": index, "item_count": len(items), "array_task_id": created["id"]}
-        ended.append((yield from _attempts_of_one(function, _begin(item_spec, place, edition), sent, place)))
+        ended.append((yield from attempts_of(_begin(item_spec, place, edition), place)))
     failed = [task for task in ended if task.state != "completed"]
     counts = {"total": len(items), "completed": len(items) - len(failed), "failed": len(failed)}
     if len(failed) > fan_out.get("max_failures", len(items) * fan_out.get("max_failures_percent", 0) // 100):
@@ -311,13 +329,6 @@ def _items_of(fan_out: Mapping[str, Any]) -> List[Any]:
     if fan_out.keys() & {"include", "exclude"} or not all(isinstance(values, list) for values in lists):
         raise InvalidArgumentError("must be a list, a range or a dict of lists in eager mode", field="items")
     return [dict(zip(axes, values)) for values in itertools.product(*lists)] if axes else list(lists[0])
-
-
-def _attempts_of_one(
-    function: TaskFunction[Any, Any, Any], task: Dict[str, Any], sent: bytes, place: Mapping[str, Any]
-) -> Attempts:
-    spec = json.loads(sent)
-    return _attempts_until_rest(function, task, EagerLink(**_link_options(function, spec)), place, spec)
 
 
 def _attempts_max(spec: Spec) -> int:

@@ -52,6 +52,10 @@ class EagerLink(LocalLink):
         self._cause = _cause.get()
         self._suspend = suspend
 
+    def around_task(self, _run: Any, body: Callable[[], Any], /) -> Any:
+        """Calls the function of an attempt. A drill adds its faults here."""
+        return body()
+
     def ask(self, report: bytes) -> Item:
         token = _cause.set(self._cause)
         try:

@@ -95,13 +95,18 @@ class EagerStore:
             with self.lock:
                 self._blocks -= 1
                 if not self._blocks:
-                    self._tasks.clear()
-                    self._ids_by_key.clear()
-                    self._holds.clear()
-                    self._starts.clear()
-                    self._mailboxes.clear()
-                    self._warned.clear()
-                    self._bytes = 0
+                    self.clear()
+
+    def clear(self) -> None:
+        """Forgets all tasks, keys and entities."""
+        with self.lock:
+            self._tasks.clear()
+            self._ids_by_key.clear()
+            self._holds.clear()
+            self._starts.clear()
+            self._mailboxes.clear()
+            self._warned.clear()
+            self._bytes = 0
 
     def add(self, task: Mapping[str, Any], *, honors_unique_key: bool) -> None:
         """Keeps a new task, given in the form of the API. An array is dropped before any of its items."""

@@ -86,9 +86,15 @@ class Body:
         return copied(arguments, {}) if self.has_objects and self.replayer.policy.has_edition else arguments
 
     def bound(self) -> Callable[[], Any]:
-        """The function with the arguments of one try."""
+        """The function with the arguments of one try. The link of a drill adds its faults."""
+        if (around := getattr(self.replayer.link, "around_try", None)) is not None:
+            return functools.partial(around, self.call, self._call_anew)
         args, kwargs = self._arguments()
         return functools.partial(self.function, *args, **kwargs)
+
+    def _call_anew(self) -> Any:
+        args, kwargs = self._arguments()
+        return self.function(*args, **kwargs)
 
     def has_other_arguments(self) -> bool:
         """Whether the arguments have changed since the call, as far as a digest shows. A try's copies do not count."""

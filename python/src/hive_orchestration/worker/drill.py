@@ -1,0 +1,273 @@
+"""Drills: a workflow runs in eager mode, once for each of its steps and each fault."""
+
+from __future__ import annotations
+
+import asyncio
+import contextvars
+import functools
+import inspect
+import io
+from collections import Counter
+from collections.abc import Awaitable, Iterable, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import nullcontext, redirect_stderr
+from dataclasses import dataclass
+from typing import Any, Callable
+
+from ..authoring.tasks import TaskFunction
+from ..base.running_loop import running_loop, separate_loop
+from ..context import TaskError
+from ..durable.api.step_options import misfit_of
+from ..durable.checks.bugs import is_bug, text_of
+from ..durable.links.local import WouldParkError
+from ..durable.machine.calls import Call
+from ..errors import InvalidArgumentError
+from ..messages.answers import Task
+from ..messages.entries import APPROVAL, CANCELED, COMPLETED, FAILED, SLEEP, TIMEOUT, WITHDRAWN, Key
+from ..messages.specs import Spec
+from .eager import _as_stored, _attempts, _attempts_max, _handle, _run, _store, eager
+from .eager_keys import EagerLink
+from .run import Run
+
+_NO_FAULT = "no fault"
+_TWICE = "{} runs twice"
+_BEFORE = "{} fails before its effect"
+_AFTER = "{} fails after its effect"
+_CANCEL = "the run is canceled at {}"
+_THEN = ", then "
+
+
+@dataclass(frozen=True)
+class DrillRun:
+    """How one run of a drill has ended."""
+
+    case: str
+    """Its faults, such as ``charge runs twice``, or ``no fault``."""
+    state: str
+    """``completed``, ``failed`` or ``canceled``."""
+    result: Any
+    """What the workflow has returned; None unless it has completed."""
+    message: str
+    """Why the run has failed; empty unless it has."""
+
+
+def drill(
+    workflow: TaskFunction[Any, Any, Any],
+    args: Sequence[Any] | Mapping[str, Any] = (),
+    *,
+    check: Callable[..., object],
+    setup: Callable[[], object] = lambda: None,
+    signals: Mapping[str, Iterable[Any]] | None = None,
+    approvals: Mapping[str, Iterable[Any]] | None = None,
+    only: str = "",
+    max_runs: int = 1000,
+) -> list[DrillRun]:
+    """Runs a workflow without a node: first without a fault, and then once for each step and fault. The step runs
+    twice, fails for good before or after its effect, or the run is canceled there.
+
+    ``args``: a tuple of the workflow's arguments, or a dict of its keywords. ``setup()`` resets the test's state before
+    each run. ``check(run)`` follows each run, and raises or returns False if that state is wrong. Both can be async.
+    ``signals`` and ``approvals`` are as in :class:`Context`. ``only`` repeats the case of this name, and shows its log.
+
+    Returns the runs. Raises AssertionError with a line for each case that went wrong, or if there are more than
+    ``max_runs`` cases."""
+    if not (isinstance(workflow, TaskFunction) and workflow.durable.is_workflow):
+        raise InvalidArgumentError(f"must be a workflow, got {workflow!r:.200}", field="workflow")
+    if not isinstance(args, (tuple, list, Mapping)):
+        raise InvalidArgumentError(f"must be a tuple or a dict, got {args!r:.200}", field="args")
+    arguments = ((), args) if isinstance(args, Mapping) else (tuple(args), {})
+    given = {"signals": _lists(signals), "approvals": _lists(approvals)}
+
+    def attempt(case: str, earlier: DrillRun | None) -> _Trial:
+        with eager():
+            _store.clear()  # an outer block would keep the keys and entities of the previous run
+            _settle(setup())
+            with nullcontext() if case == only else redirect_stderr(io.StringIO()):
+                trial = _Trial(case, workflow, workflow.spec_of(*arguments), given)
+            trial.judge(check, earlier, is_chosen=case == only)
+            return trial
+
+    explore = functools.partial(_explore, workflow.task_type, attempt, only, max_runs)
+    if running_loop() is None:
+        return explore()
+    with ThreadPoolExecutor(1, initializer=separate_loop) as thread:
+        context = contextvars.copy_context()
+        return thread.submit(lambda: context.run(explore)).result()
+
+
+def _explore(name: str, attempt: Callable[[str, DrillRun | None], _Trial], only: str, max_runs: int) -> list[DrillRun]:
+    compared = attempt(only.rpartition(_THEN)[0] or _NO_FAULT, None).run if only.endswith(_TWICE.format("")) else None
+    first = attempt(only or _NO_FAULT, compared)
+    runs, failed = [first.run], [first] if first.problem else []
+    cases = [] if only or failed else [(case, first.run) for case in first.offered]
+    for case, earlier in cases:  # the list grows meanwhile
+        if len(cases) >= max_runs:
+            break
+        trial = attempt(case, earlier)
+        runs.append(trial.run)
+        if trial.problem:
+            failed.append(trial)
+        elif earlier is first.run:  # the steps that only this fault leads to, such as undos, must be safe to repeat too
+            repeats = [one for one, fault in trial.offered.items() if fault == _TWICE and one not in first.offered]
+            cases += [(case + _THEN + repeat, trial.run) for repeat in repeats]
+    lines = [f"{trial.run.case}: {trial.problem}" for trial in failed]
+    if len(runs) <= len(cases):
+        lines.append(f"it needs at least {len(cases) + 1} runs; use a smaller input, or raise max_runs")
+    if not (lines or first.offered):
+        lines.append(f"the run has {first.run.state} without any step")
+    if lines:
+        cause = next((trial.error for trial in failed if trial.error), None)
+        raise AssertionError("\n  ".join([f"the drill of {name} has failed:", *lines])) from cause
+    return runs
+
+
+class _Trial:
+    """One run, with the faults that ``case`` names. Making it runs the workflow."""
+
+    def __init__(self, case: str, workflow: TaskFunction[Any, Any, Any], spec: Spec, given: Mapping[str, Any]) -> None:
+        self.offered: dict[str, str] = {}
+        """The faults that this run could have had, with their templates."""
+        self.attempts: list[Run] = []
+        self.problem = ""
+        self.error: BaseException | None = None
+        self._faults = [] if case == _NO_FAULT else case.split(_THEN)
+        self._left = set(self._faults)
+        link = _DrillLink(self, "", workflow, _as_stored(spec), **given)
+        try:
+            task = _run(workflow, _attempts(workflow, spec, None, lambda *_: link))
+        except WouldParkError as parking:
+            self.note_stuck(str(parking), parking)
+            task = Task.of({"status": {"state": FAILED}})
+        state = CANCELED if link.is_canceled else task.state
+        result = _handle(workflow, task).result() if state == COMPLETED else None
+        self.run: DrillRun = DrillRun(case, state, result, task.message if state == FAILED else "")
+
+    def note_stuck(self, message: str, error: BaseException | None = None) -> None:
+        """Fails the case, because the run would not end on a node. The first reason counts."""
+        if not self.problem:
+            self.problem, self.error = f"the run cannot go on: {message}", error
+
+    def offer(self, name: str, *faults: str) -> None:
+        """Notes that these faults can happen to the step."""
+        self.offered.update({fault.format(name): fault for fault in faults})
+
+    def take(self, name: str, fault: str) -> bool:
+        """Whether this fault is to happen now. Each happens once."""
+        is_due = (text := fault.format(name)) in self._left and text in self.offered
+        if is_due:
+            self._left.discard(text)
+        return is_due
+
+    def strike(self, name: str, body: Callable[[], Any]) -> Any:
+        """Calls the body of a step or task, with its fault."""
+        self._fail(name, _BEFORE)
+        if inspect.isawaitable(value := body()):
+            return self._strike_async(name, body, value)
+        self._fail(name, _AFTER)
+        return body() if self.take(name, _TWICE) else value
+
+    def judge(self, check: Callable[..., object], earlier: DrillRun | None, *, is_chosen: bool) -> None:
+        """Sets :attr:`problem`. ``earlier``: the same run without its last fault. ``is_chosen``: by ``only``."""
+        run = self.run
+        # In parallel branches, timing can decide where a cancel is possible, and which undos follow a fault.
+        certain = [one for one in self._faults[:1] if not one.startswith(_CANCEL.format(""))]
+        for stuck in filter(_is_stuck, self.attempts):
+            self.note_stuck(stuck.failure_message, stuck.failure)
+        if self.problem:
+            return
+        if missed := [one for one in (self._faults if is_chosen else certain) if one not in self.offered]:
+            self.problem = f"the run has not come to {missed[0]!r}; check that setup resets everything"
+        elif earlier and self.offered.get(self._faults[-1]) == _TWICE and run.state != earlier.state:
+            self.problem = f"the run has {run.state}, and not {earlier.state}: {run.message}".removesuffix(": ")
+        else:
+            try:
+                verdict = _settle(check() if misfit_of(check, (run,), {}) else check(run))
+                self.problem = "" if verdict is None or verdict else "check failed"
+            except (KeyboardInterrupt, SystemExit):
+                raise
+            except BaseException as failure:  # pytest.fail raises no Exception
+                self.problem, self.error = f"check failed: {text_of(failure).splitlines()[0]}", failure
+
+    async def _strike_async(self, name: str, body: Callable[[], Any], first: Awaitable[Any]) -> Any:
+        value = await first
+        self._fail(name, _AFTER)
+        return await body() if self.take(name, _TWICE) else value
+
+    def _fail(self, name: str, fault: str) -> None:
+        # A retryable error would only delay the step, or park the run until the fault is over.
+        if self.take(name, fault):
+            raise TaskError(f"the drill's fault: {fault.format(name)}", is_retryable=False)
+
+
+class _DrillLink(EagerLink):
+    """The journal of a drilled run, or of the child with this ``name``."""
+
+    def __init__(
+        self, trial: _Trial, name: str, function: TaskFunction[Any, Any, Any], spec: Spec, **given: Any
+    ) -> None:
+        self.is_canceled = False
+        self._trial, self._name, self._durable = trial, name, function.durable
+        self._prefix = f"{name}/" if name else ""
+        self._child_counts: Counter[str] = Counter()
+        super().__init__(**given, max_attempts=_attempts_max(spec), run_in_place=self._drill_child)
+
+    def around_task(self, run: Run, body: Callable[[], Any], /) -> Any:
+        self._trial.attempts.append(run)
+        if self._durable.is_workflow or not self._durable.has_edition:  # it may have steps, which a repeat would skip
+            return body()
+        self._trial.offer(self._name, _TWICE, _BEFORE, _AFTER)
+        return self._trial.strike(self._name, body)
+
+    def around_try(self, call: Call, body: Callable[[], Any]) -> Any:
+        """Calls the body of a step. An undo is retried until it succeeds, so it does not fail."""
+        name = self._prefix + str(call.key)
+        if call.tries_max != 1 or not self._durable.has_edition:
+            self._trial.offer(name, _TWICE)
+        if call.undo_after is None:
+            self._trial.offer(name, _BEFORE, _AFTER)
+        return self._trial.strike(name, body)
+
+    def skip_time(self, awaited: Sequence[Key]) -> Mapping[str, Any] | None:
+        """After a cancel, ends the waits of the other branches instead."""
+        with self._lock:
+            for key in awaited if self.is_canceled else ():
+                if key in self._entries and not self._entries[key].keys() & {"number", "is_shielded"}:
+                    return {"last_number": super()._close(key, outcome=CANCELED)["number"]}
+        return super().skip_time(awaited)
+
+    def _close(self, key: Key, **fields: Any) -> dict[str, Any]:
+        """Lets the cancel arrive just before an entry's outcome, so that a step has had its effect."""
+        opened = self._entries.get(key, {})
+        if "undo" in opened and fields.get("is_retryable") and self._durable.edition < 2028:  # no WouldParkError
+            self._trial.note_stuck(f"the undo {key} keeps failing: {fields['message']}")
+        is_point = key.kind in (SLEEP, APPROVAL, TIMEOUT) or _AFTER.format(key) in self._trial.offered
+        is_spared = self._name or fields["outcome"] == WITHDRAWN or opened.get("is_shielded")
+        if is_point and self._durable.structured and not is_spared:
+            self._trial.offer(str(key), _CANCEL)
+            if self._trial.take(str(key), _CANCEL):
+                self.is_canceled, fields = True, {"outcome": CANCELED}
+        return super()._close(key, **fields)
+
+    def _drill_child(self, function: TaskFunction[Any, Any, Any], spec: Spec) -> Task:
+        name = function.call_name or function.task_type
+        self._child_counts[name] += 1
+        new_link = functools.partial(
+            _DrillLink, self._trial, self._prefix + str(Key("", name, self._child_counts[name]))
+        )
+        return _run(function, _attempts(function, spec, self._durable.edition, new_link))
+
+
+def _is_stuck(run: Run) -> bool:
+    """Whether a node would park this attempt, or the attempt waits for something that the drill has not given."""
+    if (ending := run._durable and run._durable.replayer.machine.ending) and ending.is_bug:
+        return True
+    parks = run.function.durable.on_bug == "park"
+    return parks and run.failure is not None and is_bug(run.failure, run.function.no_retry_on)
+
+
+def _lists(given: Mapping[str, Iterable[Any]] | None) -> dict[str, list[Any]]:
+    return {name: list(values) for name, values in (given or {}).items()}
+
+
+def _settle(value: object) -> object:
+    return asyncio.run(value) if inspect.iscoroutine(value) else value
