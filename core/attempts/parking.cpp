@@ -3,11 +3,14 @@
 #include <algorithm>
 #include <vector>
 
+#include "core/journal/failing_entries.hpp"
 #include "core/journal/journal.hpp"
 #include "core/journal/journal_rows.hpp"
 #include "core/listing/error_groups.hpp"
 #include "core/records/journal_use.hpp"
 #include "core/state/attempt_end.hpp"
+#include "core/state/row_budget.hpp"
+#include "core/tasks/child_links.hpp"
 #include "core/tasks/parked_index.hpp"
 #include "core/tasks/task_hooks.hpp"
 #include "core/tasks/task_transitions.hpp"
@@ -64,12 +67,33 @@ std::vector<v1::JournalKey> read_next_due(const context& on, journal_id journal)
 bool hurry_failing_steps(const open_journal& journal) {
   std::vector<v1::JournalKey> due = read_next_due(journal.on, journal.name());
   std::erase_if(due, [&](const v1::JournalKey& one) {
-    if (journal.on.has(feature::hurried_steps)) return one.kind() != v1::JournalKey::KIND_STEP;
+    if (journal.on.has(feature::hurried_steps)) return !is_tried_by_worker(journal.require(one));
     return !journal.require(one).is_persistent();
   });
   for (const v1::JournalKey& step : due) end_pause(journal, journal.require(step));
   if (!due.empty()) store_status(journal.on, journal.id, journal.status);
   return !due.empty();
+}
+
+/// Ends the backoff of the children that keep the run parked. Those beyond one sweep keep theirs. False if none waited.
+bool hurry_failing_children(const open_journal& journal) {
+  context& on = journal.on;
+  if (journal.status.journal().failing_steps() == 0) return false;
+  std::vector<task_id> children;
+  on.tables.scan(table::child, child_row(journal.id.value, 1), [&](std::string_view at, std::string_view) {
+    if (read_u64(at, 0) != journal.id.value) return false;
+    children.push_back(task_id{read_u64(at, 8)});
+    return children.size() < on.state.limits.sweep_steps_max;
+  });
+  bool has_hurried = false;
+  for (const task_id id : children) {
+    v1::TaskStatus child = load_status(on, id).value();
+    if (!is_persistent_child(child) || child.reason() != v1::REASON_RETRY_BACKOFF) continue;
+    make_ready(on, id, child, v1::REASON_RETRIED_BY_CLIENT);
+    has_hurried = true;
+    if (is_budget_spent(on)) break;
+  }
+  return has_hurried;
 }
 
 }  // namespace
@@ -108,7 +132,12 @@ v1::Outcome retry_parked(context& on, task_id id, v1::TaskStatus& status) {
     status.clear_not_before_unix_ms();
     make_ready(on, id, status, v1::REASON_RETRIED_BY_CLIENT);
   }
-  const bool has_hurried = is_suspended(status) && hurry_failing_steps({on, id, status});
+  bool has_hurried = is_suspended(status) && hurry_failing_steps({on, id, status});
+  if (resume_stalled_steps({on, id, status})) {  // also while another branch runs
+    store_status(on, id, status);
+    has_hurried = true;
+  }
+  has_hurried = hurry_failing_children({on, id, status}) || has_hurried;
   v1::Outcome outcome = accept(id, status);
   outcome.set_is_replay(!is_pausing && !has_hurried);
   return outcome;

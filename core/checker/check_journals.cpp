@@ -39,6 +39,9 @@ struct journal_subject {
 };
 
 void check_open_ask(const journal_subject& on, const v1::JournalEntry& ask, const std::string& name) {
+  if (ask.is_persistent())
+    return on.run.expect(on.status.run().journal_level() >= persistent_journal_level, name,
+                         "is not delivered, and could reach a worker that would not send it again");
   const key request = request_row_of(ask);
   const auto sent = read_sender(on.run.tables, request);
   on.run.expect(sent && on.run.has(table::ask, waiting_asks_prefix(sent->journal.task).bytes(request)) &&
@@ -49,6 +52,7 @@ void check_open_ask(const journal_subject& on, const v1::JournalEntry& ask, cons
 void check_open_entry(journal_subject& on, const v1::JournalEntry& entry, const std::string& name) {
   on.counted.set_open_entries(on.counted.open_entries() + 1);
   if (entry.is_persistent()) on.counted.set_failing_steps(on.counted.failing_steps() + 1);
+  if (is_stalled_step(entry)) on.counted.set_stalled_steps(on.counted.stalled_steps() + 1);
   if (entry.key().kind() == v1::JournalKey::KIND_ASK) check_open_ask(on, entry, name);
   if (entry.key().kind() == v1::JournalKey::KIND_APPROVAL)
     on.counted.set_open_approvals(on.counted.open_approvals() + 1);
@@ -69,7 +73,8 @@ void check_open_entry(journal_subject& on, const v1::JournalEntry& entry, const 
   if (entry.due_unix_ms() != 0) {
     ++on.with_due_time;
     on.run.expect(on.run.has(table::journal_index, due_row(on.id, entry)), name, "is missing among the due times");
-    on.run.expect(is_final_state(on.status.state()) || on.has_timer(entry.due_unix_ms()), name, "has no timer");
+    on.run.expect(is_final_state(on.status.state()) || is_stalled_step(entry) || on.has_timer(entry.due_unix_ms()),
+                  name, "has no timer");
   }
   if (entry.key().kind() != v1::JournalKey::KIND_CALL) return;
   if (!has_live_child(entry)) {
@@ -148,7 +153,7 @@ void check_summary(const journal_subject& on) {
           stored.open_entries() == counted.open_entries() && stored.open_approvals() == counted.open_approvals() &&
           stored.open_shielded() == counted.open_shielded() && stored.untaken_signals() == counted.untaken_signals() &&
           stored.untaken_bytes() == counted.untaken_bytes() && stored.failing_steps() == counted.failing_steps() &&
-          stored.undo_entries() == counted.undo_entries(),
+          stored.undo_entries() == counted.undo_entries() && stored.stalled_steps() == counted.stalled_steps(),
       "its status has the wrong counts of its journal");
   on.expect(on.rows_of(journal_part::number) == counted.entries() - counted.open_entries() &&
                 on.rows_of(journal_part::open) == counted.open_entries() &&

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "core/records/journal_reader.hpp"
 #include "core/records/journal_use.hpp"
 #include "core/records/limit_table.hpp"
 
@@ -16,7 +17,7 @@ void check_parking(check_run& run, std::uint64_t id, const v1::TaskStatus& statu
   if (!is_parked) return;
   const bool is_stalled = status.journal().parking().cause() == v1::JournalStatus::Parking::CAUSE_ATTEMPTS;
   const bool is_for_step = status.journal().parking().cause() == v1::JournalStatus::Parking::CAUSE_STEP;
-  run.expect(run.tables.get(table::parked, key{}.u64(id)) == (is_stalled ? "o" : ""), name,
+  run.expect(run.tables.get(table::parked, key{}.u64(id)) == (needs_operator(status) ? "o" : ""), name,
              "is missing among the parked tasks");
   run.expect(!is_stalled || (status.run().is_guarded() && status.reason() == v1::REASON_PARKED), name,
              "needs an operator, but is no guarded run that waits");

@@ -27,8 +27,9 @@ readiness readiness_of(const open_journal& journal, const v1::JournalKey& awaite
   const table_transaction& tables = journal.on.tables;
   if (!tables.get(table::journal_index, index_row(journal.name(), journal_part::open, awaited)))
     return tables.get(table::journal, entry_row(journal.name(), awaited)) ? readiness::ready : readiness::unknown;
-  const bool is_due = awaited.kind() == v1::JournalKey::KIND_STEP && journal.require(awaited).due_unix_ms() == 0;
-  return is_due ? readiness::ready : readiness::open;
+  if (awaited.kind() != v1::JournalKey::KIND_STEP && awaited.kind() != v1::JournalKey::KIND_ASK) return readiness::open;
+  const v1::JournalEntry entry = journal.require(awaited);
+  return is_tried_by_worker(entry) && entry.due_unix_ms() == 0 ? readiness::ready : readiness::open;
 }
 
 /// A guarded run can suspend right behind a reply, before it knows that the reply was accepted. It then also awaits the

@@ -8,11 +8,15 @@
 #include "core/children/children.hpp"
 #include "core/definitions/definitions.hpp"
 #include "core/journal/call_results.hpp"
+#include "core/journal/failing_entries.hpp"
 #include "core/listing/scope_view.hpp"
+#include "core/records/run_kinds.hpp"
 #include "core/requests/task_rules.hpp"
+#include "core/runs/run_options.hpp"
 #include "core/runs/seeds.hpp"
 #include "core/state/task_at_work.hpp"
 #include "core/state/within_scope.hpp"
+#include "core/tasks/parked_index.hpp"
 
 namespace hive::core {
 namespace {
@@ -55,6 +59,9 @@ result<task_id> start_called(const open_journal& journal, const v1::Command& com
   link.set_generation(journal.name().generation);
   link.set_is_detached(call.is_detached());
   link.set_is_shielded(record.is_shielded());
+  link.set_is_persistent(call.is_persistent() && on.has(feature::persistent_work) && !call.is_detached() &&
+                         plan == nullptr && !call.task().has_fan_out());
+  if (link.is_persistent()) require_journal_level(on, journal.status, guarded_journal_level);
   if (on.has(feature::call_attribution)) *link.mutable_called_by() = calling_worker_of(on, command);
   const auto of_plan = on.has(feature::scopes) ? find_enclosing_scope(on.tables, journal.status) : std::nullopt;
   const auto scope = narrow_scope(on, of_plan ? &*of_plan : nullptr);
@@ -65,6 +72,14 @@ result<task_id> start_called(const open_journal& journal, const v1::Command& com
   auto child = start_child(on, {call.task(), plan, link, call.has_priority()});
   journal.status = load_status(on, journal.id).value();
   return child;
+}
+
+/// The open call that waits for this child. After a retry or restart of the parent, there may be none.
+std::optional<v1::JournalEntry> find_call(const open_journal& parent, task_id child, const v1::ParentLink& link) {
+  if (parent.name().generation != link.generation()) return std::nullopt;
+  auto call = parent.find(make_journal_key(v1::JournalKey::KIND_CALL, link.name(), link.count()));
+  if (call && (is_closed(*call) || !has_live_child(*call) || call->child_task_id() != child.value)) call.reset();
+  return call;
 }
 
 }  // namespace
@@ -114,15 +129,35 @@ void withdraw_call(const open_journal& journal, const v1::JournalEntry& before) 
   journal.status = load_status(on, journal.id).value();
 }
 
-void end_call(context& on, task_id child, const v1::TaskStatus& ended) {
-  const v1::ParentLink& link = ended.parent();
-  const task_id parent{link.task_id()};
+void park_caller(context& on, task_id child, const v1::TaskStatus& failing) {
+  const task_id parent{failing.parent().task_id()};
   auto status = load_status(on, parent);
-  if (!status || status->journal().generation() != link.generation()) return;
+  if (!status || !status->journal().is_active()) return;
   const open_journal journal{on, parent, *status};
-  const auto before = journal.find(make_journal_key(v1::JournalKey::KIND_CALL, link.name(), link.count()));
-  // After a retry of the parent, the entry may belong to another child.
-  if (!before || is_closed(*before) || !has_live_child(*before) || before->child_task_id() != child.value) return;
+  const auto before = find_call(journal, child, failing.parent());
+  if (!before) return;
+  v1::JournalEntry entry = *before;
+  entry.set_is_persistent(true);
+  entry.set_tries(failing.failures());
+  set_message(on, entry, reason_text_of(failing));
+  const bool was_awaited = is_awaited(journal, entry.key());
+  write_entry(journal, entry, &*before);
+  if (was_awaited) mark_awaited(journal, entry.key());
+  // A bug, or a wait for an operator, matters more.
+  if (!status->journal().has_parking() || is_parked_for(*status, parking_status::CAUSE_STEP)) {
+    note_failed_try(journal, entry);
+    park_for_entry(journal, entry);
+  }
+  store_status(on, parent, *status);
+}
+
+void end_call(context& on, task_id child, const v1::TaskStatus& ended) {
+  const task_id parent{ended.parent().task_id()};
+  auto status = load_status(on, parent);
+  if (!status) return;
+  const open_journal journal{on, parent, *status};
+  const auto before = find_call(journal, child, ended.parent());
+  if (!before) return;
   v1::JournalEntry entry = *before;
   close_call(journal, entry, ended, &*before);
   store_status(on, parent, *status);

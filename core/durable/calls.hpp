@@ -18,4 +18,8 @@ void withdraw_call(const open_journal& journal, const v1::JournalEntry& before);
 /// A child that a call has started has ended. Closes the call, if its parent still waits for it, and stores the parent.
 void end_call(context& on, task_id child, const v1::TaskStatus& ended);
 
+/// A persistent child has used up its attempts, and goes on. Notes its error in its call, and parks and stores its
+/// parent.
+void park_caller(context& on, task_id child, const v1::TaskStatus& failing);
+
 }  // namespace hive::core

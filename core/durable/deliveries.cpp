@@ -14,6 +14,7 @@
 #include "core/listing/scope_view.hpp"
 #include "core/records/ask_rows.hpp"
 #include "core/records/run_kinds.hpp"
+#include "core/runs/run_options.hpp"
 #include "core/runs/seeds.hpp"
 #include "core/state/attempt_end.hpp"
 #include "core/state/task_state.hpp"
@@ -192,22 +193,29 @@ bool may_take_later(const context& on, const error& refusal, task_id id, const s
   return status && is_kept_for_key(on.tables, id, *status);
 }
 
-/// The run's last send to the same receiver that has waited for longer than `own`.
+/// The run's last send or ask to the same receiver that has waited for longer than `own`.
 std::optional<v1::JournalEntry> find_send_ahead(const open_journal& journal, const v1::JournalRecord::Deliver& message,
                                                 const v1::JournalEntry& own) {
   std::optional<v1::JournalEntry> ahead;
   if (journal.status.journal().failing_steps() == 0 || message.delay_ms() != 0) return ahead;
   const task_id receiver = present_receiver(journal.on, message);
-  scan_index(journal.on.tables, journal.name(), journal_part::open, {}, [&](std::string_view at, std::string_view) {
-    if (unpack_key(at).kind() != v1::JournalKey::KIND_STEP) return false;
+  const auto consider = [&](std::string_view at) {
     v1::JournalEntry step = journal.require(unpack_key(at));
+    if (!is_tried_by_worker(step)) return true;
     const bool has_same_id = receiver.is_set() && step.receiver_task_id() == receiver.value;
     const bool has_same_key = !message.unique_key().empty() && step.origin().unique_key() == message.unique_key();
     const bool is_earlier = !own.is_persistent() || step.opened_unix_ms() < own.opened_unix_ms();
     if ((has_same_id || has_same_key) && is_earlier && (!ahead || ahead->opened_unix_ms() < step.opened_unix_ms()))
       ahead = std::move(step);
     return true;
+  };
+  scan_index(journal.on.tables, journal.name(), journal_part::open, {}, [&](std::string_view at, std::string_view) {
+    return unpack_key(at).kind() == v1::JournalKey::KIND_STEP && consider(at);
   });
+  // Asks are the last kind. A run may have very many that only await their replies.
+  std::uint32_t asks = 0;
+  scan_index(journal.on.tables, journal.name(), journal_part::open, key{}.u8(v1::JournalKey::KIND_ASK),
+             [&](std::string_view at, std::string_view) { return ++asks <= waiting_sends_max && consider(at); });
   return ahead;
 }
 
@@ -253,6 +261,11 @@ void perform_delivery(const open_journal& journal, const v1::Command& command, v
   context& on = journal.on;
   const v1::JournalRecord& record = command.report().record();
   const bool is_ask = record.key().kind() == v1::JournalKey::KIND_ASK;
+  const bool may_wait = !is_ask || (record.deliver().is_persistent() && on.has(feature::persistent_work));
+  const std::int64_t timeout_ms = record.deliver().timeout_ms();
+  const std::int64_t end_unix_ms = timeout_ms == 0 ? 0 : due_after(entry.opened_unix_ms(), timeout_ms);
+  if (before != nullptr && end_unix_ms != 0 && end_unix_ms <= on.now)  // it keeps the message of its last refusal
+    return close_entry(journal, entry, v1::JournalEntry::OUTCOME_TIMED_OUT, before);
   const std::string ask_key = is_ask ? key_of_ask(journal, record) : "";
   store_status(on, journal.id, journal.status);  // it may be the receiver
   const auto ahead = find_send_ahead(journal, record.deliver(), entry);
@@ -261,27 +274,30 @@ void perform_delivery(const open_journal& journal, const v1::Command& command, v
             : send_recorded(journal, command, ask_key);
   journal.status = load_status(on, journal.id).value();
 
-  if (!is_ask) entry.set_tries(entry.tries() + 1);
+  if (may_wait) entry.set_tries(entry.tries() + 1);
   entry.clear_due_unix_ms();
-  if (!sent && !is_ask && is_ok(command.child_refusal()) &&
+  if (!sent && may_wait && is_ok(command.child_refusal()) &&
       can_send_wait(journal, record.deliver(), entry, sent.failure())) {
     put_off_send(journal, record.deliver(), entry, ahead);
+    if (end_unix_ms != 0) entry.set_due_unix_ms(std::min(entry.due_unix_ms(), end_unix_ms));
+    if (is_ask) require_journal_level(on, journal.status, persistent_journal_level);
     set_message(on, entry, why_undelivered(on, sent.failure()));
     write_entry(journal, entry, before);
     return emit_recorded(journal, entry);
   }
   if (!sent) return fail_delivery(journal, entry, "Undeliverable", why_undelivered(on, sent.failure()), before);
+  set_message(on, entry, {});
   if (!is_ask) {
     entry.clear_receiver_task_id();
-    set_message(on, entry, {});
     entry.set_value('"' + to_string(*sent) + '"');
     return close_entry(journal, entry, v1::JournalEntry::OUTCOME_COMPLETED, before);
   }
   entry.set_receiver_task_id(sent->value);
   entry.mutable_origin()->set_unique_key(record.deliver().unique_key());
   entry.mutable_origin()->set_idempotency_key(ask_key);
-  if (record.deliver().timeout_ms() != 0) entry.set_due_unix_ms(due_after(on.now, record.deliver().timeout_ms()));
-  open_ask(journal, entry);
+  entry.clear_is_persistent();
+  entry.set_due_unix_ms(end_unix_ms);
+  open_ask(journal, entry, before);
 }
 
 void deliver_delayed_message(context& on, task_id id, v1::TaskStatus& status) {

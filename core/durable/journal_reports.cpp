@@ -17,6 +17,7 @@
 #include "core/durable/emits.hpp"
 #include "core/durable/records.hpp"
 #include "core/files/cache_twins.hpp"
+#include "core/journal/failing_entries.hpp"
 #include "core/journal/journal.hpp"
 #include "core/journal/published_state.hpp"
 #include "core/plans/item_places.hpp"
@@ -108,6 +109,10 @@ void suspend(const open_journal& journal, const v1::JournalSuspension& suspensio
   note_cache(journal, suspension.cached_number());
   const std::uint32_t needed = await_entries(journal, suspension);
   block(journal);
+  // A bug or an end may have interrupted the parking of such a step, and no further try would renew it.
+  if (!journal.summary().has_parking()) {
+    for (const v1::JournalEntry& step : read_stalled_steps(journal, 1)) park_for_entry(journal, step);
+  }
   journal.summary().set_needed(needed);
   journal.summary().set_first_new_number(std::min(suspension.seen_number(), journal.summary().last_number()) + 1);
   emit_task(journal.on, event_name::task_suspended, journal.id, journal.status, {.wait_ms = journal.status.ran_ms()});

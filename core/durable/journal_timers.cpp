@@ -31,8 +31,12 @@ bool close_due_entries(const open_journal& journal) {
     }
     has_changed = true;
     const v1::JournalKey::Kind kind = entry->key().kind();
-    if (kind == v1::JournalKey::KIND_STEP) {
+    if (is_tried_by_worker(*entry)) {
       end_pause(journal, *entry);
+    } else if (kind == v1::JournalKey::KIND_ASK && journal.on.has(feature::persistent_work)) {
+      v1::JournalEntry ask = *entry;
+      set_message(journal.on, ask, hive_text(journal.on, "the request stays pending, and may still be handled"));
+      close_entry(journal, ask, v1::JournalEntry::OUTCOME_TIMED_OUT, &*entry);
     } else {
       const bool is_question = kind == v1::JournalKey::KIND_APPROVAL || kind == v1::JournalKey::KIND_ASK;
       close_stored(journal, *entry,

@@ -10,7 +10,7 @@
 #include "core/durable/questions.hpp"
 #include "core/durable/replies.hpp"
 #include "core/durable/sends.hpp"
-#include "core/listing/error_groups.hpp"
+#include "core/journal/failing_entries.hpp"
 #include "core/runs/run_options.hpp"
 #include "core/tasks/backoff.hpp"
 #include "core/tasks/lost_work.hpp"
@@ -42,12 +42,16 @@ v1::RetryPolicy policy_of(const open_journal& journal, const v1::JournalRecord::
   return policy;
 }
 
-std::optional<error> check_error_fields(const std::string& fields) {
-  if (fields.empty()) return std::nullopt;
-  if (fields.size() > error_fields_bytes_max)
-    return invalid("record.step.error_fields", "is longer than " + std::to_string(error_fields_bytes_max) + " bytes");
-  const auto checked = check_json(fields);
-  return checked ? std::nullopt : std::optional{invalid("record.step.error_fields", checked.failure().message)};
+std::optional<error> check_json_field(const std::string& text, std::size_t bytes_max, const char* field) {
+  if (text.empty()) return std::nullopt;
+  if (text.size() > bytes_max) return invalid(field, "is longer than " + std::to_string(bytes_max) + " bytes");
+  const auto checked = check_json(text);
+  return checked ? std::nullopt : std::optional{invalid(field, checked.failure().message)};
+}
+
+/// Below level 23, a member of an earlier release would not know them.
+const std::string& arguments_of(const context& on, const v1::JournalRecord& record) {
+  return (on.has(feature::step_arguments) ? record : v1::JournalRecord::default_instance()).arguments();
 }
 
 std::optional<error> check_step_record(const context& on, const v1::TaskStatus& status,
@@ -59,7 +63,8 @@ std::optional<error> check_step_record(const context& on, const v1::TaskStatus& 
   if (is_canceled && !is_undoing(status) && !status.cancel_requested())
     return invalid("record.step.outcome", "is canceled, but the task was not canceled");
   if (auto failure = check_entry_value(on, step.value(), "record.step.value")) return failure;
-  if (auto failure = check_error_fields(step.error_fields())) return failure;
+  if (auto failure = check_json_field(step.error_fields(), error_fields_bytes_max, "record.step.error_fields"))
+    return failure;
   const core_limits& limits = on.state.limits;
   for (const result<void>& checked :
        {check_text(step.content_type(), limits.name_bytes_max, "record.step.content_type"),
@@ -167,31 +172,6 @@ void discard_ended_try(const open_journal& journal, const v1::JournalKey& name, 
   if (has_failed || emitting->try_number < try_number) discard_try(journal.on, journal.id, journal.status, name);
 }
 
-void park_for_step(const open_journal& journal, const v1::JournalEntry& step) {
-  context& on = journal.on;
-  const bool is_new = !is_parked_for(journal.status, parking_status::CAUSE_STEP);
-  parking_status& parking = begin_parking(on, journal.id, journal.status, parking_status::CAUSE_STEP);
-  parking.set_count(step.tries());
-  set_message(parking, failure_of_entry(step).cut(on.state.limits.reason_text_bytes_max));
-  if (is_new)
-    emit_task(on, event_name::task_parked, journal.id, journal.status,
-              {.message = message_of(parking), .due_unix_ms = step.due_unix_ms()});
-}
-
-/// Call it after the try's event. The figures of types and the searches for errors do not read journals.
-void note_failed_try(const open_journal& journal, const v1::JournalEntry& step) {
-  constexpr std::size_t text_bytes_max = 256;
-  context& on = journal.on;
-  on.out.events.back().mutable_task()->set_is_attempt_failed(true);
-  v1::PastAttempt& failed = *journal.status.mutable_failed_try();
-  failed.set_attempt(step.attempt());
-  failed.set_ended_unix_ms(on.now);
-  failed.set_reason(v1::REASON_HANDLER_ERROR);
-  set_text(failed, user_text(step.message()).cut(text_bytes_max));
-  failed.set_worker_version(journal.status.worker_version());
-  views::error_grouping{on.tables}.mark_failed_try(journal.status, step);
-}
-
 void record_step(const open_journal& journal, const v1::JournalRecord& record, v1::JournalEntry& entry,
                  const v1::JournalEntry* before) {
   context& on = journal.on;
@@ -218,6 +198,8 @@ void record_step(const open_journal& journal, const v1::JournalRecord& record, v
   }
   *entry.mutable_error() = kept_error(step.error(), journal.status.attempt());
   entry.set_error_fields(step.error_fields());
+  const bool has_timed_out = step.has_timed_out() && on.has(feature::persistent_work);
+  if (has_timed_out) entry.set_timed_out_tries(entry.timed_out_tries() + 1);
   const v1::RetryPolicy policy = policy_of(journal, step);
   const bool is_limited = !step.is_persistent() || step.retry().max_attempts() != 0;
   if (!step.is_retryable() || (is_limited && entry.tries() >= attempts_of(policy, on.state.limits)))
@@ -227,12 +209,17 @@ void record_step(const open_journal& journal, const v1::JournalRecord& record, v
   const std::int64_t pause_ms = step.retry_after_ms() > 0
                                     ? step.retry_after_ms()
                                     : backoff_ms(policy, on.state.limits, entry.tries(), journal.id, entry.tries());
-  entry.set_due_unix_ms(due_after(on.now, pause_ms));
+  // Each try that has timed out may have had its effect, so they must not go on for ever.
+  const bool stalls = has_timed_out && step.is_persistent() && entry.timed_out_tries() >= timed_out_tries_max;
+  entry.set_due_unix_ms(stalls ? stalled_due_unix_ms : due_after(on.now, pause_ms));
   entry.set_is_persistent(step.is_persistent());
   write_entry(journal, entry, before);
   emit_recorded(journal, entry);
-  if (on.has(feature::attempt_versions)) note_failed_try(journal, entry);
-  if (step.is_persistent()) park_for_step(journal, entry);
+  if (on.has(feature::attempt_versions)) {
+    on.out.events.back().mutable_task()->set_is_attempt_failed(true);  // for the figures of its type
+    note_failed_try(journal, entry);
+  }
+  if (step.is_persistent()) park_for_entry(journal, entry);
 }
 
 void open_wait(const open_journal& journal, const v1::JournalRecord::Wait& wait, v1::JournalEntry& entry) {
@@ -254,6 +241,13 @@ void open_wait(const open_journal& journal, const v1::JournalRecord::Wait& wait,
   if (asks) announce_question(journal, entry);
 }
 
+/// An older worker would take the entries behind a repeated undo for changed code.
+bool can_repeat_undos(const open_journal& journal) {
+  const auto worker = journal.on.state.workers.find(journal.status.worker_id());
+  return journal.on.has(feature::repeated_undos) && worker != journal.on.state.workers.end() &&
+         worker->second.record.spec().journal_level() >= persistent_journal_level;
+}
+
 v1::JournalEntry entry_of_first_record(const open_journal& journal, const v1::JournalRecord& record) {
   v1::JournalEntry entry = new_entry(journal.on, record.key());
   entry.set_digest(record.digest());
@@ -262,7 +256,11 @@ v1::JournalEntry entry_of_first_record(const open_journal& journal, const v1::Jo
   entry.set_is_memo(record.is_memo());
   entry.set_is_inserted(record.is_inserted());
   entry.set_is_shielded(record.is_shielded());
-  if (record.has_undo()) entry.mutable_undo()->set_after_number(record.undo().after_number());
+  entry.set_arguments(arguments_of(journal.on, record));
+  if (record.has_undo()) {
+    entry.mutable_undo()->set_after_number(record.undo().after_number());
+    entry.mutable_undo()->set_is_repeatable(can_repeat_undos(journal));
+  }
   entry.set_worker_id(journal.status.worker_id());
   entry.set_attempt(journal.status.attempt());
   return entry;
@@ -278,8 +276,8 @@ v1::JournalEntry withdraw_entry(const open_journal& journal, v1::JournalEntry en
   return entry;
 }
 
-/// Applies a record with `wait`, `call`, `open`, `send`, `reply` or `deliver`. Only a step that the node performs can
-/// have an open entry `before` it.
+/// Applies a record with `wait`, `call`, `open`, `send`, `reply` or `deliver`. Only a step that the node performs, or
+/// an undelivered ask, can have an open entry `before` it.
 void start_entry(const open_journal& journal, const v1::Command& command, v1::JournalEntry& entry,
                  const v1::JournalEntry* before) {
   const v1::JournalRecord& record = command.report().record();
@@ -296,8 +294,9 @@ void start_entry(const open_journal& journal, const v1::Command& command, v1::Jo
   if (record.has_reply()) return perform_reply(journal, record.reply(), entry, before);
   if (record.has_deliver()) {
     perform_delivery(journal, command, entry, before);
-    if (entry.is_persistent() && !is_closed(entry)) park_for_step(journal, entry);
-    return;
+    if (!entry.is_persistent() || is_closed(entry)) return;
+    if (journal.on.has(feature::persistent_work)) note_failed_try(journal, entry);
+    return park_for_entry(journal, entry);
   }
   write_entry(journal, entry, nullptr);
   emit_recorded(journal, entry);
@@ -313,7 +312,7 @@ v1::JournalEntry record_entry(const open_journal& journal, const v1::Command& co
   const auto stored = journal.find(record.key());
   const bool is_ask = record.key().kind() == v1::JournalKey::KIND_ASK;
   const bool can_close = record.has_step() || record.has_withdraw() || record.has_send() || record.has_reply() ||
-                         (record.has_deliver() && !is_ask);
+                         (record.has_deliver() && stored && is_tried_by_worker(*stored));
   if (stored && (is_closed(*stored) || !can_close)) return *stored;
   if (is_new_to_level_20_workers(record)) require_journal_level(journal.on, journal.status);
   if (is_ask || record.has_deliver() || record.has_undo() || record.step().is_persistent())
@@ -339,6 +338,12 @@ void emit_diverged(const open_journal& journal, const v1::JournalRecord& record)
   emit_task(journal.on, event_name::task_diverged, journal.id, journal.status, {.message = user_text(names)});
 }
 
+/// A worker needs the arguments only in a replay, which begins with a page.
+v1::JournalEntry without_arguments(v1::JournalEntry entry) {
+  entry.clear_arguments();
+  return entry;
+}
+
 void list_news(const open_journal& journal, const v1::JournalRecord& record, v1::JournalAnswer& answer) {
   const std::uint32_t last = journal.summary().last_number();
   const std::uint32_t own = answer.entry().number();
@@ -353,7 +358,7 @@ void list_news(const open_journal& journal, const v1::JournalRecord& record, v1:
         known = closed.number - 1;
         return false;
       }
-      bytes += entry_overhead_bytes + size_of(*answer.add_closed() = journal.require(closed.key));
+      bytes += entry_overhead_bytes + size_of(*answer.add_closed() = without_arguments(journal.require(closed.key)));
       return true;
     });
   }
@@ -379,7 +384,10 @@ std::optional<error> check_record(const context& on, task_id id, const v1::TaskS
   if (auto failure = check_journal_key(record.key(), "record.key.")) return failure;
   if (auto failure = check_record_flags(record)) return failure;
   if (auto failure = check_record_body(on, id, status, record)) return failure;
-  const std::uint64_t bytes = record.key().name().size() + record.step().value().size() + record.wait().prompt().size();
+  const std::string& arguments = arguments_of(on, record);
+  if (auto failure = check_json_field(arguments, step_arguments_bytes_max, "record.arguments")) return failure;
+  const std::uint64_t bytes =
+      record.key().name().size() + record.step().value().size() + record.wait().prompt().size() + arguments.size();
   auto full = check_journal_room(status, 1, bytes);
   if (!full) return std::nullopt;
   // A full journal still answers what it has, and takes the outcome of a step that is open.
@@ -391,7 +399,7 @@ std::optional<error> check_record(const context& on, task_id id, const v1::TaskS
 void add_record(const open_journal& journal, const v1::Command& command, v1::JournalAnswer& answer) {
   const v1::JournalRecord& record = command.report().record();
   if (!record.passed_by().empty()) emit_diverged(journal, record);
-  if (record.has_key()) *answer.mutable_entry() = record_entry(journal, command);
+  if (record.has_key()) *answer.mutable_entry() = without_arguments(record_entry(journal, command));
   list_news(journal, record, answer);
   answer.set_is_cancel_pending(is_cancel_pending(journal.status));
   answer.set_now_unix_ms(journal.on.now);

@@ -16,6 +16,7 @@
 #include "core/explain/explain_workflows.hpp"
 #include "core/explain/worker_fit.hpp"
 #include "core/queries/queries.hpp"
+#include "core/records/journal_reader.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/signature_table.hpp"
 #include "core/records/ticket_rows.hpp"
@@ -64,7 +65,7 @@ void explain_scheduled(const subject& on) {
     on.sum_up("Attempt " + std::to_string(on.status.attempt()) + " failed; the task will be retried at " + until + ".");
     if (!on.status.reason_text().empty()) on.add("The last attempt ended with: " + on.status.reason_text());
     const auto spec = read_spec_without_payload(on.tables, on.id.value);
-    const auto attempts = spec ? spec->retry().max_attempts() : 0;
+    const auto attempts = spec && !is_persistent_child(on.status) ? spec->retry().max_attempts() : 0;
     on.add(plural(on.status.failures(), "failure") +
            (attempts == 0 ? std::string{} : " of " + std::to_string(attempts) + " allowed") + " so far.");
   } else if (on.status.reason() == v1::REASON_LEASE_RETURNED) {

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/duration.hpp"
 #include "base/time_text.hpp"
 #include "core/explain/explain_asks.hpp"
 #include "core/records/ask_rows.hpp"
@@ -62,13 +63,17 @@ std::string describe_asked(const table_reader& tables, const v1::JournalEntry& a
 }
 
 std::string describe_wait(const table_reader& tables, task_id id, const v1::JournalEntry& entry, std::int64_t now) {
+  if (is_stalled_step(entry)) {
+    return "an operator, because " + std::to_string(entry.timed_out_tries()) + " tries of " +
+           describe_key(entry.key()) + " have timed out, and each may have had its effect";
+  }
   const std::int64_t due = entry.due_unix_ms();
   const std::string until = due == 0 ? "" : " until " + format_time(due) + " (" + format_wait(due, now) + ")";
   std::string start = (entry.is_shielded() ? "the shielded " : "") + describe_key(entry.key()) + " since " +
                       format_time(entry.opened_unix_ms()) + until;
+  if (is_tried_by_worker(entry))
+    return "the next try of " + start + "; try " + std::to_string(entry.tries()) + " failed: " + entry.message();
   switch (entry.key().kind()) {
-    case v1::JournalKey::KIND_STEP:
-      return "the next try of " + start + "; try " + std::to_string(entry.tries()) + " failed: " + entry.message();
     case v1::JournalKey::KIND_SIGNAL:
       return start + "; send it with hivectl task signal " + to_string(id) + " " + as_shell_word(entry.key().name());
     case v1::JournalKey::KIND_APPROVAL: {
@@ -106,6 +111,7 @@ void explain_suspension(const table_reader& tables, task_id id, const v1::TaskSt
   for (const v1::JournalEntry& entry : named) {
     names += (names.empty() ? "" : separator) + describe_key(entry.key());
     answer.add_details("It waits for " + describe_wait(tables, id, entry, now) + ".");
+    if (is_stalled_step(entry)) continue;
     if (entry.due_unix_ms() != 0 && (answer.due_unix_ms() == 0 || entry.due_unix_ms() < answer.due_unix_ms()))
       answer.set_due_unix_ms(entry.due_unix_ms());
   }
@@ -119,6 +125,23 @@ void explain_suspension(const table_reader& tables, task_id id, const v1::TaskSt
   answer.set_summary("Suspended since " + format_time(status.journal().suspended_unix_ms()) + ", waiting for " + names +
                      name_untaken_signals(tables, journal) + ".");
   explain_wait_cycle(tables, id, answer);
+}
+
+/// Names the open steps that are not in a backoff. The node hears of a later try only when it has ended.
+void explain_running_steps(const table_reader& tables, journal_id journal, std::int64_t now,
+                           v1::ExplainTaskResponse& answer) {
+  std::size_t count = 0;
+  scan_index(tables, journal, journal_part::open, {}, [&](std::string_view at, std::string_view) {
+    if (unpack_key(at).kind() != v1::JournalKey::KIND_STEP) return false;
+    const v1::JournalEntry step = require_entry(tables, journal, unpack_key(at));
+    if (step.due_unix_ms() <= now) {
+      const std::int64_t age_ms = std::max<std::int64_t>(now - step.opened_unix_ms(), 0) / 1000 * 1000;
+      answer.add_details("It is running " + describe_key(step.key()) + ", which began " + format_duration_ms(age_ms) +
+                         " ago" + (step.tries() == 0 ? "" : ", and is at try " + std::to_string(step.tries() + 1)) +
+                         ".");
+    }
+    return ++count < awaited_named_max;
+  });
 }
 
 void explain_refused_starts(const table_reader& tables, task_id id, const v1::TaskStatus& status,
@@ -166,6 +189,8 @@ void explain_journal(const table_reader& tables, task_id id, const v1::TaskStatu
                      v1::ExplainTaskResponse& answer) {
   const v1::JournalStatus& summary = status.journal();
   if (status.reason() == v1::REASON_SUSPENDED) explain_suspension(tables, id, status, now_unix_ms, answer);
+  if (status.state() == v1::TASK_STATE_RUNNING && summary.open_entries() != 0)
+    explain_running_steps(tables, journal_of(id.value, status), now_unix_ms, answer);
   if (summary.has_copy()) {
     answer.set_summary("Starts when the journal of the earlier task has been copied.");
     answer.clear_details();
@@ -194,6 +219,8 @@ void explain_journal(const table_reader& tables, task_id id, const v1::TaskStatu
     answer.add_details("It is a rerun of " + to_string(task_id{summary.rerun_of_task_id()}) + ".");
   if (status.has_parent())
     answer.add_details("It was started by " + to_string(task_id{status.parent().task_id()}) + ".");
+  if (is_persistent_child(status) && status.failures() != 0)
+    answer.add_details("Its parent waits for it, so errors do not use up its attempts.");
   if (status.parent().is_withdrawn() && !status.has_rerun()) {
     answer.add_details("Its parent has withdrawn the call, which cancels it.");
   } else if (status.parent().is_shielded() && !views::is_final_state(status.state())) {

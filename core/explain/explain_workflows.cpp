@@ -4,6 +4,7 @@
 
 #include "base/text.hpp"
 #include "base/time_text.hpp"
+#include "core/records/journal_reader.hpp"
 #include "core/records/limit_table.hpp"
 
 namespace hive::core {
@@ -51,8 +52,13 @@ void explain_kept_units(const v1::TaskStatus& status, v1::ExplainTaskResponse& a
 
 void explain_failing_work(task_id id, const v1::TaskStatus& status, v1::ExplainTaskResponse& answer) {
   if (const auto& parking = status.journal().parking(); parking.cause() == v1::JournalStatus::Parking::CAUSE_STEP) {
-    answer.add_details("It has been parked since " + format_time(parking.since_unix_ms()) +
-                       ", until this step succeeds: " + parking.message());
+    const std::string since = format_time(parking.since_unix_ms());
+    if (needs_operator(status) && status.reason() == v1::REASON_SUSPENDED) {
+      answer.set_summary("Parked since " + since + ", and needs an operator: a step keeps timing out.");
+      answer.add_details("The latest error: " + parking.message());
+    } else {
+      answer.add_details("It has been parked since " + since + ", until this step succeeds: " + parking.message());
+    }
     answer.add_details("To try the step at once, run hivectl task retry " + to_string(id) + ".");
   }
   if (!status.has_lost_work()) return;

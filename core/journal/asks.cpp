@@ -65,14 +65,14 @@ void settle_ask(context& on, std::string_view request, const sender_record& sent
 
 }  // namespace
 
-void open_ask(const open_journal& journal, v1::JournalEntry& ask) {
+void open_ask(const open_journal& journal, v1::JournalEntry& ask, const v1::JournalEntry* before) {
   table_transaction& tables = journal.on.tables;
   const key request = request_row_of(ask);
   const sender_record sent = read_sender(tables, request).value();
   tables.put(table::ask, asker_row(request), entry_row(journal.name(), ask.key()));
-  if (!is_reply_expected(tables, sent)) return close_ask(journal, ask, sent, nullptr);
+  if (!is_reply_expected(tables, sent)) return close_ask(journal, ask, sent, before);
   tables.put(table::ask, waiting_asks_prefix(sent.journal.task).bytes(request), {});
-  write_entry(journal, ask, nullptr);
+  write_entry(journal, ask, before);
   emit_recorded(journal, ask);
 }
 

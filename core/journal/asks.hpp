@@ -9,7 +9,7 @@
 namespace hive::core {
 
 /// Writes a new ask whose request has been sent. It closes at once if a retried run finds the outcome there already.
-void open_ask(const open_journal& journal, v1::JournalEntry& ask);
+void open_ask(const open_journal& journal, v1::JournalEntry& ask, const v1::JournalEntry* before);
 
 /// Closes an ask or a send as failed. `type` is the error's type for the function. `before` is as for write_entry.
 void fail_delivery(const open_journal& journal, v1::JournalEntry& entry, const char* type, const stored_text& why,

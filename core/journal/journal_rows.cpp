@@ -24,6 +24,7 @@ void count_entry(v1::JournalStatus& summary, const v1::JournalEntry& entry, int 
   if (entry.has_undo()) summary.set_undo_entries(summary.undo_entries() + one);
   if (is_closed(entry)) return;
   if (entry.is_persistent()) summary.set_failing_steps(summary.failing_steps() + one);
+  if (is_stalled_step(entry)) summary.set_stalled_steps(summary.stalled_steps() + one);
   summary.set_open_entries(summary.open_entries() + one);
   if (entry.is_shielded()) summary.set_open_shielded(summary.open_shielded() + one);
   if (is_approval(entry)) summary.set_open_approvals(summary.open_approvals() + one);
@@ -97,6 +98,7 @@ stored_text failure_of_entry(const v1::JournalEntry& entry) {
 void write_entry(const open_journal& journal, const v1::JournalEntry& entry, const v1::JournalEntry* before) {
   context& on = journal.on;
   const journal_id name = journal.name();
+  const std::uint32_t stalled_before = journal.summary().stalled_steps();
   if (before != nullptr) {
     count_entry(journal.summary(), *before, -1);
     if (before->due_unix_ms() != 0) on.tables.erase(table::journal_index, due_row(name, *before));
@@ -109,6 +111,8 @@ void write_entry(const open_journal& journal, const v1::JournalEntry& entry, con
     on.tables.put(table::journal_index, index_row(name, journal_part::undo, entry.key()), {});
   if (journal.summary().failing_steps() == 0 && is_parked_for(journal.status, parking_status::CAUSE_STEP))
     end_parking(on, journal.id, journal.status);
+  if (journal.summary().has_parking() && journal.summary().stalled_steps() != stalled_before)
+    index_parking(on, journal.id, journal.status);
   if (is_closed(entry)) {
     on.tables.put(table::journal_index, number_row(name, entry.number()),
                   key{}.u8(static_cast<std::uint8_t>(entry.outcome())).bytes(pack_key(entry.key())));
@@ -119,7 +123,7 @@ void write_entry(const open_journal& journal, const v1::JournalEntry& entry, con
                   {0, earlier ? earlier->after_number : journal.summary().last_number(), entry.is_shielded()});
     if (entry.due_unix_ms() != 0) {
       on.tables.put(table::journal_index, due_row(name, entry), {});
-      arm_timer(on, entry.due_unix_ms(), timer_kind::journal_due, journal.id.value);
+      if (!is_stalled_step(entry)) arm_timer(on, entry.due_unix_ms(), timer_kind::journal_due, journal.id.value);
     }
   }
   warn_if_large(journal);
@@ -146,7 +150,8 @@ void emit_recorded(const open_journal& journal, const v1::JournalEntry& entry) {
   // Programs read this message, so it is not hive's wording, and never changes.
   const std::string text = describe_key(entry.key()) + " " + outcomes.at(static_cast<std::size_t>(entry.outcome()));
   emit_task(journal.on, event_name::task_recorded, journal.id, journal.status,
-            {.message = user_text(text), .due_unix_ms = is_closed(entry) ? 0 : entry.due_unix_ms()});
+            {.message = user_text(text),
+             .due_unix_ms = is_closed(entry) || is_stalled_step(entry) ? 0 : entry.due_unix_ms()});
 }
 
 void close_entry(const open_journal& journal, v1::JournalEntry& entry, v1::JournalEntry::Outcome outcome,

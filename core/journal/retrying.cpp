@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/journal/failing_entries.hpp"
 #include "core/journal/journal_rows.hpp"
 #include "core/journal/retried_calls.hpp"
 #include "core/records/retry_scope.hpp"
@@ -85,7 +86,7 @@ void forget_batch(const open_journal& journal, std::string_view cursor) {
   context& on = journal.on;
   const std::size_t count_max = std::max(on.state.limits.sweep_steps_max, 1U);
   const retry_scope scope = retry_scope::of(on.tables, journal.id.value, journal.status);
-  const std::vector<retry_candidate> batch = read_candidates(journal, scope.worked_after_number, cursor, count_max + 1);
+  const std::vector<retry_candidate> batch = read_candidates(journal, scope.kept_number(), cursor, count_max + 1);
   std::uint64_t bytes = 0;
   for (std::size_t i = 0; i < batch.size(); ++i) {
     if (i == count_max || (i != 0 && (bytes >= forgotten_bytes_max || is_budget_spent(on))))
@@ -115,7 +116,7 @@ void forget_batch(const open_journal& journal, std::string_view cursor) {
 
 /// How many of the task's lost cleanups its retry repeats. Each failed undo is one; without any, an unfinished cleanup
 /// is.
-std::uint32_t count_repeated_cleanups(const open_journal& journal) {
+std::uint32_t count_repeated_cleanups(const open_journal& journal, const retry_scope& scope) {
   std::uint32_t failed = 0;
   std::uint32_t repeated = 0;
   bool is_unfinished = read_ended_stop(journal.on.tables, journal.name()).has_value();
@@ -123,15 +124,21 @@ std::uint32_t count_repeated_cleanups(const open_journal& journal) {
     const v1::JournalEntry undo = journal.require(unpack_key(at));
     is_unfinished = is_unfinished || !is_closed(undo);
     if (is_failed_undo(undo)) ++failed;
-    if (is_failed_undo(undo) && undo.number() > journal.summary().worked_after_number()) ++repeated;
+    if (is_failed_undo(undo) && scope.reaches(undo)) ++repeated;
     return true;
   });
   return failed == 0 && is_unfinished ? 1 : repeated;
 }
 
 void forget_failures(const open_journal& journal) {
+  const retry_scope scope = retry_scope::of(journal.on.tables, journal.id.value, journal.status);
+  if (const std::uint32_t first = scope.first_undo_number; first != 0) {
+    const std::uint32_t earlier = journal.summary().repeated_undo_number();
+    journal.summary().set_repeated_undo_number(earlier != 0 ? std::min(earlier, first) : first);
+  }
+  resume_stalled_steps(journal);
   if (journal.status.lost_work().reason() == v1::REASON_CLEANUP_FAILED)
-    forget_lost_work(journal.on, journal.id, journal.status, count_repeated_cleanups(journal));
+    forget_lost_work(journal.on, journal.id, journal.status, count_repeated_cleanups(journal, scope));
   // The task may have ended in the middle of either sweep.
   take_cursor(journal, journal_part::cancel);
   take_cursor(journal, journal_part::retry);

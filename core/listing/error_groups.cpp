@@ -191,9 +191,9 @@ void error_grouping::mark_past_attempt(v1::TaskStatus& status) {
   note_first_failure(status, past);
 }
 
-void error_grouping::mark_failed_try(v1::TaskStatus& status, const v1::JournalEntry& step) {
+void error_grouping::mark_failed_try(v1::TaskStatus& status, const stored_text& message, const std::string& traceback) {
   v1::PastAttempt& failed = *status.mutable_failed_try();
-  failed.set_error_group(hash_failure(status, failed.reason(), user_text(step.message()), step.error().traceback()));
+  failed.set_error_group(hash_failure(status, failed.reason(), message, traceback));
   note_first_failure(status, failed);
 }
 

@@ -44,8 +44,8 @@ class error_grouping {
   /// Call when a failed attempt has just become the task's last past attempt. That has no traceback and only the start
   /// of the message, so from level 22 it records its group.
   void mark_past_attempt(v1::TaskStatus& status);
-  /// Call when the failed try of this open step has just become the task's `failed_try`. Records its group.
-  void mark_failed_try(v1::TaskStatus& status, const v1::JournalEntry& step);
+  /// Call when a try with this whole message has just become the task's `failed_try`. Records its group.
+  void mark_failed_try(v1::TaskStatus& status, const stored_text& message, const std::string& traceback);
   const std::string& type_of(const v1::TaskStatus& status);
 
  private:

@@ -38,6 +38,8 @@ void on_awaited_task_ended(context& on, task_id id, const v1::TaskStatus& status
   if (successor.is_set()) start_successor(on, id, task_id{status.after_task_id()}, successor);
 }
 
+void on_child_failing(context& on, task_id id, const v1::TaskStatus& status) { park_caller(on, id, status); }
+
 void on_signals_left(context& on, task_id id, v1::TaskStatus& status) {
   HIVE_ASSERT(on, is_final(status.state()) && on.state.moved.is_stored(id));
   pass_on_signals(on, id, status);

@@ -260,7 +260,7 @@ result<sized_worker> describe_kind(const table_reader& tables, const v1::GetDema
   spec.set_lifetime_ms(request.lifetime_ms());
   spec.set_supports_files(true);
   for (const std::string& name : known_worker_features()) spec.add_features(name);
-  spec.set_journal_level(guarded_journal_level);
+  spec.set_journal_level(persistent_journal_level);
   spec.set_version(request.version());
   *spec.mutable_queues() = request.queues();
   *spec.mutable_task_types() = request.task_types();

@@ -346,7 +346,8 @@ void group_errors(const table_reader& tables, const v1::ListTasksRequest& reques
   };
   // Retried tasks have no index. Where their search ends, the indexes still lead to those that have failed or wait.
   std::optional<std::uint64_t> last = ids.last;
-  if (with_retried) last = add_all(tasks_in_range(tables, ids.first, ids.last, /*newest_first=*/true));
+  const auto all = request.is_parked() ? parked_tasks : tasks_in_range;
+  if (with_retried) last = add_all(all(tables, ids.first, ids.last, /*newest_first=*/true));
   if (last) add_all(tasks_with_failures(tables, ids.first, *last, /*newest_first=*/true, with_retried));
   std::vector<v1::ErrorGroup> sorted;
   for (auto& [id, group] : groups) sorted.push_back(std::move(group));

@@ -14,6 +14,10 @@ namespace hive::core {
 inline constexpr std::size_t entry_name_bytes_max = 128;
 inline constexpr std::size_t digest_bytes_max = 32;
 inline constexpr std::size_t error_fields_bytes_max = 16 << 10;
+inline constexpr std::size_t step_arguments_bytes_max = 1 << 10;
+inline constexpr std::uint32_t timed_out_tries_max = 10;
+/// The due time of a step that waits for an operator: the end of the year 9999. It has no timer.
+inline constexpr std::int64_t stalled_due_unix_ms = 253'402'300'799'000;
 inline constexpr std::uint32_t journal_entries_max = 100'000;
 inline constexpr std::uint64_t journal_bytes_max = 256ULL << 20;
 inline constexpr std::uint32_t untaken_signals_max = 10'000;

@@ -64,7 +64,7 @@ bool is_spared_by_cancel(const table_reader& tables, const v1::TaskStatus& paren
 
 std::uint64_t size_of(const v1::JournalEntry& entry) {
   std::uint64_t bytes = entry.key().name().size() + entry.value().size() + entry.prompt().size() +
-                        entry.error().traceback().size() + entry.error_fields().size() +
+                        entry.error().traceback().size() + entry.error_fields().size() + entry.arguments().size() +
                         (entry.has_message_wording() ? entry.message_wording().user_bytes() : entry.message().size());
   for (const std::string& approver : entry.approvers()) bytes += approver.size();
   return bytes;
@@ -161,6 +161,7 @@ result<v1::JournalPage> read_journal_page(const table_reader& tables, const v1::
   page.set_first_new_number(status.journal().first_new_number());
   if (status.journal().has_suspended_position()) page.set_suspended_position(status.journal().suspended_position());
   if (status.journal().has_lost_after_number()) page.set_lost_after_number(status.journal().lost_after_number());
+  page.set_repeated_undo_number(status.journal().repeated_undo_number());
   page.set_is_cancel_pending(is_cancel_pending(status));
   page.set_now_unix_ms(now_unix_ms);
   page.set_stream_bytes(used_stream_bytes(status));
@@ -171,7 +172,10 @@ result<v1::JournalPage> read_journal_page(const table_reader& tables, const v1::
       return false;
     }
     v1::JournalEntry& entry = *page.add_entries() = require_entry(tables, journal, name);
-    if (request.without_values()) entry.clear_value();
+    if (request.without_values()) {
+      entry.clear_value();
+      entry.clear_arguments();
+    }
     bytes += entry_overhead_bytes + size_of(entry);
     return true;
   };

@@ -23,6 +23,25 @@ inline bool is_closed(const v1::JournalEntry& entry) { return entry.number() != 
 inline bool has_live_child(const v1::JournalEntry& entry) {
   return entry.child_task_id() != 0 && entry.child_state() == v1::TASK_STATE_UNSPECIFIED;
 }
+/// Whether the entry's due time is that of a next try, which the worker makes: it is a step, or an undelivered ask.
+inline bool is_tried_by_worker(const v1::JournalEntry& entry) {
+  const v1::JournalKey::Kind kind = entry.key().kind();
+  return kind == v1::JournalKey::KIND_STEP || (kind == v1::JournalKey::KIND_ASK && entry.is_persistent());
+}
+/// Whether this open step has timed out too often, and waits for an operator's retry.
+inline bool is_stalled_step(const v1::JournalEntry& entry) {
+  return entry.timed_out_tries() != 0 && entry.due_unix_ms() == stalled_due_unix_ms;
+}
+/// Whether the task is parked, and only an operator can make it go on.
+inline bool needs_operator(const v1::TaskStatus& status) {
+  const auto cause = status.journal().parking().cause();
+  return cause == v1::JournalStatus::Parking::CAUSE_ATTEMPTS ||
+         (cause == v1::JournalStatus::Parking::CAUSE_STEP && status.journal().stalled_steps() != 0);
+}
+/// Whether retryable errors do not use up the attempts of this child. A workflow is known as one only from its lease.
+inline bool is_persistent_child(const v1::TaskStatus& status) {
+  return status.parent().is_persistent() && !status.run().is_structured();
+}
 /// The task was canceled, and no entry has told its function yet.
 inline bool is_cancel_pending(const v1::TaskStatus& status) {
   return status.journal().has_stop() && status.journal().stop().first_number() == 0;

@@ -3,6 +3,9 @@
 #include <string_view>
 #include <utility>
 
+#include "core/records/interrupted_holder.hpp"
+#include "core/records/undo_rows.hpp"
+
 namespace hive::core {
 
 key ended_stop::row() const {
@@ -37,16 +40,35 @@ std::uint64_t read_replacement(const table_reader& tables, std::uint64_t task, c
 }
 
 retry_scope retry_scope::of(const table_reader& tables, std::uint64_t task, const v1::TaskStatus& status) {
-  const journal_id journal = journal_of(task, status);
   const bool is_structured = status.run().is_structured();
-  return {tables, journal, status.journal().worked_after_number(), is_structured,
-          is_structured ? read_ended_stop(tables, journal) : std::nullopt};
+  return of(tables, task, status, is_structured ? read_ended_stop(tables, journal_of(task, status)) : std::nullopt);
+}
+
+retry_scope retry_scope::of(const table_reader& tables, std::uint64_t task, const v1::TaskStatus& status,
+                            const std::optional<ended_stop>& stop) {
+  const v1::JournalStatus& summary = status.journal();
+  retry_scope scope{tables, journal_of(task, status), summary.worked_after_number(), status.run().is_structured(),
+                    stop};
+  // A run that a retry can continue keeps its history, and an entity's undos belong to messages that it has finished.
+  const bool has_only_cleanup = stop || may_have_undone(summary) || summary.repeated_undo_number() != 0;
+  if (!scope.is_structured || summary.undo_entries() == 0 || !has_only_cleanup) return scope;
+  if (has_entity_state(tables, task_id{task})) return scope;
+  find_undo(tables, scope.journal, [&](const v1::JournalEntry& undo) {
+    if (is_failed_undo(undo) && undo.undo().is_repeatable() && undo.number() <= scope.kept_number())
+      scope.first_undo_number = undo.number();
+    return false;
+  });
+  return scope;
+}
+
+bool retry_scope::reaches(const v1::JournalEntry& entry) const {
+  return entry.number() > worked_after_number ||
+         (first_undo_number != 0 && is_failed_undo(entry) && entry.undo().is_repeatable());
 }
 
 bool retry_scope::removes(const v1::JournalEntry& entry) const {
   if (stop && !entry.is_shielded() && (stop->first_number != 0 || entry.child_task_id() != 0)) return false;
-  if (is_closed(entry))
-    return entry.outcome() != v1::JournalEntry::OUTCOME_COMPLETED && entry.number() > worked_after_number;
+  if (is_closed(entry)) return entry.outcome() != v1::JournalEntry::OUTCOME_COMPLETED && reaches(entry);
   return entry.key().kind() == v1::JournalKey::KIND_CALL &&
          (!entry.is_detached() || (is_structured && entry.is_withdrawing()));
 }
@@ -59,7 +81,7 @@ std::optional<v1::JournalEntry> retry_scope::find_removed(
     if (removes(entry) && is_wanted(entry)) found = std::move(entry);
     return !found;
   };
-  scan_closed(tables, journal, worked_after_number, [&](const closed_entry& entry) {
+  scan_closed(tables, journal, kept_number(), [&](const closed_entry& entry) {
     return entry.outcome == v1::JournalEntry::OUTCOME_COMPLETED || visit(entry.key);
   });
   scan_index(tables, journal, journal_part::open, key{}.u8(v1::JournalKey::KIND_CALL),

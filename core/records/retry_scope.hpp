@@ -39,10 +39,21 @@ struct retry_scope {
   std::uint32_t worked_after_number = 0;
   bool is_structured = false;
   std::optional<ended_stop> stop;
+  /// The lowest number of a failed undo that is repeated although work has followed it; 0 if there is none.
+  std::uint32_t first_undo_number = 0;
 
   /// The scope of the retry that is under way, or of the next one.
   static retry_scope of(const table_reader& tables, std::uint64_t task, const v1::TaskStatus& status);
+  /// The same with a stop that is not stored yet.
+  static retry_scope of(const table_reader& tables, std::uint64_t task, const v1::TaskStatus& status,
+                        const std::optional<ended_stop>& stop);
 
+  /// The closed entries up to this number stay.
+  [[nodiscard]] std::uint32_t kept_number() const {
+    return first_undo_number != 0 ? first_undo_number - 1 : worked_after_number;
+  }
+  /// Whether a closed entry that has ended badly is late enough to be removed, or is an undo that is repeated.
+  [[nodiscard]] bool reaches(const v1::JournalEntry& entry) const;
   [[nodiscard]] bool removes(const v1::JournalEntry& entry) const;
   /// The first entry that is removed and `is_wanted`.
   [[nodiscard]] std::optional<v1::JournalEntry> find_removed(

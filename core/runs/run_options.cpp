@@ -34,6 +34,7 @@ bool has_older_worker(const machine_state& state, std::string_view type) {
 
 /// For a worker that knows workflows.
 std::uint32_t journal_level_of(const context& on, const v1::WorkerSpec& worker) {
+  if (on.has(feature::persistent_work)) return std::min(worker.journal_level(), persistent_journal_level);
   return std::min(worker.journal_level(),
                   on.has(feature::guarded_runs) ? guarded_journal_level : workflow_journal_level);
 }

@@ -69,6 +69,7 @@ enum class feature : std::uint32_t {
   paced_hold_checks = 21,     // the queue timeout of a held task is rechecked at most once a second
   parking = 21,               // a function that has met a bug is retried without limit
   pause_messages = 21,        // pausing a paused schedule replaces its message
+  persistent_work = 23,       // calls and asks can be persistent, and a step that keeps timing out waits for a retry
   published_state = 21,       // a function publishes named values
   purged_streams = 22,        // a unique key remembers where its purged stream items ended
   question_ids = 22,          // an answer can name exactly one approval, and ambiguous names are noticed
@@ -77,6 +78,7 @@ enum class feature : std::uint32_t {
   rejected_signals = 21,      // a signal that does not fit its schema is skipped
   released_cache_keys = 21,   // an item that loses its place lets others compute its cache key
   remembered_calls = 21,      // a repeated call gets its first answer
+  repeated_undos = 23,        // a retry repeats a failed undo even if work has followed it
   replaced_plans = 21,        // a plan cannot be retried once a rerun has repeated one of its workflows
   replaced_tasks = 22,        // a retry by filter leaves out tasks that newer ones have replaced
   reported_links = 21,        // foreach over a folder logs the links that it skips, or fails in a strict plan
@@ -97,6 +99,7 @@ enum class feature : std::uint32_t {
   single_run_keys = 22,       // a unique key that lasts always gets no successor
   sorted_runs = 21,           // the store may keep scattered rows in sorted runs; no command depends on this
   start_gate = 21,            // an offer checks nested work for ancestor stops and throttling
+  step_arguments = 23,        // an entry keeps the arguments of its step
   step_key_seeds = 21,        // step keys begin with a random seed, and runs go only to workers that know it
   streams = 21,               // steps emit values, which are discarded if their try fails
   timer_lanes = 21,           // the owners of overdue timers take turns

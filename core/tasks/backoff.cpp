@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "core/records/journal_reader.hpp"
 #include "core/state/plan_record.hpp"
 #include "core/state/task_state.hpp"
 
@@ -35,7 +36,8 @@ std::uint32_t attempts_of(const v1::RetryPolicy& policy, const core_limits& limi
 
 std::uint32_t attempts_left_of(const v1::TaskStatus& status, const v1::RetryPolicy& policy, const core_limits& limits) {
   const std::uint32_t allowed = attempts_of(policy, limits);
-  return is_undoing(status) || status.failures() >= allowed ? 1 : allowed - status.failures();
+  if (is_undoing(status)) return 1;
+  return std::max(allowed - std::min(allowed, status.failures()), is_persistent_child(status) ? 2U : 1U);
 }
 
 std::int64_t backoff_ms(const v1::RetryPolicy& policy, const core_limits& limits, std::uint32_t failures, task_id id,

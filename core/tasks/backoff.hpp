@@ -13,7 +13,7 @@ namespace hive::core {
 std::uint32_t attempts_of(const v1::RetryPolicy& policy, const core_limits& limits);
 
 /// How many more attempts of a held task may fail, including the current one; at least 1. A step's retry condition or
-/// retry time, or a total timeout, can end the task sooner.
+/// retry time, or a total timeout, can end the task sooner. A persistent child always has at least 2.
 std::uint32_t attempts_left_of(const v1::TaskStatus& status, const v1::RetryPolicy& policy, const core_limits& limits);
 
 /// Delay before the next attempt after `failures` (from 1) failed ones: min(max, initial * multiplier^(failures-1)),

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "core/records/journal_reader.hpp"
 #include "core/state/machine_state.hpp"
 
 /// Internal to core: table::parked, which has a row for exactly the tasks whose JournalStatus.parking is set.
@@ -11,15 +12,20 @@ inline bool is_parked_for(const v1::TaskStatus& status, parking_status::Cause ca
   return status.journal().has_parking() && status.journal().parking().cause() == cause;
 }
 
+/// Call when a parked task may have begun or ceased to need an operator.
+inline void index_parking(context& on, task_id id, const v1::TaskStatus& status) {
+  on.tables.put(table::parked, key{}.u64(id.value), needs_operator(status) ? "o" : "");
+}
+
 /// Does not store. Marks the task as parked for this cause, unless it is already.
 inline parking_status& begin_parking(context& on, task_id id, v1::TaskStatus& status, parking_status::Cause cause) {
   const bool is_new = !is_parked_for(status, cause);
   parking_status& parking = *status.mutable_journal()->mutable_parking();
   if (is_new) {
-    on.tables.put(table::parked, key{}.u64(id.value), cause == parking_status::CAUSE_ATTEMPTS ? "o" : "");
     parking.Clear();
     parking.set_since_unix_ms(on.now);
     parking.set_cause(cause);
+    index_parking(on, id, status);
   }
   return parking;
 }

@@ -15,6 +15,9 @@ void on_member_ended(context& on, task_id id, const v1::TaskStatus& status);
 /// A task has ended and is stored, and its parent or the `successor` behind its unique key waits for that.
 void on_awaited_task_ended(context& on, task_id id, const v1::TaskStatus& status, task_id successor);
 
+/// A persistent child has failed beyond its attempts, and is stored with its next one scheduled.
+void on_child_failing(context& on, task_id id, const v1::TaskStatus& status);
+
 /// [stores] A task has completed and is stored, and has not taken all its signals. This may create a successor.
 void on_signals_left(context& on, task_id id, v1::TaskStatus& status);
 

@@ -313,6 +313,7 @@ void end_task(context& on, task_id id, v1::TaskStatus& status, const ending& how
   if (status.has_lineage()) record_outcome(on, id, status);
   const task_id successor{status.successor_task_id()};
   status.clear_successor_task_id();
+  if (status.parent().is_persistent()) status.mutable_parent()->clear_is_persistent();  // nobody awaits a retry
   status.set_finished_unix_ms(on.now);
   status.set_cancel_requested(false);
   status.set_cancel_reason(v1::REASON_UNSPECIFIED);
@@ -471,7 +472,12 @@ void fail_attempt(context& on, task_id id, v1::TaskStatus& status, const attempt
         retry_after_ms > 0 ? retry_after_ms
                            : backoff_ms(spec.retry(), on.state.limits, status.failures(), id, status.attempt());
     const std::int64_t due = due_after(on.now, delay_ms);
-    if (status.failures() < attempts_of(spec.retry(), on.state.limits) && is_in_retry_time(on, status, due)) {
+    const std::uint32_t allowed = attempts_of(spec.retry(), on.state.limits);
+    const bool persists = is_persistent_child(status);
+    if (persists && !how.is_error)
+      status.mutable_parent()->set_cut_off_attempts(status.parent().cut_off_attempts() + 1);
+    const std::uint32_t used = persists ? status.parent().cut_off_attempts() : status.failures();
+    if (used < allowed && is_in_retry_time(on, status, due)) {
       if (how.is_revoked) abandon_attempt(on, id, status, how.reason);
       const std::int64_t run_ms = run_time(on, id, status);
       const bool was_on_worker = is_on_worker(status);
@@ -488,6 +494,7 @@ void fail_attempt(context& on, task_id id, v1::TaskStatus& status, const attempt
                 {.message = reason_text_of(status), .due_unix_ms = status.due_unix_ms(), .wait_ms = run_ms});
       if (was_on_worker) mark_attempt_end(on, status);
       store_status(on, id, status);
+      if (status.failures() >= allowed) on_child_failing(on, id, status);
       admit_task(on, id, status);
       return;
     }

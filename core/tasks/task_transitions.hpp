@@ -35,6 +35,7 @@ struct attempt_failure {
   stored_text text = {};
   bool is_retryable = false;
   bool is_revoked = false;  // the worker has not ended it itself
+  bool is_error = false;    // the handler has raised or returned an error, and has neither timed out nor crashed
 };
 /// `retry_after_ms`: the delay before the retry; 0 for the retry policy's backoff.
 void fail_attempt(context& on, task_id id, v1::TaskStatus& status, const attempt_failure& how,

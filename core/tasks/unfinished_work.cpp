@@ -122,8 +122,7 @@ void note_workflow_end(context& on, task_id id, v1::TaskStatus& status, const v1
   const bool is_entity = status.run().is_guarded() && has_entity_state(on.tables, id);
   if (is_entity && !may_have_undone(status.journal())) return;
   ended_stop ended{stop.state(), stop.reason(), stop.first_number(), /*has_cleanup_left=*/true};
-  const retry_scope scope{on.tables, journal_of(id.value, status), status.journal().worked_after_number(),
-                          /*is_structured=*/true, ended};
+  const retry_scope scope = retry_scope::of(on.tables, id.value, status, ended);
   // Such a run still owes its cleanup, even if it never met the cancel.
   const bool is_cut_short =
       status.run().is_guarded() && (on.report == nullptr || status.cancel_requested()) && !is_entity;

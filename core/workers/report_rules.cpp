@@ -181,7 +181,10 @@ void end_failed(context& on, task_id id, v1::TaskStatus& status, const v1::TaskR
   if (follows_undo && status.journal().failed_number() == 0 && !has_entity_state(on.tables, id))
     status.mutable_journal()->set_has_raised_after_undo(true);
   const bool is_retryable = !follows_undo && may_retry(on, id, status, failed.is_retryable());
-  fail_attempt(on, id, status, {v1::REASON_HANDLER_ERROR, user_text(failed.message()), is_retryable},
+  // A crashed process leaves neither an exception nor an exit code.
+  const bool is_error = (failed.has_error() || !failed.result().empty()) && !failed.is_time_over();
+  fail_attempt(on, id, status,
+               {v1::REASON_HANDLER_ERROR, user_text(failed.message()), is_retryable, /*is_revoked=*/false, is_error},
                failed.retry_after_ms());
 }
 

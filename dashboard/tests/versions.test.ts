@@ -143,6 +143,36 @@ test("a dropped signal and a run without attempts need attention", async () => {
   expect(faults).toEqual([]);
 });
 
+test("runs whose step keeps timing out are one error, wait for an operator, and are retried together", async () => {
+  const attempt = await register("mailing", undefined, { journal_level: 23 });
+  const ids = [];
+  for (const user of [1, 2]) {
+    ids.push(await create("mailing", `mailing ${user}`));
+    const step = { outcome: "failed", is_retryable: true, is_persistent: true, has_timed_out: true };
+    const tries = Array.from({ length: 10 }, (_, at) => ({
+      record: {
+        key: key("step", "mail"),
+        arguments: { user },
+        step: { ...step, try_number: at + 1, message: `no answer for user ${user}` },
+      },
+    }));
+    await attempt(...tries, { suspended: { awaited: [key("step", "mail")] } });
+  }
+
+  const { page, faults } = await show(`/tasks/${ids[0]}`);
+  await page.getByLabel("Parking").getByText("when you retry it").waitFor();
+  await rowOf(page, "Journal", "needs an operator").getByRole("button").click();
+  await page.getByLabel("Entry mail").getByText('{"user":1}').waitFor();
+  await page.goto(system.node.http);
+  await page.getByLabel("Needs attention").getByText("2 mailing runs").waitFor();
+  await page.goto(`${system.node.http}/tasks?view=errors&type=mailing`);
+  await page.getByText("2 being retried").waitFor();
+  await button(page, "Retry parked runs now").click();
+  await confirm(page, "Retry 2");
+  expect([await attempt({ completed: {} }), await attempt({ completed: {} })]).toEqual(ids);
+  expect(faults).toEqual([]);
+});
+
 test("a parked run is moved to the version with the fix, but not by a reader", async () => {
   const broken = await register("refund", "r1");
   await create("refund", "refund 7");

@@ -54,7 +54,8 @@ const google::protobuf::Message& empty_message(const Descriptor& type) {
 /// Bytes have no JSON type, because their form depends on their content.
 json bytes_of(const FieldDescriptor& one) {
   const Descriptor& owner = *one.containing_type();
-  if (one.name() == "error_fields") return json::object();
+  if (one.name() == "error_fields" || (one.name() == "arguments" && owner.name() == "JournalEntry"))
+    return json::object();
   const bool has_content_type =
       owner.FindFieldByName("content_type") != nullptr || owner.FindFieldByName("result_content_type") != nullptr;
   if (has_content_type)

@@ -82,3 +82,59 @@ def test_the_metrics_count_lost_work_and_runs_that_need_an_operator(node, api):
     worker.report(failed={"message": "the process has died"})
     names = ("cleanups_failed_total", "entity_messages_dropped_total", "tasks_with_lost_work", "tasks_stalled")
     eventually(lambda: all(f"\nhive_{name} 1" in outgoing_peers.metrics(node) for name in names), "the metrics")
+
+
+OUTAGE = {"message": "503", "is_retryable": True, "error": {"type": "ConnectionError"}, "retry_after_ms": 3_600_000}
+
+
+def call_failing_child(parents, children, **spec):
+    """Starts a run that awaits a persistent child, whose first attempt fails. Returns the run and the child."""
+    run = parents.begin()
+    call = {"task": {"type": children.type, **spec}, "is_persistent": True}
+    child = parents.record(entry_key("call", "charge"), call=call)["entry"]["child_task_id"]
+    parents.report(suspended={"awaited": [entry_key("call", "charge")]})
+    assert children.claim()["task_id"] == child
+    children.report(failed=OUTAGE)
+    return run, child
+
+
+def test_runs_behind_one_outage_are_one_failure_and_are_retried_together(node, api):
+    parents, children = Session(api, "order", journal_level=23), Session(api, "charge", journal_level=23)
+    calls = [call_failing_child(parents, children, retry={"fallback_attempts": 1}) for _ in range(3)]
+    (line,) = hivectl(node, "task", "failures").splitlines()[1:]
+    assert "3 (3 retrying" in line
+    assert line.endswith("503")
+    hivectl(node, "task", "failures", "--retry", line.split()[0])
+    for _, child in calls:
+        assert children.claim()["task_id"] == child
+        children.report(completed={})
+    assert "order" not in hivectl(node, "task", "failures")
+
+
+@pytest.mark.parametrize("chooser", ["program", "queue"])
+def test_a_persistent_child_ends_at_attempts_that_somebody_has_chosen(node, api, chooser):
+    parents, children = Session(api, "order", journal_level=23), Session(api, "charge", journal_level=23)
+    retry = {"fallback_attempts": 1}
+    if chooser == "queue":
+        hivectl(node, "queue", "update", "default", "--max-attempts", "1")
+    else:
+        retry["max_attempts"] = 1
+    call_failing_child(parents, children, retry=retry)
+    assert parents.claim()["journal"]["entries"][0]["outcome"] == "failed"
+
+
+def test_hivectl_shows_the_arguments_of_a_step_that_waits_for_an_operator(node, api):
+    worker = Session(api, "order", journal_level=23)
+    task, mail = worker.begin(), entry_key("step", "mail")
+    worker.record(mail, open={}, arguments={"to": "ann"})
+    timeout = {"outcome": "failed", "is_retryable": True, "is_persistent": True, "has_timed_out": True}
+    for number in range(1, 11):
+        worker.record(mail, step={**timeout, "try_number": number})
+    worker.report(suspended={"awaited": [mail]})
+    for command in (["journal", task], ["get", task], ["explain", task], ["list", "--parked"]):
+        shown = hivectl(node, "task", *command)
+        assert "needs an operator" in shown
+        assert "9999-" not in shown
+    assert 'arguments {"to":"ann"}' in hivectl(node, "task", "journal", task)
+    hivectl(node, "task", "retry", task)
+    assert worker.claim()["journal"]["entries"][0]["arguments"] == {"to": "ann"}

@@ -83,6 +83,7 @@ bool is_always_json(const FieldDescriptor& bytes) {
   if (owner == "RerunPlanRequest" || owner == "Send" || owner == "Deliver") return true;
   constexpr std::array<std::string_view, 5> of_messages = {"Reply", "RequestReply", "PublishedValue", "StreamEmit",
                                                            "StreamItem"};
+  if (owner.starts_with("Journal") && bytes.name() == "arguments") return true;
   return std::ranges::count(of_messages, owner) != 0 || bytes.name() == "error_fields";
 }
 

@@ -67,7 +67,9 @@ std::string entry_detail(const v1::JournalEntry& entry) {
   if (entry.child_task_id() != 0) add(to_string(task_id{entry.child_task_id()}));
   if (entry.number() == 0 && entry.tries() == 0 && entry.key().kind() == v1::JournalKey::KIND_STEP) add("started");
   if (entry.tries() > 1) add(std::to_string(entry.tries()) + " tries");
-  if (entry.number() == 0 && entry.due_unix_ms() != 0) add("until " + short_time(entry.due_unix_ms()));
+  if (entry.number() == 0 && entry.due_unix_ms() != 0)
+    add(core::is_stalled_step(entry) ? "needs an operator" : "until " + short_time(entry.due_unix_ms()));
+  if (!entry.arguments().empty()) add("arguments " + entry.arguments());
   if (entry.number() == 0) add(entry.prompt());
   add(entry.error().type().empty() ? entry.message() : entry.error().type() + ": " + entry.message());
   add(is_utf8(entry.value()) ? entry.value() : byte_count(entry.value().size()));

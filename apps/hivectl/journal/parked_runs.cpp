@@ -4,14 +4,16 @@
 #include "base/ids.hpp"
 #include "base/text.hpp"
 #include "base/utf8.hpp"
+#include "core/records/journal_reader.hpp"
 
 namespace hive::hivectl {
 namespace {
 
 std::string next_try_text(const v1::TaskStatus& status) {
+  if (core::needs_operator(status)) return "needs an operator";
   if (status.reason() == v1::REASON_SUSPENDED) return "after backoff";
   if (status.reason() != v1::REASON_PARKED) return name_of(status.state());
-  return status.due_unix_ms() == 0 ? "needs an operator" : short_time(status.due_unix_ms());
+  return short_time(status.due_unix_ms());
 }
 
 }  // namespace
@@ -20,9 +22,9 @@ std::string parking_text(const v1::TaskStatus& status) {
   if (!status.journal().has_parking()) return {};
   const v1::JournalStatus::Parking& parking = status.journal().parking();
   const std::string since = "since " + short_time(parking.since_unix_ms()) + ", ";
-  if (parking.cause() == v1::JournalStatus::Parking::CAUSE_ATTEMPTS)
-    return since + "needs an operator's retry or cancel";
   const bool is_for_step = parking.cause() == v1::JournalStatus::Parking::CAUSE_STEP;
+  if (core::needs_operator(status))
+    return since + "needs an operator's retry or cancel" + (is_for_step ? ": " + parking.message() : "");
   const std::string text = since + plural(parking.count(), is_for_step ? "failure" : "bug") + " in a row";
   return status.reason() == v1::REASON_PARKED ? text : text + ": " + parking.message();
 }

@@ -27,8 +27,9 @@ int status_of(const v1::Task& task) {
 }
 
 /// Not every attempt is a failure: one that was given back, or whose worker was lost, is none.
-std::string failures_text(std::uint32_t failures, std::uint32_t allowed) {
-  return std::to_string(failures) + (allowed == 0 ? "" : " of " + std::to_string(allowed) + " allowed");
+std::string failures_text(const v1::TaskStatus& status, std::uint32_t allowed) {
+  const bool is_limited = allowed != 0 && !status.parent().is_persistent();
+  return std::to_string(status.failures()) + (!is_limited ? "" : " of " + std::to_string(allowed) + " allowed");
 }
 
 /// "gpu, api:acme=2".
@@ -74,8 +75,7 @@ void print_task(const session& context, const v1::Task& task) {
        status.has_lost_work() ? name_of(status.lost_work().reason()) + ": " + status.lost_work().message() : ""},
       {"exception", status.error().type()},
       {"attempt", status.attempt() > 0 ? std::to_string(status.attempt()) : ""},
-      {"failures",
-       status.attempt() > 0 && !task.has_items() ? failures_text(status.failures(), spec.retry().max_attempts()) : ""},
+      {"failures", status.attempt() > 0 && !task.has_items() ? failures_text(status, spec.retry().max_attempts()) : ""},
       {"worker", status.worker_id() > 0 ? to_string(worker_id{status.worker_id()}) : ""},
       {"plan", spec.plan_id() > 0 ? to_string(task_id{spec.plan_id()}) + ", step " + task.step_name() : ""},
       {"items", task.has_items() ? describe_items(task.items()) + "  (hivectl task list --array " +

@@ -119,7 +119,7 @@ void add_annotate(CLI::App& tasks, session& context) {
 }
 
 void add_failures(CLI::App& tasks, session& context) {
-  auto* command = tasks.add_subcommand("failures", "Group failed tasks by error, most frequent first.");
+  auto* command = tasks.add_subcommand("failures", "Group failed tasks and parked runs by error, most frequent first.");
   auto options = std::make_shared<failures_options>();
   add_filter_options(*command, options->filter);
   command->remove_option(command->get_option("--parked"));

@@ -1,5 +1,6 @@
 #include "apps/hivectl/tasks/task_sets.hpp"
 
+#include <algorithm>
 #include <iostream>
 #include <vector>
 
@@ -57,20 +58,58 @@ result<v1::ListTasksResponse> read_groups(client& connection, const v1::ListTask
   return connection.list_tasks(request);
 }
 
-/// The cluster runs all of the group again, by and by.
-int retry_group(session& context, client& connection, const v1::ListTasksRequest& filter) {
-  const auto known = read_groups(connection, filter);
-  if (!known) return fail(context, known.failure());
-  if (known->error_groups().empty())
-    return fail(
-        {errc::not_found, "there is no group " + filter.error_group() + "; its tasks may have been retried or purged",
-         "--retry"},
-        "hivectl task failures");
+/// Selects parked runs by their latest error.
+v1::ListTasksRequest of_parked_runs(v1::ListTasksRequest filter) {
+  filter.set_is_parked(true);
+  filter.set_with_retried(true);
+  return filter;
+}
+
+/// Empty for an older node, which refuses the filter.
+v1::ListTasksResponse read_parked_groups(client& connection, const v1::ListTasksRequest& filter) {
+  auto found = read_groups(connection, of_parked_runs(filter));
+  return found ? *std::move(found) : v1::ListTasksResponse{};
+}
+
+/// Adds the parked runs as retrying. Those with lost work are among the failures already.
+void add_parked_groups(const v1::ListTasksResponse& parked, v1::ListTasksResponse& failures) {
+  auto& groups = *failures.mutable_error_groups();
+  for (const v1::ErrorGroup& group : parked.error_groups()) {
+    if (group.retrying() == 0) continue;
+    const auto same = std::ranges::find(groups, group.id(), &v1::ErrorGroup::id);
+    if (same == groups.end()) {
+      *groups.Add() = group;
+    } else {
+      same->set_count(same->count() + group.retrying());
+      same->set_retrying(group.retrying());
+    }
+  }
+  std::stable_sort(groups.pointer_begin(), groups.pointer_end(),
+                   [](const auto* left, const auto* right) { return left->count() > right->count(); });
+}
+
+int start_retry(session& context, client& connection, const v1::ListTasksRequest& filter) {
   v1::BulkChange change;
   change.set_action(v1::BulkChange::ACTION_RETRY);
   *change.mutable_filter() = filter;
   const auto started = connection.start_bulk_change(std::move(change));
   return started ? follow_change(context, connection, *started) : fail(context, started.failure());
+}
+
+/// The cluster runs all of the group again, by and by: its failed tasks, and its parked runs.
+int retry_group(session& context, client& connection, const v1::ListTasksRequest& filter) {
+  const auto known = read_groups(connection, filter);
+  if (!known) return fail(context, known.failure());
+  const bool has_failed = !known->error_groups().empty();
+  const v1::ListTasksResponse parked = read_parked_groups(connection, filter);
+  const bool has_parked = !parked.error_groups().empty() && parked.error_groups(0).retrying() != 0;
+  if (!has_failed && !has_parked)
+    return fail(
+        {errc::not_found, "there is no group " + filter.error_group() + "; its tasks may have been retried or purged",
+         "--retry"},
+        "hivectl task failures");
+  const int status = has_failed ? start_retry(context, connection, filter) : 0;
+  return status == 0 && has_parked ? start_retry(context, connection, of_parked_runs(filter)) : status;
 }
 
 /// "12", or "12 (3 retrying, 8 recovered)".
@@ -183,8 +222,9 @@ int show_failures(session& context, const failures_options& options) {
     return retry_group(context, *connection, *filter);
   }
   filter->set_with_retried(options.with_retried);
-  const auto found = read_groups(*connection, *filter);
+  auto found = read_groups(*connection, *filter);
   if (!found) return fail(context, found.failure());
+  if (!options.with_retried) add_parked_groups(read_parked_groups(*connection, *filter), *found);
   if (!context.out.is_table()) {
     std::vector<const google::protobuf::Message*> groups;
     for (const v1::ErrorGroup& group : found->error_groups()) groups.push_back(&group);

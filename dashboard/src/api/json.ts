@@ -12,6 +12,7 @@ const userPaths = [
   ...["", "plan.", "tasks.*.", "plans.*.", "workers.*."].flatMap((owner) => recordPaths.map((path) => owner + path)),
   ...["", "document."].flatMap((owner) => parameterPaths.map((path) => owner + path)),
   "journal.entries.*.value",
+  "journal.entries.*.arguments",
   "items.*.value",
   "values.*.value",
   "schedule.spec.definition.arguments",

@@ -19,6 +19,10 @@ export function stateOf(
   return key.kind === "call" || (key.kind === "step" && !due_at && isTaskRunning) ? "running" : "waiting";
 }
 
+/** Whether an open step has timed out too often, and waits for a retry. Its due time only stands for "never". */
+export const isStalled = ({ timed_out_tries, due_at }: JournalEntry): boolean =>
+  Boolean(timed_out_tries && due_at?.startsWith("9999"));
+
 /** The step that answers a request is named NAME.reply:COUNT. */
 const replyName = /^(.+)\.reply:(\d+)$/s;
 /** A longer name of a reply may have been cut to fit into 128 bytes. */
@@ -88,6 +92,12 @@ export const readPage = async (
   fields: Record<string, string | number | boolean | undefined>,
   signal: AbortSignal,
 ) => (await get<GetJournalResponse>(`/tasks/${id}/journal${queryOf(fields)}`, signal)).journal;
+
+/** One entry with its value and arguments. Of many open entries, only the first page is searched. */
+export async function readEntry(id: string, { key, number }: JournalEntry, signal: AbortSignal) {
+  const page = await readPage(id, number ? { after: number - 1, only_closed: true } : { only_open: true }, signal);
+  return page.entries.find((one) => fullNameOf(one.key) === fullNameOf(key));
+}
 
 /** All entries without their values. Only those after the closed entries in `known` are read. */
 export async function readEntries(id: string, known: JournalEntry[], signal: AbortSignal): Promise<JournalEntry[]> {

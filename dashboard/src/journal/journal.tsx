@@ -13,7 +13,7 @@ import { duration, plural, withoutEscapes } from "../parts/text";
 import { Ago, Time } from "../parts/time";
 import { JournalApproval, RerunButton } from "./actions";
 import { JournalAxis } from "./axis";
-import { fullNameOf, isReplyTo, kindOf, nameOf, readEntries, readPage, remarksOn, stateOf } from "./entries";
+import { fullNameOf, isReplyTo, isStalled, kindOf, nameOf, readEntries, readEntry, remarksOn, stateOf } from "./entries";
 
 const approvalsMax = 10;
 
@@ -29,6 +29,7 @@ function noteOf(entry: JournalEntry) {
   if (entry.receiver_task_id) return <a href={`tasks/${entry.receiver_task_id}`}>asked task</a>;
   if (entry.outcome) return entry.is_copied ? "copied" : (entry.message ?? (entry.by && `by ${entry.by}`));
   if (!entry.due_at) return null;
+  if (isStalled(entry)) return "needs an operator";
   return (
     <>
       {entry.key.kind === "step" ? "next try" : "ends"} <Ago at={entry.due_at} />
@@ -63,9 +64,10 @@ function Details({
   const isReply = kindOf(entry) === "reply";
   const request = useMemo(() => isReply && entries.find((one) => isReplyTo(entry, one)), [entry, entries]);
   const reply = useMemo(() => entry.is_request && entries.find((one) => isReplyTo(one, entry)), [entry, entries]);
-  const read = async (signal: AbortSignal) =>
-    (await readPage(id, { after: entry.number - 1, only_closed: true }, signal)).entries[0];
-  const value = useRead(entry.outcome && !request ? `${id} ${entry.number}` : null, read, false).data?.value;
+  const hasData = (entry.outcome || entry.key.kind === "step") && !request;
+  const readKey = hasData ? `${id} ${fullNameOf(entry.key)} ${entry.number}` : null;
+  const whole = useRead(readKey, (signal) => readEntry(id, entry, signal), false).data;
+  const value = whole?.value;
   return (
     <section class="details" aria-label={`Entry ${nameOf(entry.key)}`}>
       <h2>
@@ -79,6 +81,7 @@ function Details({
         facts={[
           ["Kind", kindOf(entry)],
           ["Began", entry.opened_at && <Time at={entry.opened_at} />],
+          ["Arguments", whole?.arguments && <code>{whole.arguments}</code>],
           ["Tries", entry.tries > 1 && entry.tries],
           ["Worker", entry.worker_id && <WorkerLink id={entry.worker_id} />],
           ["By", entry.by],

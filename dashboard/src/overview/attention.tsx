@@ -19,6 +19,7 @@ import { count, plural, words } from "../parts/text";
 import { Ago } from "../parts/time";
 import { MissingUntilUpgrade } from "../parts/upgrade";
 import { failureOf, stateOfGroup } from "../task/lost_work";
+import { needsOperator } from "../task/parking";
 import { flagsOf, urgencyOf } from "../task_types/figures";
 import { Findings, regressionText } from "../task_types/findings";
 import { TypeLink } from "../task_types/period";
@@ -124,7 +125,10 @@ const approvalItem = (task: Task, plan?: Plan): Item => ({
 function parkedItems(tasks: Task[], hasMore: boolean, flagged: TypeStats[]): Item[] {
   const byError = new Map<string, Task[]>();
   for (const task of tasks) {
-    const key = JSON.stringify([task.spec.type, task.status.journal?.parking?.message]);
+    const parking = task.status.journal?.parking;
+    // The node's group ignores the ids in a message.
+    const group = parking?.cause === "step" && task.status.failed_try?.error_group;
+    const key = JSON.stringify([task.spec.type, group || parking?.message, needsOperator(task)]);
     byError.set(key, [...(byError.get(key) ?? []), task]);
   }
   const groups = [...byError.values()].map(([first, ...others]) => ({
@@ -163,7 +167,7 @@ function parkedItems(tasks: Task[], hasMore: boolean, flagged: TypeStats[]): Ite
           </>
         )}
         <small>{first.status.journal?.parking?.message}</small>
-        {first.status.journal?.parking?.cause === "attempts" && <small>Needs an operator's retry or cancel</small>}
+        {needsOperator(first) && <small>Needs an operator's retry or cancel</small>}
       </>
     ),
   }));

@@ -2,7 +2,8 @@
 import { useQuery } from "../api/query";
 import { queryOf } from "../api/request";
 import type { ErrorGroup, TaskList } from "../api/types";
-import { BulkActions } from "../pages/bulk";
+import { BulkActions, BulkWork } from "../pages/bulk";
+import { DialogButton } from "../parts/form";
 import { FailedPlans, TaskLink } from "../parts/links";
 import { count, plural, short, words } from "../parts/text";
 import { Ago } from "../parts/time";
@@ -27,6 +28,9 @@ function Group({ group, fields }: { group: ErrorGroup; fields: Filter }) {
     retrying > 0 ? `/tasks${queryOf({ ...all, ...retryFilter, limit: 1 })}` : null,
   ).data;
   const canRunRetries = Boolean(inBackoff?.tasks.length || inBackoff?.next_page_token);
+  const parked = { ...all, is_parked: "true" };
+  const hasParked = useQuery<TaskList>(retrying > 0 ? `/tasks${queryOf({ ...parked, limit: 1 })}` : null).data?.tasks
+    .length;
   return (
     <li>
       <b>{short(group.count)}</b>
@@ -48,6 +52,13 @@ function Group({ group, fields }: { group: ErrorGroup; fields: Filter }) {
           </a>
           <TaskLink id={group.task_id}>Newest</TaskLink>
           {canRunRetries && <RunRetriesButton filter={all} />}
+          {Boolean(hasParked) && (
+            <DialogButton label="Retry parked runs now" operation="StartBulkChange">
+              {(close) => (
+                <BulkWork action="retry" filter={parked} what="the parked runs with this error" onClose={close} />
+              )}
+            </DialogButton>
+          )}
           {failed > 0 && (
             <BulkActions
               filter={onlyFailed}
@@ -64,6 +75,11 @@ function Group({ group, fields }: { group: ErrorGroup; fields: Filter }) {
 
 export function Errors({ fields, empty }: { fields: Filter; empty: string }) {
   const { data, problem } = useQuery<TaskList>(`/tasks${queryOf({ ...fields, with_error_groups: true, limit: 1 })}`);
+  // Parked runs are listed even without the other tasks that are being retried.
+  const ofParked = { ...fields, is_parked: "true", with_retried: "true" };
+  const parked = useQuery<TaskList>(
+    fields.with_retried ? null : `/tasks${queryOf({ ...ofParked, with_error_groups: true, limit: 1 })}`,
+  ).data?.error_groups?.filter((one) => one.retrying);
   if (!data) return <MissingUntilUpgrade what="These errors" problem={problem} />;
   const groups = data.error_groups ?? [];
   return (
@@ -71,10 +87,13 @@ export function Errors({ fields, empty }: { fields: Filter; empty: string }) {
       {data.are_error_groups_partial && (
         <p class="quiet">These groups cover the newest 100,000 {fields.with_retried ? "tasks" : "failed tasks"}.</p>
       )}
-      {groups.length === 0 ? (
+      {groups.length === 0 && !parked?.length ? (
         <p class="empty">{empty}</p>
       ) : (
         <ul class="errors">
+          {parked?.map((one) => (
+            <Group key={`parked ${one.id}`} group={one} fields={ofParked} />
+          ))}
           {groups.map((one) => (
             <Group key={one.id} group={one} fields={fields} />
           ))}

@@ -18,6 +18,10 @@ export function shownState(task: Task): string {
   return isRetrying(task) ? "retrying" : task.status.state;
 }
 
+/** Whether a parked run goes on only after a retry or cancel. */
+export const needsOperator = ({ status: { journal } }: Task): boolean =>
+  journal?.parking?.cause === "attempts" || (journal?.parking?.cause === "step" && Boolean(journal.stalled_steps));
+
 /** The heading and the advice for a parked run. */
 function textsOf({ status }: Task): [string, string] {
   const cause = status.journal?.parking?.cause;
@@ -25,6 +29,11 @@ function textsOf({ status }: Task): [string, string] {
     return [
       "Needs an operator",
       "The run has used up its attempts. Retry it to continue, or cancel it to let it clean up.",
+    ];
+  if (cause === "step" && status.journal?.stalled_steps)
+    return [
+      "Needs an operator",
+      "A step keeps timing out, and each try may have had its effect. Retry it, or cancel the run to let it clean up.",
     ];
   if (cause === "step")
     return ["Parked by a failing step", "The step is retried, and the run continues by itself when it succeeds."];
@@ -40,7 +49,7 @@ function NextTry({ task }: { task: Task }) {
   const { status } = task;
   if (!isPausing(task)) return <>{status.worker_id ? "running now" : "when a worker takes it"}</>;
   if (status.due_at) return <Ago at={status.due_at} />;
-  return <>{status.reason === "suspended" ? "after the step's backoff" : "when you retry it"}</>;
+  return <>{needsOperator(task) ? "when you retry it" : "after the step's backoff"}</>;
 }
 
 export function Parking({ task, onChange }: { task: Task; onChange: () => void }) {

@@ -161,9 +161,9 @@ export function Traceback({ task: { status } }: { task: Task }) {
 }
 
 /** The tries of a parked run do not count against the maximum, so a function can exceed it. */
-function attemptsText({ attempt, journal }: TaskStatus, most = 0): string {
+function attemptsText({ attempt, journal, parent }: TaskStatus, most = 0): string {
   const made = attempt - (journal?.wakings ?? 0);
-  return journal && (journal.parking || made > most) ? String(made) : `${made} of ${most}`;
+  return parent?.is_persistent || (journal && (journal.parking || made > most)) ? String(made) : `${made} of ${most}`;
 }
 
 export function Details({ task: { spec, status } }: { task: Task }) {

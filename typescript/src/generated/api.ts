@@ -2500,7 +2500,7 @@ export interface components {
          *     - `restarting`: Blocked: it took the unique key of a task that is still being canceled.
          *     - `plan_limits`: Blocked: the task is the parent of a plan that waits for its limits.
          *     - `timed_out`: Leased or running: a timeout has passed, and the worker was asked to stop.
-         *     - `waits_to_run_alone`: Scheduled: it is suspected of crashing workers, and waits for an idle one.
+         *     - `waits_to_run_alone`: Scheduled: it may crash or block workers, and waits for an idle one.
          *     - `backfill`: Blocked: a backfilled run waits for the other runs of its schedule.
          *     - `suspended`: Blocked: a workflow waits for entries of its journal.
          *     - `resumed`: Queued: a workflow continues.
@@ -2585,6 +2585,8 @@ export interface components {
              * @description The highest number that the function had received when the block began.
              */
             after_number?: number;
+            /** @description Output only. If the undo fails for good, a retry repeats it even after later work, because its worker can replay that. */
+            readonly is_repeatable?: boolean;
         };
         /** @description One step, wait, signal or call. An entry is open until it has an outcome. A closed entry never changes. */
         JournalEntry: {
@@ -2607,12 +2609,12 @@ export interface components {
             message?: string;
             /**
              * Format: uint32
-             * @description For a step: the number of recorded tries.
+             * @description For a step, or a persistent call or ask: the number of recorded tries.
              */
             tries: number;
             /**
              * Format: date-time
-             * @description When a wait ends, or a step's next try is due. Not set if there is no time, or the try is due now.
+             * @description When a wait ends, or a step's next try is due. Not set if there is no time, or the try is due now. For a step that waits for an operator, it is the end of the year 9999.
              */
             due_at?: string;
             /**
@@ -2685,7 +2687,7 @@ export interface components {
             origin?: components["schemas"]["SignalOrigin"];
             /** @description Set if the entry undoes earlier ones. */
             undo?: components["schemas"]["JournalUndo"];
-            /** @description For a step: its task is parked while it is being retried. */
+            /** @description For a step, a call or an ask that is not delivered yet: its task is parked while it is being retried. */
             is_persistent?: boolean;
             /**
              * @description For an ask: the task that got the request.
@@ -2696,6 +2698,13 @@ export interface components {
             id?: string;
             /** @description For a marker: it holds values for replays, such as defaults, and is no `changed`. */
             is_memo?: boolean;
+            /** @description For a step: its arguments, as JSON. The answer to a record leaves them out. */
+            arguments?: unknown;
+            /**
+             * Format: uint32
+             * @description For a step: how many of its tries have timed out.
+             */
+            timed_out_tries?: number;
         };
         /** @description The answer to a JournalRecord. */
         JournalAnswer: {
@@ -2925,7 +2934,7 @@ export interface components {
         /**
          * @description Why a function is parked.
          *
-         *     - `step`: A persistent step, such as an undo, has failed and is retried.
+         *     - `step`: A persistent step, call or ask has failed, and is retried.
          *     - `attempts`: It has used up its attempts, and waits for an operator's retry or cancel.
          * @enum {string}
          */
@@ -3075,7 +3084,7 @@ export interface components {
             cached?: components["schemas"]["CachedJournal"];
             /**
              * Format: uint32
-             * @description Internal. The number of open persistent steps that have failed.
+             * @description Internal. The number of open persistent steps, calls and asks that have failed.
              */
             failing_steps?: number;
             /**
@@ -3085,6 +3094,16 @@ export interface components {
             undo_entries?: number;
             /** @description Internal. The function has undone work, and then ended with an error of its own. */
             has_raised_after_undo?: boolean;
+            /**
+             * Format: uint32
+             * @description The number of steps that have timed out too often, and get no further try until an operator retries the task.
+             */
+            stalled_steps?: number;
+            /**
+             * Format: uint32
+             * @description Internal. As in JournalPage.
+             */
+            repeated_undo_number?: number;
         };
         /** @description The worker through which a workflow started a child. */
         CallingWorker: {
@@ -3130,6 +3149,13 @@ export interface components {
             is_shielded: boolean;
             /** @description The parent has canceled the child. */
             is_withdrawn: boolean;
+            /** @description Until the child ends: retryable errors do not use up its attempts, unless it is a workflow. */
+            is_persistent?: boolean;
+            /**
+             * Format: uint32
+             * @description Internal. With `is_persistent`: how many have timed out or crashed.
+             */
+            cut_off_attempts?: number;
         };
         /** @description The state of a step or item that runs a sub-plan. */
         SubPlanRun: {
@@ -4319,7 +4345,7 @@ export interface components {
             only_closed?: boolean;
             /** @description Leaves out closed entries. */
             only_open?: boolean;
-            /** @description Leaves out the values. */
+            /** @description Leaves out the values and arguments. */
             without_values?: boolean;
             /** @description Lists only what the function asks others for: open approvals, and the signals that it is suspended for. `wait_ms` then waits for such an entry, or for the task's end. */
             only_asked?: boolean;
@@ -4380,6 +4406,11 @@ export interface components {
             stream_bytes: number;
             /** @description As in an assignment. Set only in the first page of a GetJournal response. */
             is_guarded?: boolean;
+            /**
+             * Format: uint32
+             * @description The lowest number of a failed undo that a retry has removed although work had followed it. The function repeats that undo before it asks for the entries with this position or a higher one.
+             */
+            repeated_undo_number?: number;
         };
         /** @description A page of a task's journal. */
         GetJournalResponse: {
@@ -5606,7 +5637,7 @@ export interface components {
             grants_max?: number;
             /**
              * Format: uint32
-             * @description The journal protocol that it implements. 21 adds digests, markers, shields and parking. 22 adds messages to any task, undos and persistent steps. Default: that of 1.1.0.
+             * @description The journal protocol that it implements. 21 adds digests, markers, shields and parking. 22 adds messages to any task, undos and persistent steps. 23 adds persistent calls and asks, and arguments. Default: that of 1.1.0.
              */
             journal_level?: number;
             /** @description The version of its code, at most 64 bytes. A workflow that it begins runs only on workers of this version. */
@@ -9099,7 +9130,7 @@ export interface components {
             attempts_left: number;
             /**
              * Format: uint32
-             * @description 21 or 22: the highest `journal_level` that the worker and all members know. Reports must not use the fields of a higher one.
+             * @description 21 to 23: the highest `journal_level` that the worker and all members know. Reports must not use the fields of a higher one.
              */
             journal_level: number;
             /** @description A step's key is this text, "/" and NAME#COUNT. If it is not set, the journal is of release 1.1.0's kind: the prefix is TASK/GENERATION, and entries have no digests, positions or markers. */
@@ -9179,7 +9210,7 @@ export interface components {
             grants_max?: number;
             /**
              * Format: uint32
-             * @description The journal protocol that it implements. 21 adds digests, markers, shields and parking. 22 adds messages to any task, undos and persistent steps. Default: that of 1.1.0.
+             * @description The journal protocol that it implements. 21 adds digests, markers, shields and parking. 22 adds messages to any task, undos and persistent steps. 23 adds persistent calls and asks, and arguments. Default: that of 1.1.0.
              */
             journal_level?: number;
             /** @description The version of its code, at most 64 bytes. A workflow that it begins runs only on workers of this version. */
@@ -9348,6 +9379,8 @@ export interface components {
             is_persistent?: boolean;
             /** @description For a completed step: an entity has dropped a signal for this reason, which is listed among the failures. */
             dropped_message?: string;
+            /** @description For a failed try: it has timed out. From the tenth such try, a persistent step waits for an operator's retry. */
+            has_timed_out?: boolean;
         };
         /** @description Opens a sleep, a timeout or an approval. */
         Wait: {
@@ -9380,6 +9413,8 @@ export interface components {
             is_detached?: boolean;
             /** @description A priority of 0 is meant, and does not stand for the parent's. */
             has_priority?: boolean;
+            /** @description If a plain child that is not detached uses up its default attempts on errors, it keeps trying, and the caller is parked meanwhile. */
+            is_persistent?: boolean;
         };
         /** @description Opens a step before its first try. An entry that exists stays as it is. */
         Open: Record<string, never>;
@@ -9430,6 +9465,8 @@ export interface components {
              * @description For an ask: how long to wait for the reply. 0 means no limit.
              */
             timeout_ms?: number;
+            /** @description For an ask: it waits for a receiver that is full or interrupted, as a send does. */
+            is_persistent?: boolean;
         };
         /** @description A worker's request to add to the journal of a task that it holds. Without a key, it only asks what is new. */
         JournalRecord: {
@@ -9482,6 +9519,8 @@ export interface components {
             undo?: components["schemas"]["JournalUndo"];
             /** @description With `is_marker`: the step holds values for replays, and no call asks for it. */
             is_memo?: boolean;
+            /** @description A step's arguments, for people: JSON, at most 1 KiB. The entry keeps those of its first record. */
+            arguments?: unknown;
         };
         /** @description Ends an attempt until entries have closed. The task is blocked meanwhile, and holds no worker. */
         JournalSuspension: {
@@ -10771,7 +10810,7 @@ export interface operations {
                 only_closed?: boolean;
                 /** @description Leaves out closed entries. */
                 only_open?: boolean;
-                /** @description Leaves out the values. */
+                /** @description Leaves out the values and arguments. */
                 without_values?: boolean;
                 /** @description Lists only what the function asks others for: open approvals, and the signals that it is suspended for. `wait_ms` then waits for such an entry, or for the task's end. */
                 only_asked?: boolean;
