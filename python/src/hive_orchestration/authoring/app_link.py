@@ -71,17 +71,26 @@ class _CheckedMessaging(Messaging):
     """Refuses the values that ``ctx.send`` refuses."""
 
     _has_edition = True
+    _edition = FIRST_EDITION
 
     def _message(self, name: str, value: Any, idempotency_key: str, *, is_request: bool) -> Message:
-        check_losses(value, f"the message {name}")
-        return super()._message(name, value, idempotency_key, is_request=is_request)
+        sent = check_losses(value, f"the message {name}", keeps_zones=self._edition >= 2028)
+        return super()._message(name, sent, idempotency_key, is_request=is_request)
 
 
 class AppHandle(_CheckedMessaging, Handle[Any]):
     """The handle of a task of an app's function, whose ``submit_timeout`` also limits the sending of messages."""
 
-    def __init__(self, task_id: str, client: Client, codec: Codec | None, submit_timeout: float | None) -> None:
+    def __init__(
+        self,
+        task_id: str,
+        client: Client,
+        codec: Codec | None,
+        submit_timeout: float | None,
+        edition: int = FIRST_EDITION,
+    ) -> None:
         super().__init__(task_id, client, codec)
+        self._edition = edition
         self._submit_timeout = submit_timeout
 
     def signal(self, name: str, value: Any = None, *, idempotency_key: str = "") -> Record:
@@ -94,7 +103,7 @@ class AppHandle(_CheckedMessaging, Handle[Any]):
         return super().approve(name, reject=reject, data=data, message=message)
 
     def _of_other_task(self, task_id: str) -> AppHandle:
-        return AppHandle(task_id, self.client, self._codec, self._submit_timeout)
+        return AppHandle(task_id, self.client, self._codec, self._submit_timeout, self._edition)
 
 
 class AppKeyedHandle(_CheckedMessaging, KeyedHandle):
@@ -102,8 +111,14 @@ class AppKeyedHandle(_CheckedMessaging, KeyedHandle):
     test or a command has chosen the node."""
 
     def __init__(
-        self, key: str, find_client: Callable[[], Client], new_spec: Callable[[], Spec], submit_timeout: float | None
+        self,
+        key: str,
+        find_client: Callable[[], Client],
+        new_spec: Callable[[], Spec],
+        submit_timeout: float | None,
+        edition: int,
     ) -> None:
+        self._edition = edition
         self.key = checked_key(key, "key")
         self._find_client = find_client
         self._new_spec = new_spec

@@ -48,13 +48,14 @@ class Signature:
     With ``is_strict``, plain JSON values are checked against their annotations too.
     """
 
-    def __init__(self, function: Callable[..., Any], is_strict: bool = False, *, has_edition: bool = False) -> None:
+    def __init__(self, function: Callable[..., Any], is_strict: bool = False, *, edition: int = 0) -> None:
         signature = signature_of(function)
         self._function = function
         self._hints = Hints(function)
         self._warned: Set[FrozenSet[str]] = set()
         self._is_strict = is_strict
-        self._has_edition = has_edition
+        self._has_edition = edition != 0
+        self._has_edition_2028 = edition >= 2028
         self._name: str = getattr(function, "__name__", "")
         parameters = list(signature.parameters.values())
         self._context = next((one for place, one in enumerate(parameters) if self._is_context(place, one)), None)
@@ -231,7 +232,7 @@ class Signature:
         codec = Codec.of(hint, field, is_strict=self._is_strict, function=self._name)
         if codec is not None:
             codec.allows_stamps = not self._has_edition
-        return codec
+        return codec.keeping_zones if codec is not None and self._has_edition_2028 else codec
 
     def _codec_of(self, name: str) -> Optional[Codec]:
         return self._codecs.get(name if name in self._names else self._rest)

@@ -134,7 +134,7 @@ class TaskFunction(Generic[P, Returned, Result]):
         self.declared = self._declared  # never read here, because a program may have its own attribute of this name
         self.schedule = ScheduleOptions.among(self._own_options)
         """The schedule that it declares, if any."""
-        self.signature = Signature(function, self._own_options.get("strict", False), has_edition=has_edition)
+        self.signature = Signature(function, self._own_options.get("strict", False), edition=self.durable.edition)
         self.no_retry_on = self._own_options.get("no_retry_on", ())
         self.has_used_journal = False
         """Whether a worker in this process has seen the function make a journal call."""
@@ -222,7 +222,8 @@ class TaskFunction(Generic[P, Returned, Result]):
         if self._app is not None:
             client = client or self._sender()
             joined = framework.installed.joined_handle(self, task_id, client) if framework.installed else None
-            return joined or AppHandle(task_id, client, self.signature.result_codec, self.submit_timeout)
+            codec = self.signature.result_codec
+            return joined or AppHandle(task_id, client, codec, self.submit_timeout, self._app.edition)
         return Handle(task_id, client or self._sender(), self.signature.result_codec)
 
     def find(self, key: str, /) -> Optional[Handle[Result]]:
@@ -246,7 +247,7 @@ class TaskFunction(Generic[P, Returned, Result]):
         self._refuse_call_name()
         new_spec = functools.partial(self._start_spec, args, kwargs)
         if self._app is not None:
-            return AppKeyedHandle(key, self._sender, new_spec, self.submit_timeout)
+            return AppKeyedHandle(key, self._sender, new_spec, self.submit_timeout, self._app.edition)
         return KeyedHandle(key, self._sender(), new_spec, self.submit_timeout)
 
     def with_options(

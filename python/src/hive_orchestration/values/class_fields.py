@@ -85,6 +85,18 @@ def is_root_model(kind: Any) -> bool:
     return bool(getattr(kind, "__pydantic_root_model__", False))
 
 
+def members_by_key(plain: Any, value: Any) -> dict[Any, Any]:
+    """The members or fields of a value, by their keys or indices in its JSON form ``plain``."""
+    if is_root_model(type(value)):
+        return members_by_key(plain, value.root)
+    if isinstance(plain, dict) and isinstance(value, Mapping):
+        return dict(zip(plain, value.values())) if len(plain) == len(value) else {}
+    if isinstance(plain, dict):
+        return {key: getattr(value, name, None) for key, name in names_by_key(value.__class__).items()}
+    is_list = isinstance(plain, (list, tuple)) and isinstance(value, (list, tuple, deque, Set))
+    return dict(enumerate(value)) if is_list and len(plain) == len(value) else {}
+
+
 def given_fields(value: Any, data: Container[str]) -> Collection[str]:
     """The fields that got no default when ``value`` was made from a JSON object with these keys."""
     kind: Any = type(value)

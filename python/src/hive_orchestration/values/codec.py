@@ -17,6 +17,7 @@ from .comparison import Difference, Severity, differences, parts_of
 from .dict_keys import has_scalar_keys, with_scalar_keys
 from .references import Referable
 from .step_refs import has_markers, steps_for_bytes
+from .time_zones import with_datetimes, with_zones
 from .value_types import is_binary, is_reshaped, is_typed, scalar_types
 
 _log = logging.getLogger("hive_orchestration")
@@ -37,6 +38,7 @@ class Codec:
         self._restores_keys = not is_checked and has_scalar_keys(hint)
         self.allows_stamps = False
         """Whether even a strict codec only warns of a changed field that its class does not compare."""
+        self._keeps_zones = False
         self.unchanged_types = scalar_types(hint)
         """A value of exactly such a type fits, and is its own JSON form."""
         self.is_binary = is_binary(hint)
@@ -54,6 +56,13 @@ class Codec:
         if is_checked or is_reshaped(hint) or has_scalar_keys(hint):
             return cls(hint, field, is_checked=is_checked, is_strict=is_strict, function=function)
         return None
+
+    @cached_property
+    def keeping_zones(self) -> Codec:
+        """A codec like this one, which also writes the names of time zones."""
+        codec = object.__new__(Codec)
+        vars(codec).update(vars(self), _keeps_zones=True)
+        return codec
 
     def encode(self, value: Any, *, may_have_steps: bool = False) -> Any:
         """The JSON form of an argument. Raises InvalidArgumentError if it does not fit, or would arrive as another
@@ -201,12 +210,19 @@ class Codec:
             conversion = _conversion()
         except ImportError:  # msgspec does not exist for PyPy
             return value
-        return conversion.to_plain(value, self._field)
+        data = conversion.to_plain(value, self._field)
+        return with_zones(data, value) if self._keeps_zones else data
 
     def _from_plain(self, data: Any) -> Any:
         if self._unsupported:
             raise InvalidArgumentError(self._unsupported, field=self._field)
-        return _conversion().from_plain(data, self._adapted, self._field)
+        try:
+            return _conversion().from_plain(data, self._adapted, self._field)
+        except InvalidArgumentError:
+            # Zones are read only now, because a text of their form may be meant as a string.
+            if (zoned := with_datetimes(data, self._field)) == data:
+                raise
+        return _conversion().from_plain(zoned, self._adapted, self._field)
 
 
 @lru_cache(maxsize=1)

@@ -105,8 +105,8 @@ def _distance(candidate: Any, plain: Any) -> int:
         written = to_plain(candidate, "")
     except InvalidArgumentError:
         return 3
-    if written != plain:
-        written, plain = json.loads(json.dumps([written, plain]))  # tuples become lists
+    if written != plain:  # tuples become lists, and datetimes with a zone become texts
+        written, plain = json.loads(json.dumps([written, to_plain(plain, "")]))
     if written != plain:
         return 2 if _keys_in(written) == _keys_in(plain) else 3
     # A dataclass writes the number that it was given. A model converts it to the type of its field first.

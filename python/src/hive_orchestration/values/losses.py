@@ -6,16 +6,29 @@ from typing import Any
 
 from ..errors import InvalidArgumentError
 from .dict_keys import check_keys
-from .time_zones import check_zones
+from .time_zones import check_zones, named_zones, with_datetimes, with_zones
 
 
-def check_losses(value: Any, subject: str, field: str = "value", *, is_error: bool = True) -> None:
-    """Raises InvalidArgumentError if JSON would drop a time zone or change a key. Without ``is_error``, it only warns
-    of the key."""
+def with_named_zones(value: Any, field: str) -> Any:
+    """The JSON form of a value that has named time zones, with their names. Any other value stays as it is."""
+    if not named_zones(value):
+        return value
+    from .conversion import to_plain
+
+    return with_zones(to_plain(value, field), value)
+
+
+def check_losses(
+    value: Any, subject: str, field: str = "value", *, is_error: bool = True, keeps_zones: bool = False
+) -> Any:
+    """Returns the value to send. Raises InvalidArgumentError if JSON would drop a time zone or change a key. Without
+    ``is_error``, it only warns of the key."""
+    sent = with_named_zones(value, field) if keeps_zones else value
     if is_error:
-        check_zones(value, field)
+        check_zones(value, field, None if sent is value else lambda _: with_datetimes(sent, field))
     try:
         check_keys(value, field, subject, is_error=is_error)
     except InvalidArgumentError as failure:
         failure._reword(next_step="use strings as keys")
         raise
+    return sent

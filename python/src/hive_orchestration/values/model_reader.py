@@ -28,8 +28,11 @@ _CHILDREN = (
 
 def read_model(model: Any, plain: Any) -> Any:
     """An instance of ``model``. Raises pydantic's ValidationError."""
-    text = json.dumps(plain)  # A strict model accepts a datetime as a string only from JSON text.
     validator = _validator_of(model, model.__pydantic_validator__)
+    try:
+        text = json.dumps(plain)  # A strict model accepts a datetime as a string only from JSON text.
+    except TypeError:  # It has datetimes with named zones, which pydantic cannot read from text.
+        return (validator or model.__pydantic_validator__).validate_python(plain, strict=False)
     if validator is None:
         return model.model_validate_json(text)
     try:

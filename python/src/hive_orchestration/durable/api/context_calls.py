@@ -135,6 +135,8 @@ class ContextCalls:
         options = self._options.take(name, function, kwargs)
         hint, raises, tries_max = options.result_type, options.raises, options.retry.get("max_attempts", 0)
         codec = values.codec_of(function) if hint is None else values.codec_for(hint)
+        if codec is not None and self.replayer.policy.has_edition_2028:
+            codec = codec.keeping_zones
         replayer, driver = self.replayer, self.caller.driver()
         outcome: Outcome = values.plain_outcome if codec is None else functools.partial(values.step_outcome, codec)
         if codec is not None and replayer.machine.unasked and replayer.policy.is_structured:
@@ -260,7 +262,7 @@ class ContextCalls:
             body.update(is_rejected=True, message=sendable(rejection[:_MESSAGE_MAX]))
         # A replay encodes it too, because the function may have caught the error of a bad value.
         if expects_reply and type(value) is not values.Encoded:
-            self._check_losses(value, f"the reply to {request.name}")
+            value = self._check_losses(value, f"the reply to {request.name}")
         text = values.reply_json(value) if expects_reply and value is not None else b""
         if request in self._answered:
             replayer.note(USAGE, f"the function answers {described(request)} twice; call reply or reject only once")
@@ -339,8 +341,8 @@ class ContextCalls:
         body: dict[str, Any] = {}
         if signal is not None:
             check_name(signal)
-            self._check_losses(value, f"the message {signal}")
-            body = _snapshot({"signal": signal, "value": value}, replayer)
+            sent = self._check_losses(value, f"the message {signal}")
+            body = _snapshot({"signal": signal, "value": sent}, replayer)
         name = derived_name(child.key.name, ".id" if signal is None else f".signal:{signal}")
         outcome = functools.partial(values.send_outcome, signal is None)
         call = Call(STEP, name, self.caller.fingerprint((child.digest, signal, value), {}), child=child)
@@ -434,8 +436,9 @@ class ContextCalls:
             causes.append("the task's cancel reaches it only at a journal call, so wait with ctx.signal or in a step")
         return next(filter(None, causes), "")
 
-    def _check_losses(self, value: Any, subject: str, field: str = "value") -> None:
-        check_losses(value, subject, field, is_error=self.replayer.policy.has_edition)
+    def _check_losses(self, value: Any, subject: str, field: str = "value") -> Any:
+        policy = self.replayer.policy
+        return check_losses(value, subject, field, is_error=policy.has_edition, keeps_zones=policy.has_edition_2028)
 
     def _record_value(self, method: str, name: str, fields: Mapping[str, Any], outcome: Outcome) -> Any:
         """Records a value as a completed step, for ``ctx.now`` or ``ctx.uuid``. It has no effect, and so needs no body
@@ -461,13 +464,13 @@ class ContextCalls:
     ) -> Any:
         replayer, driver = self.replayer, self.caller.driver()
         check_name(name)
-        self._check_losses(value, f"the message {name}")
+        sent = self._check_losses(value, f"the message {name}")
         is_own = receiver.address.get("task_id") == replayer.context.task_id  # a rerun has another id
         arguments = self.caller.fingerprint((None if is_own else receiver.address, value), {})
         call = Call(kind, name if kind == ASK else derived_name("send:", name), arguments)
         body = None
         if self.caller.begin(driver, call):
-            body = {"deliver": _snapshot({**receiver.record(name, value), **timing}, replayer)}
+            body = {"deliver": _snapshot({**receiver.record(name, sent), **timing}, replayer)}
             replayer.add_child(call, receiver.deliver_locally)
         return self.caller.give(driver, call, body, outcome, waits=waits)
 

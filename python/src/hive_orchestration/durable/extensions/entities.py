@@ -20,7 +20,8 @@ from ...reports.encoding import to_json
 from ...reports.failures import sendable
 from ...values.codec import Codec
 from ...values.hints import Hints, signature_of
-from ...values.time_zones import check_zones
+from ...values.losses import with_named_zones
+from ...values.time_zones import check_zones, with_datetimes
 from ..extension import (
     REPLY_BYTES_MAX,
     UNCHECKED,
@@ -315,10 +316,12 @@ class _Entity:
                 raise InvalidArgumentError(lost, field=PARAMETER, next_step=advice)
             self._runtime.warn(f"{lost}; {advice}")
         text = state.encode()
+        reply = reply if request.expects_reply else None
+        sent = with_named_zones(reply, "reply") if self._runtime.machine.policy.has_edition_2028 else reply
         if self._runtime.has_edition and (self._records is None or not self._records.has_ended(request)):
             state.check_zones()
-            check_zones(reply if request.expects_reply else None, "reply")
-        answer = json_of(reply, "reply") if request.expects_reply else b"null"
+            check_zones(reply, "reply", None if sent is reply else lambda _: with_datetimes(sent, "reply"))
+        answer = json_of(sent, "reply")
         if problem := self._excess(text, answer) or state.violation(text):
             if must_keep:
                 raise kept_signal(self._runtime, request, problem)
