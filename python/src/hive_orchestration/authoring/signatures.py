@@ -301,7 +301,10 @@ class Signature:
         return rest
 
     def _as_first_seen(self, fields: Dict[str, Any], context: Any, others: Iterable[str] = ()) -> Dict[str, Any]:
-        """A default that no payload could carry, such as a client, counts as code. ``others`` need no default."""
+        """A default that no payload could carry, such as a client, counts as code. From edition 2028, so does every
+        default of a parameter that is not yet recorded. ``others`` need no default."""
+        replayer = context._hive_calls().replayer
+        has_edition_2028 = self._has_edition_2028 and replayer.policy.keeps_values
         left_out = self._names.difference(fields, others, self._required)
         defaults = {name: self._signature.parameters[name].default for name in left_out}
         codecs = {name: self._codec_of(name) or _default_codec(name, one, context) for name, one in defaults.items()}
@@ -315,10 +318,11 @@ class Signature:
             return arguments
 
         def remember(filled: Mapping[str, Any]) -> Any:
-            return context._hive_calls().replayer.remember("input", filled)
+            constants = {f"/{name}" for name in left_out} if has_edition_2028 else ()
+            return replayer.remember("input", {path: one for path, one in filled.items() if path not in constants})
 
         try:
-            return dict(with_first_defaults(fields, rebuild, remember))
+            return dict(with_first_defaults(fields, rebuild, remember, has_edition_2028=has_edition_2028))
         except InvalidArgumentError as failure:
             if has_history(context._assignment):
                 failure._reword(next_step=failure.next_step or REPLAY_ADVICE)
@@ -338,8 +342,10 @@ def _default_codec(name: str, default: Any, context: Any) -> Optional[Codec]:
     """The codec for a parameter without an annotation. Only its default shows the type, so that must stay the same."""
     kind, field = default.__class__, f"payload.{name}"
     codec = codec_of_class(kind, field)
-    types = {f"type:{name}": kind.__name__} if codec and survives_json(default, codec) else {}
-    first = context._hive_calls().replayer.remember("input", types).get(f"type:{name}", kind.__name__)
+    replayer = context._hive_calls().replayer
+    is_recorded = codec and not replayer.policy.has_edition_2028 and survives_json(default, codec)
+    types = {f"type:{name}": kind.__name__} if is_recorded else {}
+    first = replayer.remember("input", types).get(f"type:{name}", kind.__name__)
     if first != kind.__name__:
         problem = f"got a default of the type {first} earlier in this run, and now has no such type"
         raise InvalidArgumentError(problem, field=field, next_step=f"give it an annotation that accepts a {first}")

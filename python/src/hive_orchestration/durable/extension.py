@@ -121,7 +121,9 @@ class Runtime:
     def as_first_seen(self, entry: Entry, rebuild: Callable[[Any], Any]) -> Any:
         """Calls ``rebuild`` with the entry's JSON value, so that its result has the same defaults in every replay."""
         data, remember = entry.fields.get("value"), functools.partial(self.remember, str(entry.number))
-        return with_first_defaults(data, rebuild, remember) if self._replayer.policy.keeps_values else rebuild(data)
+        if not (policy := self._replayer.policy).keeps_values:
+            return rebuild(data)
+        return with_first_defaults(data, rebuild, remember, has_edition_2028=policy.has_edition_2028)
 
     def allow_unasked_copies(self) -> None:
         """Lets the entries that a rerun has copied stay unasked, as they may after a new approval."""

@@ -4,18 +4,19 @@ from __future__ import annotations
 
 import copy
 import dataclasses
+import functools
 import itertools
 import json
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Set
 from contextlib import suppress
 from typing import Any, Callable
 
 from ..errors import InvalidArgumentError
-from .class_fields import _SCALARS, is_root_model, names_by_key, objects_in
+from .class_fields import _SCALARS, defaults_of, fields_of, is_root_model, members_by_key, names_by_key, objects_in
 from .codec import Codec
-from .comparison import parts_of
+from .comparison import differences, parts_of
 from .set_order import with_sorted_sets
-from .time_zones import check_zones
+from .time_zones import check_zones, with_zones, without_zones
 from .value_types import is_model, is_struct
 
 REPLAY_ADVICE = "use a type that accepts it; validators run in every replay, so compare with the clock only in a step"
@@ -47,26 +48,48 @@ def completed(value: Any) -> Any:
     return value
 
 
-def with_first_defaults(data: Any, rebuild: Callable[[Any], Any], remember: Remember) -> Any:
-    """``rebuild(data)``, with the defaults that it had the first time. Calls ``remember`` only if there are any.
+def with_first_defaults(
+    data: Any, rebuild: Callable[[Any], Any], remember: Remember, *, has_edition_2028: bool = False
+) -> Any:
+    """``rebuild(data)``, with the defaults that it had the first time. Calls ``remember`` only if there are any. From
+    edition 2028, a field's constant default counts only if it is already recorded.
 
-    Raises InvalidArgumentError if the type does not take them back."""
+    Raises InvalidArgumentError if the type does not take them back, or from edition 2028 if one cannot be recorded."""
+    value = _restored(data, rebuild, remember, has_edition_2028)
+    if has_edition_2028 and any(_has_unwritten_parts(kind) for kind, _ in objects_in(value)):
+        replayed = _restored(data, rebuild, remember, has_edition_2028)
+        if found := differences(value, replayed, Any, _written):
+            raise InvalidArgumentError(
+                "gets another default each time, which cannot be recorded because it is private, excluded or secret",
+                field=found[0].path(with_keys=False).lstrip("."),
+                next_step="make it an ordinary field, or generate the value in a step",
+            )
+    return value
+
+
+@functools.lru_cache(maxsize=1024)
+def _has_unwritten_parts(kind: Any) -> bool:
+    return hasattr(kind, "get_secret_value") or any(field.is_private for field in (fields_of(kind) or {}).values())
+
+
+def _restored(data: Any, rebuild: Callable[[Any], Any], remember: Remember, has_edition_2028: bool) -> Any:
     value = rebuild(data)
     if _SCALARS.issuperset(map(type, value.values() if type(value) is dict else (value,))) and value == data:
         return value
     first = completed(value)
     restored: dict[Path, Any] = {}
     while (output := _written(value)) != data:
-        output = with_sorted_sets(output, value)
+        output = with_sorted_sets(with_zones(output, value) if has_edition_2028 else output, value)
         for path, wanted in restored.items():
             _check_restored(output, path, wanted)
         if not (filled := dict(_filled(data, output, ()))):
             break
         known = remember({})
         earlier = {path: known.get(_pointer(path), part) for path, part in filled.items()}
-        changed = {path: part for path, part in earlier.items() if part != filled[path] and path not in restored}
+        changed = {path: part for path, part in earlier.items() if path not in restored and _differ(part, filled[path])}
         if not changed:
-            remember({_pointer(path): part for path, part in filled.items()})
+            constants = set(_constants(data, output, value, ()) if has_edition_2028 else ())
+            remember({_pointer(path): part for path, part in filled.items() if path not in constants})
             break
         changed.update(item for item in earlier.items() if isinstance(item[0][-1], int))  # a list can have no gaps
         restored.update(changed)
@@ -148,6 +171,34 @@ def _filled(data: Any, output: Any, path: Path) -> Iterator[tuple[Path, Any]]:
             yield (*path, key), json.loads(json.dumps(part, allow_nan=False))
 
 
+def _constants(data: Any, output: Any, value: Any, path: Path) -> Iterator[Path]:
+    """The fields of ``value`` that ``data`` lacks, and that have the constant default of their class."""
+    if data == output or not isinstance(data, (dict, list)) or isinstance(value, Set):  # a set's output is sorted
+        return
+    given = data if isinstance(data, dict) else dict(enumerate(data))
+    defaults = _constant_defaults(value.__class__)
+    for key, part in members_by_key(output, value).items():
+        with suppress(LookupError, TypeError, ValueError):  # it is not written, has no default, or cannot be compared
+            if given.get(key) is not None:
+                yield from _constants(given[key], output[key], part, (*path, key))
+            elif part == defaults[key]:
+                yield (*path, key)
+
+
+@functools.lru_cache(maxsize=1024)
+def _constant_defaults(kind: Any) -> dict[Any, Any]:
+    """A class's defaults by their keys in JSON. That of a factory is a marker, which equals no value."""
+    if issubclass(kind, tuple):
+        return {kind._fields.index(name): one for name, one in getattr(kind, "_field_defaults", {}).items()}
+    defaults = defaults_of(kind) or {}
+    return {key: defaults[name] for key, name in names_by_key(kind).items()}
+
+
+def _differ(recorded: Any, current: Any) -> bool:
+    """Only edition 2028 records the names of time zones, so those do not count."""
+    return bool(recorded != current and without_zones(recorded) != without_zones(current))
+
+
 def _with_parts(data: Any, parts: Mapping[Path, Any]) -> Any:
     data = copy.deepcopy(data)
     for (*steps, key), part in parts.items():
@@ -180,7 +231,7 @@ def _agrees(output: Any, wanted: Any) -> bool:
     if isinstance(output, (list, tuple)) and isinstance(wanted, list):
         is_same_set = sorted(map(repr, output)) == sorted(map(repr, wanted))
         return is_same_set or (len(output) >= len(wanted) and all(map(_agrees, output, wanted)))
-    return output in (wanted, str(wanted))  # the default of a Decimal can be a plain number
+    return output == str(wanted) or not _differ(wanted, output)  # the default of a Decimal can be a plain number
 
 
 def _pointer(path: Path) -> str:

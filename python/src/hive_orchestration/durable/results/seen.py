@@ -42,7 +42,8 @@ def _stable_outcome(replayer: Replayer, codec: Codec, outcome: Outcome, entry: E
     if refusal and entry.key.kind == SIGNAL and _has_passed(replayer):  # a reply must still reach a corrected type
         raise as_misfit(entry.key, InvalidArgumentError(**refusal))
     try:
-        return with_first_defaults(entry.fields.get("value"), rebuild, remember)
+        data = entry.fields.get("value")
+        return with_first_defaults(data, rebuild, remember, has_edition_2028=replayer.policy.has_edition_2028)
     except InvalidArgumentError as failure:
         was_accepted = not refusal and not replayer.policy.predates_edition and _has_passed(replayer)
         if entry.key.kind in (SIGNAL, ASK) and not was_accepted:
