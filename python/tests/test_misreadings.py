@@ -125,6 +125,26 @@ def test_a_handler_may_capture_the_whole_state_and_its_unchanged_parts(scene):
     assert handle.request("check", "eve", timeout=SECONDS) == [True, False]
 
 
+@only_async
+@editions
+def test_a_loser_that_is_still_acting_on_the_signal_of_a_later_wait_is_reported(scene, edition):
+    @scene.workflow(edition=edition)
+    async def subscribe(ctx):
+        async def stopped():
+            await ctx.signal("stop")
+            await ctx.sleep("notice", "1h")
+
+        await ctx.first(stopped(), ctx.signal("month"))
+        await ctx.signal("billed")
+        return await ctx.signal("stop", timeout=0, default="none")
+
+    handle = subscribe.submit()
+    for name in ("month", "stop", "billed"):
+        handle.signal(name)
+    scene.work()
+    assert "has lost a race is acting on the signal 'stop'" in scene.finding(handle, is_bug=edition == 2028)
+
+
 def race_a_batch(scene, edition, then):
     @scene.workflow(edition=edition)
     async def cart(ctx):

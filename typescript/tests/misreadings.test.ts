@@ -49,6 +49,16 @@ describe("the loser of a race", () => {
     await expectReport(afterLoss(false), "has lost a race has taken the signal stop");
   });
 
+  test("is reported if it is still acting on the signal of a later wait", async () => {
+    const code: Code = async (ctx) => {
+      await ctx.send(ctx.taskId, "stop", true, { delay: "31d" });
+      await Promise.race([ctx.signal("stop").then(() => ctx.sleep("notice", "90d")), month(ctx)]);
+      await month(ctx);
+      return ctx.signal("stop", { timeout: "1d", default: "none" });
+    };
+    await expectReport(code, "has lost a race has taken the signal stop");
+  });
+
   test("may be awaited later", async () => {
     expect(await run(2028, afterLoss(true))).toEqual({ result: [true, "none"], log: "" });
   });

@@ -27,7 +27,7 @@ from .drivers.shields import shields_here
 from .drivers.steps import step_here
 from .event_loop.pending import Pending
 from .machine.calls import Call
-from .machine.findings import MISREAD, described
+from .machine.findings import described
 from .machine.protocol import Pause, Phase
 from .machine.signals import Claim
 from .machine.state import MachineState
@@ -183,17 +183,8 @@ class Runtime:
         self._replayer.log_warnings()
 
     def note_misreading(self, message: str) -> None:
-        """Reports a wrong idea of a signal or a state, unless an earlier attempt has gone on with it. From edition 2028
-        that is a bug, except after the task's cancel, so that the cleanup can run."""
-        with self._replayer as machine:
-            finding = machine.policy.finding(MISREAD, message)
-            if machine.is_canceled or machine.is_cancel_pending:
-                finding = finding._replace(is_bug=False)
-            if machine.has_gone_further or not (finding.is_bug or machine.policy.starts_work):
-                return
-            if finding.is_bug:
-                machine.note_serving()  # or a run that has recorded nothing would fail
-            machine.found(finding)
+        """See :meth:`Replayer.note_misreading`. A warning is logged at once."""
+        self._replayer.note_misreading(message)
         self._replayer.log_warnings()
 
     def raise_if_over(self) -> None:

@@ -39,7 +39,7 @@ export class Losers {
   #unclaimed: Call[] = [];
   /** The waits for signals that were made since the last check. */
   #unchecked: Call[] = [];
-  /** The waits for signals that are awaited directly, by name. */
+  /** The waits for signals that are awaited directly, by name. A loser's stays here while it acts on its signal. */
   readonly #waiting = new Map<string, Set<Call>>();
   /** The losers that have ended after taking a signal, until they are awaited. */
   readonly #unread = new Map<object, { signal: Call; hasValue: boolean }>();
@@ -59,9 +59,13 @@ export class Losers {
 
   noteDelivery(waits: readonly Wait[]): void {
     const calls = waits.flatMap(callsOf);
-    for (const call of calls) this.#waiting.get(call.key.name)?.delete(call);
+    const signals = waits.flatMap(signalsOf);
+    for (const call of calls) {
+      const isOfLoser = this.#trails.get(call)?.race.losers.size && signals.includes(call);
+      if (!isOfLoser) this.#waiting.get(call.key.name)?.delete(call);
+    }
     const trail = calls[0] && this.#trails.get(calls[0]);
-    this.#trail = trail && { race: trail.race, signal: waits.flatMap(signalsOf)[0] ?? trail.signal };
+    this.#trail = trail && { race: trail.race, signal: signals[0] ?? trail.signal };
     this.#unclaimed = [];
   }
 
@@ -78,6 +82,7 @@ export class Losers {
     for (const member of this.#waiting.size > 0 ? members : []) {
       const onEnd = (hasValue: boolean) => {
         const signal = this.#trail?.race === race && this.#trail.signal;
+        if (signal) this.#waiting.get(signal.key.name)?.delete(signal);
         if (race.losers.delete(member) && signal) this.#unread.set(member, { signal, hasValue });
       };
       member.then(
@@ -92,7 +97,10 @@ export class Losers {
   /** Reports the losers that are in the way of a new wait. At the function's end, also those that drop a signal. */
   check(isEnd: boolean): void {
     const waits = this.#unchecked.splice(0).filter((call) => !call.isWithdrawn && call.number === 0);
-    for (const wait of waits.filter((one) => this.#hasRival(one))) this.#report("still waits for", wait);
+    for (const wait of waits) {
+      const rival = this.#rivalOf(wait);
+      if (rival) this.#report(rival.number ? "has taken" : "still waits for", rival);
+    }
     for (const [loser, { signal, hasValue }] of this.#unread) {
       const isDropped = isEnd && hasValue && signal.entry?.origin?.has_start; // a successor would have got it
       if (!isDropped && !waits.some(({ key }) => key.name === signal.key.name)) continue;
@@ -101,15 +109,15 @@ export class Losers {
     }
   }
 
-  /** Whether a loser would take the signal before this wait. */
-  #hasRival(wait: Call): boolean {
+  /** The wait by which an unfinished loser takes the signal that this one is meant to get. */
+  #rivalOf(wait: Call): Call | undefined {
     let count = 0;
     for (const other of this.#waiting.get(wait.key.name) ?? []) {
       const race = this.#trails.get(other)?.race;
-      if (race?.losers.size && race !== this.#trails.get(wait)?.race && !other.isWithdrawn) return true;
+      if (race?.losers.size && race !== this.#trails.get(wait)?.race && !other.isWithdrawn) return other;
       if (++count === COMPARED_MAX) break;
     }
-    return false;
+    return undefined;
   }
 
   #report(act: string, { key }: Call): void {

@@ -19,7 +19,7 @@ from ..digests import fingerprint
 from ..links.link import Item, Link, in_background, refusal_of
 from ..machine.calls import Call
 from ..machine.core import Machine
-from ..machine.findings import USAGE, named
+from ..machine.findings import MISREAD, USAGE, named
 from ..machine.protocol import OWN_END, WAKE, End, Host, Idle, Phase, RunStep, Send, StopStep, Stuck, Verdict, Warn
 from ..machine.waits import Agenda
 from ..outcomes import Restarted, Suspended
@@ -377,6 +377,19 @@ class Replayer:
         """Reports a finding. The policy says whether it ends the attempt; ``USAGE`` always does."""
         with self as machine:
             machine.note(kind, message)
+
+    def note_misreading(self, message: str) -> None:
+        """Reports a wrong idea of a signal or a state, unless an earlier attempt has gone on with it. From edition 2028
+        that is a bug, except after the task's cancel, so that the cleanup can run."""
+        with self as machine:
+            finding = machine.policy.finding(MISREAD, message)
+            if machine.is_canceled or machine.is_cancel_pending:
+                finding = finding._replace(is_bug=False)
+            if machine.has_gone_further or not (finding.is_bug or machine.policy.starts_work):
+                return
+            if finding.is_bug:
+                machine.note_serving()  # or a run that has recorded nothing would fail
+            machine.found(finding)
 
     def refuse_timeout(self) -> bool:
         """Call when an exception has interrupted a blocking call. If that counts as a timeout under a strict policy,

@@ -99,8 +99,10 @@ class Listeners:
                 for name in names & _awaited_signals(other):
                     self.replayer.note(LOST_SIGNAL, _LOSER.format("still waits for", name))
         for name in names & self._unread.keys():
-            if self._unread.pop(name).done():  # otherwise it is acting on the signal
+            if (task := self._unread.pop(name)).done():
                 self.replayer.note(LOST_SIGNAL, _LOSER.format("has taken", name))
+            elif task is not new.listener and self.branches.has_lost_race(task):
+                self.replayer.note_misreading(_LOSER.format("is acting on", name))
 
     def _note_loser(self, pending: Pending) -> None:
         """Remembers that a task which has lost a race has taken a signal, until the function reads its result or races
