@@ -40,6 +40,7 @@ const PAGE_FIELDS = {
   first_new_number: NUMBER,
   suspended_position: NUMBER,
   lost_after_number: NUMBER,
+  repeated_undo_number: NUMBER,
   now_at: TIME,
 };
 

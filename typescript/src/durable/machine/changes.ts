@@ -32,6 +32,7 @@ export class Changes {
   /** An index into `#workByPosition`. All entries before it have been asked for. */
   #firstUnasked = 0;
   readonly #undos: readonly Entry[];
+  readonly #repeatedUndoNumber: number;
   readonly #lastWork: Entry | undefined;
   /** The true markers after which an attempt was lost before it had recorded anything else. */
   #lastOfLost: Entry[];
@@ -46,6 +47,7 @@ export class Changes {
     this.suspendedPosition = page.suspended_position ?? -1;
     this.#entries = page.entries ?? [];
     this.#undos = this.#entries.filter((entry) => entry.undo);
+    this.#repeatedUndoNumber = page.repeated_undo_number || Infinity;
     const placed = policy.hasDigests ? [...matcher.unasked] : [];
     this.#byPosition = placed.sort((left, right) => positionOf(left) - positionOf(right));
     this.#workByPosition = placed.filter((entry) => !entry.is_marker);
@@ -113,6 +115,16 @@ export class Changes {
   /** An undo that the code has not asked for. The function would go on as if the undone effects still held. */
   get skippedUndo(): Entry | undefined {
     return this.#undos.find((entry) => this.matcher.unaskedWork.has(Key.of(entry).id));
+  }
+
+  /** Whether these calls only repeat undos that a retry has removed. The later entries are asked for afterwards. */
+  areRepeatedUndos(calls: readonly Call[]): boolean {
+    return this.#repeatedUndoNumber < Infinity && calls.every((call) => call.undoAfter !== undefined);
+  }
+
+  /** Whether all unasked entries have followed the failure of an undo that was repeated since. */
+  get areUnaskedObsolete(): boolean {
+    return positionOf(this.#earliestUnasked()) >= this.#repeatedUndoNumber;
   }
 
   /** The names of the first unasked entries. */

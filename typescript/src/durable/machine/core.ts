@@ -477,7 +477,7 @@ export class Machine extends MachineState {
       this.work.start(markers, now);
       return undefined;
     }
-    this.#judge(host);
+    if (!this.changes.areRepeatedUndos(due.map(({ call }) => call))) this.#judge(host);
     if (!this.policy.startsWork) this.#suspend(new Suspension(due.map(({ call }) => call.key)));
     if (this.ending) return UNTIL_WOKEN;
     this.#stagePublished();
@@ -711,7 +711,7 @@ export class Machine extends MachineState {
 
   /** The exit's `act` if ending now counts as a divergence, because entries are still unasked. Otherwise undefined. */
   #prematureAct({ exit }: Closing): string | undefined {
-    const isChecked = this.policy.isStrict || this.changes.skippedUndo;
+    const isChecked = (this.policy.isStrict && !this.changes.areUnaskedObsolete) || this.changes.skippedUndo;
     return isChecked && this.hasUnasked ? exit.act : undefined;
   }
 

@@ -32,6 +32,7 @@ _PAGE_FIELDS = {
     "first_new_number": _NUMBER,
     "suspended_position": _NUMBER,
     "lost_after_number": _NUMBER,
+    "repeated_undo_number": _NUMBER,
     "now_at": _TIME,
 }
 

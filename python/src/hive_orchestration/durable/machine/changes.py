@@ -36,6 +36,7 @@ class Changes:
         self._owner = owner
         self.suspended_position: int = page.get("suspended_position", -1)
         self._lost_after_number: int = page.get("lost_after_number", -1)
+        self._repeated_undo_number: float = page.get("repeated_undo_number") or math.inf
         self._ahead: dict[bool, deque[Entry]] = {}
 
     def is_inserted(self, position: int, *, is_marker: bool) -> bool:
@@ -114,6 +115,10 @@ class Changes:
         entries.sort(key=lambda entry: (entry.number or math.inf, entry.key))
         return [str(entry.key) for entry in entries[:_NAMES_TOLD]]
 
+    def are_repeated_undos(self, calls: Iterable[Call]) -> bool:
+        """Whether these calls only repeat undos that a retry has removed. The later entries are asked for afterwards."""
+        return self._repeated_undo_number < math.inf and all(call.undo_after is not None for call in calls)
+
     def judge(self, *, is_threaded: bool) -> tuple[Finding, list[str]] | None:
         """Checks the code before its first new work. If it has skipped entries, returns the finding and their names."""
         self.is_judged = True
@@ -185,6 +190,8 @@ class Changes:
             return finding
         if not self._unasked or not self._owner.policy.is_strict or not (names := self.passed_by()):
             return None
+        if all(entry.is_marker or entry.position >= self._repeated_undo_number for entry in self._unasked.values()):
+            return None  # they have followed the failure of an undo that was repeated since
         message = f"the code has changed: it {act}, but has not asked for {', '.join(names)}; {_STRICT_ADVICE}"
         return Finding(message, is_bug=True, kind=UNASKED)
 
