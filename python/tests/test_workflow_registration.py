@@ -113,7 +113,7 @@ def test_a_worker_declares_its_level_version_and_workflows():
     with FakeNode(cluster) as node, Worker(tasks=tasks, url=node.url, version="v42") as worker:
         assert worker.wait_active(SECONDS)
     (spec,) = cluster.accepted
-    assert (spec["journal_level"], spec["version"]) == (22, "v42")
+    assert (spec["journal_level"], spec["version"]) == (23, "v42")
     assert spec["task_types"] == ["order", "returns", "mail", "failing"]
     assert spec["workflows"] == [
         {"type": "order", "is_structured": True, "keeps_limits": True},
@@ -134,7 +134,7 @@ def test_a_worker_takes_workflows_once_its_cluster_is_upgraded(older, caplog):
     assert (reduced["task_types"], list(reduced["type_modules"])) == (["mail"], ["mail"])
     assert not reduced.keys() & {"workflows", "version"}
     _, whole = older.accepted
-    assert (whole["task_types"], whole["version"], whole["journal_level"]) == (["order", "mail"], "v42", 22)
+    assert (whole["task_types"], whole["version"], whole["journal_level"]) == (["order", "mail"], "v42", 23)
     assert caplog.text.count("takes no order tasks, and pins no run to its version v42") == 1
 
 

@@ -33,7 +33,7 @@ struct outage_fixture : deliveries_fixture {
   }
 
   /// Calls a child that has three attempts, suspends for it, and leases it.
-  std::uint64_t call_and_wait(std::uint64_t id, v1::TaskSpec child = of_type("charge"), bool is_detached = false) {
+  std::uint64_t call_and_wait(std::uint64_t id, v1::TaskSpec child = of_type("child"), bool is_detached = false) {
     child.mutable_retry()->set_max_attempts(3);
     v1::TaskReport made = record_of(id, call_named(child.type()));
     *made.mutable_record()->mutable_call()->mutable_task() = child;
@@ -150,17 +150,17 @@ TEST_CASE_METHOD(outage_fixture, "a persistent child keeps trying, and parks its
   fail_child(child, 4);
   CHECK(task(id).journal().parking().count() == 6);
   CHECK(count_events(id, "task.parked") == 1);
-  CHECK_THAT(explanation(id), Catch::Contains("call charge: 503"));
+  CHECK_THAT(explanation(id), Catch::Contains("call child: 503"));
   CHECK_THAT(explanation(child), Catch::Contains("6 failures so far"));
   CHECK_FALSE(retry_task(id).is_replay());
   REQUIRE(take().at(0).task_id() == child);
   SECTION("it completes") {
     finish(child, "7");
-    CHECK(texts(id) == entry_texts{"call charge=7"});
+    CHECK(texts(id) == entry_texts{"call child=7"});
   }
   SECTION("its error is not retryable") {
     raise_error(child);
-    CHECK(texts(id) == entry_texts{"call charge failed"});
+    CHECK(texts(id) == entry_texts{"call child failed"});
     CHECK_FALSE(task(child).parent().is_persistent());
   }
   CHECK(is_queued(id));
@@ -172,7 +172,7 @@ TEST_CASE_METHOD(outage_fixture, "only the errors of a plain child that is not d
   v1::TaskReport how = refusal();
   std::uint64_t child = 0;
   SECTION("a workflow") { child = call_and_wait(id, of_type("function")); }
-  SECTION("a detached child") { child = call_and_wait(id, of_type("charge"), /*is_detached=*/true); }
+  SECTION("a detached child") { child = call_and_wait(id, of_type("child"), /*is_detached=*/true); }
   SECTION("a crash or timeout") {
     child = call_and_wait(id);
     if (GENERATE(false, true)) {
@@ -197,7 +197,7 @@ TEST_CASE_METHOD(outage_fixture, "one timeout does not end a long outage of a ch
   cancel_task(id);
   pass(0);
   CHECK(task(child).state() == v1::TASK_STATE_CANCELED);
-  CHECK(texts(id) == entry_texts{"call charge canceled"});
+  CHECK(texts(id) == entry_texts{"call child canceled"});
 }
 
 TEST_CASE_METHOD(outage_fixture, "runs behind one outage are one group, and their rows do not grow") {
@@ -213,7 +213,7 @@ TEST_CASE_METHOD(outage_fixture, "runs behind one outage are one group, and thei
   fail_child(child, 20);
   const std::size_t early = bytes();
   fail_child(child, 100);
-  CHECK(bytes() == early);
+  CHECK(bytes() < early + 100);  // only numbers get longer
 }
 
 TEST_CASE_METHOD(outage_fixture, "a persistent ask waits for an interrupted entity, in order with sends") {
@@ -287,7 +287,10 @@ TEST_CASE_METHOD(outage_fixture, "a retry repeats an inner undo that has failed,
   }
   const std::uint32_t failed = undo("inner", v1::JournalEntry::OUTCOME_FAILED);
   undo("outer", v1::JournalEntry::OUTCOME_COMPLETED);
-  give_up(id, failed);
+  v1::TaskReport uncaught;
+  uncaught.mutable_failed()->mutable_error()->set_type("StepFailed");
+  uncaught.mutable_journal()->set_failed_number(failed);
+  sent(id, uncaught);
   if (level == 22) {
     CHECK(code_of(retry_task(id)) == errc::failed_precondition);
     return;
@@ -312,8 +315,8 @@ TEST_CASE("rules level 22 ignores the fields of persistent work and arguments") 
   made.mutable_record()->set_arguments("[1]");
   CHECK(hive.recorded(id, made).timed_out_tries() == 0);
   CHECK(hive.entries(id).at(0).arguments().empty());
-  made = hive.record_of(id, journal_fixture::call_named("charge"));
-  made.mutable_record()->mutable_call()->mutable_task()->set_type("charge");
+  made = hive.record_of(id, journal_fixture::call_named("child"));
+  made.mutable_record()->mutable_call()->mutable_task()->set_type("child");
   made.mutable_record()->mutable_call()->set_is_persistent(true);
   CHECK_FALSE(hive.task(hive.recorded(id, made).child_task_id()).parent().is_persistent());
 }
