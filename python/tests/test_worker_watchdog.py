@@ -68,6 +68,7 @@ class Shop:
 @pytest.fixture
 def released(hive_server, monkeypatch) -> Iterator[threading.Event]:
     monkeypatch.setattr(steps, "_ABANDON_SECONDS", 0.05)
+    monkeypatch.setattr(steps, "_LATE_SECONDS", 0.05)
     event = threading.Event()
     yield event
     event.set()
@@ -277,6 +278,45 @@ def test_a_step_that_was_given_up_is_a_hung_handler(released, is_async) -> None:
         assert shop.mail.submit().result(SECONDS) == "sent"
         released.set()
         eventually(lambda: not hung_at_node(), "the step has ended")
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+@pytest.mark.parametrize("is_canceled", [False, True])
+def test_a_late_step_counts_until_a_cancel_and_delays_no_task(released, monkeypatch, is_async, is_canceled) -> None:
+    monkeypatch.setattr(steps, "_LATE_SECONDS", 3600)
+    shop = Shop(released)
+
+    def order(ctx: Context) -> None:
+        ctx.step("fetch", shop.block, step_timeout=1, backoff=0.001)
+
+    async def order_async(ctx: Context) -> None:
+        await ctx.step("fetch", shop.block, step_timeout=1, backoff=0.001)
+
+    workflow = shop.app.workflow(order_async if is_async else order)
+    with shop.app:
+        handle = workflow.submit()
+        shop.started.get(timeout=SECONDS)
+        assert (shop.mail.submit().result(SECONDS), handle.status(), hung_at_node()) == ("sent", "running", [])
+        handle.cancel() if is_canceled else released.set()
+        ended = get_client().get_task(handle.task_id, wait=SECONDS)
+        assert (ended.state, shop.started.qsize()) == ("canceled" if is_canceled else "completed", 0)
+        released.set()
+        slots = shop.app._engine._slots
+        eventually(lambda: (slots.extra, slots._free) == (0, 1), "the worker has one slot again")
+
+
+def test_process_mode_keeps_the_child_of_a_late_step(released, monkeypatch) -> None:
+    monkeypatch.setattr(steps, "_ABANDON_SECONDS", 1)
+    monkeypatch.setattr(steps, "_LATE_SECONDS", 3600)
+    app = Hive("shop", edition=2028, processes=1, start_method="fork", kill_grace=0.05)
+
+    @app.workflow
+    def order(ctx: Context) -> int:
+        ctx.step("fetch", time.sleep, 2, step_timeout=0.2, max_attempts=1)
+        return ctx.attempt
+
+    with app:
+        assert order.submit().result(SECONDS) == 1
 
 
 @pytest.mark.parametrize("is_async", [False, True])

@@ -1,14 +1,18 @@
 """Under edition 2028, a workflow outlasts an outage."""
 
 import asyncio
+import threading
 from collections import Counter
 from contextlib import suppress
+from types import SimpleNamespace
 
 import pytest
-from durable_scene import as_async, as_plain
+from durable_scene import as_async, as_plain, expire_step_timeout
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import Context, Hive, StepFailed, TaskError, TaskFailedError, get_client, testing
+from hive_orchestration.durable.drivers import steps
+from hive_orchestration.durable.drivers.places import in_step
 
 FAST = {"backoff": 0.001, "backoff_max": 0.001}
 both_kinds = pytest.mark.parametrize("kind", [as_plain, as_async])
@@ -152,6 +156,38 @@ def test_a_signal_or_cancel_reaches_a_parked_run_before_its_next_try(app, servic
         run.signal("stop") if event == "signal" else run.cancel()
         ended = get_client().get_task(run.task_id, wait=SECONDS)
     assert (ended.state, service.calls) == ("failed" if event == "signal" else "canceled", {"mail": 10, "refund": 1})
+
+
+@pytest.mark.parametrize("is_in_time", [False, True])
+def test_django_commits_a_late_step_as_long_as_it_counts(monkeypatch, is_in_time):
+    late_commits = pytest.importorskip("hive_orchestration.django.late_commits")
+    monkeypatch.setattr(steps, "_ABANDON_SECONDS", 0)
+    monkeypatch.setattr(steps, "_LATE_SECONDS", 3600 if is_in_time else 0)
+    ends, has_ended = [], threading.Event()
+    connection = SimpleNamespace(commit=lambda: ends.append("commit"), rollback=lambda: ends.append("rollback"))
+    late_commits.guard_commits(connection)
+
+    def charge():
+        step = in_step.get()
+        expire_step_timeout()
+        if is_in_time:
+            threading.Event().wait(0.1)  # gives a wrong alarm the time to fire
+        else:
+            eventually(lambda: step._has_ended, "the try is given up")
+        try:
+            connection.commit()
+        finally:
+            has_ended.set()
+
+    @Hive("shop", edition=2028).workflow
+    def order(ctx: Context):
+        with suppress(StepFailed):
+            ctx.step("charge", charge, step_timeout=3600, max_attempts=1)
+            return "charged"
+        return "timed out"
+
+    assert (order(), has_ended.wait(SECONDS)) == ("charged" if is_in_time else "timed out", True)
+    assert ends == ["commit" if is_in_time else "rollback"]
 
 
 def wallet_of(app, service):

@@ -1,8 +1,8 @@
 // Under edition 2028, a workflow outlasts an outage.
 import { type Handle, StepFailed, TaskError, type WorkflowContext } from "hive-orchestration";
 import { expect } from "vitest";
-import { test } from "./run_length.js";
-import { bugOf, newApp, sharedNode } from "./scene.js";
+import { longTest, test } from "./run_length.js";
+import { bugOf, gate, newApp, sharedNode } from "./scene.js";
 
 const FAST = { backoff: "1ms", backoffMax: "1ms" } as const;
 const { client } = await sharedNode();
@@ -90,6 +90,25 @@ test.each(["calls", "branches"])("a failed sibling ends only the steps of its ow
   await expect.poll(() => run.published("error")).toContain("declined");
   await expect.poll(() => calls.other).toBeGreaterThan(11);
   expect([await recover(run), calls.mail]).toEqual(["other", 10]);
+});
+
+longTest.each([false, true])("a late step counts until a cancel, and delays no task: %s", async (isCanceled) => {
+  const { app } = stage();
+  const late = gate();
+  let tries = 0;
+  const send = () => {
+    tries++;
+    return late.opened;
+  };
+  const flow = app.workflow("report", FAST, (_, ctx) => ctx.step("send", send, { timeout: "10ms" }));
+  const other = app.task("other", () => "done");
+  await app.start();
+  const run = await flow.submit();
+  await expect.poll(() => tries).toBe(1);
+  expect([await other.run(), (await run.get()).status.state]).toEqual(["done", "running"]);
+  await (isCanceled ? run.cancel() : late.open());
+  expect([(await run.ended()).status.state, tries]).toEqual([isCanceled ? "canceled" : "completed", 1]);
+  late.open();
 });
 
 test("an entity keeps a request through an outage, and rejects a declined signal", async () => {

@@ -60,16 +60,17 @@ scenarios:
       - open: end
       - expect: {hung: []}
 
-  - name: a step that ignores its timeout is named, and holds no slot
+  - name: other jobs run while a workflow waits for a step that has timed out
     needs: [hung_handlers]
     steps:
       - submit:
           as: workflow
           actions: [{try: {actions: [{step: {name: work, timeout_ms: 1500, max_attempts: 1, actions: *ignoring}}]}}]
-      - expect: {state: completed, result: [[timed out]], notes: [began, stopped], hung: [main work]}
+      - expect: {notes: [began, stopped]}
       - *next_runs
+      - check: {state: running, hung: []}
       - open: end
-      - expect: {hung: []}
+      - expect: {state: completed, result: [[timed out]]}
 
   - name: a hung handler does not keep an idle worker from exiting
     needs: [hung_handlers, drain]

@@ -123,6 +123,7 @@ export class Engine implements Services {
     this.tries = {
       abandonsCanceled: options.abandonsHung,
       run: (link, step, body) => this.blockers.runStep(link, step, body),
+      noteLate: (link, step) => this.#hung.addLateTry(link, step),
       noteHung: (link, step, isAwaited) => this.#hung.addTry(link, step, isAwaited),
       noteEnded: (step) => this.#hung.delete(step),
     };
@@ -440,7 +441,8 @@ export class Engine implements Services {
     // Only one request at a time takes tasks here. A late second response could bring a task that has already ended.
     const takesTasks = !isLarge && this.#takesTasks && batch.some((report) => report.kind === "end");
     const reports = new Raw(`[${batch.map((report) => report.text).join(",")}]`);
-    const body = { reports, prefetch: Math.min(this.#slots.tasksAhead, this.#options.prefetchMax) };
+    const prefetch = Math.min(this.#slots.tasksAhead, this.#options.prefetchMax) + this.#slots.extra;
+    const body = { reports, prefetch };
     const query = { claim: takesTasks ? CLAIM_MAX : undefined };
     const { items, tasks } = await session.report(body, { query, isLarge });
     if (!isLarge) this.#shared.noteSent();

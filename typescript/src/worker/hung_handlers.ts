@@ -33,6 +33,8 @@ export class HungHandlers {
   /** Whether the worker takes no work, so that it can end once its running tasks have. */
   isPaused = false;
   readonly #all = new Map<Attempt | StepTry, Hung>();
+  /** The tries that have timed out, but can still succeed. They do not count as hung yet. */
+  readonly #late = new Map<Attempt | StepTry, Link>();
   readonly #bound: number;
 
   constructor(
@@ -67,7 +69,15 @@ export class HungHandlers {
     this.#add(attempt, { link: attempt, isGivenUp: true, keepsSlot });
   }
 
+  /** Adds a slot while the attempt waits for this try. The report of the log line tells the node. */
+  addLateTry(link: Link, step: StepTry): void {
+    this.#late.set(step, link);
+    this.#countLate();
+    link.log(`the step ${step.name} has timed out, and gets up to a minute to finish`);
+  }
+
   addTry(link: Link, step: StepTry, isAwaited: boolean): void {
+    if (this.#late.delete(step)) this.#countLate();
     if (isAwaited && this.#all.has(link as Attempt)) return;
     // Unless the try ends with the process, its undo could overtake it on another worker.
     this.#add(step, { link, step, isGivenUp: isAwaited && this.worker.ownsProcess, keepsSlot: isAwaited });
@@ -84,6 +94,7 @@ export class HungHandlers {
 
   /** Call when a handler or a try has ended. */
   delete(handler: Attempt | StepTry): void {
+    if (this.#late.size > 0 && this.#late.delete(handler)) this.#countLate();
     if (this.count > 0 && this.#all.delete(handler)) this.#tell();
   }
 
@@ -104,6 +115,10 @@ export class HungHandlers {
     this.#warn("drains", hasUsableSlots ? AT_LIMIT : "they keep all slots");
     const nextStep = "restart the process, and pass ctx.abortSignal to the calls that its tasks await";
     return new HiveError("failed_precondition", `the worker has stopped, ${CAUSE}`, { nextStep });
+  }
+
+  #countLate(): void {
+    this.slots.extra = Math.min(new Set(this.#late.values()).size, this.#bound);
   }
 
   #setPaused(isPaused: boolean): undefined {

@@ -10,6 +10,8 @@ const IN_LINE_MS = 200; // a task that waits longer goes back, because another w
 
 /** Runs attempts, so many at a time, and measures how many more are worth prefetching. */
 export class Slots {
+  /** The slots beyond `count`, for workflows that only wait, but cannot be suspended. */
+  extra = 0;
   readonly #line = new Queue<Attempt>();
   /** The attempts that still run, but whose slots have gone to others. */
   readonly #vacated = new Set<Attempt>();
@@ -25,7 +27,7 @@ export class Slots {
   ) {}
 
   get isFull(): boolean {
-    return this.#used >= this.count;
+    return this.#used >= this.count + this.extra;
   }
 
   get used(): number {
@@ -75,7 +77,7 @@ export class Slots {
   async #work(): Promise<void> {
     this.#used++;
     let yieldsAt = performance.now() + TURN_MS;
-    while (this.#line.size > 0 && this.mayStart()) {
+    while (this.#line.size > 0 && this.#used <= this.count + this.extra && this.mayStart()) {
       const attempt = this.#line.shift() as Attempt;
       if (attempt.phase !== "waiting") continue;
       attempt.begin();

@@ -9,6 +9,10 @@ const { isEmbedded, ...options } = JSON.parse(process.argv[2]);
 const app = new Hive("hanging", { grace: "1m", ...options });
 const say = (text) => writeSync(1, `${text}\n`);
 
+// Skip the rest of the minute in which a step that has timed out can still succeed.
+const { setTimeout: setRealTimeout } = globalThis;
+globalThis.setTimeout = (callback, ms, ...args) => setRealTimeout(callback, ms === 55_000 ? 0 : ms, ...args);
+
 /** The jobs of a queue that all tasks share. Its loop has the async context of the task that has first used it. */
 let queue;
 async function serveQueue() {

@@ -541,7 +541,7 @@ class Engine:
     def request_for(self, session: Session, reports: Sequence[Queued]) -> Request:
         """The request with these reports. It asks for tasks if they free a slot."""
         frees_slot = not (self.is_ending or self._watchdog.is_paused) and any(one.kind == "end" for one in reports)
-        prefetch = self._slots.pace.tasks_ahead(self._options.slot_count)
+        prefetch = self._slots.pace.tasks_ahead(self._options.slot_count) + self._slots.extra
         return session.report_request([report.text for report in reports], prefetch, _CLAIM_MAX if frees_slot else 0)
 
     def heed_tasks(self, session: Session, answer: Mapping[str, Any], keep: int, sent_at: float) -> None:

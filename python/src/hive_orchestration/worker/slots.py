@@ -87,7 +87,9 @@ class Slots:
         """What began, in order, for who tells the node of it."""
         self.kept = KeptEntities(self._attempt_async, self._start_async)
         self._ended = ended
-        self._free = count
+        self._free = count  # negative while tasks still use extra slots that are gone
+        self.extra = 0
+        """The slots beyond ``count``. See :meth:`set_extra`."""
         self._line: Deque[Run] = deque()
         self._lock = threading.Lock()  # of _free; the line itself may be popped without it
         self._plain: SimpleQueue[Optional[Run]] = SimpleQueue()
@@ -107,7 +109,7 @@ class Slots:
         on_loop: List[Run] = []
         with self._lock:
             self._line.extend(runs)
-            while self._free and len(self._line) > keep and self._may_go_on():
+            while self._free > 0 and len(self._line) > keep and self._may_go_on():
                 run = self._pop()
                 if run is None:
                     break
@@ -153,9 +155,16 @@ class Slots:
                 self._free += 1
         self.add(())
 
+    def set_extra(self, count: int) -> None:
+        """Sets how many slots are added for workflows that only wait, but cannot be suspended."""
+        with self._lock:
+            self._free += count - self.extra
+            self.extra = count
+        self.add(())
+
     def is_full(self) -> bool:
         """Whether every slot is in use."""
-        return not self._free
+        return self._free <= 0
 
     def cancel(self, run: Run) -> None:
         """Pass on the node's notice of a cancel. A durable function may get time to undo its work."""
@@ -203,10 +212,10 @@ class Slots:
             if not has_slot:
                 self.add(())  # its report may have kept a task in line for it
                 return None
-        run = self._pop() if self._line and self._may_go_on() else None
+        run = self._pop() if self._line and self._free >= 0 and self._may_go_on() else None
         if run is None:
             with self._lock:
-                run = self._pop() if self._line and self._may_go_on() else None
+                run = self._pop() if self._line and self._free >= 0 and self._may_go_on() else None
                 if run is None:
                     self._free += 1
         return run

@@ -87,6 +87,7 @@ class Watchdog:
         self._bound = max(options.slot_count, _HUNG_MIN)
         self._probe = _LoopProbe()
         self._hung: dict[Handler, bool] = {}  # whether each keeps a slot
+        self._late: set[Run] = set()  # the workflows that wait for a try to succeed after its timeout
         self._looked_at = self._blocked_at = self._spin_at = self._busy_at = self._news_at = time.monotonic()
         self._loop_blocked_at = -math.inf
         self._ticks: dict[int, int] = {}
@@ -165,15 +166,21 @@ class Watchdog:
             self._news_at = now
         if blockers:
             self._loop_blocked_at = now
+        late = set()
         for handler in running:
-            if handler not in self._hung and self._is_hung(handler, ended, blockers):
-                self._hung[handler] = True
-                if handler.task is None or handler in blockers:
-                    _log_hung(handler)
-                else:  # only its event loop may read where a coroutine waits
-                    _call_soon(handler.task.get_loop(), _log_hung, handler)
-                if handler.step is not None and self._options.abandons_hung:
-                    handler.step.abandon()
+            if handler in self._hung or not self._is_hung(handler, ended, blockers):
+                continue
+            if handler.step is not None and handler.step.is_late and handler not in blockers:
+                late.add(handler)
+                continue
+            self._hung[handler] = True
+            if handler.task is None or handler in blockers:
+                _log_hung(handler)
+            else:  # only its event loop may read where a coroutine waits
+                _call_soon(handler.task.get_loop(), _log_hung, handler)
+            if handler.step is not None and self._options.abandons_hung:
+                handler.step.abandon()
+        self._replace_slots_of(late)
         freed = sum(not keeps for keeps in self._hung.values())
         for handler, keeps_slot in self._hung.copy().items():
             if not handler.is_function:
@@ -184,6 +191,15 @@ class Watchdog:
                 freed += 1
         if self._options.abandons_hung and self._hung:
             self._slots.thread_jobs.make_room(sum(not one.is_function and one.task is None for one in self._hung))
+
+    def _replace_slots_of(self, late: Collection[Handler]) -> None:
+        """Adds a slot for each workflow that waits for a late try. The report of the log line tells the node."""
+        waiting = {one.run: one.step_name for one in late}
+        if waiting or self._late:
+            self._slots.set_extra(min(len(waiting), self._bound))
+        for run in waiting.keys() - self._late:
+            run.log(f"hive: the step {waiting[run]} has timed out, and gets up to a minute to finish", "stderr")
+        self._late = set(waiting)
 
     def _is_hung(self, handler: Handler, ended: Collection[str] | None, blockers: Collection[Handler]) -> bool:
         """A handler that others have kept from running first gets time to notice its stop."""

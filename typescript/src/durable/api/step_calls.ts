@@ -19,7 +19,8 @@ import { hasFailedSibling } from "./siblings.js";
 export interface DurableStepOptions extends RetryOptions {
   /**
    * Limits each try. It aborts the step's `ctx.abortSignal`, and the try fails with the error type `StepTimeout`. A
-   * body that goes on for 5 s more is abandoned, except in an undo block, where its retry and the undo wait for it.
+   * body that goes on for a minute more (5 s before edition 2028) is abandoned, except in an undo block, where its
+   * retry and the undo wait for it.
    */
   timeout?: Duration;
   /**

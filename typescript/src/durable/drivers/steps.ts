@@ -18,6 +18,8 @@ import { captureContext, holdScopes, releaseScopes, Scope, type StepTry, unscope
 import { BIND_ADVICE, TryOutput, StreamBudget } from "./streaming.js";
 
 const ABANDON_MS = 5000;
+/** From edition 2028, how long after its timeout a try can still succeed. */
+const LATE_MS = 60_000;
 const KEY_ADVICE = "a queued callback can get a wrong key, so read the key once, at the start of the step's function";
 
 /** How a body has ended. Undefined if it was abandoned. */
@@ -71,6 +73,8 @@ class Step implements StepTry {
   output: TryOutput | undefined;
   readonly name: string;
   hangsAt: number;
+  /** How long the body may ignore its signal. */
+  patienceMs = ABANDON_MS;
   #isOver = false;
   #hasWarned = false;
   #abort: AbortController | undefined;
@@ -93,16 +97,18 @@ class Step implements StepTry {
     if (!timeoutMs || this.#isOver) return undefined;
     const message = `StepTimeout: ${timeoutMessage(timeoutMs)}`;
     const failure = { message, is_retryable: true, error: { type: "StepTimeout", traceback: "" } };
-    const end = { outcome: "failed", ...failure, ...this.retryFields(false) } as const;
+    const end = { outcome: "failed", ...failure, ...this.retryFields({ hasTimedOut: true }) } as const;
     return this.steps.machine.previewStepEnd(this.call, end, this.hangsAt);
   }
 
   /** The fields that tell the node whether to try again. `isExpected`: the error is listed in `raises`. */
-  retryFields(isExpected: boolean): Pick<StepEnd, "retry" | "is_persistent"> {
+  retryFields({ isExpected = false, hasTimedOut = false }): Partial<StepEnd> {
     const { retry, isPersistent, keepsTrying } = this.body;
+    const { hasEdition2028, hasLevel23 } = this.steps.link.policy;
+    const has_timed_out = (hasTimedOut && hasEdition2028 && hasLevel23) || undefined;
     const goesOn = this.number >= (retry?.max_attempts ?? 0) && !isExpected && keepsTrying();
-    if (goesOn) return { retry: { ...retry, max_attempts: undefined }, is_persistent: true };
-    return { retry, is_persistent: isPersistent || undefined };
+    if (goesOn) return { retry: { ...retry, max_attempts: undefined }, is_persistent: true, has_timed_out };
+    return { retry, is_persistent: isPersistent || undefined, has_timed_out };
   }
 
   /** The try's abort signal. It is created on first use, which shows whether the body can have noticed a stop. */
@@ -147,12 +153,24 @@ class Step implements StepTry {
     if (this.#abort) unscoped(() => this.abortSignal);
   }
 
-  /** Interrupts the body, and abandons it if it still runs after `ABANDON_MS`, unless an undo may follow. */
+  /** Interrupts the body, and abandons it if it still runs after `patienceMs`, unless an undo may follow. */
   interruptFirmly(reason: Error): void {
     if (this.#isOver) return;
     this.hangsAt = Math.min(this.hangsAt, performance.now() + ABANDON_MS);
-    this.#abandonTimer ??= unscoped(() => setTimeout(() => this.#onAbandon(), ABANDON_MS));
+    const mayBeLate = this.steps.link.policy.hasEdition2028 && reason instanceof StepTimeout && !this.reason;
+    if (mayBeLate || !this.#abandonTimer || this.patienceMs === LATE_MS) {
+      clearTimeout(this.#abandonTimer);
+      this.patienceMs = mayBeLate ? LATE_MS : ABANDON_MS;
+      const onIgnored = () => (mayBeLate ? this.#waitForLateResult() : this.#onAbandon());
+      this.#abandonTimer = unscoped(() => setTimeout(onIgnored, ABANDON_MS));
+    }
     this.interrupt(reason);
+  }
+
+  #waitForLateResult(): void {
+    const { link } = this.steps;
+    link.services.tries?.noteLate(link, this);
+    this.#abandonTimer = setTimeout(() => this.#onAbandon(), LATE_MS - ABANDON_MS);
   }
 
   /** Makes the body count as hung if it ignores its task's cancel, for which the node may wait a whole undo period. */
@@ -180,7 +198,7 @@ class Step implements StepTry {
       };
       this.#onAbandon = () => {
         tries?.noteHung(link, this, isUndoable);
-        const problem = `the step ${this.name} has ignored ctx.abortSignal for ${ABANDON_MS / 1000} s`;
+        const problem = `the step ${this.name} has ignored ctx.abortSignal for ${this.patienceMs / 1000} s`;
         if (isUndoable) return this.steps.link.log(`${problem}; its retry and the undo wait for it`);
         this.#isOver = true;
         resolve(undefined);
@@ -244,7 +262,7 @@ export class Steps {
     const failed = (error: unknown) => this.#failed(call, body, one, error);
     let end: StepEnd;
     if (!outcome) {
-      const why = `it has ignored ctx.abortSignal for ${ABANDON_MS / 1000} s`;
+      const why = `it has ignored ctx.abortSignal for ${one.patienceMs / 1000} s`;
       const effect = "it may still be running, and its result will be dropped";
       this.replayer.find("abandoned", `the step ${call.key} is abandoned, because ${why}; ${effect}`);
       end = failed(one.reason);
@@ -290,6 +308,7 @@ export class Steps {
     this.#stopped++;
     one.isStopped = true;
     if (this.machine.ending !== "stopped") one.watchCancel(this.#stopReason); // or else the whole attempt is watched
+    else if (one.reason instanceof StepTimeout) one.interruptFirmly(this.#stopReason); // no late result can count
     one.interrupt(this.#stopReason);
     this.link.interrupt();
   }
@@ -349,7 +368,8 @@ export class Steps {
     const mark = mayBeMarked && isChosen ? { is_final: true } : undefined;
     const fields = (raises && !reason && errorFields(thrown, raises, (message) => link.warn(message), mark)) || mark;
     const isExpected = Boolean(raises && !reason && isListed(thrown, raises));
-    return { outcome: "failed", ...failure, error_fields: fields, ...one.retryFields(isExpected) };
+    const retrying = one.retryFields({ isExpected, hasTimedOut: reason instanceof StepTimeout });
+    return { outcome: "failed", ...failure, error_fields: fields, ...retrying };
   }
 
   #report(call: Call, end: StepEnd): void {

@@ -14,6 +14,8 @@ export interface TryWatch {
   readonly abandonsCanceled: boolean;
   /** Calls `body`, which runs the try up to its first `await`. */
   run(link: Link, step: StepTry, body: () => unknown): Promise<unknown>;
+  /** The try has ignored its timeout so far, and its attempt waits for it to succeed. */
+  noteLate(link: Link, step: StepTry): void;
   /** The try has ignored its signal for too long. `isAwaited`: the attempt waits for it all the same. */
   noteHung(link: Link, step: StepTry, isAwaited: boolean): void;
   noteEnded(step: StepTry): void;

@@ -46,6 +46,7 @@ from .replayer import Chore, Replayer
 from .streaming import TryOutput
 
 _ABANDON_SECONDS = 5.0  # how long a body may ignore its timeout or a cancel
+_LATE_SECONDS = 60.0  # from edition 2028, how long after its timeout a try can still succeed
 _JOB_POLL_SECONDS = 0.02
 _STOPPED: Mapping[str, Any] = {"outcome": CANCELED}
 
@@ -147,6 +148,8 @@ class Step:
     _output: TryOutput | None = None
     hung_at = math.inf
     """When its body, or a thread job of that, counts as hung. Reading it needs no lock."""
+    is_late = False
+    """Whether it has timed out, and its run still waits for it to succeed. Reading it needs no lock."""
 
     def __init__(self, step: Body, number: int) -> None:
         self.replayer = step.replayer
@@ -174,8 +177,8 @@ class Step:
 
     def stop(self, *, is_withdrawal: bool) -> None:
         """See :class:`Try`."""
-        if is_withdrawal:
-            self._set_alarm(_ABANDON_SECONDS, self.abandon)
+        if is_withdrawal or self.is_late:
+            self._abandon_after(_ABANDON_SECONDS)
         if is_withdrawal or not self.replayer.is_stopped:  # otherwise the whole function counts as hung
             self._expect_end(0.0)
         self._ask_to_stop(_Stop.WITHDRAWN if is_withdrawal else _Stop.CANCELED)
@@ -290,12 +293,21 @@ class Step:
 
     def _time_out(self) -> None:
         with self.replayer.lock:
-            if not self._has_ended:
-                self._set_alarm(_ABANDON_SECONDS, self.abandon)
-                self._ask_to_stop(_Stop.TIMED_OUT)
+            if self._has_ended:
+                return
+            self.is_late = self.replayer.policy.has_edition_2028 and not self._reasons
+            self._abandon_after(_LATE_SECONDS if self.is_late else _ABANDON_SECONDS)
+            if self.is_late:
+                self.replayer.context._hive_note_step(str(self.key), _LATE_SECONDS)
+            self._ask_to_stop(_Stop.TIMED_OUT)
 
-    def abandon(self, *, is_attempt_over: bool = False) -> None:
-        """Ends a hung try without its body. While its attempt goes on, an undoable try only warns. Takes the lock."""
+    def _abandon_after(self, seconds: float) -> None:
+        self._set_alarm(seconds, functools.partial(self.abandon, seconds))
+
+    def abandon(self, seconds: float = _ABANDON_SECONDS, *, is_attempt_over: bool = False) -> None:
+        """Ends a try that has hung for ``seconds``, without its body. While its attempt goes on, an undoable try only
+        warns. Takes the lock."""
+        self.is_late = False
         if self._has_ended:
             return
         if self._step.options.is_undoable and not is_attempt_over:
@@ -307,7 +319,7 @@ class Step:
                 self._ask_to_stop(_Stop.TIMED_OUT)
             self._ask_to_stop(_Stop.ABANDONED)
         cause = "cancel" if self.call.is_withdrawn or self._is_canceled else "timeout"
-        message = f"the step {self.key} has ignored its {cause} for {_ABANDON_SECONDS:g} s, and its result is dropped"
+        message = f"the step {self.key} has ignored its {cause} for {seconds:g} s, and its result is dropped"
         self._end(_STOPPED, blocks=False, warning=message)
 
     def _enter(self) -> None:
@@ -495,7 +507,7 @@ class Step:
                 step.changed_arguments.note_end(step.mutable, states)
             if self._has_ended:  # it was abandoned, or has ended just before that
                 return None
-            self._stage = _Stage.ENDED
+            self._stage, self.is_late = _Stage.ENDED, False
             self._clear_alarm()
             if self.hung_at < math.inf:
                 replayer.context._hive_note_step(str(self.key), 0.0)
@@ -544,6 +556,8 @@ class Step:
             self.replayer.context.log(f"hive: a try of the step {self.key} failed\n{message}", "stderr")
             error = {"type": "StepTimeout"}
             end = {"outcome": FAILED, "message": message, "error": error, "is_retryable": True, **self._retry_fields()}
+            if self.replayer.policy.has_edition_2028 and self.replayer.policy.has_level_23:
+                end["has_timed_out"] = True
         fields = dict(end)
         outcome = fields.pop("outcome")
         details = to_json(fields) if fields else b""
@@ -599,7 +613,8 @@ class LoopStep(Step):
                     value = await (value if framework.installed is None else await_in_scope(value))
         except BaseException as failure:
             with suppress(asyncio.CancelledError):  # the loop is closing
-                while jobs and self._reasons and self._step.options.is_undoable and not self.replayer.is_stopped:
+                is_undoable = self._step.options.is_undoable
+                while jobs and self._reasons and (is_undoable or self.is_late) and not self.replayer.is_stopped:
                     await asyncio.sleep(_JOB_POLL_SECONDS)
             warning = f"the step {self.key} was stopped, but its thread job runs on, and may still have its effect"
             self._end(self._failed(failure), blocks=False, warning=warning if jobs and self._reasons else "")
