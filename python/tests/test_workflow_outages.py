@@ -10,7 +10,17 @@ import pytest
 from durable_scene import as_async, as_plain, expire_step_timeout
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import Context, Hive, StepFailed, TaskError, TaskFailedError, get_client, testing
+from hive_orchestration import (
+    Context,
+    Hive,
+    RequestTimeoutError,
+    StepFailed,
+    TaskError,
+    TaskFailedError,
+    current_context,
+    get_client,
+    testing,
+)
 from hive_orchestration.durable.drivers import steps
 from hive_orchestration.durable.drivers.places import in_step
 
@@ -156,6 +166,94 @@ def test_a_signal_or_cancel_reaches_a_parked_run_before_its_next_try(app, servic
         run.signal("stop") if event == "signal" else run.cancel()
         ended = get_client().get_task(run.task_id, wait=SECONDS)
     assert (ended.state, service.calls) == ("failed" if event == "signal" else "canceled", {"mail": 10, "refund": 1})
+
+
+def test_a_step_that_has_timed_out_ten_times_waits_for_an_operator(app, service):
+    def mail():
+        service.calls["mail"] += 1
+        if service.is_down:
+            expire_step_timeout()
+            current_context().raise_if_canceled()
+
+    @app.workflow(**FAST)
+    def order(ctx: Context):
+        ctx.step("mail", mail, step_timeout=3600)
+
+    with app:
+        run = order.submit()
+        parking_of(run.task_id)
+        eventually(lambda: get_client().get_task(run.task_id).reason == "suspended", "the run is suspended")
+        assert service.calls["mail"] == 10
+        service.is_down = False
+        get_client().retry_task(run.task_id)
+        run.result(SECONDS)
+    assert service.calls["mail"] == 11
+
+
+def parent_of(app, service, **options):
+    @app.task("mail", **FAST, **options)
+    def mail(ctx: Context):
+        service.call()
+        return ctx.task_id
+
+    @app.workflow(**FAST)
+    def order(ctx: Context, by_name: bool = False):
+        with ctx.undo("refund", service.refund):
+            return ctx.call(mail.task_type, **FAST) if by_name else ctx.call(mail)
+
+    return order
+
+
+def test_a_child_that_uses_up_the_default_attempts_parks_its_parent_and_goes_on(app, service):
+    order = parent_of(app, service)
+    with app:
+        run = order.submit()
+        parking_of(run.task_id)
+        eventually(lambda: service.calls["mail"] > 12, "it keeps trying")
+        service.is_down = False
+        child = get_client().get_task(run.result(SECONDS))
+    assert (child.attempt, service.calls["refund"]) == (service.calls["mail"], 0)
+
+
+@pytest.mark.parametrize("by_name", [False, True])
+def test_a_child_fails_after_the_attempts_that_it_declares(app, service, by_name):
+    order = parent_of(app, service, max_attempts=12)
+    with app, pytest.raises(TaskFailedError, match="503"):
+        order.submit(by_name).result(SECONDS)
+    assert service.calls == {"mail": 12, "refund": 1}
+
+
+@pytest.mark.parametrize(("options", "message"), [({}, "would park"), ({"max_attempts": 10}, "503")])
+def test_a_direct_call_says_that_a_child_would_park_the_run(service, options, message):
+    with pytest.raises((TaskError, TaskFailedError), match=message):
+        parent_of(Hive("shop", edition=2028), service, **options)()
+    assert service.calls == Counter(mail=10, refund=len(options))
+
+
+@both_kinds
+def test_an_ask_waits_for_an_interrupted_entity(app, service, kind):
+    service.is_down = False
+    wallet = wallet_of(app, service).keyed("ada")
+
+    @app.workflow(**FAST)
+    @kind
+    def order(ctx: Context, timeout: float):
+        try:
+            return (yield ctx.ask(wallet, "withdraw", 30, timeout=timeout))
+        except RequestTimeoutError as error:
+            return str(error)
+
+    with app:
+        wallet.request("withdraw", 1, timeout=SECONDS)
+        task_id = wallet.signal("withdraw", 1).task_id
+        eventually(lambda: wallet.published("state") == {"balance": 98}, "the entity has a state")
+        get_client().cancel_task(task_id)
+        assert get_client().get_task(task_id, wait=SECONDS).state == "canceled"
+        assert "was never delivered" in order.submit(0.05).result(SECONDS)
+        run = order.submit(3600)
+        parking_of(run.task_id)
+        get_client().retry_task(task_id)
+        assert run.result(SECONDS) == 68
 
 
 @pytest.mark.parametrize("is_in_time", [False, True])

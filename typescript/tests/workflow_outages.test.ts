@@ -1,8 +1,9 @@
 // Under edition 2028, a workflow outlasts an outage.
-import { type Handle, StepFailed, TaskError, type WorkflowContext } from "hive-orchestration";
+import { setTimeout as sleep } from "node:timers/promises";
+import { type Handle, StepFailed, TaskError, TaskFailedError, type WorkflowContext } from "hive-orchestration";
 import { expect } from "vitest";
 import { longTest, test } from "./run_length.js";
-import { bugOf, gate, newApp, sharedNode } from "./scene.js";
+import { bugOf, gate, newApp, reaches, sharedNode } from "./scene.js";
 
 const FAST = { backoff: "1ms", backoffMax: "1ms" } as const;
 const { client } = await sharedNode();
@@ -21,13 +22,27 @@ function stage() {
     calls[name] = (calls[name] ?? 0) + 1;
   };
   const service = { isDown: true };
-  const step = (ctx: WorkflowContext, name: string, how = {}) => {
-    const call = () => {
-      count(name);
-      if (service.isDown) throw new Unreachable("503");
-      return name;
-    };
-    return ctx.step(name, call, how);
+  const call = (name: string) => {
+    count(name);
+    if (service.isDown) throw new Unreachable("503");
+    return name;
+  };
+  const step = (ctx: WorkflowContext, name: string, how = {}) => ctx.step(name, () => call(name), how);
+  const parent = (options = {}, isByName = false) => {
+    const child = app.task("mail", { ...FAST, ...options }, () => call("mail"));
+    return app.workflow("parent", (_, ctx) => ctx.call(isByName ? child.type : child, undefined, FAST));
+  };
+  const wallet = () => {
+    const entity = app.workflow("wallet", FAST, ({ state }: { state?: { balance: number } }, ctx) =>
+      ctx.serve(state ?? { balance: 100 }, {
+        async withdraw(now, cents: number) {
+          await (cents ? step(ctx, "pay") : ctx.step("pay", decline));
+          now.balance -= cents;
+          return now.balance;
+        },
+      }),
+    );
+    return entity.keyed(entity.type, {});
   };
   const order = (options = {}) =>
     app.workflow("order", { ...FAST, ...options }, (_, ctx) =>
@@ -42,7 +57,7 @@ function stage() {
     service.isDown = false;
     return run.result();
   };
-  return { app, calls, service, step, order, recover };
+  return { app, calls, service, step, order, parent, wallet, recover };
 }
 
 test("a step parks after the default attempts, and goes on by itself", async () => {
@@ -112,23 +127,77 @@ longTest.each([false, true])("a late step counts until a cancel, and delays no t
 });
 
 test("an entity keeps a request through an outage, and rejects a declined signal", async () => {
-  const { app, calls, service, step } = stage();
-  const entity = app.workflow("wallet", FAST, ({ state }: { state?: { balance: number } }, ctx) =>
-    ctx.serve(state ?? { balance: 100 }, {
-      async withdraw(now, cents: number) {
-        await (cents ? step(ctx, "pay") : ctx.step("pay", decline));
-        now.balance -= cents;
-        return now.balance;
-      },
-    }),
-  );
+  const { app, calls, service, wallet: walletOf } = stage();
+  const wallet = walletOf();
   await app.start();
-  const wallet = entity.keyed("ada", {});
   await wallet.signal("withdraw", 0);
-  await expect(wallet.request("withdraw", 30, { timeout: "500ms" })).rejects.toThrow("is not withdrawn");
+  const withdraw = (timeout?: "200ms") => wallet.request("withdraw", 30, { idempotencyKey: "once", timeout });
+  const reply = withdraw();
+  await expect(withdraw("200ms")).rejects.toThrow("is not withdrawn");
   await expect.poll(() => calls.pay).toBeGreaterThan(11);
   service.isDown = false;
-  expect(await wallet.request("withdraw", 5)).toBe(65);
+  expect([await reply, await wallet.request("withdraw", 5)]).toEqual([70, 65]);
+});
+
+test("a step that has timed out ten times waits for an operator", async () => {
+  const { app, service } = stage();
+  let tries = 0;
+  const flow = app.workflow("report", FAST, (_, ctx) => {
+    const send = () => {
+      tries++;
+      return service.isDown ? sleep(60_000, undefined, { signal: ctx.abortSignal }) : "sent";
+    };
+    return ctx.step("send", send, { timeout: "1ms" });
+  });
+  await app.start();
+  const run = await flow.submit();
+  await bugOf(run);
+  await reaches(run, "suspended");
+  service.isDown = false;
+  expect(tries).toBe(10);
+  await run.retry();
+  expect([await run.result(), tries]).toEqual(["sent", 11]);
+});
+
+test("a child that uses up the default attempts parks its parent, and goes on", async () => {
+  const { app, calls, parent, recover } = stage();
+  const flow = parent();
+  await app.start();
+  const run = await flow.submit();
+  await expect.poll(() => calls.mail).toBeGreaterThan(12);
+  expect(await recover(run)).toBe("mail");
+});
+
+test.each([false, true])("a child fails after the attempts that it declares, called by name: %s", async (isByName) => {
+  const { app, calls, parent } = stage();
+  const flow = parent({ maxAttempts: 12 }, isByName);
+  await app.start();
+  await expect(flow.run()).rejects.toThrow("503");
+  expect(calls.mail).toBe(12);
+});
+
+test("an ask waits for an interrupted entity", async () => {
+  const { app, service, wallet: walletOf } = stage();
+  const wallet = walletOf();
+  const flow = app.workflow("order", (timeout: "50ms" | "1h", ctx) =>
+    ctx.ask(wallet, "withdraw", 30, { timeout }).catch(({ message }) => message),
+  );
+  service.isDown = false;
+  await app.start();
+  const entity = await wallet.signal("withdraw", 1);
+  await wallet.request("withdraw", 1);
+  await entity.cancel();
+  await entity.ended();
+  expect(await flow.run("50ms")).toContain("was never delivered");
+  const run = await flow.submit("1h");
+  await bugOf(run);
+  await entity.retry();
+  expect(await run.result()).toBe(68);
+});
+
+test("a direct call says that a child would park the run", async () => {
+  await expect(stage().parent().invoke()).rejects.toThrow("would park");
+  await expect(stage().parent({ maxAttempts: 10 }).invoke()).rejects.toBeInstanceOf(TaskFailedError);
 });
 
 test("a direct call says that the run would park", async () => {

@@ -60,17 +60,16 @@ scenarios:
       - open: end
       - expect: {hung: []}
 
-  - name: other jobs run while a workflow waits for a step that has timed out
+  - name: a step that ignores its timeout is named, and holds no slot
     needs: [hung_handlers]
     steps:
       - submit:
           as: workflow
           actions: [{try: {actions: [{step: {name: work, timeout_ms: 1500, max_attempts: 1, actions: *ignoring}}]}}]
-      - expect: {notes: [began, stopped]}
+      - expect: {state: completed, result: [[timed out]], notes: [began, stopped], hung: [main work]}
       - *next_runs
-      - check: {state: running, hung: []}
       - open: end
-      - expect: {state: completed, result: [[timed out]]}
+      - expect: {hung: []}
 
   - name: a hung handler does not keep an idle worker from exiting
     needs: [hung_handlers, drain]

@@ -80,6 +80,11 @@ export function keepsTrying({ policy, task, assignment }: Link, own: Api.RetryPo
   return policy.hasEdition2028 && policy.hasUndo && isDefault && !own?.max_attempts && !task.options.maxAttempts;
 }
 
+/** True if children and asks outlast an outage, and the node counts the tries that have timed out. */
+export function hasPersistentCalls(policy: Policy): true | undefined {
+  return (policy.hasEdition2028 && policy.hasLevel23) || undefined;
+}
+
 /** The retry policy to send with a step's failures. The node takes the missing fields from the task. */
 export function stepRetry(link: Link, own: Api.RetryPolicy | undefined, isPersistent: boolean): typeof own {
   if (!link.policy.hasEdition) return own;

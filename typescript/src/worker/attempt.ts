@@ -583,6 +583,8 @@ export class Attempt implements Link, Listed {
     this.thrown = { error };
     const failed: Failure = failureOf(error, this.task.config.retryIf);
     if (attemptsCeiling(this) < (this.spec.retry?.max_attempts ?? 0) && this.isLast) failed.is_retryable = false;
+    const nodeGoesOn = !this.isDurable && (this.assignment.attempts_left ?? 0) > 1; // as for a persistent child
+    if (nodeGoesOn && (this.assignment.failures ?? 0) + 1 >= attemptsCeiling(this)) failed.is_retryable = false;
     const isExpected = error instanceof TaskError && error.cause === undefined;
     if (!isExpected && failed.error) this.reporter.log(failed.error.traceback, "stderr");
     return failureReport(this, this.#machine, error, failed);

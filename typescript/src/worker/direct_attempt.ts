@@ -18,7 +18,7 @@ import { Attempt } from "./attempt.js";
 import { Audience } from "./direct_audience.js";
 import { type ChildChecks, followsNode } from "./direct_checks.js";
 import type { Clock } from "./direct_clock.js";
-import { type Child, type Host, MemoryJournal, type Outcome } from "./direct_journal.js";
+import { type Child, type Host, MemoryJournal, type Outcome, wouldPark } from "./direct_journal.js";
 import { assignmentOf, servicesOf } from "./dry_run.js";
 
 /** The node's default. */
@@ -221,8 +221,15 @@ export class DirectAttempt extends Attempt implements Host {
     this.#family.countSkip();
   }
 
-  startChild(name: string, spec: Api.TaskSpec | undefined): Child | string {
-    const start = () => this.#family.startChild(name, spec, this.#childTasks.get(spec?.type), this.#given.faults);
+  startChild(name: string, { task: spec, is_persistent }: NonNullable<Api.JournalRecord["call"]>): Child | string {
+    const start = () => {
+      const child = this.#family.startChild(name, spec, this.#childTasks.get(spec?.type), this.#given.faults);
+      const checkEnd = ({ message }: Outcome) => {
+        if (child.wouldBeRetried) this.#family.fail(wouldPark(`the child ${name} has a retryable error`, message));
+      };
+      if (is_persistent) void child.ended.then(checkEnd);
+      return child;
+    };
     return spec && followsNode(this.task) ? this.#family.checks.admit(spec, start) : start();
   }
 

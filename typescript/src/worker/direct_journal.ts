@@ -26,6 +26,8 @@ export interface Child {
   readonly id: string;
   /** Never rejects. */
   readonly ended: Promise<Outcome>;
+  /** Whether it is a plain task with the default attempts, and has failed with a retryable error. */
+  readonly wouldBeRetried?: boolean;
   signal(name: string, value: unknown): void;
   stop(): void;
 }
@@ -41,7 +43,7 @@ export interface Host {
   deliver(delivery: Delivery, isRequest: boolean): Promise<Outcome>;
   startTimer(wait: NonNullable<Api.JournalRecord["wait"]>, fire: () => void): void;
   /** Returns the child, or why a node would refuse it. Throws if the child needs a node. */
-  startChild(name: string, spec: Api.TaskSpec | undefined): Child | string;
+  startChild(name: string, call: NonNullable<Api.JournalRecord["call"]>): Child | string;
   takeApproval(name: string): object | undefined;
   /** Whether a drill cancels the run, instead of letting this entry close as it is. */
   cancelsAt(key: Key, entry: Entry): boolean;
@@ -139,7 +141,7 @@ export class MemoryJournal {
       void host.deliver(deliver, key.kind === "ask").then((outcome) => this.#closeAndWake(key, outcome));
       if (duration_ms) host.startTimer({ duration_ms }, () => this.#closeAndWake(key, { outcome: "timed_out" }));
     } else if (call) {
-      const child = host.startChild(key.name, call.task);
+      const child = host.startChild(key.name, call);
       if (typeof child === "string") return { outcome: "failed", message: child };
       this.#children.set(key.id, { child, isDetached: Boolean(call.is_detached) });
       void child.ended.then((outcome) => this.#closeAndWake(key, { ...outcome, child_task_id: child.id }));

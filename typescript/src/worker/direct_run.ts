@@ -33,6 +33,7 @@ export class Run implements Child {
   /** What the handler has thrown. */
   thrown: { error: unknown } | undefined;
   hasEnded = false;
+  wouldBeRetried = false;
   #attempt: DirectAttempt | undefined;
 
   constructor(family: Family, task: TaskRef, given: Given) {
@@ -76,6 +77,8 @@ export class Run implements Child {
       const { report, thrown } = await running;
       const { restarted, parked } = report;
       this.thrown = thrown;
+      const hasDefaults = !(spec.retry?.max_attempts || task.options.maxAttempts || task.config.structured);
+      this.wouldBeRetried = hasDefaults && Boolean(report.failed?.is_retryable);
       // On a node, the parent of a parked child waits for a fix, and never gets an error that it could catch.
       if (parked) family.fail(thrown ? thrown.error : new Error(parked.message));
       this.hasEnded = !restarted || Boolean(attempt.stopReason);

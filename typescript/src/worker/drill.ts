@@ -127,6 +127,7 @@ class Trial<Result> {
     const childCounts = new Map<string, number>();
     return {
       abandonsCanceled: false,
+      noteLate: () => {},
       noteHung: () => {},
       noteEnded: () => {},
       noteEnd: (end) => {

@@ -62,7 +62,9 @@ class DurableCalls:
         one with ``**kwargs``. All other keywords go to the function.
 
         In an app, a step has 10 tries by default, and gets copies of plain lists and dicts. With ``max_attempts=1`` it
-        runs at most once: if its worker is lost, this raises StepFailed with the ``error_type`` ``OutcomeUnknown``."""
+        runs at most once: if its worker is lost, this raises StepFailed with the ``error_type`` ``OutcomeUnknown``.
+        From edition 2028, a step that has used up the default tries parks the run and keeps trying, unless ``raises``
+        lists its error. A try can then also succeed up to a minute after its timeout."""
         return self._hive_calls().step(name, function, args, kwargs, waits=True)
 
     def undo(self, name: str, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> UndoBlock:
@@ -110,7 +112,8 @@ class DurableCalls:
         """Sends a request as :meth:`send` does, and returns the reply as ``result_type``. It holds no slot meanwhile.
 
         Raises RequestRejectedError if the target rejects it, RequestUnansweredError if the target ends without a reply,
-        and RequestTimeoutError after ``timeout``. Neither a timeout nor a cancel takes the request back."""
+        and RequestTimeoutError after ``timeout``. Neither a timeout nor a cancel takes the request back. Before edition
+        2028, it raises StepFailed instead of waiting for a target that is full, is stopping, or needs an operator."""
         return self._hive_calls().ask(target, name, value, timeout=timeout, result_type=result_type, waits=True)
 
     def sleep(self, name: str, duration: Duration | datetime) -> Any:

@@ -22,7 +22,7 @@ from ..context import Context
 from ..durable.api.context_calls import ContextCalls
 from ..durable.drivers.replayer import Replayer
 from ..durable.links.link import Link
-from ..durable.links.local import LocalLink
+from ..durable.links.local import LocalLink, WouldParkError
 from ..durable.rules import Rules
 from ..errors import AlreadyExistsError, HiveError, InvalidArgumentError
 from ..messages.answers import JSON_TYPE, Task
@@ -94,7 +94,7 @@ def eager() -> Iterator[None]:
 
     Arguments and results still travel as JSON, failures are retried without a delay, and ``result()`` raises
     TaskFailedError. Delays, timeouts, limits and a worker's hooks do not apply. From edition 2028, the call itself
-    raises TaskError if a step keeps failing, so that a node would park the run.
+    raises TaskError if a step or child keeps failing, so that a node would park the run.
 
     Until the block ends, ``get_task``, handles, ``get_journal`` and ``get_task_logs`` find these tasks by their ids,
     and a handle has the published state and the stream of an ended task. Only an app honors idempotency keys.
@@ -229,6 +229,8 @@ def _attempts(
             return Task.of({"status": {"state": "failed", "reason_text": str(refusal)}})
         items = [] if fan_out is None else _items_of(fan_out)
         new = Waiting(_begin(json.loads(sent), {}, edition), sent, items)
+        if spec.get("is_persistent"):
+            new.task["status"]["parent"] = {"is_persistent": True}
         if line:
             return _wait_in(line, new)
         if key:
@@ -306,7 +308,7 @@ def _task_of_key(function: TaskFunction[Any, Any, Any], spec: Spec) -> Optional[
 
 def _as_stored(spec: Spec) -> Spec:
     """Applies the context labels and the fallback attempts, as a node does."""
-    stored = dict(spec)
+    stored = {name: value for name, value in spec.items() if name != "is_persistent"}
     if added := spec.get("context_labels"):
         stored["labels"] = {**added, **spec.get("labels", {})}
     if fallback := spec.get("retry", {}).get("fallback_attempts"):
@@ -361,6 +363,8 @@ def _attempts_until_rest(
         _store.set_output(task_id, link.output.published, link.output.items)
     ended = _end(task, _outcome(report), link.page())
     parking, link.parking = link.parking, None
+    if report.get("failed", {}).get("is_retryable") and task["status"].get("parent", {}).get("is_persistent"):
+        parking = WouldParkError.of(f"the child {function.task_type}", failures, ended.message)
     if parking is not None:
         raise parking
     return ended

@@ -337,6 +337,10 @@ class Run(Context):
         """Whether a failure is final, although the node would retry it."""
         if self._durable is not None and self._durable.undos.has_begun:
             return True
+        node_goes_on = self._durable is None and self._attempts_left_by_node() > 1  # as for a persistent child
+        declared = self.function._declared.retry.get("max_attempts")
+        if node_goes_on and declared and self._assignment.get("failures", 0) + 1 >= declared:
+            return True
         return self._attempts_over_ceiling() > 0 and self._attempts_left() == 1
 
     def _attempts_left_of_spec(self) -> int:

@@ -172,14 +172,8 @@ class Watchdog:
                 continue
             if handler.step is not None and handler.step.is_late and handler not in blockers:
                 late.add(handler)
-                continue
-            self._hung[handler] = True
-            if handler.task is None or handler in blockers:
-                _log_hung(handler)
-            else:  # only its event loop may read where a coroutine waits
-                _call_soon(handler.task.get_loop(), _log_hung, handler)
-            if handler.step is not None and self._options.abandons_hung:
-                handler.step.abandon()
+            else:
+                self._add_hung(handler, is_blocker=handler in blockers)
         self._replace_slots_of(late)
         freed = sum(not keeps for keeps in self._hung.values())
         for handler, keeps_slot in self._hung.copy().items():
@@ -191,6 +185,15 @@ class Watchdog:
                 freed += 1
         if self._options.abandons_hung and self._hung:
             self._slots.thread_jobs.make_room(sum(not one.is_function and one.task is None for one in self._hung))
+
+    def _add_hung(self, handler: Handler, *, is_blocker: bool) -> None:
+        self._hung[handler] = True
+        if handler.task is None or is_blocker:
+            _log_hung(handler)
+        else:  # only its event loop may read where a coroutine waits
+            _call_soon(handler.task.get_loop(), _log_hung, handler)
+        if handler.step is not None and self._options.abandons_hung:
+            handler.step.abandon()
 
     def _replace_slots_of(self, late: Collection[Handler]) -> None:
         """Adds a slot for each workflow that waits for a late try. The report of the log line tells the node."""

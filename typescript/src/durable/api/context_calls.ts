@@ -22,7 +22,7 @@ import { Pending } from "../event_loop/pending.js";
 import { type Call, type CallSpec, Group, MARK, type RecordBody } from "../machine/calls.js";
 import type { Policy } from "../machine/policy.js";
 import { type Approval, approvalOutcome, firstOf, signalOutcome, stepOutcome, throwFor } from "../results/values.js";
-import { requireLevel, waitMs } from "../rules.js";
+import { hasPersistentCalls, requireLevel, waitMs } from "../rules.js";
 import {
   type ArrayCounts,
   type ChildArguments,
@@ -228,8 +228,9 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
 
   /**
    * Sends a request to a run or an entity, exactly once, and waits for the reply without holding a slot. Throws
-   * RequestRejectedError, RequestUnansweredError, RequestTimeoutError, or StepFailed if the receiver cannot take it. A
-   * timeout or a cancel ends only the wait: the receiver may still handle the request.
+   * RequestRejectedError, RequestUnansweredError, RequestTimeoutError, or StepFailed if the receiver cannot take it.
+   * From edition 2028, it waits for a receiver as `send` does. A timeout or a cancel ends only the wait: a request that
+   * was delivered stays pending.
    *
    * @param how.timeout Throws RequestTimeoutError after this long without a reply. Default: no limit.
    * @param how.schema Checks and parses the reply.
@@ -582,8 +583,9 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
 
   #call([target, second, how]: ChildArguments): Promise<unknown> {
     const child = childOf(target, second, how, this.#source.policy.hasEdition);
-    const { name, call, args, outcome, output, task } = child;
+    const { name, args, outcome, output, task } = child;
     const { link, seen, machine } = this.#replayer;
+    const call = { ...child.call, is_persistent: child.call.is_detached ? undefined : hasPersistentCalls(link.policy) };
     if (task?.handler) link.noteChild?.(task);
     const sent = call.plan && !link.policy.hasLevel ? { ...call, plan: this.#forOldNode(call.plan) } : call;
     let body = snapshotOf({ call: sent }); // only arguments that can be stored have a fingerprint

@@ -12,7 +12,7 @@ import { checkName, cutName } from "../entries.js";
 import { Pending } from "../event_loop/pending.js";
 import type { Call, CallSpec, RecordBody } from "../machine/calls.js";
 import { stepOutcome } from "../results/values.js";
-import { requireUndoLevel, waitMs } from "../rules.js";
+import { hasPersistentCalls, requireUndoLevel, waitMs } from "../rules.js";
 import { checkInput } from "./inputs.js";
 
 /** Where a message goes: a task's id or handle, or a keyed handle, which starts its run or entity if there is none. */
@@ -65,7 +65,8 @@ export function askFor<Reply>(
   { timeout, schema }: { timeout?: Duration; schema?: Schema },
 ): Promise<Reply> {
   const timeout_ms = waitMs(replayer.link.policy, timeout, "timeout", 1);
-  return Pending.of(replayer, deliver(replayer, "ask", message, { timeout_ms }), (entry) => {
+  const is_persistent = hasPersistentCalls(replayer.link.policy);
+  return Pending.of(replayer, deliver(replayer, "ask", message, { timeout_ms, is_persistent }), (entry) => {
     const reply = stepOutcome(entry);
     return schema ? replayer.seen.parse(schema, reply, { id: entry.number, field: "reply" }) : reply;
   });

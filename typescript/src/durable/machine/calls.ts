@@ -103,7 +103,7 @@ export class Call {
 
   /** Whether the worker must try again while its entry is open. */
   get hasTries(): boolean {
-    return this.runsCode || (this.key.kind === "step" && this.spec.body?.deliver !== undefined);
+    return this.runsCode || this.spec.body?.deliver !== undefined;
   }
 
   /** Whether it waits for a signal without a timeout. */

@@ -60,6 +60,12 @@ export class JournalCopy {
     return this.hasClosed(key) || this.open.has(key.id);
   }
 
+  /** Whether a step or an ask still needs a try: it has not closed, and an ask is not delivered yet. */
+  needsTry(key: Key): boolean {
+    const open = this.open.get(key.id);
+    return !this.hasClosed(key) && (key.kind === "step" || !open || Boolean(open.is_persistent));
+  }
+
   /** Whether the node has closed an entry, even if it is still held back. */
   hasClosed({ id }: Key): boolean {
     return this.closed.has(id) || this.#early.has(id);

@@ -92,7 +92,8 @@ export class Matcher {
     const hasDigest = fingerprint !== undefined && this.policy.hasDigests;
     const counts = hasDigest ? countsByDigest.get(digestOf(fingerprint, equals.get(fingerprint) ?? 0)) : [calls + 1];
     const entries = (counts ?? []).filter((count) => !taken.has(count)).map((count) => recorded.get(count));
-    return entries.length > 0 && entries.every((entry) => (kind === "step" ? entry?.outcome : entry));
+    const hasTries = (entry?: Entry) => kind === "step" || (kind === "ask" && entry?.is_persistent);
+    return entries.length > 0 && entries.every((entry) => (hasTries(entry) ? entry?.outcome : entry));
   }
 
   /** Counts the call, and gives it its key or defers it. */

@@ -174,7 +174,7 @@ export class Work {
   /** Whether the call still has something to run or record. A timeout is needless once its signal has come. */
   #needsJob(call: Call): boolean {
     if (call.isWithdrawn && !this.#needed.has(call)) return false;
-    return call.hasTries ? !this.journal.hasClosed(call.key) : !call.entry && !this.journal.has(call.key);
+    return call.hasTries ? this.journal.needsTry(call.key) : !call.entry && !this.journal.has(call.key);
   }
 
   /** Whether the work that must come first is done. */

@@ -97,10 +97,12 @@ function childError(entry: Entry): Error {
   return new Failure(message, { id, reason: entry.child_reason, error: entry.error });
 }
 
-function requestError({ key, outcome, error, message = "", receiver_task_id = "" }: Entry): Error | undefined {
+function requestError(entry: Entry): Error | undefined {
+  const { key, outcome, error, message = "", receiver_task_id = "" } = entry;
   const request = { taskId: receiver_task_id, idempotencyKey: "" };
   const silence = `the request ${key.name} to ${receiver_task_id} has no reply`;
-  if (outcome === "timed_out") return new RequestTimeoutError(`${silence} in time, and is not withdrawn`, request);
+  const fate = entry.is_persistent ? `was never delivered: ${message}` : "is not withdrawn: it stays pending";
+  if (outcome === "timed_out") return new RequestTimeoutError(`${silence} in time, and ${fate}`, request);
   if (error?.type === "Rejected") return new RequestRejectedError(message, request);
   return error?.type === "Unanswered" ? new RequestUnansweredError(`${silence}: ${message}`, request) : undefined;
 }

@@ -201,6 +201,8 @@ class ContextCalls:
         """See :meth:`Context.ask`."""
         self.replayer.require_level("ctx.ask()", "1.3.0")
         timing = {} if timeout is None else {"timeout_ms": max(_milliseconds(timeout, "timeout"), 1)}
+        if self.replayer.policy.has_persistent_calls:
+            timing["is_persistent"] = True
         codec = values.codec_for(result_type, is_strict=True)
         outcome = stable(self.replayer, codec, functools.partial(reply_outcome, codec))
         return self._deliver(ASK, Receiver(target), name, value, timing=timing, outcome=outcome, waits=waits)
@@ -327,6 +329,8 @@ class ContextCalls:
         if self.caller.begin(driver, call, spellings_of(replayer, target, *child.arguments)):
             try:
                 body = {"call": _snapshot(fit_to_level(child.call(), replayer.policy.node_level), replayer)}
+                if replayer.policy.has_persistent_calls and not child.is_detached:
+                    body["call"]["is_persistent"] = True
             except Exception:
                 with replayer as machine:  # a recorded call needs no encoding, and its files may be long gone
                     if machine.match_now(call):

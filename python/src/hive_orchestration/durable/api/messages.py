@@ -78,6 +78,8 @@ def reply_outcome(codec: Codec | None, entry: Entry) -> Any:
     if entry.outcome == TIMED_OUT:
         message = f"the request {entry.key.name!r} got no reply in time"
         advice = "it stays pending, and may still be handled"
+        if fields.get("is_persistent"):
+            advice = f"it was never delivered: {fields.get('message', '')}"
         raise standing_for(entry, RequestTimeoutError._of(receiver, "", message, advice))
     if error := _ERRORS.get(fields.get("error", {}).get("type")):
         raise standing_for(entry, error._of(receiver, "", fields.get("message", "")))

@@ -556,7 +556,7 @@ class Step:
             self.replayer.context.log(f"hive: a try of the step {self.key} failed\n{message}", "stderr")
             error = {"type": "StepTimeout"}
             end = {"outcome": FAILED, "message": message, "error": error, "is_retryable": True, **self._retry_fields()}
-            if self.replayer.policy.has_edition_2028 and self.replayer.policy.has_level_23:
+            if self.replayer.policy.has_persistent_calls:
                 end["has_timed_out"] = True
         fields = dict(end)
         outcome = fields.pop("outcome")

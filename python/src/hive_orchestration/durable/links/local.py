@@ -64,7 +64,8 @@ class LocalLink:
         *,
         run_in_place: Callable[[TaskFunction[Any, Any, Any], Spec], Task] | None,
     ) -> None:
-        """``run_in_place`` runs a child to its end. It is None for a replay, which starts no work."""
+        """``run_in_place`` runs a child to its end. The spec has ``is_persistent`` if a node would keep retrying that
+        child. It is None for a replay, which starts no work."""
         self.output = LocalOutput()
         self.parking: WouldParkError | None = None
         """Why the attempt has ended, if a node would have parked the run."""
@@ -221,7 +222,10 @@ class LocalLink:
         function = self._children.pop(key)
         if self._run_in_place is None or not isinstance(function, TaskFunction):
             return {"outcome": FAILED, "message": "only a task function can be called without a node"}
-        task = self._run_in_place(function, call["task"])
+        spec = call["task"]
+        if call.get("is_persistent") and not (spec.get("retry", {}).get("max_attempts") or function.durable.structured):
+            spec = {**spec, "is_persistent": True}
+        task = self._run_in_place(function, spec)
         fields = {"child_task_id": task.id, "child_state": task.state, "child_reason": task.reason}
         if task.state != COMPLETED:
             return {**fields, "outcome": FAILED, "message": task.message, "error": task.error}

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from ...messages.entries import CANCELED, FIRST_CANCEL, STEP, Entry, Key
+from ...messages.entries import ASK, CANCELED, FIRST_CANCEL, STEP, Entry, Key
 
 
 class JournalCopy:
@@ -44,7 +44,12 @@ class JournalCopy:
 
     def is_recorded(self, key: Key) -> bool:
         """Whether the entry needs no more work from this attempt."""
-        return key in self.closed or (key.kind != STEP and key in self.open)
+        return key in self.closed or (key in self.open and not self.needs_try(key))
+
+    def needs_try(self, key: Key) -> bool:
+        """Whether the entry is open until this worker tries again: a step, or an ask that is not delivered yet."""
+        entry = self.open.get(key)
+        return entry is not None and (key.kind == STEP or (key.kind == ASK and bool(entry.fields.get("is_persistent"))))
 
     def next_try(self, step: Key) -> int:
         """The number of the step's try that is not recorded yet."""

@@ -75,6 +75,11 @@ class Policy(NamedTuple):
         return Finding(message, kind in self.bugs, kind)
 
     @property
+    def has_persistent_calls(self) -> bool:
+        """Whether children and asks outlast an outage, and the node counts the tries that have timed out."""
+        return self.has_edition_2028 and self.has_level_23
+
+    @property
     def node_level(self) -> float:
         """The cluster's rules level, if the journal shows it to be an older one. Otherwise infinite."""
         return math.inf if self.has_undo else 21 if self.has_level else 20

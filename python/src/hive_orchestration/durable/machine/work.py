@@ -24,6 +24,7 @@ RUN: Mapping[str, Any] = {"step": "run"}
 """The body of a step whose function the driver runs."""
 MARK: Mapping[str, Any] = {"step": "mark"}
 """The body of a marker. Its value is decided when the job starts."""
+_WAIT_SECONDS_MAX = 86_400.0  # a step that waits for an operator is due later than a timer can be set
 _OPEN: Mapping[str, Any] = {"open": {}}
 _WITHDRAW: Mapping[str, Any] = {"withdraw": {}}
 _OUTCOME_UNKNOWN: Mapping[str, Any] = {
@@ -145,7 +146,8 @@ class Work:
     def seconds_to_retry(self, now: float) -> float | None:
         """How long until the next queued step is due; None if no step has to wait."""
         due = self._journal.due
-        return min((due[key] - now for key in self.queue if due.get(key, now) > now), default=None)
+        waits = (min(due[key] - now, _WAIT_SECONDS_MAX) for key in self.queue if due.get(key, now) > now)
+        return min(waits, default=None)
 
     def false_markers(self, agenda: Agenda | None) -> list[Job]:
         """The new markers that are false and have not closed. Nothing on their agenda may overtake them."""
@@ -237,12 +239,12 @@ class Work:
         """Continues a job after the node has accepted its record: begins the step that it has opened, or queues the
         next try. Returns whether an opened step has gone on. The journal's copy must have the answer already."""
         job = self._recording.pop(send_id, None)
-        if job is None or job.call.key.kind != STEP or self._journal.has_closed(job.call.key):
+        if job is None or self._journal.has_closed(job.call.key):
             return False
         if job.sent is _OPEN and may_run:
             self._begin_try(job, now)
             return True
-        if job.call.key in self._journal.open:
+        if self._journal.needs_try(job.call.key):
             self.queue[job.call.key] = Job(job.call, job.body, job.agenda, is_quiet=job.is_quiet)
         return False
 
