@@ -13,7 +13,17 @@ import { duration, plural, withoutEscapes } from "../parts/text";
 import { Ago, Time } from "../parts/time";
 import { JournalApproval, RerunButton } from "./actions";
 import { JournalAxis } from "./axis";
-import { fullNameOf, isReplyTo, isStalled, kindOf, nameOf, readEntries, readEntry, remarksOn, stateOf } from "./entries";
+import {
+  fullNameOf,
+  isReplyTo,
+  isStalled,
+  kindOf,
+  nameOf,
+  readEntries,
+  readEntry,
+  remarksOn,
+  stateOf,
+} from "./entries";
 
 const approvalsMax = 10;
 
