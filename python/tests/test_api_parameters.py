@@ -10,6 +10,7 @@ from api_messages import do_messages
 from journal_session import Session, entry_key
 from late_copy_scenarios import SCENARIOS
 from raw_http import event_stream, port_of
+from waiting_for import eventually
 from webhook_receiver import Receiver
 
 from hive_orchestration.testing import Server
@@ -269,6 +270,16 @@ def try_workers(trial):
     assert "gone" not in workers(active_only="true")
     assert len(workers(limit=1)) == 1
     assert workers(after_id=gone) == workers(name="last") == ["last"]
+    closed, deregistered = trial.task(type="closed"), trial.task(type="deregistered")
+    trial.ask("CloseSession", session_id=trial.claim("closed", 1)[0], blocker=closed)
+    trial.ask("DeregisterWorker", worker_id=trial.claim("deregistered", 1)[1], blocker_task_id=deregistered)
+
+    def runs_alone(task):
+        return trial.ask("GetTasks", task_id=task)["status"].get("runs_alone_until_attempt")
+
+    eventually(lambda: runs_alone(closed) and runs_alone(deregistered), "the blockers run alone")
+    trial.prove("CloseSession", "blocker")
+    trial.prove("DeregisterWorker", "blocker_task_id")
 
 
 def try_events(trial):
