@@ -117,7 +117,7 @@ export class Changes {
     return this.#undos.find((entry) => this.matcher.unaskedWork.has(Key.of(entry).id));
   }
 
-  /** Whether these calls only repeat undos that a retry has removed. The later entries are asked for afterwards. */
+  /** Whether these calls only repeat undos that a retry has removed. Later entries are asked for afterwards. */
   areRepeatedUndos(calls: readonly Call[]): boolean {
     return this.#repeatedUndoNumber < Infinity && calls.every((call) => call.undoAfter !== undefined);
   }

@@ -116,7 +116,7 @@ class Changes:
         return [str(entry.key) for entry in entries[:_NAMES_TOLD]]
 
     def are_repeated_undos(self, calls: Iterable[Call]) -> bool:
-        """Whether these calls only repeat undos that a retry has removed. The later entries are asked for afterwards."""
+        """Whether these calls only repeat undos that a retry has removed. Later entries are asked for afterwards."""
         return self._repeated_undo_number < math.inf and all(call.undo_after is not None for call in calls)
 
     def judge(self, *, is_threaded: bool) -> tuple[Finding, list[str]] | None:
