@@ -13,6 +13,7 @@ import { RUN } from "../machine/calls.js";
 import { classesByName, type ErrorClass, typedOutcome } from "../results/typed_errors.js";
 import { stepOutcome } from "../results/values.js";
 import { keepsTrying, requireLevel, stepRetry } from "../rules.js";
+import { shownArguments } from "./shown_arguments.js";
 import { hasFailedSibling } from "./siblings.js";
 
 /** The options of `ctx.step`. The retry options default to those of the task. */
@@ -54,29 +55,34 @@ function copyPlain<Value>(value: Value): Value {
   return Object.fromEntries(Object.entries(value).map(([name, part]) => [name, copyPlain(part)])) as Value;
 }
 
-function withArguments(run: StepFunction, args: unknown): { run: () => unknown; fingerprint: string } {
+function withArguments(run: StepFunction, args: unknown): { run(): unknown; fingerprint: string; kept?: unknown[] } {
   if (args === undefined) return { run: run as () => unknown, fingerprint: STEP_FINGERPRINT };
   if (!Array.isArray(args)) throw invalid("args", "must be an array", "write { args: [value] }");
   for (const [index, arg] of args.entries()) if (!(arg instanceof Uint8Array)) stringify(arg, `args[${index}]`);
   const kept = copyPlain(args);
-  return { run: () => Reflect.apply(run, undefined, copyPlain(kept)), fingerprint: fingerprintOf(args) };
+  return { run: () => Reflect.apply(run, undefined, copyPlain(kept)), fingerprint: fingerprintOf(args), kept };
 }
 
-/** Checks and copies the arguments of a step now. Returns a function that makes the call. */
-export function prepareStep(replayer: Replayer, name: string, code: StepFunction, how: GivenStepOptions) {
+/**
+ * Checks and copies the arguments of a step now. Returns a function that makes the call. `inner` is the program's
+ * function, if `code` wraps it.
+ */
+export function prepareStep(replayer: Replayer, name: string, code: StepFunction, how: GivenStepOptions, inner = code) {
   const { link } = replayer;
   const [own, { timeout, raises: listed, args }] = splitRetry(how);
   encodeJson(own, "retry"); // throws here, and not when a try has failed
   const raises = listed === undefined ? undefined : classesByName(listed);
   const timeoutMs = milliseconds(timeout, "timeout") ?? 0;
   if (raises?.size) requireLevel(link.policy, "the step option raises");
-  const { run, fingerprint } = withArguments(code, args);
+  const { run, fingerprint, kept } = withArguments(code, args);
+  const shown = link.policy.hasEdition2028 && link.policy.hasLevel23 ? () => shownArguments(inner, kept) : undefined;
   return (): Promise<unknown> => {
     const { branches } = link.activity.scope;
     const isUndoable = branches.some(({ traits }) => traits.isUndoable);
     const isPersistent = branches.some(({ traits }) => traits.persists);
     const retry = stepRetry(link, own, isPersistent);
-    const call = replayer.call({ kind: "step", name, body: RUN, fingerprint, isSingle: retry?.max_attempts === 1 });
+    const isSingle = retry?.max_attempts === 1;
+    const call = replayer.call({ kind: "step", name, body: RUN, fingerprint, isSingle, arguments: shown });
     const mayGoOn = () => !isPersistent && keepsTrying(link, own) && !hasFailedSibling(call, branches);
     replayer.steps.add(call, { run, retry, raises, timeoutMs, isPersistent, isUndoable, keepsTrying: mayGoOn });
     return Pending.of(replayer, call, raises ? (entry) => typedOutcome(entry, raises) : stepOutcome);

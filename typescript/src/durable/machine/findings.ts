@@ -1,4 +1,6 @@
 // What an attempt finds wrong with its function.
+import { stringify } from "../../base/json.js";
+import type { Entry } from "../entries.js";
 
 export const CHANGES = ["unasked", "marker", "swapped", "ambiguous", "lost_timer"] as const;
 
@@ -55,6 +57,13 @@ export interface Finding {
 /** A finding that is a bug under every policy, because the function does what no replay could repeat. */
 export function misuse(message: string): Finding {
   return { kind: "usage", message, isBug: true };
+}
+
+/** Shows an entry's stored arguments and the new ones, for a message. Either may be missing. */
+export function difference(entry: Entry, shown: unknown): string {
+  const [before, now] = [entry.arguments, shown].map((side) => (side ? stringify(side, "arguments") : ""));
+  if (before === now) return now ? ` (they differ in a part that is masked or left out of ${now})` : "";
+  return ` (${[before && `recorded: ${before}`, now && `now: ${now}`].filter(Boolean).join("; ")})`;
 }
 
 /** Whether a finding only goes to the task's log. */

@@ -2,12 +2,13 @@
 import { digestOf } from "../digests.js";
 import { type Entry, Key } from "../entries.js";
 import type { Call, CallSpec } from "./calls.js";
-import type { Finding, FindingKind } from "./findings.js";
+import { difference, type Finding, type FindingKind } from "./findings.js";
 import { changeFinding, findingOf, type Policy } from "./policy.js";
 
 export const ADVICE =
   "if the code has not changed, sort sets, read clocks inside steps, and do not change arguments inside steps";
 const GUARD_ADVICE = "to add a call before a recorded one of the same name, rename it or guard it with ctx.changed";
+const ACCEPT_ADVICE = 'to accept the difference, use onChange: "fail" until these runs have ended';
 const PROMPT_ADVICE = "restore the prompt, or ask again under another name behind ctx.changed";
 const ANSWER_ADVICE =
   "its sender may have that answer, so keep the earlier code for this run, or guard the change with ctx.changed";
@@ -172,7 +173,7 @@ export class Matcher {
     const { call, namesakes, count } = match;
     const entry = namesakes.recorded.get(count);
     if (!namesakes.taken.has(count) && (!entry || Boolean(entry.is_marker) === call.isMarker)) {
-      if (entry?.digest && !call.isMarker) this.#find("arguments", mismatchOf(call, count));
+      if (entry?.digest && !call.isMarker) this.#find("arguments", mismatchOf(call, entry, this.policy));
       this.#give(match, count);
       return;
     }
@@ -213,9 +214,11 @@ export class Matcher {
 }
 
 /** What to say of a call whose entry has another digest. */
-function mismatchOf(call: Call, count: number): string {
-  const entry = describe(call, count);
-  if (!call.spec.isAnswer) return `${entry} was recorded with other arguments; ${ADVICE}`;
+function mismatchOf(call: Call, recorded: Entry, policy: Policy): string {
+  const entry = describe(call, recorded.key.count);
+  const advice = policy.bugs.includes("arguments") ? `${ADVICE}; ${ACCEPT_ADVICE}` : ADVICE;
+  const change = difference(recorded, call.spec.arguments?.());
+  if (!call.spec.isAnswer) return `${entry} was recorded with other arguments${change}; ${advice}`;
   const [now, before] = call.spec.fingerprint === "rejection" ? ["rejects", "accepted"] : ["accepts", "rejected"];
   return `the code now ${now} a request that it had ${before}, at ${entry}; ${ANSWER_ADVICE}`;
 }

@@ -63,6 +63,7 @@ from .children import checked_options, child_of, definition_outcome
 from .direct import DirectCalls
 from .handles import all_values, winner_of
 from .messages import Receiver, reply_outcome, sent_outcome
+from .shown_arguments import shown_arguments
 from .step_options import StepOptions, misfit_of
 from .undo import Compensation, Undo, Undos
 
@@ -148,6 +149,8 @@ class ContextCalls:
         call = Call(STEP, name, arguments, records_digest=records_digest, mismatch=mismatch, tries_max=tries_max)
         if not self.caller.begin(driver, call, spellings_of(replayer, function, args, kwargs)):
             return self.caller.give(driver, call, None, outcome, waits=waits)
+        if replayer.policy.has_edition_2028 and replayer.policy.has_level_23:
+            call.arguments = shown_arguments(function, args, kwargs)
         is_exposed = driver is not None or not waits
         turns = None if driver is None else driver.turns
         body = Body(

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from typing import NamedTuple
+import json
+from typing import Any, NamedTuple
 
-from ...messages.entries import SIGNAL, TIMEOUT, Key
+from ...messages.entries import SIGNAL, TIMEOUT, Entry, Key
 
 UNASKED, ARGUMENTS, SWAPPED, AMBIGUOUS, MARKER = "unasked", "arguments", "swapped", "ambiguous", "marker"
 OUTSIDE, STALL, USAGE, EXCEPTION, RESULT = "outside", "stall", "usage", "exception", "result"
@@ -42,3 +43,14 @@ def named(key: Key) -> str:
 def described(key: Key) -> str:
     """Names an entry, for a message: ``the step charge#2``."""
     return f"the {kind_text(key.kind)} {key}"
+
+
+def difference(entry: Entry, arguments: Any) -> str:
+    """Shows an entry's stored arguments and the new ones, for a message. Either may be missing."""
+    if arguments is None and "arguments" not in entry.fields:
+        return ""
+    old, new = (json.dumps(one, ensure_ascii=False) for one in (entry.fields.get("arguments"), arguments))
+    if old == new:
+        return f" (they differ in a part that is masked or left out of {new})"
+    sides = (("recorded", old), ("now", new))
+    return f" ({'; '.join(f'{side}: {text}' for side, text in sides if text != 'null')})"

@@ -8,7 +8,7 @@ from typing import Callable
 from ...messages.entries import SIGNAL, STEP, Entry, Key, check_name
 from ..digests import digest
 from .calls import Call
-from .findings import AMBIGUOUS, ARGUMENTS, SWAPPED, UNCHANGED_ADVICE, Finding, described
+from .findings import AMBIGUOUS, ARGUMENTS, SWAPPED, UNCHANGED_ADVICE, Finding, described, difference
 from .journal_copy import JournalCopy
 from .policy import HasPolicy
 
@@ -173,9 +173,11 @@ class Matcher:
 
     def _by_count(self, own: Key, name: _Namesakes, call: Call) -> int:
         if own.ordinal in name.unasked:
-            if name.unasked[own.ordinal].fields.get("digest"):
+            if (entry := name.unasked[own.ordinal]).fields.get("digest"):
                 self._mismatched.add(own)
-                self._find(own, ARGUMENTS, f"{described(own)} {call.mismatch or _MISMATCH}")
+                problem, semicolon, advice = (call.mismatch or _MISMATCH).partition(";")
+                change = difference(entry, call.arguments)
+                self._find(own, ARGUMENTS, f"{described(own)} {problem}{change}{semicolon}{advice}")
             return own.ordinal
         if own.ordinal not in name.used or not name.unasked:
             return name.new_count(own.ordinal)

@@ -138,7 +138,14 @@ _ROWS: dict[str, dict[str, Any]] = {
     "level_21": {"has_undo": False},
     "old_node": {"has_level": False, "has_undo": False, "opens_steps": False, "parks": False},
     "local": {"has_node": False, "is_local": True, "parks": False},
-    "dry": {"has_level": True, "has_undo": True, "has_node": False, "parks": False, "starts_work": False},
+    "dry": {
+        "has_level": True,
+        "has_undo": True,
+        "has_level_23": True,
+        "has_node": False,
+        "parks": False,
+        "starts_work": False,
+    },
 }
 
 

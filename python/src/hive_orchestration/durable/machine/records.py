@@ -35,6 +35,8 @@ class Records:
         self, record: dict[str, Any], call: Call | None, update: Update | None, *, is_quiet: bool, details: bytes = b""
     ) -> int:
         """Completes and sends a record. Returns the id of its :class:`Send`."""
+        if call is not None and call.arguments is not None and call.key not in self._journal.open:
+            record["arguments"] = call.arguments  # the entry keeps those of its first record
         is_quiet = is_quiet or self._expects_news
         if is_quiet:
             record["is_quiet"] = True

@@ -1,0 +1,152 @@
+"""Under edition 2028, the journal shows a step's arguments, without secrets and in at most 1 KiB."""
+
+import dataclasses
+import datetime
+import enum
+import functools
+import tracemalloc
+from decimal import Decimal
+
+import pydantic
+import pytest
+from durable_scene import in_all_modes, only_plain, scene, stop  # noqa: F401
+from waiting_for import SECONDS
+
+from hive_orchestration import Worker
+from hive_orchestration.durable.api.shown_arguments import BYTES_MAX, shown_arguments
+from hive_orchestration.reports.encoding import to_json
+
+# ruff: noqa: F811 - the fixture is imported
+
+pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
+
+
+class Color(enum.Enum):
+    RED = "red"
+
+
+class Hidden(str):
+    __slots__ = ()
+
+
+@dataclasses.dataclass
+class Card:
+    holder: str
+    access_token: str
+    pin: str = dataclasses.field(repr=False)
+
+
+class Login(pydantic.BaseModel):
+    user: str
+    phrase: pydantic.SecretStr
+
+
+def shown(value):
+    return shown_arguments(lambda value: value, (value,), {})["value"]
+
+
+@pytest.mark.parametrize(
+    ("value", "expected"),
+    [
+        ({"a": (1, 2.5, None, True), 7: {"b"}}, {"a": [1, 2.5, None, True], "7": ["b"]}),
+        ([Color.RED, Decimal("1.50"), datetime.date(2030, 1, 31)], ["red", "1.50", "2030-01-31"]),
+        ([object(), b"x", Hidden("x"), 10**5000, float("nan")], ["<object>", "<bytes>", "<Hidden>", "<int>", "nan"]),
+        (Card("Ada", "t", "1234"), {"holder": "Ada", "access_token": "***"}),
+        (Login(user="ada", phrase="p"), {"user": "ada", "phrase": "<SecretStr>"}),
+        ({b"password": "p"}, {"<bytes>": "***"}),
+        ("\udc80", "\\udc80"),
+    ],
+    ids=range(7),
+)
+def test_plain_data_is_shown_and_other_objects_appear_as_their_type(value, expected):
+    assert shown(value) == expected
+
+
+def test_only_names_of_secrets_are_masked():
+    secret = ["key", "apiKey", "APIKEY", "X-Api-Key", "tokens", "client_secret", "db_password", "Authorization"]
+    plain = ["keyword", "monkey", "secretary", "tokenizer"]
+    assert shown(dict.fromkeys(secret + plain, 1)) == {**dict.fromkeys(secret, "***"), **dict.fromkeys(plain, 1)}
+
+
+def test_positional_arguments_get_the_names_of_their_parameters():
+    def pay(user, password, *rest, note=""): ...
+
+    class Bank:
+        @functools.lru_cache  # noqa: B019 - only a wrapper
+        def cached(self, user, password, *rest, note=""): ...
+
+        def pay(self, user, password, *rest, note=""): ...
+
+    expected = {"user": "ada", "password": "***", "rest": [3], "note": "n"}
+    for function in (pay, functools.cache(pay), Bank().pay, Bank().cached, functools.partial(Bank.pay, None)):
+        assert shown_arguments(function, ("ada", "p", 3), {"note": "n"}) == expected
+    assert (shown_arguments(max, (1, 2), {}), shown_arguments(max, (), {})) == ({"args": [1, 2]}, None)
+
+
+def test_large_arguments_are_cut_without_being_copied_and_leave_room_for_the_others():
+    cycle = []
+    cycle += [cycle] * 50
+    for large in ("x" * 10**7, "é\0" * 10**6, [2**60] * 10**6, dict.fromkeys(range(10**5), "text"), cycle):
+        tracemalloc.start()
+        arguments = shown_arguments(lambda large, last: (large, last), (large, 7), {})
+        peak = tracemalloc.get_traced_memory()[1]
+        tracemalloc.stop()
+        assert (len(to_json(arguments)) <= BYTES_MAX, arguments["last"], peak < 500_000) == (True, 7, True)
+    assert shown(list(range(1000)))[-2:] == [19, "... 980 more"]
+    assert shown_arguments(dict, (), {f"name{number}": 1 for number in range(500)}) == {"...": "..."}
+
+
+def deploy(scene, text, *, edition=2028, api_key="hunter2", **options):
+    def mail(text, api_key):
+        return scene.note(text) and len(api_key)
+
+    @scene.workflow(edition=edition, **options)
+    def welcome(ctx):
+        yield ctx.step("mail", mail, text, api_key)
+        return (yield ctx.signal("go"))
+
+    return welcome
+
+
+def suspended_run(scene, **options):
+    welcome = deploy(scene, "Helo", **options)
+    worker = scene.work()
+    scene.wait_suspended(handle := welcome.submit())
+    stop(worker)
+    return handle
+
+
+@in_all_modes
+def test_a_changed_argument_shows_with_the_old_one_and_can_be_accepted(scene):
+    handle = suspended_run(scene)
+    assert handle.journal()[0].arguments == {"text": "Helo", "api_key": "***"}
+    deploy(scene, "Hello")
+    worker = scene.work()
+    handle.signal("go", 1)
+    message = scene.wait_parked(handle)
+    assert '(recorded: {"text": "Helo", "api_key": "***"}; now: {"text": "Hello", "api_key": "***"})' in message
+    assert 'use on_change="fail"' in message
+    [run] = Worker(tasks=scene.functions.values(), url=scene.server.url, token="").rehearse()
+    assert list(run.messages) == [message]
+    stop(worker)
+    deploy(scene, "Hello", on_change="fail")
+    scene.work()
+    assert (handle.result(SECONDS), scene.notes()) == (1, ["Helo"])
+
+
+@only_plain
+@pytest.mark.parametrize(
+    ("first", "change", "expected"),
+    [
+        (2028, {"text": "Helo", "api_key": "rotated"}, "arguments (they differ in a part that is masked or left out"),
+        (2027, {"text": "Hello"}, 'arguments (now: {"text": "Hello", "api_key": "***"});'),
+        (2027, {"text": "Hello", "edition": 2027}, "other arguments; if the code"),
+    ],
+)
+def test_a_message_shows_only_the_arguments_that_may_be_stored(scene, first, change, expected):
+    handle = suspended_run(scene, edition=first)
+    assert ("Helo" in repr(handle.journal())) == (first == 2028)
+    deploy(scene, **change)
+    scene.work()
+    handle.signal("go")
+    assert expected in scene.wait_parked(handle)
