@@ -67,7 +67,14 @@ export class Undos {
   /** Whether a block has begun to undo. A retry would then reuse steps whose effects are gone. */
   hasBegun = false;
 
-  constructor(private readonly replayer: Replayer) {}
+  constructor(private readonly replayer: Replayer) {
+    // A promise cannot be canceled, so the innermost blocks are left without it.
+    replayer.onStranded = () => {
+      for (const block of this.#open.values()) {
+        if (block.inner.size === 0) block.abort(new TaskStoppedError("the task was canceled"));
+      }
+    };
+  }
 
   /** Runs `code` as a block with this undo. A mistake in the arguments throws at once, not when the undo is needed. */
   enter(name: string, undo: StepFunction | UndoCalls, code: () => unknown, how: GivenStepOptions): Promise<unknown> {

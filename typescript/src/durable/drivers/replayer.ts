@@ -26,6 +26,7 @@ import { Steps } from "./steps.js";
 
 const LOOK_MS_MAX = 60_000;
 const POLL_PAUSE_MS = 20;
+const STRANDED_MS = 5000; // cleanup may be waiting for something that no hook shows, such as a lock
 
 export class Replayer {
   /** Others may read it, and change it only through {@link tell}. */
@@ -42,6 +43,8 @@ export class Replayer {
   /** Is called right before the function gets a result. */
   onDelivery: (() => void) | undefined;
   readonly strays = new Strays();
+  /** Called if the function has met its final cancel, and has since waited for a while for no call or outside work. */
+  onStranded: (() => void) | undefined;
   readonly #firstLink: Link;
   readonly #host: Host;
   /** Resumes the code that awaits each watched wait. */
@@ -383,7 +386,19 @@ export class Replayer {
 
   #idle({ ms, polls }: Idle): void {
     if (Number.isFinite(ms)) this.#timer = setTimeout(() => this.#wake(), Math.min(Math.max(ms, 0), LOOK_MS_MAX));
+    else if (this.onStranded && this.#isStranded) this.#timer = setTimeout(() => this.#endStranding(), STRANDED_MS);
     if (polls && !this.#poll) void this.#readNews();
+  }
+
+  /** Whether the cancel has ended all calls, but not the function. It may await a promise of a canceled branch. */
+  get #isStranded(): boolean {
+    const { policy, metCancel, fate, ending, isInCall, hasBusyBranch } = this.machine;
+    return policy.isStructured && metCancel !== undefined && !(fate || ending || isInCall || hasBusyBranch);
+  }
+
+  #endStranding(): void {
+    if (this.#isStranded && this.link.activity.outsideWaits.pending().length === 0) this.onStranded?.();
+    else this.#wake();
   }
 
   async #readNews(): Promise<void> {
