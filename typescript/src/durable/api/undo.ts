@@ -13,6 +13,7 @@ import { Pending } from "../event_loop/pending.js";
 import { Branch, type Call, Group, reaches } from "../machine/calls.js";
 import { stepOutcome, withdrawal } from "../results/values.js";
 import { requireUndoLevel } from "../rules.js";
+import { shownArguments } from "./shown_arguments.js";
 import { type GivenStepOptions, prepareStep, type StepFunction } from "./step_calls.js";
 
 const USAGE = "write ctx.undo(name, () => refund(), async () => { ... })";
@@ -50,6 +51,8 @@ class Block {
   constructor(
     readonly name: string,
     readonly outer: Scope,
+    readonly undo: object,
+    readonly args: readonly unknown[] | undefined,
   ) {}
 
   run(code: () => unknown): Promise<unknown> {
@@ -83,7 +86,7 @@ export class Undos {
     requireUndoLevel(replayer.link.policy, "ctx.undo");
     checkName(name);
     if (typeof code !== "function") throw invalid("block", "must be a function", USAGE);
-    const block = new Block(name, outer);
+    const block = new Block(name, outer, undo, how.args);
     if (typeof undo === "function") return this.#run(block, code, this.#prepare(name, undo, how));
     if (typeof undo?.calls !== "function") throw invalid("undo", "must be a function, or { calls }", USAGE);
     const [option] = Object.keys(how);
@@ -112,7 +115,7 @@ export class Undos {
   }
 
   #prepare(name: string, undo: StepFunction, how: GivenStepOptions): () => Promise<unknown> {
-    const prepare = () => prepareStep(this.replayer, name, withoutValue(undo), how);
+    const prepare = () => prepareStep(this.replayer, name, withoutValue(undo), how, undo);
     prepare(); // checks the options
     const fingerprint = fingerprintOf(how.args);
     return () => {
@@ -132,6 +135,9 @@ export class Undos {
     const around = block.outer.branches.flatMap((branch) => this.#open.get(branch) ?? []);
     for (const { inner } of around) inner.add(block);
     this.#open.set(block.branch, block);
+    const { name, args = [] } = block;
+    const isRecorded = link.policy.hasEdition2028 && link.policy.hasDigests;
+    const recorded = isRecorded && machine.enterBlock(name, fingerprintOf(args), shownArguments(block.undo, args));
     try {
       const value = await block.run(code);
       await this.#join(block);
@@ -146,6 +152,7 @@ export class Undos {
     } finally {
       for (const { inner } of around) inner.delete(block);
       this.#open.delete(block.branch);
+      if (recorded) machine.leaveBlock(recorded);
       block.noteEnd();
     }
   }

@@ -11,13 +11,14 @@ import { Closing } from "./closing.js";
 import { type Finding, type FindingKind, isRemark, misuse, YIELD_TO_CANCEL } from "./findings.js";
 import { GuardOrder } from "./guards.js";
 import type { Page } from "./journal_copy.js";
-import { bugReport, findingOf, type Policy } from "./policy.js";
+import { bugReport, changeFinding, findingOf, type Policy } from "./policy.js";
 import type { Decision, Deliver, Ending, Exit, Host, Idle, Send, Verdict } from "./protocol.js";
 import { Phase, TAKE_BRANCH_ERROR, WAKE } from "./protocol.js";
 import { Refusals } from "./refusals.js";
 import type { BatchEnd, Claim } from "./signals.js";
 import { MachineState } from "./state.js";
 import { Pause, type PausePoint, Suspension } from "./suspension.js";
+import { type EqualBlocks, UndoBlocks } from "./undo_blocks.js";
 import type { Job } from "./work.js";
 
 const TURN_MS = 1000;
@@ -45,6 +46,7 @@ export class Machine extends MachineState {
   /** How the attempt ends, in place of the function's own result. It is set in the phase ENDED. */
   ending: Ending | undefined;
   readonly #guards = new GuardOrder();
+  readonly #blocks: UndoBlocks;
   readonly #refusals = new Refusals(this, () => this.#endInPlace({ fate: "final", report: { canceled: {} } }));
 
   #phase = Phase.RUNNING;
@@ -65,6 +67,8 @@ export class Machine extends MachineState {
   constructor(page: Page, policy: Policy, now: number) {
     super(page, policy, now);
     this.#page = page;
+    // A repeated undo lies before the recorded blocks, and its success may lead past them.
+    this.#blocks = new UndoBlocks(page.entries ?? [], policy.hasEdition2028 && !page.repeated_undo_number);
     this.#horizon = policy.replaysAlways ? this.journal.knownNumber : Number.POSITIVE_INFINITY;
     this.#turn = { firstKnownNumber: this.journal.knownNumber, beganAt: now };
     this.#activeAt = now;
@@ -118,6 +122,16 @@ export class Machine extends MachineState {
   /** Counts the async functions that are running in shields. The function's end waits for what they await. */
   countShield(change: 1 | -1): void {
     this.openShields += change;
+  }
+
+  /** Notes that the function has entered an undo block. Pass the result to {@link leaveBlock}. */
+  enterBlock(name: string, fingerprint: string, shown: unknown): EqualBlocks {
+    return this.#blocks.enter(name, fingerprint, shown);
+  }
+
+  /** Notes that an undo block has ended, with its undo if that was due. */
+  leaveBlock(blocks: EqualBlocks): void {
+    this.#blocks.leave(blocks, this.hasGoneFurther);
   }
 
   /** Takes a value's JSON, to be sent at the next rest. Throws beyond the limits. */
@@ -218,6 +232,7 @@ export class Machine extends MachineState {
     const act = this.#prematureAct(closing);
     if (act) this.#diverge(act, host);
     else closing.warnOfLosses(Boolean(this.#page.generation));
+    this.#judgeBlocks();
     this.#enter(Phase.FINISHING);
   }
 
@@ -469,7 +484,8 @@ export class Machine extends MachineState {
     if (due.length === 0) return undefined;
     const markers = due.filter((job) => job.isMarker);
     const { hasEntriesAhead } = this.changes;
-    const pause = hasEntriesAhead && this.#putOff(markers.length > 0 ? "guard" : "judge", host);
+    const mayCatchUp = hasEntriesAhead || this.#blocks.missing;
+    const pause = mayCatchUp && this.#putOff(markers.length > 0 ? "guard" : "judge", host);
     if (pause) return pause;
     // The code behind a marker, or behind a result that is still to come, may yet ask for the entries.
     const mayStillAsk = hasEntriesAhead && (markers.length > 0 || this.work.isBusy || this.#isWithholding);
@@ -478,6 +494,7 @@ export class Machine extends MachineState {
       return undefined;
     }
     if (!this.changes.areRepeatedUndos(due.map(({ call }) => call))) this.#judge(host);
+    this.#recordBlocks({ awaitsAnswers: true });
     if (!this.policy.startsWork) this.#suspend(new Suspension(due.map(({ call }) => call.key)));
     if (this.ending) return UNTIL_WOKEN;
     this.#stagePublished();
@@ -502,6 +519,25 @@ export class Machine extends MachineState {
     if (changes.hasEntriesAhead) this.#diverge((closing?.leftovers && closing.exit.act) ?? "starts new work", host);
     const finding = changes.judge(this.progress.position);
     if (finding) this.found(finding);
+  }
+
+  #judgeBlocks(): void {
+    const problem = this.#blocks.judge();
+    if (problem) this.found(changeFinding(this.policy, "unasked", problem));
+  }
+
+  /**
+   * Judges the open undo blocks, and records them. Call this right before work or a suspension is sent, so that the
+   * memos share its commit, and the journal never goes on without them.
+   */
+  #recordBlocks({ awaitsAnswers }: { awaitsAnswers: boolean }): void {
+    this.#judgeBlocks();
+    if (!this.#blocks.hasUnsent || this.ending || !this.policy.hasNode) return;
+    if (this.changes.isInserted(this.progress.position + 1, false)) return;
+    for (const record of this.#blocks.takeRecords(this.policy.hasLevel23)) {
+      if (awaitsAnswers) this.records.send(record, undefined, true, { hasNote: false });
+      else this.records.tell({ ...record, is_quiet: true });
+    }
   }
 
   #diverge(act: string, host: Host): void {
@@ -568,6 +604,7 @@ export class Machine extends MachineState {
   }
 
   #suspend(suspension: Suspension): void {
+    if (suspension.keys.length > 0) this.#recordBlocks({ awaitsAnswers: false });
     const suspended = suspension.report(this.progress, this.policy.hasDigests);
     // After a turn, a replay must end at the last result, because the next message may be older.
     if (this.#isWithholding && this.#horizon === TURN_OVER && suspended.seen_number) suspended.seen_number--;
@@ -580,7 +617,7 @@ export class Machine extends MachineState {
     const point = this.#pausePoint;
     if (!point || waits.roots.size > 1 || !waits.roots.has(point.wait)) return undefined;
     if (this.#phase !== Phase.RUNNING || journal.hasCancel) return undefined;
-    if (work.isRunning || work.queue.size > 0 || this.hasUnasked) return undefined;
+    if (work.isRunning || work.queue.size > 0 || this.hasUnasked || this.#blocks.missing) return undefined;
     const suspension = this.#suspensionAt(point);
     if (!suspension || !host.canKeep()) return undefined;
     const delay = this.#putOff("suspend", host);

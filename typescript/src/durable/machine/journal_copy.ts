@@ -81,7 +81,9 @@ export class JournalCopy {
   /** Takes in the answer to a record. Returns the ids of the entries that it has closed. */
   addAnswer(answer: Partial<Api.JournalAnswer>, now: number, isQuiet: boolean): string[] {
     const { entry, closed = [], known_number = 0 } = answer;
-    return this.#add(entry ? [...closed, entry] : closed, isQuiet ? 0 : known_number, answer, now);
+    // The very next entry needs no record that asks for news.
+    const nextMemo = entry?.is_memo && entry.number === this.knownNumber + 1 ? entry.number : 0;
+    return this.#add(entry ? [...closed, entry] : closed, isQuiet ? nextMemo : known_number, answer, now);
   }
 
   #add(entries: Entry[], complete: number, source: Page, now: number): string[] {

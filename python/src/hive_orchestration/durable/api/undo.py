@@ -1,6 +1,7 @@
 """``ctx.undo``: compensates for a block that an expected failure or a cancel has ended.
 
-Entering a block records nothing. A replay meets the same results in the same order, and so decides the same.
+A replay meets the same results in the same order, and so decides the same. The record of a block serves only to find
+changed code.
 """
 
 from __future__ import annotations
@@ -16,13 +17,16 @@ from ...base.running_loop import running_loop
 from ...context import TaskStoppedError
 from ...messages.entries import CANCELED, WITHDRAWN
 from ..checks.bugs import is_bug, text_of
-from ..digests import fingerprint
+from ..digests import digest, fingerprint
 from ..drivers.places import Scope, branch_here, in_scope
+from ..drivers.replayer import Replayer
 from ..extension import Runtime, Script, run_script
 from ..machine.findings import MUTATED, USAGE
 from ..machine.protocol import Phase
+from ..machine.undo_blocks import Block
 from ..outcomes import Suspended
-from .caller import Caller
+from .caller import Caller, spellings_of
+from .shown_arguments import shown_arguments
 
 _COMPARED_MAX = 20  # so that entering a block takes constant time
 
@@ -44,6 +48,14 @@ class Compensation:
         self._arguments = args, kwargs
         self._fingerprint = fingerprint(args, kwargs)
         self._first_parts = self._parts()
+
+    def identify(self, replayer: Replayer) -> tuple[Block, Any]:
+        """What the journal records of the block, and the arguments to show. They count alike by position and by
+        keyword."""
+        function, (args, kwargs) = self._function, self._arguments
+        spelling = next(spellings_of(replayer, function, args, kwargs), None) if kwargs else None
+        block = Block.of(self.name, digest(spelling or replayer.fingerprint(args, kwargs), 0))
+        return block, shown_arguments(function, args, kwargs)
 
     def has_other_arguments(self) -> bool:
         """Whether the block has modified the undo's arguments."""
@@ -71,6 +83,7 @@ class Undos:
         self._runtime = runtime
         self._caller = caller
         self._open: dict[Scope, tuple[Compensation, int]] = {}  # with the last result before the block
+        self._recorded: dict[Scope, Block] = {}
 
     def refuse_restart(self) -> None:
         """Ends the attempt as a bug if any branch is inside an undo block, whose undo a restart would lose."""
@@ -96,6 +109,8 @@ class Undos:
             )
         self.replayer.check_call(f"undo {name!r}")
         scope = Scope(self.replayer.context, is_undoable=True)
+        policy = self.replayer.policy
+        identity = undo.identify(self.replayer) if policy.has_edition_2028 and policy.has_digests else None
         with self.replayer as machine:
             latest = itertools.islice(reversed(self._open.values()), _COMPARED_MAX)
             if any(earlier.has_become(undo) for earlier, _ in latest):
@@ -104,6 +119,9 @@ class Undos:
                 )
                 machine.note(USAGE, f"{problem}; pass it as an argument, as in ctx.undo(name, function, item)")
             self._open[scope] = undo, machine.seen_number
+            if identity is not None:
+                self._recorded[scope] = identity[0]
+                machine.enter_block(*identity)
         in_scope.set(scope)
         return scope
 
@@ -122,8 +140,10 @@ class Undos:
                 yield from self._undo_if_due(scope, late)
                 raise
         finally:
-            with self.replayer.lock:
+            with self.replayer as machine:
                 del self._open[scope]
+                if block := self._recorded.pop(scope, None):
+                    machine.leave_block(block)
 
     def _undo_if_due(self, scope: Scope, failure: BaseException) -> Script:
         replayer, runtime = self.replayer, self._runtime

@@ -10,7 +10,7 @@ from ...messages.entries import APPROVAL, CALL, CANCELED, COMPLETED, FAILED, STE
 from ...reports.advice import FAIL_STEP, STOP_ATTEMPT
 from .calls import Call, CancelReached, Group, Wait
 from .closing import Closing
-from .findings import THREADS, USAGE, WITHDRAWAL, Finding, described, kind_text, named
+from .findings import THREADS, UNASKED, USAGE, WITHDRAWAL, Finding, described, kind_text, named
 from .memos import Memos
 from .policy import Policy
 from .protocol import (
@@ -34,6 +34,7 @@ from .published import Update
 from .state import MachineState
 from .suspension import LINGER_SECONDS, SIGNAL_LINGER_SECONDS, Suspension
 from .threads import ThreadOrder
+from .undo_blocks import Block, UndoBlocks
 from .waits import Agenda
 from .work import Job
 
@@ -61,6 +62,9 @@ class Machine(MachineState):
         super().__init__(page, policy, now, self.found)
         self.findings: list[Finding] = []
         self._memos = Memos(self._journal, self._records)
+        # A repeated undo lies before the recorded blocks, and its success may lead past them.
+        compares_blocks = policy.has_edition_2028 and not page.get("repeated_undo_number")
+        self._blocks = UndoBlocks(self._journal, are_compared=compares_blocks)
         self._threads = ThreadOrder(self._journal.known_number, lambda message: self.note(THREADS, message))
         self.shield_count = 0
         self._has_requests = False
@@ -76,7 +80,7 @@ class Machine(MachineState):
         self.watch, self.unwatch, self.give_back = self._waits.watch, self._waits.unwatch, self._waits.give_back
         self.claim, self.keep, self.note_misfit = self._signals.claim, self._signals.keep, self._signals.note_misfit
         self.note_lost_timer, self.note_repeatable = self._changes.note_lost_timer, self._changes.note_repeatable
-        self.remember = self._memos.add
+        self.remember, self.enter_block = self._memos.add, self._blocks.enter
 
     # ---- what the function does
 
@@ -153,6 +157,10 @@ class Machine(MachineState):
         self.shield_count += 1
         return self.shield_count
 
+    def leave_block(self, block: Block) -> None:
+        """Notes that an undo block has ended, with its undo if that was due."""
+        self._blocks.leave(block, is_past=self.has_gone_further)
+
     def publish(self, name: str, text: bytes) -> None:
         """Sets a published value's JSON, to be sent at the next rest. Raises InvalidArgumentError beyond the limits."""
         if self.phase <= Phase.CLOSING:  # a suspension runs the finally blocks too
@@ -225,6 +233,8 @@ class Machine(MachineState):
         ``act``: how the code itself ends the run, such as ``returns``; empty if it does not."""
         if act and (finding := self._changes.before_end(act)):
             self.found(finding)
+        if self.phase is Phase.CLOSING:
+            self._judge_blocks()
         has_returned = self._closing is not None and self._closing.returns_uncanceled
         if has_returned and self.phase is Phase.CLOSING and self.policy.is_structured:
             self._warn_of_losses(has_failed=has_failed)
@@ -386,7 +396,7 @@ class Machine(MachineState):
         progress = self._progress
         has_results_ahead = not progress.has_begun_work and progress.seen_number < self._journal.known_number
         may_cancel_step = has_results_ahead and self._journal.open and self.policy.is_structured
-        if not (progress.has_entries_ahead or may_cancel_step):
+        if not (progress.has_entries_ahead or may_cancel_step or self._blocks.missing()):
             self._start_work(None, now, host)
 
     def match_now(self, call: Call) -> bool:
@@ -452,7 +462,7 @@ class Machine(MachineState):
         queued = self._work.queue.values()
         if self._matcher.unasked and any(job.call.is_marker or not self._changes.is_judged for job in queued):
             return self._put_off(Decision.JUDGE, host)
-        return None
+        return self._put_off(Decision.JUDGE, host) if queued and self._blocks.missing() else None
 
     def _put_off(self, decision: Decision, host: Host) -> Idle | None:
         if self.ending is not None or (objection := host.objection(decision)) is None:
@@ -475,6 +485,8 @@ class Machine(MachineState):
         jobs = [job for job in markers if job.call.key in work.queue] if markers else self._due_jobs(agenda, now, host)
         if self._matcher.unasked and not self._changes.is_judged:
             jobs = self._judge(jobs)
+        if self._blocks.unsent and not all(job.call.is_marker for job in jobs):
+            self._record_blocks(awaits_answers=True)
         if not self.policy.starts_work:
             jobs = self._end_dry_run(jobs)
         if not jobs or self.ending is not None:
@@ -490,6 +502,24 @@ class Machine(MachineState):
     def _send_memos(self) -> None:
         if self.policy.starts_work and self.phase <= Phase.CLOSING:
             self._memos.send()
+
+    def _judge_blocks(self) -> None:
+        if (problem := self._blocks.judge()) and not self._matcher.is_threaded:
+            self.note(UNASKED, problem)
+
+    def _record_blocks(self, *, awaits_answers: bool) -> None:
+        """Judges the open undo blocks, and records them. Call right before work or a suspension is sent, so that the
+        memos share its commit, and the journal never goes on without them."""
+        self._judge_blocks()
+        policy, is_threaded = self.policy, self._matcher.is_threaded
+        is_behind = self._changes.is_inserted(self._progress.position + 1, is_marker=False)
+        if self.ending is not None or is_behind or not policy.has_node:
+            return
+        for record in self._blocks.take_records(is_threaded=is_threaded, has_arguments=policy.has_level_23):
+            if awaits_answers:
+                self._records.send(record, None, None, is_quiet=True)
+            else:
+                self._records.tell({**record, "is_quiet": True})
 
     def _due_jobs(self, agenda: Agenda | None, now: float, host: Host) -> list[Job]:
         """The jobs to start now. A worker that wants to stop leaves new steps to the next attempt."""
@@ -573,6 +603,8 @@ class Machine(MachineState):
         return End()
 
     def _suspend(self, suspension: Suspension) -> None:
+        if self._blocks.unsent and suspension.keys:
+            self._record_blocks(awaits_answers=False)
         report = suspension.report(self._waits, self._progress, has_digests=self.policy.has_digests)
         if self.is_withholding and self._horizon == _TURN_OVER:
             report["seen_number"] -= 1  # a replay must end at the last result, because the next message may be older
@@ -599,11 +631,11 @@ class Machine(MachineState):
     def _waits_only_for(self, wait: Wait) -> bool:
         if self.phase is not Phase.RUNNING or wait not in self._waits.roots or len(self._waits.roots) > 1:
             return False
-        has_work = self._work.running or self._work.queue
+        has_work = self._work.running or self._work.queue or self._blocks.missing()
         return not (has_work or self._matcher.unasked or self._matcher.is_threaded or self._journal.has_cancel)
 
     def _records_of_reply(self, pause: Pause) -> list[Send]:
-        """The unsent records of an entity's state and reply, if the suspension can go with them; otherwise none.
+        """The unsent memos, state and reply of an entity, if the suspension can go with them; otherwise none.
 
         If the node refuses one, the entity is replayed. That replay must wait for the answers to learn of the refusal,
         so only a resumed entity gets any."""
@@ -611,8 +643,8 @@ class Machine(MachineState):
             return []
         if any(self._signals.next(name) in self._journal.closed for name in pause.names):
             return []
-        records = [action for action in self.actions if type(action) is Send and action.call is not None]
-        return records if len(records) == _RECORDS_OF_REPLY else []
+        records = [action for action in self.actions if type(action) is Send and action.id and "key" in action.record]
+        return records if sum(send.call is not None for send in records) == _RECORDS_OF_REPLY else []
 
     def _patience(self, suspension: Suspension, host: Host) -> float:
         if self._journal.is_cancel_pending:

@@ -71,9 +71,12 @@ class JournalCopy:
     def add_answer(self, answer: Mapping[str, Any], now: float, *, is_quiet: bool) -> list[Key]:
         """Takes in a JournalAnswer. Returns the newly closed keys."""
         entries = list(map(Entry, answer.get("closed", ())))
+        complete = 0 if is_quiet else answer.get("known_number", 0)
         if "entry" in answer:
-            entries.append(Entry(answer["entry"]))
-        return self._add(entries, 0 if is_quiet else answer.get("known_number", 0), answer, now)
+            entries.append(entry := Entry(answer["entry"]))
+            if entry.is_memo and entry.number == self.known_number + 1:  # saves the record that would ask for news
+                complete = max(complete, entry.number)
+        return self._add(entries, complete, answer, now)
 
     def _add(self, entries: Iterable[Entry], complete: int, source: Mapping[str, Any], now: float) -> list[Key]:
         for entry in entries:

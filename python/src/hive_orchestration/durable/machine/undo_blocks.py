@@ -1,0 +1,101 @@
+"""Keeps the open undo blocks in the journal, so that changed code cannot lose an undo that the run still owes."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+from typing import Any, NamedTuple
+
+from ...messages.entries import COMPLETED, STEP, Entry, Key, derived_name
+from .findings import UNCHANGED_ADVICE, difference
+from .journal_copy import JournalCopy
+
+_PREFIX = "ctx.undo:"
+_ADVICE = (
+    "restore the block, or guard the change with ctx.changed; to go on with the undos of the new code instead, use"
+    ' on_change="warn" until these runs have woken'
+)
+
+
+class Block(NamedTuple):
+    """Identifies an undo block. Blocks with equal names and arguments stand in for each other."""
+
+    name: str
+    """The name of its memos."""
+    digest: str
+
+    @classmethod
+    def of(cls, name: str, digest: str) -> Block:
+        """The block of the undo with this name, and this digest of its arguments."""
+        return cls(derived_name(_PREFIX, name), digest)
+
+
+class UndoBlocks:
+    """Compares the blocks that are open in the code with those that are open in the journal. A memo says how many equal
+    blocks are open, and replaces the earlier ones about them."""
+
+    def __init__(self, journal: JournalCopy, *, are_compared: bool) -> None:
+        self._ordinals: Counter[str] = Counter()
+        latest: dict[Block, Entry] = {}
+        memos = (entry for entry in journal.closed.values() if entry.is_memo and entry.key.name.startswith(_PREFIX))
+        for memo in sorted(memos, key=lambda entry: entry.number):
+            self._ordinals[memo.key.name] = memo.key.ordinal
+            if not memo.fields.get("is_copied"):  # a rerun may begin before the block, with other code
+                latest[Block(memo.key.name, memo.fields.get("digest", ""))] = memo
+        self._memos = {block: memo for block, memo in latest.items() if memo.fields["value"]["open"]}
+        self._recorded = {block: memo.fields["value"]["open"] for block, memo in self._memos.items()}
+        self._owed = dict(self._recorded) if are_compared else {}  # empty once the code is judged
+        self._open: Counter[Block] = Counter()
+        self.unsent: dict[Block, Any] = dict.fromkeys(self._recorded)
+        """The blocks whose count may differ from the recorded one, with their arguments."""
+
+    def enter(self, block: Block, arguments: Any) -> None:
+        """Notes that the function has entered a block. ``arguments``: as in :attr:`Call.arguments`."""
+        self._open[block] += 1
+        self.unsent[block] = arguments
+
+    def leave(self, block: Block, *, is_past: bool) -> None:
+        """Notes that a block has ended. ``is_past``: an earlier attempt has gone on from here, and so would have
+        recorded that end if its code had had it."""
+        self._open[block] -= 1
+        self.unsent.setdefault(block, None)
+        if block in self._owed and not is_past:
+            self._owed[block] -= 1
+        if not self._open[block]:
+            del self._open[block]
+            if is_past and block not in self._recorded:
+                del self.unsent[block]
+
+    def missing(self) -> Block | None:
+        """A block that is open in the journal, and that the code has not reached yet, or has left too early."""
+        return next((block for block, count in self._owed.items() if count > self._open[block]), None)
+
+    def judge(self) -> str:
+        """What is wrong with the code's blocks, or an empty text. Only the first call compares them."""
+        block = self.missing()
+        self._owed = {}
+        if block is None:
+            return ""
+        undo = f"ctx.undo({block.name[len(_PREFIX) :]!r})"
+        others = [other for other in self.unsent if other.name == block.name and other not in self._recorded]
+        if not others:
+            return f"the code has changed: the run is inside {undo}, but this code lacks or has left it; {_ADVICE}"
+        change = difference(self._memos[block], self.unsent[others[0]])
+        return f"{undo} was entered with other arguments{change}; {UNCHANGED_ADVICE}; otherwise {_ADVICE}"
+
+    def take_records(self, *, is_threaded: bool, has_arguments: bool) -> Iterator[dict[str, Any]]:
+        """The memos that bring the journal up to date. Threads reach their blocks in no fixed order, so with threads
+        no block counts as open. ``has_arguments``: the node takes that field."""
+        unsent, self.unsent = self.unsent, {}
+        for block, arguments in unsent.items():
+            count = 0 if is_threaded else self._open[block]
+            before = self._recorded.pop(block, 0)
+            if count:
+                self._recorded[block] = count
+            if count == before:
+                continue
+            self._ordinals[block.name] += 1
+            key = Key(STEP, block.name, self._ordinals[block.name])
+            step = {"outcome": COMPLETED, "value": {"open": count}}
+            shown = {"arguments": arguments} if count and arguments and has_arguments else {}
+            yield {"key": key.json(), "step": step, "digest": block.digest, "is_marker": True, "is_memo": True, **shown}

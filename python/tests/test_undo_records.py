@@ -1,0 +1,278 @@
+"""Under edition 2028, the journal knows which undo blocks are open, so a deployment cannot lose their undos."""
+
+import asyncio
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, suppress
+
+import pytest
+from durable_scene import in_all_modes, only_async, only_plain, scene, stop  # noqa: F401
+from waiting_for import SECONDS
+
+from hive_orchestration import StepFailed, TaskError, Worker, testing
+from hive_orchestration.durable.links.link import NodeLink
+
+# ruff: noqa: F811 - the fixture is imported
+
+pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
+
+
+def deploy(scene, *, edition=2028, name="refund", cents=900, waits_inside=True, by_keyword=False, **options):
+    """Declares an order that charges inside an undo block, and then waits for two signals."""
+
+    def refund(amount):
+        scene.note(f"refund {amount}")
+
+    def block(ctx):
+        return ctx.undo(name, refund, amount=cents) if by_keyword else ctx.undo(name, refund, cents)
+
+    def plain(ctx):
+        with block(ctx):
+            ctx.step("charge", scene.note, "charge")
+            if waits_inside:
+                ctx.signal("packed")
+        if not waits_inside:
+            ctx.signal("packed")
+        return ctx.signal("rated")
+
+    async def looping(ctx):
+        async with block(ctx):
+            await ctx.step("charge", scene.note, "charge")
+            if waits_inside:
+                await ctx.signal("packed")
+        if not waits_inside:
+            await ctx.signal("packed")
+        return await ctx.signal("rated")
+
+    return scene.workflow(looping if "async" in scene.mode else plain, edition=edition, **options)
+
+
+def suspended_order(scene, **code):
+    order = deploy(scene, **code)
+    worker = scene.work()
+    scene.wait_suspended(handle := order.submit())
+    stop(worker)
+    return handle
+
+
+def wake(scene, handle, signal, awaited):
+    """Sends the signal, and lets a worker run until the function is suspended for ``awaited``."""
+    worker = scene.work()
+    handle.signal(signal)
+    handle.wait_until_asked(awaited, timeout=SECONDS)
+    stop(worker)
+
+
+def blocks(handle):
+    return [(entry.name, entry.value["open"]) for entry in handle.journal() if entry.name.startswith("ctx.undo:")]
+
+
+def rehearsed(scene):
+    runs = Worker(tasks=scene.functions.values(), url=scene.server.url, token="").rehearse()
+    return [(run.outcome, *run.messages) for run in runs]
+
+
+@pytest.mark.parametrize(
+    ("change", "problem"),
+    [
+        ({"waits_inside": False}, "the run is inside ctx.undo('refund'), but this code lacks or has left it"),
+        ({"name": "repay"}, "the run is inside ctx.undo('refund'), but this code lacks or has left it"),
+        ({"cents": 1000, "on_change": "fail"}, "ctx.undo('refund') was entered with other arguments"),
+    ],
+)
+def test_a_changed_open_block_parks_the_run_until_the_code_is_restored(scene, change, problem):
+    handle = suspended_order(scene)
+    deploy(scene, **change)
+    [(outcome, message)] = rehearsed(scene)
+    assert (outcome, problem in message) == ("bug", True)
+    worker = scene.work()
+    handle.cancel()
+    assert scene.wait_parked(handle) == message
+    stop(worker)
+    deploy(scene, by_keyword=True)
+    scene.work()
+    assert (scene.ended(handle).state, scene.notes()) == ("canceled", ["charge", "refund 900"])
+
+
+@in_all_modes
+def test_a_block_that_has_ended_may_change(scene):
+    handle = suspended_order(scene)
+    assert blocks(handle) == [("ctx.undo:refund", 1)]
+    wake(scene, handle, "packed", "rated")
+    assert blocks(handle) == [("ctx.undo:refund", 1), ("ctx.undo:refund#2", 0)]
+    order = deploy(scene, name="repay", cents=1000)
+    scene.work()
+    handle.signal("rated", 5)
+    assert (handle.result(SECONDS), len(blocks(handle))) == (5, 2)
+    assert testing.replay(order, handle.journal()).result == 5
+
+
+def test_a_warning_accepts_the_new_undo(scene):
+    handle = suspended_order(scene)
+    deploy(scene, cents=1000, on_change="warn")
+    scene.work()
+    handle.cancel()
+    assert (scene.ended(handle).state, scene.notes()) == ("canceled", ["charge", "refund 1000"])
+    assert "was entered with other arguments" in scene.log(handle)
+
+
+@pytest.mark.parametrize(("first", "second"), [(2027, 2028), (2028, 2027)])
+def test_an_open_block_is_undone_under_another_edition(scene, first, second):
+    handle = suspended_order(scene, edition=first)
+    assert len(blocks(handle)) == (first == 2028)
+    deploy(scene, edition=second)
+    assert rehearsed(scene) == []
+    scene.work()
+    handle.cancel()
+    assert (scene.ended(handle).state, scene.notes()) == ("canceled", ["charge", "refund 900"])
+
+
+def test_a_block_that_has_ended_during_a_rollback_is_not_missed_afterwards(scene):
+    handle = suspended_order(scene)
+    deploy(scene, edition=2027)
+    wake(scene, handle, "packed", "rated")
+    deploy(scene)
+    scene.work()
+    handle.signal("rated", 5)
+    assert handle.result(SECONDS) == 5
+
+
+@only_plain
+def test_a_rerun_may_have_other_blocks(scene):
+    handle = suspended_order(scene)
+    worker = scene.work()
+    handle.cancel()
+    scene.ended(handle)
+    stop(worker)
+    deploy(scene, cents=1000)
+    scene.work()
+    scene.wait_suspended(again := handle.rerun("charge"))
+    again.cancel()
+    assert (scene.ended(again).state, scene.notes()[2:]) == ("canceled", ["charge", "refund 1000"])
+
+
+@only_plain
+def test_a_retry_repeats_an_undo_that_a_later_block_has_followed(scene):
+    def release():
+        if scene.count("release") == 1:
+            raise TaskError("locked", is_retryable=False)
+
+    @scene.workflow(edition=2028)
+    def order(ctx):
+        try:
+            with ctx.undo("release", release):
+                raise TaskError("sold out", is_retryable=False)
+        except StepFailed:
+            with ctx.undo("calm", int):
+                ctx.step("alert", scene.note, "alert")
+            raise
+
+    scene.work()
+    handle = order.submit()
+    assert "locked" in scene.ended(handle).message
+    scene.client.retry_task(handle.task_id)
+    assert (scene.ended(handle).message, scene.notes()) == ("sold out", ["release", "alert", "release"])
+
+
+@only_async
+def test_a_guard_keeps_the_old_block_for_the_runs_that_are_inside_it(scene):
+    is_new = []
+
+    @scene.workflow(edition=2028)
+    async def order(ctx):
+        name = "new" if is_new and await ctx.changed("new undo") else "old"
+        async with ctx.undo(name, scene.note, name):
+            await ctx.signal("packed")
+
+    scene.work()
+    scene.wait_suspended(handle := order.submit())
+    is_new.append(True)
+    handle.cancel()
+    assert (scene.ended(handle).state, scene.notes()) == ("canceled", ["old"])
+
+
+@only_async
+def test_equal_blocks_are_counted(scene):
+    inside = ["a", "b"]
+
+    @scene.workflow(edition=2028)
+    async def order(ctx):
+        async def book(what):
+            async with ctx.undo("release", int):
+                if what in inside:
+                    await ctx.signal(what)
+
+        await asyncio.gather(book("a"), book("b"))
+
+    scene.work()
+    scene.wait_suspended(handle := order.submit())
+    assert (blocks(handle), rehearsed(scene)) == ([("ctx.undo:release", 2)], [])
+    inside.pop()
+    assert [outcome for outcome, _ in rehearsed(scene)] == ["bug"]
+
+
+@only_plain
+def test_unchanged_loops_failures_and_threads_pass_every_replay(scene):
+    def book(ctx):
+        with ctx.undo("thread", int):
+            ctx.step("book", int)
+
+    @scene.workflow(edition=2028)
+    def order(ctx):
+        with ExitStack() as stack:
+            for seat in range(3):
+                stack.enter_context(ctx.undo("release", scene.note, seat))
+                with suppress(TaskError), ctx.undo("inner", scene.note, "inner"):
+                    if ctx.step("check", int, seat) == 1:
+                        raise TaskError("taken")
+                ctx.sleep("pause", 0)
+            with ThreadPoolExecutor(1) as pool:
+                pool.submit(book, ctx).result()
+        return ctx.step("end", str, "done")
+
+    scene.work(replay_always=True)
+    assert (order.submit().result(SECONDS), scene.notes()) == ("done", ["inner"])
+
+
+def test_a_block_needs_no_record_to_be_awaited_or_to_ask_for_news(scene, monkeypatch):
+    reports, ask_soon, ask = [], NodeLink.ask_soon, NodeLink.ask
+    monkeypatch.setattr(NodeLink, "ask_soon", lambda link, report: reports.append(report) or ask_soon(link, report))
+    monkeypatch.setattr(NodeLink, "ask", lambda link, report: reports.append(report) or ask(link, report))
+    suspended_order(scene)
+    assert [b"ctx.undo:refund" in report for report in reports] == [True, False, False]
+
+
+@only_async
+@pytest.mark.parametrize("first", [2027, 2028])
+def test_an_entity_is_parked_only_for_the_block_of_its_current_message(scene, first):
+    def declare(edition, name):
+        async def pay(ctx, state, cents):
+            async with ctx.undo(name, scene.note, cents):
+                state["paid"] += await ctx.step("charge", int, cents)
+                if cents > 5:
+                    await ctx.signal("confirmed")
+            return state["paid"]
+
+        @scene.workflow(edition=edition)
+        async def wallet(ctx, state=None):
+            await ctx.serve(state or {"paid": 0}, {"pay": pay})
+
+        return wallet
+
+    wallet = declare(first, "refund")
+    worker = scene.work()
+    handle = wallet.submit()
+    assert [handle.request("pay", 1, timeout=SECONDS) for _ in range(3)] == [1, 2, 3]
+    stop(worker)
+    declare(2028, "repay")
+    worker = scene.work()
+    handle.signal("pay", 9)
+    handle.wait_until_asked("confirmed", timeout=SECONDS)
+    stop(worker)
+    declare(2028, "refund")
+    worker = scene.work()
+    handle.signal("confirmed")
+    assert "inside ctx.undo('repay')" in scene.wait_parked(handle)
+    stop(worker)
+    declare(2027, "refund")
+    scene.work()
+    assert handle.request("pay", 1, timeout=SECONDS) == 13

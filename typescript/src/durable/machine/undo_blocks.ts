@@ -1,0 +1,122 @@
+// Keeps the open undo blocks in the journal, so that changed code cannot lose an undo that the run still owes.
+import type * as Api from "../../generated/api.js";
+import { digestOf } from "../digests.js";
+import { cutName, type Entry } from "../entries.js";
+import { difference } from "./findings.js";
+import { ADVICE } from "./matching.js";
+
+const PREFIX = "ctx.undo:";
+const BLOCK_ADVICE =
+  "restore the block, or guard the change with ctx.changed; to go on with the undos of the new code instead, use " +
+  'onChange: "warn" until these runs have woken';
+
+/** All undo blocks with one name and equal arguments. They stand in for each other. */
+export interface EqualBlocks {
+  /** The name of their memos. */
+  readonly name: string;
+  readonly digest: string;
+  /** How many are open in the code. */
+  open: number;
+  /** How many are open in the journal. */
+  recorded: number;
+  /** How many of the recorded ones the code must still have. */
+  owed: number;
+  /** The memo of an earlier attempt. */
+  memo?: Entry;
+  arguments?: unknown;
+}
+
+/**
+ * Compares the blocks that are open in the code with those that are open in the journal. A memo says how many equal
+ * blocks are open, and replaces the earlier ones about them.
+ */
+export class UndoBlocks {
+  readonly #blocks = new Map<string, EqualBlocks>();
+  readonly #ordinals = new Map<string, number>();
+  /** The blocks whose count may differ from the recorded one. */
+  readonly #unsent = new Set<EqualBlocks>();
+  /** Empty once the code is judged. */
+  #owed: EqualBlocks[];
+
+  constructor(entries: readonly Entry[], areCompared: boolean) {
+    for (const memo of entries) {
+      if (!memo.is_memo || !memo.key.name.startsWith(PREFIX)) continue;
+      this.#ordinals.set(memo.key.name, memo.key.count);
+      if (memo.is_copied) continue; // a rerun may begin before the block, with other code
+      const { open } = memo.value as { open: number };
+      const blocks = Object.assign(this.#touch(memo.key.name, memo.digest ?? ""), { memo, recorded: open, owed: open });
+      if (open === 0) this.#settle(blocks);
+    }
+    this.#owed = areCompared ? [...this.#unsent] : [];
+  }
+
+  /** Notes that the function has entered a block. `shown`: its arguments, for people to read. */
+  enter(name: string, fingerprint: string, shown: unknown): EqualBlocks {
+    const blocks = this.#touch(cutName(PREFIX + name), digestOf(fingerprint, 0));
+    blocks.open++;
+    blocks.arguments = shown;
+    return blocks;
+  }
+
+  /**
+   * Notes that a block has ended. `isPast`: an earlier attempt has gone on from here, and so would have recorded that
+   * end if its code had had it.
+   */
+  leave(blocks: EqualBlocks, isPast: boolean): void {
+    blocks.open--;
+    if (!isPast) blocks.owed--;
+    if (isPast && blocks.open === blocks.recorded) this.#settle(blocks);
+    else this.#unsent.add(blocks);
+  }
+
+  /** A block that is open in the journal, and that the code has not reached yet, or has left too early. */
+  get missing(): EqualBlocks | undefined {
+    return this.#owed.find(({ owed, open }) => owed > open);
+  }
+
+  /** What is wrong with the code's blocks, if anything. Only the first call compares them. */
+  judge(): string | undefined {
+    const { missing } = this;
+    this.#owed = [];
+    if (!missing) return undefined;
+    const undo = `ctx.undo(${missing.name.slice(PREFIX.length)})`;
+    const other = [...this.#unsent].find(({ name, recorded }) => name === missing.name && !recorded);
+    if (!other) {
+      return `the code has changed: the run is inside ${undo}, but this code lacks or has left it; ${BLOCK_ADVICE}`;
+    }
+    const change = difference(missing.memo as Entry, other.arguments);
+    return `${undo} was entered with other arguments${change}; ${ADVICE}; otherwise ${BLOCK_ADVICE}`;
+  }
+
+  get hasUnsent(): boolean {
+    return this.#unsent.size > 0;
+  }
+
+  /** The memos that bring the journal up to date. `hasArguments`: the node takes that field. */
+  *takeRecords(hasArguments: boolean): Generator<Api.JournalRecord> {
+    for (const blocks of this.#unsent) {
+      const { name, digest, open, recorded } = blocks;
+      blocks.recorded = open;
+      this.#settle(blocks);
+      if (open === recorded) continue;
+      const count = (this.#ordinals.get(name) ?? 0) + 1;
+      this.#ordinals.set(name, count);
+      const step = { outcome: "completed" as const, value: { open } };
+      const shown = open > 0 && hasArguments ? blocks.arguments : undefined;
+      yield { key: { kind: "step", name, count }, step, digest, is_marker: true, is_memo: true, arguments: shown };
+    }
+  }
+
+  #touch(name: string, digest: string): EqualBlocks {
+    const blocks = this.#blocks.get(digest + name) ?? { name, digest, open: 0, recorded: 0, owed: 0 };
+    this.#blocks.set(digest + name, blocks);
+    this.#unsent.add(blocks);
+    return blocks;
+  }
+
+  /** Forgets what is the same in the code and in the journal. */
+  #settle(blocks: EqualBlocks): void {
+    this.#unsent.delete(blocks);
+    if (blocks.open === 0) this.#blocks.delete(blocks.digest + blocks.name);
+  }
+}

@@ -1,0 +1,200 @@
+// What the journal records under edition 2028: open undo blocks, and the arguments of steps.
+import { type Handle, TaskError, type WorkflowContext } from "hive-orchestration";
+import { replay } from "hive-orchestration/testing";
+import { expect } from "vitest";
+import { BYTES_MAX, shownArguments } from "../src/durable/api/shown_arguments.js";
+import { test } from "./run_length.js";
+import { bugOf, newApp, reaches, sharedNode } from "./scene.js";
+
+type Code = (ctx: WorkflowContext) => unknown;
+type Deployment = { edition?: 2027 | 2028; onChange?: "warn" | "fail"; replayAlways?: boolean };
+
+await sharedNode();
+let shopCount = 0;
+
+/** One app, of which each deployment replaces the worker. */
+function newShop() {
+  const name = `records${++shopCount}`;
+  let running: { stop(): Promise<unknown> } | undefined;
+  return async (code: Code, { edition = 2028, onChange, replayAlways }: Deployment = {}) => {
+    await running?.stop();
+    const app = newApp({ edition, slots: 1, replayAlways }, name);
+    const flow = app.workflow("flow", { onChange }, (_: unknown, ctx) => code(ctx));
+    running = app;
+    const rehearsed = (await app.rehearse()).runs.map(({ outcome, messages }) => [outcome, ...messages]);
+    await app.start();
+    return { flow, rehearsed };
+  };
+}
+
+function order(refunds: number[], { name = "refund", cents = 900, waitsInside = true } = {}): Code {
+  return async (ctx) => {
+    const block = async () => {
+      await ctx.step("charge", () => 1);
+      if (waitsInside) await ctx.signal("packed");
+    };
+    await ctx.undo(name, (amount: number) => refunds.push(amount), block, { args: [cents] });
+    if (!waitsInside) await ctx.signal("packed");
+    return ctx.signal("rated");
+  };
+}
+
+async function suspended(code: Code, deployment?: Deployment) {
+  const deploy = newShop();
+  const run = await (await deploy(code, deployment)).flow.submit(null);
+  await reaches(run, "suspended");
+  return { deploy, run };
+}
+
+async function blocks(run: Handle): Promise<unknown[]> {
+  const entries = await run.journal();
+  return entries.filter(({ key }) => key.name.startsWith("ctx.undo:")).map(({ value }) => Object(value).open);
+}
+
+async function canceled(run: Handle): Promise<string> {
+  await run.cancel();
+  return (await run.ended()).status.state;
+}
+
+test.each([
+  [{ waitsInside: false }, "the run is inside ctx.undo(refund), but this code lacks or has left it"],
+  [{ name: "repay" }, "the run is inside ctx.undo(refund), but this code lacks or has left it"],
+  [{ cents: 1000 }, 'entered with other arguments (recorded: {"amount":900}; now: {"amount":1000})'],
+])("an open block that changes by %j parks the run until the code is restored", async (change, problem) => {
+  const refunds: number[] = [];
+  const { deploy, run } = await suspended(order(refunds));
+  const { rehearsed } = await deploy(order(refunds, change), { onChange: "fail" });
+  expect(rehearsed).toEqual([["bug", expect.stringContaining(problem)]]);
+  await run.cancel();
+  expect(await bugOf(run)).toContain(problem);
+  await deploy(order(refunds));
+  expect([(await run.ended()).status.state, refunds]).toEqual(["canceled", [900]]);
+});
+
+test.each([2027, 2028] as const)("a block that has ended under edition %s may change", async (edition) => {
+  const { deploy, run } = await suspended(order([]));
+  await deploy(order([]), { edition });
+  await run.signal("packed");
+  await run.waitUntilAsked("rated");
+  const { flow } = await deploy(order([], { name: "repay" }));
+  await run.signal("rated", 5);
+  expect([await run.result(), await blocks(run)]).toEqual([5, [1, 0]]);
+  expect((await replay(flow, await run.journal(), null)).result).toBe(5);
+});
+
+test.each<[Deployment, Deployment, number]>([
+  [{ edition: 2027 }, { edition: 2028 }, 0],
+  [{ edition: 2028 }, { edition: 2027 }, 1],
+  [{ edition: 2028 }, { onChange: "warn" }, 1],
+])("a block that was entered under %j gets the new undo under %j", async (first, second, records) => {
+  const refunds: number[] = [];
+  const { deploy, run } = await suspended(order(refunds), first);
+  expect(await blocks(run)).toHaveLength(records);
+  await deploy(order(refunds, { cents: 1000 }), second);
+  expect([await canceled(run), refunds]).toEqual(["canceled", [1000]]);
+});
+
+test("a guard keeps the old block for the runs that are inside it", async () => {
+  const undone: string[] = [];
+  const block = (ctx: WorkflowContext, name: string) => ctx.undo(name, () => undone.push(name), () => ctx.signal("go"));
+  const { deploy, run } = await suspended((ctx) => block(ctx, "old"));
+  await deploy(async (ctx) => block(ctx, (await ctx.changed("new undo")) ? "new" : "old"));
+  expect([await canceled(run), undone]).toEqual(["canceled", ["old"]]);
+});
+
+test("equal blocks are counted, and unchanged ones pass every replay", async () => {
+  const trip = (waiting: string[]) => (ctx: WorkflowContext) => {
+    const book = async (what: string) => {
+      if ((await ctx.step(what, () => what)) === "boat") throw new TaskError("sold out");
+      if (waiting.includes(what)) await ctx.signal(what);
+    };
+    const block = (what: string) => ctx.undo("release", () => {}, () => book(what)).then(() => true, () => false);
+    return Promise.all(["car", "boat", "hotel"].map(block));
+  };
+  const { deploy, run } = await suspended(trip(["car", "hotel"]), { replayAlways: true });
+  await run.waitUntilAsked("hotel");
+  await expect.poll(() => blocks(run)).toEqual([3, 2]);
+  expect((await deploy(trip(["car"]))).rehearsed).toMatchObject([["bug", expect.any(String)]]);
+  await deploy(trip(["car", "hotel"]), { replayAlways: true });
+  await Promise.all([run.signal("car"), run.signal("hotel")]);
+  expect(await run.result()).toEqual([true, false, true]);
+});
+
+test.each([2027, 2028] as const)("an entity of %s is parked only for the block of its current message", async (edition) => {
+  const wallet = (name: string) => (ctx: WorkflowContext) => {
+    const pay = (state: { paid: number }, cents: number) =>
+      ctx.undo(name, () => {}, async () => {
+        state.paid += await ctx.step("charge", () => cents);
+        if (cents > 5) await ctx.signal("confirmed");
+        return state.paid;
+      });
+    return ctx.serve({ paid: 0 }, { pay });
+  };
+  const { deploy, run } = await suspended(wallet("refund"), { edition });
+  for (const paid of [1, 2, 3]) expect(await run.request("pay", 1)).toBe(paid);
+  await deploy(wallet("repay"));
+  await run.signal("pay", 9);
+  await run.waitUntilAsked("confirmed");
+  await deploy(wallet("refund"));
+  await run.signal("confirmed");
+  expect(await bugOf(run)).toContain("inside ctx.undo(repay)");
+  await deploy(wallet("refund"), { edition: 2027 });
+  expect(await run.request("pay", 1)).toBe(13);
+});
+
+test("a canceled function that awaits a plain promise runs its undos, from the inside", async () => {
+  const undone: string[] = [];
+  const { run } = await suspended((ctx) => {
+    const block = (name: string, code: () => unknown) => ctx.undo(name, () => undone.push(name), code);
+    const paid = () => new Promise((resolve) => ctx.start(async () => resolve(await ctx.signal("paid"))));
+    return block("outer", () => block("inner", paid));
+  }, { edition: 2027 });
+  expect([await canceled(run), undone]).toEqual(["canceled", ["inner", "outer"]]);
+});
+
+test.each([
+  [2028, 2028, ' (recorded: {"text":"Helo","apiKey":"***"}; now: {"text":"Hello","apiKey":"***"});'],
+  [2027, 2028, ' (now: {"text":"Hello","apiKey":"***"});'],
+  [2027, 2027, ";"],
+] as const)("an argument of %s that changes under %s is shown if it may be stored", async (first, edition, shown) => {
+  const welcome = (greeting: string) => async (ctx: WorkflowContext) => {
+    await ctx.step("mail", (text, apiKey) => text.length + apiKey.length, { args: [greeting, "hunter2"] });
+    return ctx.signal("go");
+  };
+  const { deploy, run } = await suspended(welcome("Helo"), { edition: first });
+  const [entry] = await run.journal();
+  expect(entry?.arguments).toEqual(first === 2028 ? { text: "Helo", apiKey: "***" } : undefined);
+  const { rehearsed } = await deploy(welcome("Hello"), { edition });
+  await run.signal("go", 1);
+  const message = await bugOf(run);
+  expect(message).toContain(`the step mail was recorded with other arguments${shown}`);
+  expect([rehearsed, message]).toEqual([[["bug", message]], expect.stringContaining('use onChange: "fail"')]);
+  await deploy(welcome("Hello"), { edition, onChange: "fail" });
+  expect(await run.result()).toBe(1);
+});
+
+test("arguments get the names of their parameters, and secrets are masked", () => {
+  const source = (text: string): object => new Function(`return ${text}`)();
+  const shown = (text: string) => shownArguments(source(text), ["a", "b", "c"]);
+  expect(shown("async token => 1")).toEqual({ token: "***", 1: "b", 2: "c" });
+  expect(shown("function f({ a, b } = [1, 2], /* x, */ to = ',)', password) {}")).toEqual({ 0: "a", to: "b", password: "***" });
+  expect(shown("(user, ...keys) => 1")).toEqual({ user: "a", keys: "***" });
+  const secret = ["key", "apiKey", "APIKEY", "X-Api-Key", "tokens", "client_secret", "dbPassword", "Authorization"];
+  const names = [...secret, "keyword", "monkey", "secretary", "tokenizer"];
+  const masked = Object.fromEntries(names.map((name) => [name, secret.includes(name) ? "***" : 1]));
+  expect(shownArguments(Math.max, [Object.fromEntries(names.map((name) => [name, 1]))])).toEqual({ 0: masked });
+});
+
+test("other objects appear as their type, and large arguments leave room for the others", () => {
+  class Secret {
+    text = "hunter2";
+  }
+  const values = [new Secret(), new Uint8Array(1), new Date(0), 2n ** 63n, 10n ** 5000n];
+  const expected = ["<Secret>", "<Uint8Array>", "1970-01-01T00:00:00.000Z", 2n ** 63n, "<bigint>"];
+  expect(shownArguments(Math.max, [values])).toEqual({ 0: expected });
+  const rows = Array(1000).fill(Array(1000).fill({ text: "x" }));
+  for (const large of ["x".repeat(1e7), `x${"🐝".repeat(1e6)}`, Array(1e6).fill(1e15), rows]) {
+    const shown = shownArguments(Math.max, [large, 7]);
+    expect([Buffer.byteLength(JSON.stringify(shown)) <= BYTES_MAX, Object(shown)[1]]).toEqual([true, 7]);
+  }
+});
