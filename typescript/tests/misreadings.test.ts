@@ -172,8 +172,18 @@ describe("a part of an entity's state from before ctx.serve", () => {
     ["a read after a step", (old, ctx) => ctx.step("look up", () => {}).then(() => [...old.list])],
   ])("is reported when it is stale: %s", async (_, read) => {
     const code: Code = (ctx) => entity(read)(ctx);
-    await expectReport(code, "the handler of check reads a part of the state from before ctx.serve", { requests });
+    const { result } = await run(2028, code, { requests });
+    expect(result).toContain("the handler of check reads a part of the state from before ctx.serve");
     expect((await run(2028, code, { requests: requests.slice(0, 2) })).result).toMatchObject({ list: ["eve"] });
+  });
+
+  test.each([2027, 2028] as const)("keeps its class under edition %s, and its prototype before 2028", async (edition) => {
+    let seen: boolean[] = [];
+    const look: Read = ({ list, users }) => {
+      seen = [list instanceof Array, users instanceof Object, Object.getPrototypeOf(list) === Array.prototype];
+    };
+    const { log } = await run(edition, entity(look), { requests });
+    expect([seen, log]).toEqual([[true, true, edition === 2027], ""]);
   });
 
   test("may be read where it has not changed, and is left as it was", async () => {

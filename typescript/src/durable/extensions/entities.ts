@@ -281,6 +281,7 @@ class Entity {
   /** Reports the handler's first read of an outdated part of the object that was passed to `ctx.serve`. */
   #watchStaleReads(name: string): void {
     const { runtime } = this;
+    if (!runtime.machine.policy.hasEdition2028) return; // a program can see the traps
     const parts = this.passed.staleParts();
     if (parts.length === 0) return;
     const onRead = () => {

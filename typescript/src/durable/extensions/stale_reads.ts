@@ -45,7 +45,8 @@ function trapInherited(part: object, onKey: (key: PropertyKey) => unknown): void
     return read(target, key) as boolean;
   };
   const traps = { get: trap((target, key) => Reflect.get(target, key, part)), has: trap(Reflect.has) };
-  Reflect.setPrototypeOf(part, new Proxy(prototype ?? Object.create(null), traps));
+  // The real prototype stays in the chain, so that `instanceof` holds.
+  Reflect.setPrototypeOf(part, new Proxy(Object.create(prototype), traps));
   removals.push(() => Reflect.setPrototypeOf(part, prototype));
 }
 
