@@ -1,10 +1,10 @@
 // What the journal records under edition 2028: open undo blocks, and the arguments of steps.
 import { type Handle, TaskError, type WorkflowContext } from "hive-orchestration";
 import { replay } from "hive-orchestration/testing";
-import { expect } from "vitest";
+import { expect, onTestFinished, vi } from "vitest";
 import { BYTES_MAX, shownArguments } from "../src/durable/api/shown_arguments.js";
 import { test } from "./run_length.js";
-import { bugOf, newApp, reaches, sharedNode } from "./scene.js";
+import { bugOf, gate, newApp, reaches, sharedNode } from "./scene.js";
 
 type Code = (ctx: WorkflowContext) => unknown;
 type Deployment = { edition?: 2027 | 2028; onChange?: "warn" | "fail"; replayAlways?: boolean };
@@ -148,8 +148,36 @@ test("a canceled function that awaits a plain promise runs its undos, from the i
     const block = (name: string, code: () => unknown) => ctx.undo(name, () => undone.push(name), code);
     const paid = () => new Promise((resolve) => ctx.start(async () => resolve(await ctx.signal("paid"))));
     return block("outer", () => block("inner", paid));
-  }, { edition: 2027 });
+  });
   expect([await canceled(run), undone]).toEqual(["canceled", ["inner", "outer"]]);
+  expect(await run.logs()).toContain("the block of the undo 'inner' still awaits a plain promise");
+});
+
+test.each([
+  ["gets its lock after 7 s", ["release", "refund"]],
+  ["never ends", ["refund"]],
+])("under edition 2027, a block whose cleanup %s is undone after it, or at the stall", async (_, expected) => {
+  const done: string[] = [];
+  const [lock, waiting] = [gate(), gate()];
+  const { run } = await suspended((ctx) => ctx.undo("refund", () => done.push("refund"), async () => {
+    try {
+      await ctx.signal("go");
+    } finally {
+      waiting.open();
+      await lock.opened;
+      await ctx.shield(() => ctx.step("release", () => done.push("release")));
+    }
+  }), { edition: 2027 });
+  await run.cancel();
+  await waiting.opened;
+  if (expected.includes("release")) setTimeout(lock.open, 7000);
+  else {
+    const now = performance.now.bind(performance);
+    const clock = vi.spyOn(performance, "now").mockImplementation(() => now() + 60_000);
+    onTestFinished(() => clock.mockRestore());
+  }
+  await reaches(run, "canceled");
+  expect(done).toEqual(expected);
 });
 
 test.each([
@@ -179,7 +207,12 @@ test("arguments get the names of their parameters, and secrets are masked", () =
   expect(shown("async token => 1")).toEqual({ token: "***", 1: "b", 2: "c" });
   expect(shown("function f({ a, b } = [1, 2], /* x, */ to = ',)', password) {}")).toEqual({ 0: "a", to: "b", password: "***" });
   expect(shown("(user, ...keys) => 1")).toEqual({ user: "a", keys: "***" });
+  const comment = `/**${"\n * the login, never logged".repeat(100)} */`;
+  expect(shown(`(user, ${comment} password) => 1`)).toEqual({ user: "a", password: "***", 2: "c" });
+  expect(shown("([user, password], { a: token }, [to]) => 1")).toEqual({ 0: "***", 1: "***", 2: "c" });
+  expect(shown("(user, ...[to, password]) => 1")).toEqual({ user: "a", 1: "***" });
   const secret = ["key", "apiKey", "APIKEY", "X-Api-Key", "tokens", "client_secret", "dbPassword", "Authorization"];
+  secret.push("SSHKey", "JWTSecret", "KEYs");
   const names = [...secret, "keyword", "monkey", "secretary", "tokenizer"];
   const masked = Object.fromEntries(names.map((name) => [name, secret.includes(name) ? "***" : 1]));
   expect(shownArguments(Math.max, [Object.fromEntries(names.map((name) => [name, 1]))])).toEqual({ 0: masked });

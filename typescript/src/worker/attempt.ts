@@ -269,9 +269,9 @@ export class Attempt implements Link, Listed {
     if (services.functionTypes.hasUsedJournal(task.type) || hasHistory(this.assignment.journal)) {
       const idleMs = now - Math.max(this.#invokedAt, this.#replayer?.idleSince ?? 0);
       const stall = stallOf(this, idleMs, Boolean(this.#machine?.metCancel));
-      if (!stall) return;
-      this.#hasStalled = true;
       const isFatal = this.policy.bugs.includes("stall");
+      if (!stall || (isFatal && this.#replayer?.endStranding())) return;
+      this.#hasStalled = true;
       if (isFatal) this.replayer.bug(stall);
       else this.warn(stall);
       if (isFatal || !this.policy.startsWork) this.abandon();

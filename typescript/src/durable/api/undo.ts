@@ -43,6 +43,7 @@ class Block {
   readonly inner = new Set<Block>();
   /** Leaves the block with this error, whatever its code is waiting for. */
   abort: (error: Error) => void = () => {};
+  hasThrown = false;
   noteEnd = () => {};
   readonly ended = new Promise<void>((resolve) => {
     this.noteEnd = resolve;
@@ -73,9 +74,13 @@ export class Undos {
   constructor(private readonly replayer: Replayer) {
     // A promise cannot be canceled, so the innermost blocks are left without it.
     replayer.onStranded = () => {
-      for (const block of this.#open.values()) {
-        if (block.inner.size === 0) block.abort(new TaskStoppedError("the task was canceled"));
+      const innermost = [...this.#open.values()].filter((block) => block.inner.size === 0 && !block.hasThrown);
+      for (const block of innermost) {
+        const problem = `the block of the undo '${block.name}' still awaits a plain promise after the cancel`;
+        replayer.link.log(`${problem}, so it is undone without waiting for its cleanup; move that wait into a step`);
+        block.abort(new TaskStoppedError("the task was canceled"));
       }
+      return innermost.length > 0;
     };
   }
 
@@ -144,6 +149,7 @@ export class Undos {
       this.#throwIfCanceled(block, isCleanup);
       return value;
     } catch (error) {
+      block.hasThrown = true;
       if (!this.#callsForUndo(block, error)) throw error;
       this.hasBegun = true;
       const scope = new Scope(link.activity, block.outer, { branches: [new Branch(traits)] });

@@ -43,8 +43,8 @@ export class Replayer {
   /** Is called right before the function gets a result. */
   onDelivery: (() => void) | undefined;
   readonly strays = new Strays();
-  /** Called if the function has met its final cancel, and has since waited for a while for no call or outside work. */
-  onStranded: (() => void) | undefined;
+  /** Is called by {@link endStranding}. Returns whether it has made the function go on. */
+  onStranded: (() => boolean) | undefined;
   readonly #firstLink: Link;
   readonly #host: Host;
   /** Resumes the code that awaits each watched wait. */
@@ -203,6 +203,13 @@ export class Replayer {
   get idleSince(): number {
     const { awaited, fate, ending } = this.machine;
     return awaited.size > 0 || fate || ending ? Number.POSITIVE_INFINITY : this.#calledAt;
+  }
+
+  /** Aborts the undo blocks of a canceled function that awaits no call and no outside work. False if there are none. */
+  endStranding(): boolean {
+    if (!this.#isStranded || this.link.activity.outsideWaits.pending().length > 0 || !this.onStranded?.()) return false;
+    this.#calledAt = performance.now();
+    return true;
   }
 
   heard(page: Page): void {
@@ -386,7 +393,9 @@ export class Replayer {
 
   #idle({ ms, polls }: Idle): void {
     if (Number.isFinite(ms)) this.#timer = setTimeout(() => this.#wake(), Math.min(Math.max(ms, 0), LOOK_MS_MAX));
-    else if (this.onStranded && this.#isStranded) this.#timer = setTimeout(() => this.#endStranding(), STRANDED_MS);
+    else if (this.machine.policy.hasEdition2028 && this.onStranded && this.#isStranded) {
+      this.#timer = setTimeout(() => this.endStranding() || this.#wake(), STRANDED_MS);
+    }
     if (polls && !this.#poll) void this.#readNews();
   }
 
@@ -394,11 +403,6 @@ export class Replayer {
   get #isStranded(): boolean {
     const { policy, metCancel, fate, ending, isInCall, hasBusyBranch } = this.machine;
     return policy.isStructured && metCancel !== undefined && !(fate || ending || isInCall || hasBusyBranch);
-  }
-
-  #endStranding(): void {
-    if (this.#isStranded && this.link.activity.outsideWaits.pending().length === 0) this.onStranded?.();
-    else this.#wake();
   }
 
   async #readNews(): Promise<void> {
