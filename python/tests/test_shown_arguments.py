@@ -64,23 +64,40 @@ def test_plain_data_is_shown_and_other_objects_appear_as_their_type(value, expec
 
 def test_only_names_of_secrets_are_masked():
     secret = ["key", "apiKey", "APIKEY", "X-Api-Key", "tokens", "client_secret", "db_password", "Authorization"]
+    secret += ["SSHKey", "JWTSecret", "KEYs"]
     plain = ["keyword", "monkey", "secretary", "tokenizer"]
     assert shown(dict.fromkeys(secret + plain, 1)) == {**dict.fromkeys(secret, "***"), **dict.fromkeys(plain, 1)}
 
 
 def test_positional_arguments_get_the_names_of_their_parameters():
-    def pay(user, password, *rest, note=""): ...
+    def pay(user, pin, *rest, note=""): ...
 
     class Bank:
         @functools.lru_cache  # noqa: B019 - only a wrapper
-        def cached(self, user, password, *rest, note=""): ...
+        def cached(self, user, pin, *rest, note=""): ...
 
-        def pay(self, user, password, *rest, note=""): ...
+        def pay(self, user, pin, *rest, note=""): ...
 
-    expected = {"user": "ada", "password": "***", "rest": [3], "note": "n"}
+    expected = {"user": "ada", "pin": "p", "rest": [3], "note": "n"}
     for function in (pay, functools.cache(pay), Bank().pay, Bank().cached, functools.partial(Bank.pay, None)):
         assert shown_arguments(function, ("ada", "p", 3), {"note": "n"}) == expected
     assert (shown_arguments(max, (1, 2), {}), shown_arguments(max, (), {})) == ({"args": [1, 2]}, None)
+
+
+def test_a_wrapped_function_with_a_secret_parameter_has_all_positional_arguments_masked():
+    def with_database(function):
+        return functools.wraps(function)(lambda *args, **kwargs: function("database", *args, **kwargs))
+
+    @with_database
+    def log_in(database, user, password, note=""): ...
+
+    class Door:
+        @with_database
+        def __call__(self, database, user, password, note=""): ...
+
+    for function in (log_in, functools.partial(log_in), Door(), Door().__call__):
+        arguments = shown_arguments(function, ("ada", "hunter2"), {"note": "n"})
+        assert arguments == {"database": "***", "user": "***", "note": "n"}
 
 
 def test_large_arguments_are_cut_without_being_copied_and_leave_room_for_the_others():

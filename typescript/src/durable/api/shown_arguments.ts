@@ -11,8 +11,8 @@ const PASSES = [
 ] as const;
 const [MASK, MORE] = ["***", "..."];
 const SECRET = /((?<![a-z])(api|access|private|secret)?key|token|secret|passw(or)?d|authorization)s?(?![a-z])/;
-const WORD_START = /(?<=[a-z])(?=[A-Z])/g;
-const SOURCE_MAX = 2000;
+const WORD_START = /(?<=[a-z])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z]{2})/g;
+const TOKEN = /\/\*[\s\S]*?\*\/|\/\/.*|(["'`]).*?\1|[\w$]+|\S/g;
 
 function isSecret(name: string): boolean {
   return SECRET.test(name.slice(0, BYTES_MAX).replace(WORD_START, "_").toLowerCase());
@@ -20,12 +20,12 @@ function isSecret(name: string): boolean {
 
 /** The source text of each parameter, which is the only place that has their names. */
 function parametersOf(run: object): string[] {
-  const source = Function.prototype.toString.call(run).slice(0, SOURCE_MAX);
+  const source = Function.prototype.toString.call(run);
   const [, only] = /^(?:async\s+)?([\w$]+)\s*=>/.exec(source) ?? [];
   if (only) return [only];
   const parameters = [""];
   let depth = 0;
-  for (const [token] of source.slice(source.indexOf("(") + 1).matchAll(/\/\*.*?\*\/|\/\/.*|(["'`]).*?\1|[\w$]+|\S/g)) {
+  for (const [token] of source.slice(source.indexOf("(") + 1).matchAll(TOKEN)) {
     if ("([{".includes(token)) depth++;
     if (")]}".includes(token) && --depth < 0) break;
     if (token === "," && depth === 0) parameters.push("");
@@ -34,13 +34,15 @@ function parametersOf(run: object): string[] {
   return parameters;
 }
 
-/** The arguments with their parameters' names, or else with their places, from 0. */
+/** The arguments with their parameters' names, or else with their places, from 0. Masks a pattern that names a secret. */
 function named(run: object, args: readonly unknown[]): [string, unknown][] {
   const parameters = parametersOf(run);
   const members: [string, unknown][] = [];
   for (const [index, value] of args.slice(0, BYTES_MAX).entries()) {
-    const [, rest, name = String(index)] = /^(\.{3})?([\w$]+)/.exec(parameters[index] ?? "") ?? [];
-    members.push([name, rest ? args.slice(index) : value]);
+    const source = parameters[index] ?? "";
+    const [, rest, name] = /^(\.{3})?([\w$]+)?/.exec(source) ?? [];
+    const given = rest ? args.slice(index) : value;
+    members.push([name ?? String(index), !name && isSecret(source) ? MASK : given]);
     if (rest) break;
   }
   return members;

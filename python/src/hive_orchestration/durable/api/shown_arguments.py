@@ -24,7 +24,7 @@ _PASSES = ((BYTES_MAX, BYTES_MAX, 8), (200, 20, 4), (40, 8, 3), (20, 3, 1))
 """The most characters of a text, members of a container, and levels. Arguments that do not fit get the next pass."""
 _MASK, _MORE = "***", "..."
 _SECRET = re.compile(r"((?<![a-z])(api|access|private|secret)?key|token|secret|passw(or)?d|authorization)s?(?![a-z])")
-_WORD_START = re.compile(r"(?<=[a-z])(?=[A-Z])")
+_WORD_START = re.compile(r"(?<=[a-z])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z]{2})")
 _AS_TEXT = (datetime.datetime, datetime.date, datetime.time, datetime.timedelta, Decimal, UUID)
 _POSITIONAL = (inspect.Parameter.POSITIONAL_ONLY, inspect.Parameter.POSITIONAL_OR_KEYWORD)
 
@@ -36,6 +36,8 @@ def shown_arguments(function: Callable[..., Any], args: Sequence[Any], kwargs: M
         return None
     try:
         names, rest = _parameters_of(function)
+        if _is_wrapped(function) and any(map(_is_secret, (*names, rest))):
+            args = [_MASK] * min(len(args), BYTES_MAX)  # a wrapper that adds an argument shifts the names
         named = {**dict(zip(names, args)), **({rest: args[len(names) :]} if len(args) > len(names) else {}), **kwargs}
         for limits in _PASSES:
             try:
@@ -47,6 +49,12 @@ def shown_arguments(function: Callable[..., Any], args: Sequence[Any], kwargs: M
     except Exception:  # such as a dict that another thread changes
         return None
     return {_MORE: _MORE}
+
+
+def _is_wrapped(function: Any) -> bool:
+    if hasattr(function, "__wrapped__") or hasattr(type(function).__call__, "__wrapped__"):
+        return True
+    return isinstance(function, functools.partial) and _is_wrapped(function.func)
 
 
 def _parameters_of(function: Callable[..., Any]) -> tuple[Sequence[str], str]:
