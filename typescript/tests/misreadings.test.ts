@@ -177,9 +177,10 @@ describe("a part of an entity's state from before ctx.serve", () => {
     expect((await run(2028, code, { requests: requests.slice(0, 2) })).result).toMatchObject({ list: ["eve"] });
   });
 
-  test.each([2027, 2028] as const)("keeps its class under edition %s, and its prototype before 2028", async (edition) => {
+  test.each([2027, 2028] as const)("keeps its class under %s, and its prototype before 2028", async (edition) => {
     let seen: boolean[] = [];
     const look: Read = ({ list, users }) => {
+      // biome-ignore lint/suspicious/useIsArray: programs use instanceof, so it must hold
       seen = [list instanceof Array, users instanceof Object, Object.getPrototypeOf(list) === Array.prototype];
     };
     const { log } = await run(edition, entity(look), { requests });

@@ -34,7 +34,7 @@ function parametersOf(run: object): string[] {
   return parameters;
 }
 
-/** The arguments with their parameters' names, or else with their places, from 0. Masks a pattern that names a secret. */
+/** The arguments by their parameters' names, or else by their places, from 0. Masks a pattern that names a secret. */
 function named(run: object, args: readonly unknown[]): [string, unknown][] {
   const parameters = parametersOf(run);
   const members: [string, unknown][] = [];
