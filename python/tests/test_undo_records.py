@@ -174,6 +174,64 @@ def test_a_retry_repeats_an_undo_that_a_later_block_has_followed(scene):
 
 
 @only_async
+def test_a_retry_forgets_only_the_blocks_that_follow_the_removed_failure(scene):
+    def pay():
+        if scene.count("pay") == 1:
+            raise TaskError("declined", is_retryable=False)
+
+    names = ["release"]
+
+    @scene.workflow(edition=2028)
+    async def order(ctx):
+        try:
+            await ctx.step("pay", pay)
+        except StepFailed:
+            await ctx.signal("seen")
+            async with ctx.undo("calm", scene.note, "calm"):
+                await ctx.signal("ack")
+            raise
+        async with ctx.undo(names[0], int):
+            return await ctx.signal("packed")
+
+    scene.work()
+    handle = order.submit()
+    for signal in ("seen", "ack"):
+        handle.wait_until_asked(signal, timeout=SECONDS)
+        handle.signal(signal)
+    assert "declined" in scene.ended(handle).message
+    scene.client.retry_task(handle.task_id)
+    handle.wait_until_asked("packed", timeout=SECONDS)
+    names[0] = "free"
+    [(outcome, message)] = rehearsed(scene)
+    assert (outcome, "inside ctx.undo('release')" in message) == ("bug", True)
+    names[0] = "release"
+    handle.signal("packed", 5)
+    assert (handle.result(SECONDS), scene.notes()) == (5, ["pay", "pay"])
+
+
+@only_plain
+def test_a_retry_repeats_a_failed_undo_only_with_its_recorded_arguments(scene):
+    def refund(amount):
+        if scene.count(f"refund {amount}") == 1:
+            raise TaskError("locked", is_retryable=False)
+
+    prices = [900]
+
+    @scene.workflow(edition=2028)
+    def order(ctx):
+        with ctx.undo("refund", refund, prices[0]):
+            ctx.step("charge", int)
+            raise TaskError("sold out", is_retryable=False)
+
+    scene.work()
+    assert "locked" in scene.ended(handle := order.submit()).message
+    prices[0] = 1000
+    scene.client.retry_task(handle.task_id)
+    assert "was entered with other arguments" in scene.wait_parked(handle)
+    assert scene.notes() == ["refund 900"]
+
+
+@only_async
 def test_a_guard_keeps_the_old_block_for_the_runs_that_are_inside_it(scene):
     is_new = []
 

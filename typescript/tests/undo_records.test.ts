@@ -94,6 +94,36 @@ test.each<[Deployment, Deployment, number]>([
   expect([await canceled(run), refunds]).toEqual(["canceled", [1000]]);
 });
 
+test("a retry forgets only the blocks that follow the removed failure", async () => {
+  let tries = 0;
+  const pay = () => {
+    if (++tries === 1) throw new TaskError("declined");
+  };
+  const paying = (name: string) => async (ctx: WorkflowContext) => {
+    try {
+      await ctx.step("pay", pay, { maxAttempts: 1 });
+    } catch (error) {
+      await ctx.signal("seen");
+      await ctx.undo("calm", () => {}, () => ctx.signal("ack"));
+      throw error;
+    }
+    return ctx.undo(name, () => {}, () => ctx.signal("packed"));
+  };
+  const { deploy, run } = await suspended(paying("release"));
+  for (const signal of ["seen", "ack"]) {
+    await run.waitUntilAsked(signal);
+    await run.signal(signal);
+  }
+  expect((await run.ended()).status.state).toBe("failed");
+  await run.retry();
+  await run.waitUntilAsked("packed");
+  const { rehearsed } = await deploy(paying("free"));
+  expect(rehearsed).toEqual([["bug", expect.stringContaining("inside ctx.undo(release)")]]);
+  await deploy(paying("release"));
+  await run.signal("packed", 5);
+  expect([await run.result(), tries]).toEqual([5, 2]);
+});
+
 test("a guard keeps the old block for the runs that are inside it", async () => {
   const undone: string[] = [];
   const block = (ctx: WorkflowContext, name: string) => ctx.undo(name, () => undone.push(name), () => ctx.signal("go"));

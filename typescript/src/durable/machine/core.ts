@@ -68,7 +68,7 @@ export class Machine extends MachineState {
     super(page, policy, now);
     this.#page = page;
     // A repeated undo lies before the recorded blocks, and its success may lead past them.
-    this.#blocks = new UndoBlocks(page.entries ?? [], policy.hasEdition2028 && !page.repeated_undo_number);
+    this.#blocks = new UndoBlocks(this.journal, policy.hasEdition2028 && !page.repeated_undo_number);
     this.#horizon = policy.replaysAlways ? this.journal.knownNumber : Number.POSITIVE_INFINITY;
     this.#turn = { firstKnownNumber: this.journal.knownNumber, beganAt: now };
     this.#activeAt = now;

@@ -3,6 +3,7 @@ import type * as Api from "../../generated/api.js";
 import { digestOf } from "../digests.js";
 import { cutName, type Entry } from "../entries.js";
 import { difference } from "./findings.js";
+import type { JournalCopy } from "./journal_copy.js";
 import { ADVICE } from "./matching.js";
 
 const PREFIX = "ctx.undo:";
@@ -29,6 +30,9 @@ export interface EqualBlocks {
 /**
  * Compares the blocks that are open in the code with those that are open in the journal. A memo says how many equal
  * blocks are open, and replaces the earlier ones about them.
+ *
+ * A memo also counts the gaps in the numbers before it. If there are more now, a retry has removed a failure that may
+ * have led the function into the block, so the block no longer counts as open.
  */
 export class UndoBlocks {
   readonly #blocks = new Map<string, EqualBlocks>();
@@ -37,13 +41,17 @@ export class UndoBlocks {
   readonly #unsent = new Set<EqualBlocks>();
   /** Empty once the code is judged. */
   #owed: EqualBlocks[];
+  readonly #gaps: number;
 
-  constructor(entries: readonly Entry[], areCompared: boolean) {
-    for (const memo of entries) {
+  constructor(journal: JournalCopy, areCompared: boolean) {
+    const closed = journal.closedEntries().sort((one, other) => one.number - other.number);
+    this.#gaps = Math.max(journal.lastNumber, journal.knownNumber) - closed.length;
+    for (const [index, memo] of closed.entries()) {
       if (!memo.is_memo || !memo.key.name.startsWith(PREFIX)) continue;
       this.#ordinals.set(memo.key.name, memo.key.count);
       if (memo.is_copied) continue; // a rerun may begin before the block, with other code
-      const { open } = memo.value as { open: number };
+      const value = memo.value as { open: number; gaps?: number };
+      const open = memo.number - (index + 1) <= (value.gaps ?? 0) ? value.open : 0;
       const blocks = Object.assign(this.#touch(memo.key.name, memo.digest ?? ""), { memo, recorded: open, owed: open });
       if (open === 0) this.#settle(blocks);
     }
@@ -101,7 +109,7 @@ export class UndoBlocks {
       if (open === recorded) continue;
       const count = (this.#ordinals.get(name) ?? 0) + 1;
       this.#ordinals.set(name, count);
-      const step = { outcome: "completed" as const, value: { open } };
+      const step = { outcome: "completed" as const, value: { open, gaps: this.#gaps || undefined } };
       const shown = open > 0 && hasArguments ? blocks.arguments : undefined;
       yield { key: { kind: "step", name, count }, step, digest, is_marker: true, is_memo: true, arguments: shown };
     }

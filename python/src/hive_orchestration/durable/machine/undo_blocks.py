@@ -32,17 +32,28 @@ class Block(NamedTuple):
 
 class UndoBlocks:
     """Compares the blocks that are open in the code with those that are open in the journal. A memo says how many equal
-    blocks are open, and replaces the earlier ones about them."""
+    blocks are open, and replaces the earlier ones about them.
+
+    A memo also counts the gaps in the numbers before it. If there are more now, a retry has removed a failure that may
+    have led the function into the block, so the block no longer counts as open."""
 
     def __init__(self, journal: JournalCopy, *, are_compared: bool) -> None:
         self._ordinals: Counter[str] = Counter()
-        latest: dict[Block, Entry] = {}
-        memos = (entry for entry in journal.closed.values() if entry.is_memo and entry.key.name.startswith(_PREFIX))
-        for memo in sorted(memos, key=lambda entry: entry.number):
+        self._memos: dict[Block, Entry] = {}
+        closed = {entry.number: entry for entry in journal.closed.values()}
+        self._gaps = max(journal.last_number, journal.known_number) - len(closed)
+        for place, number in enumerate(sorted(closed), 1):
+            memo = closed[number]
+            if not (memo.is_memo and memo.key.name.startswith(_PREFIX)):
+                continue
             self._ordinals[memo.key.name] = memo.key.ordinal
-            if not memo.fields.get("is_copied"):  # a rerun may begin before the block, with other code
-                latest[Block(memo.key.name, memo.fields.get("digest", ""))] = memo
-        self._memos = {block: memo for block, memo in latest.items() if memo.fields["value"]["open"]}
+            if memo.fields.get("is_copied"):  # a rerun may begin before the block, with other code
+                continue
+            block, value = Block(memo.key.name, memo.fields.get("digest", "")), memo.fields["value"]
+            if value["open"] and number - place <= value.get("gaps", 0):
+                self._memos[block] = memo
+            else:
+                self._memos.pop(block, None)
         self._recorded = {block: memo.fields["value"]["open"] for block, memo in self._memos.items()}
         self._owed = dict(self._recorded) if are_compared else {}  # empty once the code is judged
         self._open: Counter[Block] = Counter()
@@ -96,6 +107,6 @@ class UndoBlocks:
                 continue
             self._ordinals[block.name] += 1
             key = Key(STEP, block.name, self._ordinals[block.name])
-            step = {"outcome": COMPLETED, "value": {"open": count}}
+            step = {"outcome": COMPLETED, "value": {"open": count, **({"gaps": self._gaps} if self._gaps else {})}}
             shown = {"arguments": arguments} if count and arguments and has_arguments else {}
             yield {"key": key.json(), "step": step, "digest": block.digest, "is_marker": True, "is_memo": True, **shown}
