@@ -140,11 +140,14 @@ def test_a_changed_argument_shows_with_the_old_one_and_can_be_accepted(scene):
     deploy(scene, "Hello")
     worker = scene.work()
     handle.signal("go", 1)
-    message = scene.wait_parked(handle)
-    assert '(recorded: {"text": "Helo", "api_key": "***"}; now: {"text": "Hello", "api_key": "***"})' in message
-    assert 'use on_change="fail"' in message
+    parking = scene.wait_parked(handle)
+    assert "other arguments (the task's log and a rehearsal show the arguments); " in parking
+    assert "Hel" not in parking
     [run] = Worker(tasks=scene.functions.values(), url=scene.server.url, token="").rehearse()
-    assert list(run.messages) == [message]
+    [message] = run.messages
+    assert '(recorded: {"text": "Helo", "api_key": "***"}; now: {"text": "Hello", "api_key": "***"})' in message
+    assert 'use on_change="fail"' in parking
+    assert message in scene.log(handle)
     stop(worker)
     deploy(scene, "Hello", on_change="fail")
     scene.work()
@@ -166,4 +169,6 @@ def test_a_message_shows_only_the_arguments_that_may_be_stored(scene, first, cha
     deploy(scene, **change)
     scene.work()
     handle.signal("go")
-    assert expected in scene.wait_parked(handle)
+    parking = scene.wait_parked(handle)
+    assert "Hel" not in parking
+    assert expected in parking + scene.log(handle)

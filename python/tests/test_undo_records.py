@@ -86,7 +86,9 @@ def test_a_changed_open_block_parks_the_run_until_the_code_is_restored(scene, ch
     assert (outcome, problem in message) == ("bug", True)
     worker = scene.work()
     handle.cancel()
-    assert scene.wait_parked(handle) == message
+    parking = scene.wait_parked(handle)
+    assert (problem in parking, "900" in parking, "900" in message) == (True, False, "cents" in change)
+    assert message in parking + scene.log(handle)
     stop(worker)
     deploy(scene, by_keyword=True)
     scene.work()
@@ -224,7 +226,8 @@ def test_a_retry_repeats_a_failed_undo_only_with_its_recorded_arguments(scene):
             raise TaskError("sold out", is_retryable=False)
 
     scene.work()
-    assert "locked" in scene.ended(handle := order.submit()).message
+    handle = order.submit()
+    assert "locked" in scene.ended(handle).message
     prices[0] = 1000
     scene.client.retry_task(handle.task_id)
     assert "was entered with other arguments" in scene.wait_parked(handle)

@@ -66,7 +66,9 @@ test.each([
   const { rehearsed } = await deploy(order(refunds, change), { onChange: "fail" });
   expect(rehearsed).toEqual([["bug", expect.stringContaining(problem)]]);
   await run.cancel();
-  expect(await bugOf(run)).toContain(problem);
+  const parking = await bugOf(run);
+  expect(parking).not.toContain("900");
+  await expect.poll(async () => parking + (await run.logs())).toContain(problem);
   await deploy(order(refunds));
   expect([(await run.ended()).status.state, refunds]).toEqual(["canceled", [900]]);
 });
@@ -224,9 +226,14 @@ test.each([
   expect(entry?.arguments).toEqual(first === 2028 ? { text: "Helo", apiKey: "***" } : undefined);
   const { rehearsed } = await deploy(welcome("Hello"), { edition });
   await run.signal("go", 1);
-  const message = await bugOf(run);
-  expect(message).toContain(`the step mail was recorded with other arguments${shown}`);
-  expect([rehearsed, message]).toEqual([[["bug", message]], expect.stringContaining('use onChange: "fail"')]);
+  const parking = await bugOf(run);
+  const problem = "the step mail was recorded with other arguments";
+  const pointer = edition === 2028 ? " (the task's log and a rehearsal show the arguments)" : "";
+  expect(parking).toContain(`${problem}${pointer};`);
+  expect(parking).toContain('use onChange: "fail"');
+  expect(parking).not.toContain("Hel");
+  expect(rehearsed).toEqual([["bug", expect.stringContaining(problem + shown)]]);
+  await expect.poll(async () => parking + (await run.logs())).toContain(problem + shown);
   await deploy(welcome("Hello"), { edition, onChange: "fail" });
   expect(await run.result()).toBe(1);
 });

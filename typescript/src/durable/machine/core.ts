@@ -8,10 +8,10 @@ import { finalFailure } from "../../reports/failures.js";
 import type { Body } from "../../reports/reporter.js";
 import { Branch, Call, type Place, reaches, type StepEnd, type Wait } from "./calls.js";
 import { Closing } from "./closing.js";
-import { type Finding, type FindingKind, isRemark, misuse, YIELD_TO_CANCEL } from "./findings.js";
+import { type Finding, type FindingKind, isRemark, publicMessage, misuse, YIELD_TO_CANCEL } from "./findings.js";
 import { GuardOrder } from "./guards.js";
 import type { Page } from "./journal_copy.js";
-import { bugReport, changeFinding, findingOf, type Policy } from "./policy.js";
+import { bugReport, findingOf, type Policy } from "./policy.js";
 import type { Decision, Deliver, Ending, Exit, Host, Idle, Send, Verdict } from "./protocol.js";
 import { Phase, TAKE_BRANCH_ERROR, WAKE } from "./protocol.js";
 import { Refusals } from "./refusals.js";
@@ -313,7 +313,9 @@ export class Machine extends MachineState {
     if (!finding.isBug && count >= WARNINGS_MAX) return;
     this.#warnings.set(finding.kind, count + 1);
     this.actions.push(isRemark(finding) ? { type: "warn", message: finding.message } : { type: "found", finding });
-    if (finding.isBug) this.end(bugReport(this.policy, finding.message));
+    if (!finding.isBug) return;
+    if (finding.arguments) this.actions.push({ type: "warn", message: finding.message });
+    this.end(bugReport(this.policy, publicMessage(finding)));
   }
 
   /**
@@ -522,8 +524,8 @@ export class Machine extends MachineState {
   }
 
   #judgeBlocks(): void {
-    const problem = this.#blocks.judge();
-    if (problem) this.found(changeFinding(this.policy, "unasked", problem));
+    const finding = this.#blocks.judge(this.policy);
+    if (finding) this.found(finding);
   }
 
   /**

@@ -52,6 +52,13 @@ export interface Finding {
   readonly kind: FindingKind;
   readonly message: string;
   readonly isBug: boolean;
+  /** The part of the message that shows arguments. It must have no more readers than the task's payload. */
+  readonly arguments?: string;
+}
+
+/** The message for the task's status, which events, webhooks and error groups repeat. */
+export function publicMessage({ message, arguments: shown }: Finding): string {
+  return shown ? message.replace(shown, " (the task's log and a rehearsal show the arguments)") : message;
 }
 
 /** A finding that is a bug under every policy, because the function does what no replay could repeat. */

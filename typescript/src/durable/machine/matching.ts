@@ -173,7 +173,7 @@ export class Matcher {
     const { call, namesakes, count } = match;
     const entry = namesakes.recorded.get(count);
     if (!namesakes.taken.has(count) && (!entry || Boolean(entry.is_marker) === call.isMarker)) {
-      if (entry?.digest && !call.isMarker) this.#find("arguments", mismatchOf(call, entry, this.policy));
+      if (entry?.digest && !call.isMarker) this.onFinding(mismatchOf(call, entry, this.policy));
       this.#give(match, count);
       return;
     }
@@ -214,11 +214,15 @@ export class Matcher {
 }
 
 /** What to say of a call whose entry has another digest. */
-function mismatchOf(call: Call, recorded: Entry, policy: Policy): string {
+function mismatchOf(call: Call, recorded: Entry, policy: Policy): Finding {
   const entry = describe(call, recorded.key.count);
   const advice = policy.bugs.includes("arguments") ? `${ADVICE}; ${ACCEPT_ADVICE}` : ADVICE;
   const change = difference(recorded, call.spec.arguments?.());
-  if (!call.spec.isAnswer) return `${entry} was recorded with other arguments${change}; ${advice}`;
+  if (!call.spec.isAnswer) {
+    const message = `${entry} was recorded with other arguments${change}; ${advice}`;
+    return { ...changeFinding(policy, "arguments", message), arguments: change };
+  }
   const [now, before] = call.spec.fingerprint === "rejection" ? ["rejects", "accepted"] : ["accepts", "rejected"];
-  return `the code now ${now} a request that it had ${before}, at ${entry}; ${ANSWER_ADVICE}`;
+  const problem = `the code now ${now} a request that it had ${before}, at ${entry}`;
+  return changeFinding(policy, "arguments", `${problem}; ${ANSWER_ADVICE}`);
 }

@@ -2,9 +2,10 @@
 import type * as Api from "../../generated/api.js";
 import { digestOf } from "../digests.js";
 import { cutName, type Entry } from "../entries.js";
-import { difference } from "./findings.js";
+import { difference, type Finding } from "./findings.js";
 import type { JournalCopy } from "./journal_copy.js";
 import { ADVICE } from "./matching.js";
+import { changeFinding, type Policy } from "./policy.js";
 
 const PREFIX = "ctx.undo:";
 const BLOCK_ADVICE =
@@ -83,17 +84,19 @@ export class UndoBlocks {
   }
 
   /** What is wrong with the code's blocks, if anything. Only the first call compares them. */
-  judge(): string | undefined {
+  judge(policy: Policy): Finding | undefined {
     const { missing } = this;
     this.#owed = [];
     if (!missing) return undefined;
     const undo = `ctx.undo(${missing.name.slice(PREFIX.length)})`;
     const other = [...this.#unsent].find(({ name, recorded }) => name === missing.name && !recorded);
     if (!other) {
-      return `the code has changed: the run is inside ${undo}, but this code lacks or has left it; ${BLOCK_ADVICE}`;
+      const problem = `the run is inside ${undo}, but this code lacks or has left it`;
+      return changeFinding(policy, "unasked", `the code has changed: ${problem}; ${BLOCK_ADVICE}`);
     }
     const change = difference(missing.memo as Entry, other.arguments);
-    return `${undo} was entered with other arguments${change}; ${ADVICE}; otherwise ${BLOCK_ADVICE}`;
+    const message = `${undo} was entered with other arguments${change}; ${ADVICE}; otherwise ${BLOCK_ADVICE}`;
+    return { ...changeFinding(policy, "unasked", message), arguments: change };
   }
 
   get hasUnsent(): boolean {

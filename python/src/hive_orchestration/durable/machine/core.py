@@ -10,7 +10,7 @@ from ...messages.entries import APPROVAL, CALL, CANCELED, COMPLETED, FAILED, STE
 from ...reports.advice import FAIL_STEP, STOP_ATTEMPT
 from .calls import Call, CancelReached, Group, Wait
 from .closing import Closing
-from .findings import THREADS, UNASKED, USAGE, WITHDRAWAL, Finding, described, kind_text, named
+from .findings import THREADS, USAGE, WITHDRAWAL, Finding, described, kind_text, named
 from .memos import Memos
 from .policy import Policy
 from .protocol import (
@@ -294,7 +294,9 @@ class Machine(MachineState):
             return
         self.findings.append(finding)
         if finding.is_bug:
-            body = {"message": finding.message, "is_retryable": False}
+            if finding.arguments:
+                self.actions.append(Warn(finding.message))
+            body = {"message": finding.public_message, "is_retryable": False}
             self.end("parked" if self.policy.parks else "failed", body, is_bug=True)
         elif len(self.findings) <= WARNINGS_MAX:
             self.actions.append(Warn(finding.message))
@@ -504,8 +506,8 @@ class Machine(MachineState):
             self._memos.send()
 
     def _judge_blocks(self) -> None:
-        if (problem := self._blocks.judge()) and not self._matcher.is_threaded:
-            self.note(UNASKED, problem)
+        if (finding := self._blocks.judge(self.policy)) and not self._matcher.is_threaded:
+            self.found(finding)
 
     def _record_blocks(self, *, awaits_answers: bool) -> None:
         """Judges the open undo blocks, and records them. Call right before work or a suspension is sent, so that the

@@ -20,6 +20,7 @@ UNCHANGED_ADVICE = (
     "if the code has not changed, sort sets, move clocks and random numbers into steps, and do not change arguments"
     " inside steps"
 )
+_SEE_LOG = " (the task's log and a rehearsal show the arguments)"
 
 
 class Finding(NamedTuple):
@@ -28,6 +29,13 @@ class Finding(NamedTuple):
     message: str
     is_bug: bool
     kind: str
+    arguments: str = ""
+    """The part of the message that shows arguments. It must have no more readers than the task's payload."""
+
+    @property
+    def public_message(self) -> str:
+        """The message for the task's status, which events, webhooks and error groups repeat."""
+        return self.message.replace(self.arguments, _SEE_LOG) if self.arguments else self.message
 
 
 def kind_text(kind: str) -> str:

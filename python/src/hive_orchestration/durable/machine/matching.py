@@ -177,7 +177,7 @@ class Matcher:
                 self._mismatched.add(own)
                 problem, semicolon, advice = (call.mismatch or _MISMATCH).partition(";")
                 change = difference(entry, call.arguments)
-                self._find(own, ARGUMENTS, f"{described(own)} {problem}{change}{semicolon}{advice}")
+                self._find(own, ARGUMENTS, f"{described(own)} {problem}{change}{semicolon}{advice}", change)
             return own.ordinal
         if own.ordinal not in name.used or not name.unasked:
             return name.new_count(own.ordinal)
@@ -187,7 +187,7 @@ class Matcher:
         self._find(lowest, AMBIGUOUS, f"the code has changed: {problem}; {_RENAME_ADVICE}")
         return lowest.ordinal
 
-    def _find(self, key: Key, kind: str, message: str) -> None:
+    def _find(self, key: Key, kind: str, message: str, arguments: str = "") -> None:
         """Reports a finding, but only the first of its kind for each name, because every replay finds them again."""
         if (key.kind, key.name, kind) in self._told:
             return
@@ -200,4 +200,4 @@ class Matcher:
             message = f"error: {message} (work may be repeated or lost; {_STRICT_ADVICE})"
         elif not is_bug:
             message += f" (the call gets the recorded result; {_STRICT_ADVICE})"
-        self._note(Finding(message, is_bug, kind))
+        self._note(Finding(message, is_bug, kind, arguments))

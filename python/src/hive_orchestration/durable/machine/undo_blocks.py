@@ -7,8 +7,9 @@ from collections.abc import Iterator
 from typing import Any, NamedTuple
 
 from ...messages.entries import COMPLETED, STEP, Entry, Key, derived_name
-from .findings import UNCHANGED_ADVICE, difference
+from .findings import UNASKED, UNCHANGED_ADVICE, Finding, difference
 from .journal_copy import JournalCopy
+from .policy import Policy
 
 _PREFIX = "ctx.undo:"
 _ADVICE = (
@@ -81,18 +82,20 @@ class UndoBlocks:
         """A block that is open in the journal, and that the code has not reached yet, or has left too early."""
         return next((block for block, count in self._owed.items() if count > self._open[block]), None)
 
-    def judge(self) -> str:
-        """What is wrong with the code's blocks, or an empty text. Only the first call compares them."""
+    def judge(self, policy: Policy) -> Finding | None:
+        """What is wrong with the code's blocks, if anything. Only the first call compares them."""
         block = self.missing()
         self._owed = {}
         if block is None:
-            return ""
+            return None
         undo = f"ctx.undo({block.name[len(_PREFIX) :]!r})"
         others = [other for other in self.unsent if other.name == block.name and other not in self._recorded]
         if not others:
-            return f"the code has changed: the run is inside {undo}, but this code lacks or has left it; {_ADVICE}"
+            problem = f"the run is inside {undo}, but this code lacks or has left it"
+            return policy.finding(UNASKED, f"the code has changed: {problem}; {_ADVICE}")
         change = difference(self._memos[block], self.unsent[others[0]])
-        return f"{undo} was entered with other arguments{change}; {UNCHANGED_ADVICE}; otherwise {_ADVICE}"
+        message = f"{undo} was entered with other arguments{change}; {UNCHANGED_ADVICE}; otherwise {_ADVICE}"
+        return policy.finding(UNASKED, message)._replace(arguments=change)
 
     def take_records(self, *, is_threaded: bool, has_arguments: bool) -> Iterator[dict[str, Any]]:
         """The memos that bring the journal up to date. Threads reach their blocks in no fixed order, so with threads
