@@ -10,7 +10,9 @@
 #include "core/journal/journal_rows.hpp"
 #include "core/journal/retried_calls.hpp"
 #include "core/records/retry_scope.hpp"
+#include "core/records/run_kinds.hpp"
 #include "core/records/undo_rows.hpp"
+#include "core/runs/run_options.hpp"
 #include "core/state/row_budget.hpp"
 #include "core/tasks/lost_work.hpp"
 #include "core/tasks/task_transitions.hpp"
@@ -135,6 +137,7 @@ void forget_failures(const open_journal& journal) {
   if (const std::uint32_t first = scope.first_undo_number; first != 0) {
     const std::uint32_t earlier = journal.summary().repeated_undo_number();
     journal.summary().set_repeated_undo_number(earlier != 0 ? std::min(earlier, first) : first);
+    require_journal_level(journal.on, journal.status, persistent_journal_level);
   }
   resume_stalled_steps(journal);
   if (journal.status.lost_work().reason() == v1::REASON_CLEANUP_FAILED)

@@ -299,6 +299,7 @@ TEST_CASE_METHOD(outage_fixture, "a retry repeats an inner undo that has failed,
   set_batch(1);
   REQUIRE(is_ok(retry_task(id).status()));
   pass(0);
+  CHECK(task(id).run().journal_level() == 23);
   CHECK(take().at(0).journal().repeated_undo_number() == failed);
   CHECK(texts(id).size() == (is_canceled ? 3 : 2));
   CHECK(failures().empty());
