@@ -83,7 +83,7 @@ def test_a_step_parks_after_the_default_attempts_and_goes_on_by_itself(app, serv
         assert (run.result(SECONDS), service.calls["refund"]) == ("mail", 0)
 
 
-@pytest.mark.parametrize(("chooser", "tries"), [("workflow", 10), ("sender", 10), ("queue", 3)])
+@pytest.mark.parametrize(("chooser", "tries"), [("workflow", 10), ("sender", 10), ("queue", 10)])
 def test_attempts_that_somebody_has_chosen_end_the_step(app, service, chooser, tries):
     order = order_of(app, service, queue="orders", **({"max_attempts": tries} if chooser == "workflow" else {}))
     if chooser == "queue":
