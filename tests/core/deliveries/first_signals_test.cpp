@@ -50,6 +50,14 @@ TEST_CASE_METHOD(first_signals_fixture, "a task that is interrupted before its f
     cancel_task(id, 0, /*is_immediate=*/GENERATE(false, true));
     confirm(id);
   }
+  SECTION("by the failure of a step") {
+    id = tell();
+    fail_step(id, "load");
+    v1::TaskReport failure;
+    failure.mutable_failed()->mutable_error()->set_type("StepFailed");
+    failure.mutable_journal()->set_failed_number(task(id).journal().last_number());
+    sent(id, failure);
+  }
   pass(30 * day_ms);
   const v1::Outcome refused = apply(keyed("say"));
   CHECK(verdict(refused) == "failed_precondition unique_key");
