@@ -64,7 +64,7 @@ def test_plain_data_is_shown_and_other_objects_appear_as_their_type(value, expec
 
 def test_only_names_of_secrets_are_masked():
     secret = ["key", "apiKey", "APIKEY", "X-Api-Key", "tokens", "client_secret", "db_password", "Authorization"]
-    secret += ["SSHKey", "JWTSecret", "KEYs"]
+    secret += ["SSHKey", "JWTSecret", "KEYs", "passphrase", "db_pwd", "credentials", "Cookie"]
     plain = ["keyword", "monkey", "secretary", "tokenizer"]
     assert shown(dict.fromkeys(secret + plain, 1)) == {**dict.fromkeys(secret, "***"), **dict.fromkeys(plain, 1)}
 

@@ -249,7 +249,7 @@ test("arguments get the names of their parameters, and secrets are masked", () =
   expect(shown("([user, password], { a: token }, [to]) => 1")).toEqual({ 0: "***", 1: "***", 2: "c" });
   expect(shown("(user, ...[to, password]) => 1")).toEqual({ user: "a", 1: "***" });
   const secret = ["key", "apiKey", "APIKEY", "X-Api-Key", "tokens", "client_secret", "dbPassword", "Authorization"];
-  secret.push("SSHKey", "JWTSecret", "KEYs");
+  secret.push("SSHKey", "JWTSecret", "KEYs", "passphrase", "db_pwd", "credentials", "Cookie");
   const names = [...secret, "keyword", "monkey", "secretary", "tokenizer"];
   const masked = Object.fromEntries(names.map((name) => [name, secret.includes(name) ? "***" : 1]));
   expect(shownArguments(Math.max, [Object.fromEntries(names.map((name) => [name, 1]))])).toEqual({ 0: masked });

@@ -10,7 +10,8 @@ const PASSES = [
   { characters: 20, members: 3, depth: 1 },
 ] as const;
 const [MASK, MORE] = ["***", "..."];
-const SECRET = /((?<![a-z])(api|access|private|secret)?key|token|secret|passw(or)?d|authorization)s?(?![a-z])/;
+const SECRET =
+  /((?<![a-z])(api|access|private|secret)?key|token|secret|passw(or)?d|passphrase|pwd|credential|cookie|authorization)s?(?![a-z])/;
 const WORD_START = /(?<=[a-z])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z]{2})/g;
 const TOKEN = /\/\*[\s\S]*?\*\/|\/\/.*|(["'`]).*?\1|[\w$]+|\S/g;
 

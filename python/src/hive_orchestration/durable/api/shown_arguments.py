@@ -23,7 +23,10 @@ BYTES_MAX = 1024
 _PASSES = ((BYTES_MAX, BYTES_MAX, 8), (200, 20, 4), (40, 8, 3), (20, 3, 1))
 """The most characters of a text, members of a container, and levels. Arguments that do not fit get the next pass."""
 _MASK, _MORE = "***", "..."
-_SECRET = re.compile(r"((?<![a-z])(api|access|private|secret)?key|token|secret|passw(or)?d|authorization)s?(?![a-z])")
+_SECRET = re.compile(
+    r"((?<![a-z])(api|access|private|secret)?key|token|secret|passw(or)?d|passphrase|pwd|credential|cookie"
+    r"|authorization)s?(?![a-z])"
+)
 _WORD_START = re.compile(r"(?<=[a-z])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z]{2})")
 _AS_TEXT = (datetime.datetime, datetime.date, datetime.time, datetime.timedelta, Decimal, UUID)
 _POSITIONAL = (inspect.Parameter.POSITIONAL_ONLY, inspect.Parameter.POSITIONAL_OR_KEYWORD)
