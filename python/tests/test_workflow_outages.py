@@ -148,6 +148,34 @@ def test_a_failed_coroutine_ends_only_the_steps_of_its_own_group(app, service):
     assert service.calls["mail"] == 10
 
 
+@pytest.mark.parametrize("is_in_entity", [False, True])
+def test_a_failed_sibling_does_not_end_cleanup_in_a_shield(app, service, is_in_entity):
+    async def pay(ctx, state=None, value=None):
+        async def branch():
+            try:
+                await ctx.step("mail", service.call)
+            finally:
+                with ctx.shield():
+                    await ctx.step("unlock", service.call, "unlock")
+
+        with suppress(StepFailed):
+            await ctx.all([branch(), ctx.step("pay", decline)])
+        ctx.publish("stage", "declined")
+
+    @app.workflow(**FAST)
+    async def order(ctx: Context, state=None):
+        await (ctx.serve({}, {"pay": pay}) if is_in_entity else pay(ctx))
+
+    with app:
+        run = order.submit()
+        if is_in_entity:
+            run.signal("pay", 1)
+        eventually(lambda: service.calls["unlock"] > 11, "the cleanup keeps trying")
+        service.is_down = False
+        eventually(lambda: run.published("stage"), "the group has failed")
+    assert service.calls["mail"] == 10
+
+
 @pytest.mark.parametrize("event", ["signal", "cancel"])
 def test_a_signal_or_cancel_reaches_a_parked_run_before_its_next_try(app, service, event):
     def mail():

@@ -107,6 +107,24 @@ test.each(["calls", "branches"])("a failed sibling ends only the steps of its ow
   expect([await recover(run), calls.mail]).toEqual(["other", 10]);
 });
 
+test.each([false, true])("a failed sibling does not end cleanup in a shield, in an entity: %s", async (isInEntity) => {
+  const { app, calls, service, step } = stage();
+  const flow = app.workflow("order", FAST, async (_: { state?: object }, ctx) => {
+    const pay = async () => {
+      const branch = ctx.start(() => step(ctx, "mail").finally(() => ctx.shield(() => step(ctx, "unlock"))));
+      await ctx.all([branch, ctx.step("pay", decline)]).catch(() => ctx.publish("stage", "declined"));
+    };
+    await (isInEntity ? ctx.serve({}, { pay }) : pay());
+  });
+  await app.start();
+  const run = await flow.submit({});
+  if (isInEntity) await run.signal("pay");
+  await expect.poll(() => calls.unlock).toBeGreaterThan(11);
+  service.isDown = false;
+  await expect.poll(() => run.published("stage")).toBe("declined");
+  expect(calls.mail).toBe(10);
+});
+
 longTest.each([false, true])("a late step counts until a cancel, and delays no task: %s", async (isCanceled) => {
   const { app } = stage();
   const late = gate();

@@ -77,13 +77,14 @@ export function prepareStep(replayer: Replayer, name: string, code: StepFunction
   const { run, fingerprint, kept } = withArguments(code, args);
   const shown = link.policy.hasEdition2028 && link.policy.hasLevel23 ? () => shownArguments(inner, kept) : undefined;
   return (): Promise<unknown> => {
-    const { branches } = link.activity.scope;
+    const { branches, shields } = link.activity.scope;
     const isUndoable = branches.some(({ traits }) => traits.isUndoable);
     const isPersistent = branches.some(({ traits }) => traits.persists);
     const retry = stepRetry(link, own, isPersistent);
     const isSingle = retry?.max_attempts === 1;
     const call = replayer.call({ kind: "step", name, body: RUN, fingerprint, isSingle, arguments: shown });
-    const mayGoOn = () => !isPersistent && keepsTrying(link, own) && !hasFailedSibling(call, branches);
+    const isCleanup = shields.length > (call.message ? 1 : 0); // every handler of an entity runs in one shield
+    const mayGoOn = () => !isPersistent && keepsTrying(link, own) && (isCleanup || !hasFailedSibling(call, branches));
     replayer.steps.add(call, { run, retry, raises, timeoutMs, isPersistent, isUndoable, keepsTrying: mayGoOn });
     return Pending.of(replayer, call, raises ? (entry) => typedOutcome(entry, raises) : stepOutcome);
   };

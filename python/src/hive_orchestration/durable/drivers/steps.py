@@ -41,8 +41,9 @@ from ..machine.findings import MODIFIED, MUTATED, STRAY, USAGE
 from ..results.renames import remark_on
 from ..results.typed_errors import error_fields
 from ..results.values import encoded
-from .places import in_step, step_jobs
+from .places import in_step, scope_here, step_jobs
 from .replayer import Chore, Replayer
+from .shields import shields_here
 from .streaming import TryOutput
 
 _ABANDON_SECONDS = 5.0  # how long a body may ignore its timeout or a cancel
@@ -77,6 +78,9 @@ class Body:
         self.variables = contextvars.copy_context()
         if current not in self.variables:  # a direct call has not made its context the current one
             self.variables.run(current.set, self.replayer.context)
+        scope = scope_here(self.replayer.context)
+        entity_shields = 1 if scope is not None and scope.message else 0  # every handler runs in one
+        self.is_cleanup = len(shields_here(self.replayer.machine)) > entity_shields
 
     def new_try(self, number: int) -> Step:
         """The try with this number, which has not begun."""
@@ -490,10 +494,11 @@ class Step:
 
     def _retry_fields(self, *, is_listed: bool = False) -> Mapping[str, Any]:
         """The fields that tell the node whether to try again. A step that has used up the default attempts goes on,
-        unless the function expects this error in ``raises``, or has a sibling's failure to deal with."""
+        unless the function expects this error in ``raises``, or has a sibling's failure to deal with. Cleanup in a
+        shield goes on despite a sibling."""
         step, options = self._step, self._step.options
         is_used_up = options.keeps_trying and self._number >= options.retry["max_attempts"]
-        if is_used_up and not is_listed and not has_failed_sibling(self.call, step.variables):
+        if is_used_up and not is_listed and (step.is_cleanup or not has_failed_sibling(self.call, step.variables)):
             return {"retry": {**options.retry, "max_attempts": 0}, "is_persistent": True}
         fields = {"retry": options.retry, "is_persistent": options.persists}
         return {name: value for name, value in fields.items() if value}
