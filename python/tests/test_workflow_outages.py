@@ -176,6 +176,36 @@ def test_a_failed_sibling_does_not_end_cleanup_in_a_shield(app, service, is_in_e
     assert service.calls["mail"] == 10
 
 
+@pytest.mark.parametrize(("edition", "raised"), [(2027, "mail"), (2028, "pay")])
+@pytest.mark.parametrize("form", ["calls", "groups", "coroutines"])
+def test_a_group_raises_the_failure_that_has_ended_its_steps_also_in_a_replay(
+    hive_server, service, edition, raised, form
+):
+    app, caught = Hive("shop", edition=edition), []
+
+    @app.workflow(**FAST)
+    async def order(ctx: Context):
+        async def branch(name, body):
+            with suppress(StepFailed):
+                return await ctx.step(name, body)
+            raise LookupError(f"the step {name} failed")  # no entry stands behind this error
+
+        member = {"calls": ctx.step, "groups": lambda *call: ctx.all([ctx.step(*call)]), "coroutines": branch}[form]
+        try:
+            await ctx.all([member("mail", service.call), ctx.step("pay", decline)])
+        except (StepFailed, LookupError) as error:
+            caught.append(str(error))
+        await ctx.signal("go")
+
+    with app:
+        run = order.submit()
+        eventually(lambda: caught and get_client().get_task(run.task_id).reason == "suspended", "the run is suspended")
+        run.signal("go", 1)
+        run.result(SECONDS)
+    assert len(caught) > 1
+    assert all(f"the step {raised} failed" in text for text in caught)
+
+
 @pytest.mark.parametrize("event", ["signal", "cancel"])
 def test_a_signal_or_cancel_reaches_a_parked_run_before_its_next_try(app, service, event):
     def mail():

@@ -15,8 +15,8 @@ function decline(): never {
 }
 
 /** An app, and a service that counts its calls by name, and fails them while it is down. */
-function stage() {
-  const app = newApp({ edition: 2028, slots: 1 });
+function stage(edition: 2027 | 2028 = 2028) {
+  const app = newApp({ edition, slots: 1 });
   const calls: Record<string, number> = {};
   const count = (name: string) => {
     calls[name] = (calls[name] ?? 0) + 1;
@@ -123,6 +123,33 @@ test.each([false, true])("a failed sibling does not end cleanup in a shield, in 
   service.isDown = false;
   await expect.poll(() => run.published("stage")).toBe("declined");
   expect(calls.mail).toBe(10);
+});
+
+test.each([
+  [2027, "calls", "503"],
+  [2028, "calls", "declined"],
+  [2028, "groups", "declined"],
+  [2028, "branches", "declined"],
+] as const)("in edition %s, a group of %s throws %s, also in a replay", async (edition, form, thrown) => {
+  const { app, step } = stage(edition);
+  const caught: string[] = [];
+  const flow = app.workflow("order", FAST, async (_, ctx) => {
+    const mail = {
+      calls: () => step(ctx, "mail"),
+      groups: () => ctx.all([step(ctx, "mail")]),
+      branches: () => ctx.start(() => step(ctx, "mail").catch(() => Promise.reject(new Unreachable("no mail")))),
+    }[form];
+    await ctx.all([mail(), ctx.step("pay", decline)]).catch(({ message }) => caught.push(message));
+    await ctx.signal("go");
+  });
+  await app.start();
+  const run = await flow.submit();
+  await expect.poll(() => caught.length).toBeGreaterThan(0);
+  await reaches(run, "suspended");
+  await run.signal("go");
+  await run.result();
+  expect(caught.length).toBeGreaterThan(1);
+  for (const message of caught) expect(message).toContain(thrown);
 });
 
 longTest.each([false, true])("a late step counts until a cancel, and delays no task: %s", async (isCanceled) => {

@@ -21,7 +21,15 @@ import { checkName, type Entry, type Kind } from "../entries.js";
 import { Pending } from "../event_loop/pending.js";
 import { type Call, type CallSpec, Group, MARK, type RecordBody } from "../machine/calls.js";
 import type { Policy } from "../machine/policy.js";
-import { type Approval, approvalOutcome, firstOf, signalOutcome, stepOutcome, throwFor } from "../results/values.js";
+import {
+  type Approval,
+  approvalOutcome,
+  firstOf,
+  signalOutcome,
+  stepOutcome,
+  type Thrown,
+  throwFor,
+} from "../results/values.js";
 import { hasPersistentCalls, requireLevel, waitMs } from "../rules.js";
 import {
   type ArrayCounts,
@@ -83,26 +91,34 @@ export type Winner<List extends readonly unknown[]> = {
   };
 }[number];
 
-type OnEnd = (hasFailed: boolean) => void;
+type OnEnd = (failure: Thrown | undefined) => void;
 
 /** Like one member of `Promise.allSettled`, but a restart passes through. */
 async function endOf(promise: unknown, onEnd?: OnEnd): Promise<PromiseSettledResult<unknown>> {
-  let hasFailed = false;
+  let failure: Thrown | undefined;
   try {
     return { status: "fulfilled", value: await promise };
   } catch (reason) {
     if (reason instanceof Restarting) throw reason;
-    hasFailed = true;
+    failure = { error: reason };
     return { status: "rejected", reason };
   } finally {
-    onEnd?.(hasFailed);
+    onEnd?.(failure);
   }
 }
 
-/** Waits for all, and then throws a cancel, or else the first failure, unless failures count as results. */
-async function allOf(promises: readonly unknown[], returnsErrors: boolean, onEnd?: OnEnd): Promise<unknown[]> {
+/**
+ * Waits for all, and then throws a cancel, or else a failure, unless failures count as results. That is the first in
+ * the list, or with `siblings` the earliest, because it may have caused the others.
+ */
+async function allOf(
+  promises: readonly unknown[],
+  returnsErrors: boolean,
+  siblings?: Siblings,
+  onEnd?: OnEnd,
+): Promise<unknown[]> {
   const ends = await Promise.all(Array.from(promises, (promise) => endOf(promise, onEnd)));
-  const errors = ends.flatMap((end) => (end.status === "rejected" ? [end.reason] : []));
+  const errors = siblings?.errorsByTime(ends) ?? ends.flatMap((end) => (end.status === "rejected" ? [end.reason] : []));
   const cancel = errors.find((error) => error instanceof TaskStoppedError);
   if (cancel || (errors.length > 0 && !returnsErrors)) throw cancel ?? firstOf(errors);
   return ends.map((end) => (end.status === "fulfilled" ? end.value : end.reason));
@@ -468,8 +484,9 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
   }
 
   /**
-   * Waits until all have ended, and returns their results or throws the first failure. Unlike `Promise.all`, it wakes a
-   * suspended function only once, and not for each result.
+   * Waits until all have ended, and returns their results or throws the first failure: the earliest from edition 2028,
+   * and before that the first in the list. Unlike `Promise.all`, it wakes a suspended function only once, and not for
+   * each result.
    *
    * @param how.returnExceptions False, the default, throws the first failure.
    */
@@ -491,14 +508,14 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
     const calls = promises.filter((one) => this.#isCall(one));
     for (const promise of promises) batches.get(promise as object)?.noteAwaited();
     const siblings = this.#source.policy.hasEdition2028 && !returnExceptions ? new Siblings(promises) : undefined;
-    const noteResult = (hasFailed: boolean) => {
-      if (hasFailed) siblings?.noteRejection();
+    const noteResult = (failure: Thrown | undefined) => {
+      if (failure) siblings?.noteRejection(failure.error);
       if (this.#source.activity.owner.isDurable) this.#source.replayer.races.noteCollected();
     };
-    if (calls.length < promises.length) return allOf(promises, returnExceptions, noteResult);
+    if (calls.length < promises.length) return allOf(promises, returnExceptions, siblings, noteResult);
     const waits = calls.map(({ wait }) => wait);
     const values = () => calls.map(async (call) => call.value());
-    return new Pending(this.#replayer, new Group(waits, true), () => allOf(values(), returnExceptions));
+    return new Pending(this.#replayer, new Group(waits, true), () => allOf(values(), returnExceptions, siblings));
   }
 
   /** Returns the handle that ends first, also if it has failed. The others go on, and a losing signal is not taken. */

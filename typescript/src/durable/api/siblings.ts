@@ -13,7 +13,7 @@ function callsOf(wait: Wait): Call[] {
 
 /** The members of one `ctx.all` that throws their first failure. */
 export class Siblings {
-  #hasRejected = false;
+  readonly #rejections: unknown[] = [];
 
   constructor(private readonly members: readonly unknown[]) {
     for (const member of members) {
@@ -22,14 +22,23 @@ export class Siblings {
     }
   }
 
-  noteRejection(): void {
-    this.#hasRejected = true;
+  /** Call as each member fails, unless all are journal calls. Results come one at a time, also in a replay. */
+  noteRejection(error: unknown): void {
+    this.#rejections.push(error);
+  }
+
+  /** The errors among the members' `ends`, the earliest first. */
+  errorsByTime(ends: readonly PromiseSettledResult<unknown>[]): unknown[] {
+    if (this.#rejections.length > 0) return this.#rejections;
+    const numberAt = (index: number) => (this.members[index] as Pending<unknown>).wait.number;
+    const failures = ends.flatMap((end, index) => (end.status === "rejected" ? [{ ...end, at: numberAt(index) }] : []));
+    return failures.sort((one, other) => one.at - other.at).map(({ reason }) => reason);
   }
 
   get hasFailed(): boolean {
     const isFailedCall = (one: unknown) =>
       one instanceof Pending && one.wait instanceof Call && one.wait.entry?.outcome === "failed";
-    return this.#hasRejected || this.members.some(isFailedCall);
+    return this.#rejections.length > 0 || this.members.some(isFailedCall);
   }
 }
 

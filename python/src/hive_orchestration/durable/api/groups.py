@@ -58,12 +58,19 @@ def future_of(member: Any) -> asyncio.Future[Any]:
     return future
 
 
-def gathered(futures: Sequence[asyncio.Future[Any]], return_exceptions: bool) -> asyncio.Future[list[Any]]:
-    """``ctx.all`` over coroutines of the function's own."""
+def gathered(
+    futures: Sequence[asyncio.Future[Any]], return_exceptions: bool, *, by_time: bool
+) -> asyncio.Future[list[Any]]:
+    """``ctx.all`` over coroutines of the function's own. It raises the first failure in the list, or ``by_time`` the
+    earliest. Results come one at a time, so a replay has the same order."""
 
     async def gather() -> list[Any]:
+        ended: list[asyncio.Future[Any]] = []
+        for future in futures if by_time else ():
+            future.add_done_callback(ended.append)
         results: list[Any] = await asyncio.gather(*futures, return_exceptions=True)
-        failed = [one for one, future in zip(results, futures) if future.cancelled() or future.exception() is not None]
+        result_of = dict(zip(futures, results))
+        failed = [result_of[one] for one in ended or futures if one.cancelled() or one.exception() is not None]
         urgent = [one for one, future in zip(results, futures) if _unwinds(future)]
         if urgent or (failed and not return_exceptions):
             raise (urgent or failed)[0]

@@ -70,19 +70,20 @@ class Handle:
         return calls.send_to_child(self.wait, signal, value)
 
 
-def all_values(return_exceptions: bool, members: Sequence[Member], _: Group) -> list[Any]:
-    """The result of ``ctx.all`` over handles."""
+def all_values(return_exceptions: bool, members: Sequence[Member], _: Group, *, by_time: bool = False) -> list[Any]:
+    """The result of ``ctx.all`` over handles. It raises the first failure in the list, or ``by_time`` the earliest."""
     results: list[Any] = []
-    failures: list[Exception] = []
+    failures: list[tuple[int, Exception]] = []
     for member in members:  # a cancel passes, and goes before any failure
         try:
             results.append(member.read())
         except Exception as failure:
             results.append(failure)
-            failures.append(failure)
+            failures.append((member.wait.number if by_time else 0, failure))
     if failures and not return_exceptions:
-        note_earliest(failures)
-        raise failures[0]
+        ordered = [failure for _, failure in sorted(failures, key=lambda one: one[0])]
+        note_earliest(ordered)
+        raise ordered[0]
     return results
 
 
