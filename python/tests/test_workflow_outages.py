@@ -206,6 +206,31 @@ def test_a_group_raises_the_failure_that_has_ended_its_steps_also_in_a_replay(
     assert all(f"the step {raised} failed" in text for text in caught)
 
 
+@both_kinds
+def test_a_sibling_that_has_timed_out_ends_a_step_unless_it_has_a_default(app, service, kind):
+    @app.workflow
+    def silent(ctx: Context):
+        ctx.signal("never")
+
+    @app.workflow(**FAST)
+    @kind
+    def order(ctx: Context, form: str):
+        if form == "ask":
+            wait = ctx.start(ctx.ask, silent.keyed("ada"), "go", timeout=0.001)
+        else:
+            wait = ctx.start(ctx.signal, "go", timeout=0.001, **({"default": 0} if form == "default" else {}))
+        return (yield ctx.all([ctx.start(ctx.step, "mail", service.call, form), wait]))
+
+    with app:
+        for form in ("signal", "ask"):
+            with pytest.raises(TaskFailedError, match="in time"):
+                order.submit(form).result(SECONDS)
+        run = order.submit("default")
+        eventually(lambda: service.calls["default"] > 12, "it keeps trying")
+        service.is_down = False
+        assert run.result(SECONDS) == ["default", 0]
+
+
 @pytest.mark.parametrize("event", ["signal", "cancel"])
 def test_a_signal_or_cancel_reaches_a_parked_run_before_its_next_try(app, service, event):
     def mail():

@@ -152,6 +152,25 @@ test.each([
   for (const message of caught) expect(message).toContain(thrown);
 });
 
+test("a sibling that has timed out ends a step, unless it has a default", async () => {
+  const { app, calls, step, recover } = stage();
+  const silent = app.workflow("silent", (_, ctx) => ctx.signal("never"));
+  const flow = app.workflow("order", FAST, (form: "signal" | "ask" | "default", ctx) => {
+    const wait = {
+      signal: () => ctx.signal("go", { timeout: "1ms" }),
+      ask: () => ctx.ask(silent.keyed(silent.type, undefined), "go", 1, { timeout: "1ms" }),
+      default: () => ctx.signal("go", { timeout: "1ms", default: 0 }),
+    }[form];
+    return ctx.all([step(ctx, form), wait()]);
+  });
+  await app.start();
+  await expect(flow.run("signal")).rejects.toThrow("in time");
+  await expect(flow.run("ask")).rejects.toThrow("in time");
+  const run = await flow.submit("default");
+  await expect.poll(() => calls.default).toBeGreaterThan(12);
+  expect(await recover(run)).toEqual(["default", 0]);
+});
+
 longTest.each([false, true])("a late step counts until a cancel, and delays no task: %s", async (isCanceled) => {
   const { app } = stage();
   const late = gate();

@@ -44,7 +44,7 @@ import { batches, Started, startBranch, startPromise } from "./handles.js";
 import { checkNextInput, type RunInput } from "./inputs.js";
 import { askFor, type MessageTarget, sendMessage } from "./messages.js";
 import { type IncomingRequest, requestOutcome } from "./requests.js";
-import { Siblings } from "./siblings.js";
+import { requiredSignals, Siblings } from "./siblings.js";
 import {
   type DurableStepOptions,
   prepareStep,
@@ -335,7 +335,9 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
       }
       return predatesEdition ? value : (value ?? null); // an empty signal must not look like a timeout
     };
-    return Pending.of(this.#replayer, this.#waitForSignal(name, timeout), outcome);
+    const call = this.#waitForSignal(name, timeout);
+    if (throws) requiredSignals.add(call);
+    return Pending.of(this.#replayer, call, outcome);
   }
 
   /**

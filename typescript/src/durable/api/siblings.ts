@@ -5,10 +5,20 @@ import { type Branch, Call, type Wait } from "../machine/calls.js";
 
 /** The branches of `ctx.start` by their promises. Other promises do not show which calls they make. */
 export const branchOf = new WeakMap<object, Branch>();
+/** The waits for signals that throw at their timeout. */
+export const requiredSignals = new WeakSet<Call>();
 const groupsOf = new WeakMap<Call | Branch, Siblings[]>();
 
 function callsOf(wait: Wait): Call[] {
   return wait instanceof Call ? [wait] : wait.members.flatMap(callsOf);
+}
+
+function isFailedCall(member: unknown): boolean {
+  const call = member instanceof Pending && member.wait;
+  if (!(call instanceof Call) || !call.entry) return false;
+  const { key, outcome } = call.entry;
+  if (key.kind === "timeout") return requiredSignals.has(call) && !call.isWithdrawn;
+  return outcome === "failed" || (key.kind === "ask" && outcome === "timed_out");
 }
 
 /** The members of one `ctx.all` that throws their first failure. */
@@ -36,8 +46,6 @@ export class Siblings {
   }
 
   get hasFailed(): boolean {
-    const isFailedCall = (one: unknown) =>
-      one instanceof Pending && one.wait instanceof Call && one.wait.entry?.outcome === "failed";
     return this.#rejections.length > 0 || this.members.some(isFailedCall);
   }
 }

@@ -246,6 +246,7 @@ class ContextCalls:
         outcome = self._reader(result_type, None if default is NO_DEFAULT else default)
         if default is NO_DEFAULT and policy.has_edition:
             outcome = functools.partial(values.required_signal, outcome, is_bug=policy.predates_edition)
+            groups.required_signals.add(call)
         if default is False and timeout is not None and result_type is None:
             outcome = functools.partial(self._unless_bare, outcome)
         return self.caller.wait(call, _timeout_of(timeout), outcome, waits=waits)

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import contextvars
+import weakref
 from collections.abc import Sequence
 from typing import Any
 
 from ...base.awaiters import Join
 from ...base.interpreter import allow_dropping
-from ...messages.entries import FAILED
+from ...messages.entries import ASK, FAILED, TIMED_OUT, TIMEOUT
 from ..event_loop.pending import Pending, SlowToCancel, has_ended
 from ..machine.calls import Call
 from ..outcomes import Suspended
@@ -17,6 +18,8 @@ from .handles import Handle
 
 _enclosing: contextvars.ContextVar[tuple[Sequence[object], ...]] = contextvars.ContextVar("hive_siblings", default=())
 """In the coroutines of ``ctx.all``: the members of each such group around the running code."""
+required_signals: weakref.WeakSet[Call] = weakref.WeakSet()
+"""The waits for signals that raise at their timeout."""
 
 
 def as_siblings(members: Sequence[Any], *, starts_tasks: bool) -> list[Any]:
@@ -41,7 +44,11 @@ def has_failed_sibling(call: Call, variables: contextvars.Context) -> bool:
 
 def _has_failed(member: object) -> bool:
     if isinstance(member, Handle) and isinstance(call := member.wait, Call):
-        return call.entry is not None and call.entry.outcome == FAILED
+        if (entry := call.entry) is None:
+            return False
+        if entry.key.kind == TIMEOUT:
+            return call in required_signals and not call.is_withdrawn
+        return entry.outcome == FAILED or (entry.key.kind == ASK and entry.outcome == TIMED_OUT)
     if not isinstance(member, asyncio.Future) or not has_ended(member) or member.cancelled():
         return False
     return isinstance(asyncio.Future.exception(member), Exception)
