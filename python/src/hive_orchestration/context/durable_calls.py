@@ -221,8 +221,8 @@ class DurableCalls:
         return calls.start(child.__name__, args, kwargs)
 
     def all(self, handles: Iterable[Any], /, *, return_exceptions: bool = False) -> Any:
-        """Waits until all have ended, and returns their results in order. Raises the first failure in the list, unless
-        ``return_exceptions`` puts failures among the results."""
+        """Waits until all have ended, and returns their results in order. Raises the earliest failure, or before
+        edition 2028 the first in the list, unless ``return_exceptions`` puts failures among the results."""
         return self._hive_calls().all(list(handles), return_exceptions=return_exceptions)
 
     def first(self, *handles: Any) -> Any:
