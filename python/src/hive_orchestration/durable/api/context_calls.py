@@ -392,7 +392,9 @@ class ContextCalls:
             handles = groups.as_siblings(handles, starts_tasks=driver is not None)
         if driver is not None and not all(isinstance(handle, Pending) for handle in handles):
             return groups.gathered(list(map(groups.future_of, handles)), return_exceptions, by_time=by_time)
-        return self.caller.group(handles, functools.partial(all_values, return_exceptions, by_time=by_time), is_all=True)
+        return self.caller.group(
+            handles, functools.partial(all_values, return_exceptions, by_time=by_time), is_all=True
+        )
 
     def first(self, handles: Sequence[Any]) -> Any:
         """See :meth:`Context.first`."""
