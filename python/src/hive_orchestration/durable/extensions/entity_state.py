@@ -17,6 +17,7 @@ from types import FunctionType, MethodType
 from typing import TYPE_CHECKING, Any
 from uuid import UUID
 
+from ...base.interpreter import held_by
 from ...errors import InvalidArgumentError
 from ...reports.encoding import to_json
 from ...values.class_fields import declaration_of, fields_of
@@ -258,10 +259,7 @@ def _held_by(function: object) -> dict[int, Any]:
             continue
         held[id(one)] = one
         if type(one) is FunctionType:
-            waiting += [*(one.__defaults__ or ()), *(one.__kwdefaults__ or {}).values()]
-            for cell in one.__closure__ or ():
-                with suppress(ValueError):  # the variable has no value yet
-                    waiting.append(cell.cell_contents)
+            waiting += [*(one.__defaults__ or ()), *(one.__kwdefaults__ or {}).values(), *held_by(one)]
         elif type(one) is MethodType:
             waiting += [one.__func__, one.__self__, *getattr(one.__self__, "__dict__", {}).values()]
         elif type(one) is functools.partial:
