@@ -233,7 +233,8 @@ def test_the_command_starts_a_fresh_process_at_the_bound(hive_server, tmp_path) 
 
 
 @pytest.mark.parametrize(
-    ("blocker", "innocent"), [("job", "shop.wait"), pytest.param("shop.match", "shop.sleep", marks=pytest.mark.long)]
+    ("blocker", "innocent"),
+    [("job", "shop.wait"), ("job", "shop.sleep"), pytest.param("shop.match", "shop.sleep", marks=pytest.mark.long)],
 )
 def test_the_command_replaces_a_process_that_a_hung_handler_blocks(hive_server, tmp_path, blocker, innocent) -> None:
     with program(tmp_path, *COMMAND) as worker:

@@ -32,6 +32,7 @@ if TYPE_CHECKING:
 _KEEP_SECONDS = 300.0
 _SAMPLE_SECONDS = 0.5
 _REPORTS_MAX = 500
+_WAITS = (("threading.py", "wait"), ("selectors.py", "select"))
 _BUSY_TICKS = 3  # in one sample; a thread that only asks for the lock uses far less than one
 
 
@@ -137,10 +138,15 @@ class _StandIn:
         busy, asleep = holders
         if busy - {one.native_id for one in handlers}:
             return []
-        suspects = [one for one in handlers if one.native_id in (busy or asleep)]
+        suspects = [one for one in handlers if one.native_id in (busy or asleep) and (busy or not self._waits(one))]
         running = [one for one in suspects if f" in {one.function}\n" in self._stack_of(one)]
         known = {one.native_id for one in running}
         return running + [one for one in suspects if one.native_id not in known]
+
+    def _waits(self, handler: _Handler) -> bool:
+        """Whether its thread sleeps in a wait of the standard library, which releases the interpreter lock."""
+        innermost = self._stack_of(handler).lstrip().partition("\n")[0]
+        return any(f'/{file}"' in innermost and innermost.endswith(f" in {name}") for file, name in _WAITS)
 
     def _stack_of(self, handler: _Handler) -> str:
         if self._stacks is None:
