@@ -20,6 +20,7 @@ class Calls:
     """Carries operations out; see :class:`hive_orchestration.client.Client`."""
 
     settings: Settings
+    """The nodes that these calls reach, and the credentials for them."""
 
     def run(self, steps: Steps[T]) -> T:
         """The value of ``steps``, or an awaitable of it where an event loop runs."""
