@@ -29,7 +29,8 @@ struct crashing_fixture : limit_fixture {
     v1::Command command;
     command.mutable_end_worker()->set_worker_id(worker.id());
     command.mutable_end_worker()->set_blocker_task_id(blocker);
-    REQUIRE(is_ok(apply(std::move(command)).status()));
+    const v1::Outcome left = apply(std::move(command));
+    REQUIRE(is_ok(left.status()));
     worker = registered("after " + std::to_string(worker.id()));
     check_tables();
   }
