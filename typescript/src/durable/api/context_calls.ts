@@ -186,8 +186,8 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
 
   /**
    * Calls `run` unless its result is recorded, and resolves once the result is durable. An error is retried by `how`,
-   * or else by the task's policy. After the last try this throws StepFailed. From edition 2028, a step has a last try
-   * only if `maxAttempts` is set: after the default ten, it parks the run and keeps trying.
+   * or else by the task's policy. After the last try this throws StepFailed. From edition 2028, a step that has used
+   * up the default tries parks the run and keeps trying, unless `raises` lists its error.
    *
    * A replay knows a step only by its name and count, so in a loop the name should identify the item.
    */
