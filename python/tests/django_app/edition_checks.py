@@ -2,6 +2,7 @@
 
 # ruff: noqa: F811 - the fixtures are imported
 
+import asyncio
 import sqlite3
 from contextlib import closing, contextmanager
 from contextvars import ContextVar
@@ -84,6 +85,13 @@ def test_a_task_waits_for_the_commit_and_keeps_one_id(worker, heard, alias):
 def test_a_rollback_drops_the_task_under_edition_2028_too(node):
     with override_settings(TASKS={"default": {"BACKEND": BACKEND, "OPTIONS": {"edition": 2028}}}), rolled_back():
         tasks.fail_until.enqueue(1)
+    assert (relay(), sent()) == (0, [])
+
+
+def test_aenqueue_under_asyncio_run_does_not_escape_the_transaction_silently(node):
+    with override_settings(TASKS={"default": {"BACKEND": BACKEND, "OPTIONS": {"edition": 2028}}}), rolled_back():
+        with pytest.raises(hive.FailedPreconditionError, match="await aenqueue under async_to_sync"):
+            asyncio.run(tasks.echo.aenqueue())
     assert (relay(), sent()) == (0, [])
 
 

@@ -176,18 +176,51 @@ def test_a_blocking_submit_in_an_async_receiver_does_not_escape_the_transaction_
     assert len(sent()) == 2
 
 
-@pytest.mark.parametrize(("outer", "inner"), [("default", "other"), ("other", "default")])
-def test_a_call_in_two_transactions_needs_both_commits(node, outer, inner):
-    with rolled_back(outer), transaction.atomic(inner):
-        dropped = day.submit(1)
-    with transaction.atomic(outer):
-        with transaction.atomic(inner):
-            kept = day.submit(2)
-        with pytest.raises(hive.FailedPreconditionError, match="has not committed"):
-            kept.result()
-    assert (relay(), kept.status(), payloads()) == (1, "queued", [{"number": 2}])
-    with pytest.raises(hive.NotFoundError):
-        dropped.result()
+@pytest.mark.parametrize("is_blocking", [True, False])
+def test_a_submit_under_asyncio_run_does_not_escape_the_transaction_silently(node, caplog, is_blocking):
+    async def submit(function):
+        return function.submit(1) if is_blocking else await function.submit_async(1)
+
+    with rolled_back():
+        with pytest.raises(hive.FailedPreconditionError, match="under async_to_sync"):
+            asyncio.run(submit(triple))
+        asyncio.run(submit(day if is_blocking else delegate))
+    assert "is submitted under asyncio.run" in caplog.text
+    assert asyncio.run(submit(triple)).status() == "queued"
+    assert (relay(), len(sent())) == (0, 2)
+
+
+def test_a_call_in_two_transactions_raises(node):
+    with transaction.atomic(), transaction.atomic("other"):
+        with pytest.raises(hive.FailedPreconditionError, match="open on both 'default' and 'other'"):
+            day.submit(1)
+    assert (relay(), relay("other"), sent()) == (0, 0, [])
+
+
+def test_a_repeated_call_with_a_delay_gives_one_task(node):
+    function = day.with_options(idempotency_key="reminder", delay="1h")
+    handles = []
+    for _ in range(2):
+        with transaction.atomic():
+            handles.append(function.submit(1))
+        assert relay() == 1
+    function.submit(1)
+    handles[0].cancel()
+    assert ([one.status() for one in handles], len(sent())) == (["canceled"] * 2, 1)
+
+
+def test_a_refused_call_leaves_the_handle_of_its_keys_first_call_usable(node):
+    function = day.with_options(idempotency_key="reminder")
+    with transaction.atomic():
+        first = function.submit(1)
+    assert relay() == 1
+    with transaction.atomic():
+        refused = function.submit(2)
+    with pytest.raises(outbox.SetAsideError, match="different content"):
+        refused.cancel()
+    with pytest.raises(outbox.SetAsideError):
+        day.handle(refused.task_id).status()
+    assert day.handle(first.task_id).status() == "queued"
 
 
 @pytest.mark.parametrize("is_direct_first", [True, False])

@@ -24,7 +24,7 @@ from .deferred import defer, find_unsent, is_key
 from .results import aware, payload_of, ready_result, set_fields, stored_result, unsent_result
 from .running import DjangoFunction
 from .tasks_api import BaseTaskBackend, InvalidTask, Task, TaskResult, TaskResultDoesNotExist, signals, task_backends
-from .transactions import atomic_aliases, check_outer_transaction
+from .transactions import atomic_aliases, check_enclosing_transaction, check_outer_transaction
 
 _OPTIONS = (
     "edition",
@@ -75,6 +75,8 @@ class HiveBackend(BaseTaskBackend):
     async def aenqueue(self, task: Task, args: Sequence[Any], kwargs: Mapping[str, Any]) -> TaskResult:
         """Like :meth:`enqueue`. Concurrent calls are sent in batches."""
         spec = self.spec_of(task, args, kwargs)
+        if self._edition and tasks.submit_hook is None:
+            check_enclosing_transaction(spec["type"], self._edition, "aenqueue")
         if self._edition and (result := await sync_to_async(self._join_transaction)(task, spec)):
             return result
         handle = await self._function_of(task).submit_spec_async(spec)

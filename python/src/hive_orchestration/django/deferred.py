@@ -31,7 +31,7 @@ _READ_ONLY = Sql("SHOW transaction_read_only", has_rows=True)
 
 _migrated: set[tuple[str, str]] = set()
 # Only Django's on_commit lists keep an entry alive, so a rollback removes it.
-_uncommitted: weakref.WeakValueDictionary[str, Countdown] = weakref.WeakValueDictionary()
+_uncommitted: weakref.WeakValueDictionary[str, _Countdown] = weakref.WeakValueDictionary()
 
 
 class Unsent(NamedTuple):
@@ -41,11 +41,11 @@ class Unsent(NamedTuple):
     refusal: str = ""
 
 
-class Countdown:
+class _Countdown:
     """Calls ``deliver`` when the last of the open transactions of ``aliases`` has committed."""
 
-    def __init__(self, deliver: Callable[[], object], aliases: Sequence[str], spec: Spec | None = None) -> None:
-        self.spec = spec or {}
+    def __init__(self, deliver: Callable[[], object], aliases: Sequence[str], spec: Spec) -> None:
+        self.spec = spec
         self._deliver = deliver
         self.transactions_left = len(aliases)
         for alias in aliases:
@@ -76,7 +76,7 @@ def defer(spec: Spec, aliases: Sequence[str], send: Callable[[Spec], object]) ->
         deliver()
     else:  # with several transactions, a row in one of them could be relayed before the others commit
         check_request(encode(spec))
-        _uncommitted[key] = Countdown(deliver, aliases, spec)
+        _uncommitted[key] = _Countdown(deliver, aliases, spec)
     return key
 
 

@@ -11,6 +11,7 @@ import json
 import re
 import secrets
 import weakref
+import zlib
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, suppress
@@ -34,9 +35,9 @@ from ..outbox.connections import Sql, execute
 from ..outbox.finding import SetAsideError, task_of_key
 from .deferred import has_outbox, key_prefix
 
-_ID = re.compile("(django-[0-9a-f]{8}-)(?:[0-9a-f]{32}|key-(.+))")
-_ROW_OF_KEY = Sql(
-    "SELECT id, request, due_ms, error FROM hive_outbox WHERE task_key = :key ORDER BY due_ms IS NULL, id LIMIT 1",
+_ID = re.compile("(django-[0-9a-f]{8}-)(?:[0-9a-f]{32}|([0-9a-f]{8})-(.+))")
+_ROWS_OF_KEY = Sql(
+    "SELECT id, request, due_ms, error FROM hive_outbox WHERE task_key = :key ORDER BY due_ms IS NULL, id",
     has_rows=True,
 )
 _DELETE = Sql("DELETE FROM hive_outbox WHERE id = :id")
@@ -51,9 +52,18 @@ class _Mark:
 _uncommitted: weakref.WeakValueDictionary[str, _Mark] = weakref.WeakValueDictionary()
 
 
-def new_id(alias: str, chosen_key: str) -> str:
-    """The id for a row of this database. Without a chosen idempotency key, it is also the row's key."""
-    return key_prefix(alias) + (f"key-{chosen_key}" if chosen_key else secrets.token_hex(16))
+def new_key(alias: str) -> str:
+    """The key for a row of this database, which is also the id of its handle."""
+    return key_prefix(alias) + secrets.token_hex(16)
+
+
+def shared_id(alias: str, key: str, request: str) -> str:
+    """The id for a row with a chosen key. Its checksum tells the row from others with that key, which may be refused."""
+    return f"{key_prefix(alias)}{_checksum(request)}-{key}"
+
+
+def _checksum(request: str) -> str:
+    return f"{zlib.crc32(request.encode()):08x}"
 
 
 def mark_uncommitted(ids: Sequence[str]) -> Callable[[], None]:
@@ -68,7 +78,7 @@ def mark_uncommitted(ids: Sequence[str]) -> Callable[[], None]:
 
 
 def joined_handle(function: TaskFunction[Any, Any, Any], task_id: str, client: Client) -> JoinedHandle | None:
-    """The handle for an id from :func:`new_id`; None for any other id."""
+    """The handle for an id from :func:`new_key` or :func:`shared_id`; None for any other id."""
     if not isinstance(task_id, str) or not _ID.fullmatch(task_id):
         return None
     return JoinedHandle(
@@ -138,11 +148,13 @@ class JoinedHandle(AppHandle):
 
 
 def _find_task(task_id: str, client: Client, *, sends: bool) -> str:
-    prefix, key = _ID.findall(task_id)[0]
+    prefix, checksum, key = _ID.findall(task_id)[0]
     key = key or str(task_id)
     for alias in connections:
         if key_prefix(alias) == prefix and has_outbox(alias):
-            for row_id, request, due_ms, error in execute(connections[alias], _ROW_OF_KEY, key=key):
+            for row_id, request, due_ms, error in execute(connections[alias], _ROWS_OF_KEY, key=key):
+                if checksum and checksum != _checksum(request):
+                    continue
                 if due_ms is None:
                     raise SetAsideError(f"the outbox row {key!r} was set aside: {error}")
                 return _send(alias, row_id, request, client) if sends else ""

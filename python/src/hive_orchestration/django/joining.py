@@ -10,7 +10,7 @@ from contextlib import suppress
 from typing import Any
 
 from asgiref.sync import AsyncToSync, sync_to_async
-from django.db import DatabaseError, connections
+from django.db import DatabaseError, connections, transaction
 
 from ..authoring import tasks
 from ..authoring.tasks import TaskFunction
@@ -20,10 +20,10 @@ from ..errors import FailedPreconditionError, InvalidArgumentError
 from ..messages.node_warnings import warn_once
 from ..messages.specs import Spec
 from ..outbox import maintenance, submitting
-from .deferred import Countdown, choose_outbox
-from .joined_handles import mark_uncommitted, new_id
+from .deferred import choose_outbox
+from .joined_handles import mark_uncommitted, new_key, shared_id
 from .sqlite_locks import note_joined
-from .transactions import atomic_aliases, check_outer_transaction
+from .transactions import atomic_aliases, check_enclosing_transaction, check_outer_transaction
 
 _log = logging.getLogger("hive_orchestration.django")
 
@@ -47,30 +47,28 @@ def join(function: Function, specs: Sequence[Spec]) -> list[Handle[Any]] | None:
     if not home:
         reason = "the outbox needs a writable PostgreSQL or SQLite database in which migrate has created its table"
         raise _refusal(function, aliases[0], reason)
+    if len(aliases) > 1:  # no row can depend on two commits
+        raise _refusal(function, home, f"transactions are open on both {aliases[0]!r} and {aliases[1]!r}")
     ids, rows = zip(*(_row_of(function, spec, home) for spec in specs))
     if tasks.submit_hook is not None:
         return [function.submit_spec(json.loads(request)) for _, request in rows]
-
-    def save() -> None:
-        for row in rows:
-            submitting.insert(connections[home], *row)
-        note_joined(connections[home])
+    for row in rows:
+        submitting.insert(connections[home], *row)
+    note_joined(connections[home])
+    unmark = mark_uncommitted(ids)
 
     def after_commit() -> None:
         unmark()
-        if len(aliases) > 1:  # a row in one transaction could have been relayed before the others had committed
-            save()
         _look_for_relay(home)
 
-    if len(aliases) == 1:
-        save()
-    unmark = mark_uncommitted(ids)
-    Countdown(after_commit, aliases)
+    transaction.on_commit(after_commit, using=home)
     return [function.handle(one) for one in ids]
 
 
 async def join_async(function: Function, specs: Sequence[Spec]) -> list[Handle[Any]] | None:
     """:func:`join` for the transaction that the ORM's async methods use. Edition 2027 only warns of it."""
+    if tasks.submit_hook is None:
+        check_enclosing_transaction(function.task_type, function.durable.edition, "submit_async or map_async")
     joins, aliases = function.durable.edition >= 2028, []
     if joins or getattr(AsyncToSync.executors, "current", None):  # a warning is not worth a thread for every call
         with suppress(RuntimeError):  # this asyncio task has outlived its blocking caller, and so its transaction
@@ -96,14 +94,15 @@ def _row_of(function: Function, spec: Spec, home: str) -> tuple[str, tuple[str, 
     if function._client is not None:
         raise _refusal(function, home, "the call has its own client, but the outbox's relay chooses the node")
     chosen_key = function.options.get("idempotency_key", "")
-    task_id = new_id(home, chosen_key)
     try:
-        row = submitting.request_of(spec, chosen_key or task_id, has_edition=True, shares_key=bool(chosen_key))
+        key, request = submitting.request_of(
+            spec, chosen_key or new_key(home), has_edition=True, shares_key=bool(chosen_key)
+        )
     except InvalidArgumentError as failure:
         if failure.field != "unique.on_conflict":
             raise
         raise _refusal(function, home, f"{failure.field} {failure.message}") from None
-    return task_id, row
+    return shared_id(home, key, request) if chosen_key else key, (key, request)
 
 
 def _refusal(function: Function, alias: str, reason: str) -> FailedPreconditionError:

@@ -121,7 +121,8 @@ def request_of(
     spec.update({"idempotency_key": key, labels: {**spec.get(labels, {}), KEY_LABEL: key}})
     if has_edition and "unique" in spec:
         spec["keeps_merged_key"] = True
-    _make_start_absolute(spec)
+    if not shares_key:  # a start time would differ between repeated calls
+        _make_start_absolute(spec)
     request = Creation(spec).spec
     try:
         check_request(request, only_types_and_sizes=is_eager)
