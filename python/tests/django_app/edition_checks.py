@@ -89,9 +89,9 @@ def test_a_rollback_drops_the_task_under_edition_2028_too(node):
 
 
 def test_aenqueue_under_asyncio_run_does_not_escape_the_transaction_silently(node):
-    with override_settings(TASKS={"default": {"BACKEND": BACKEND, "OPTIONS": {"edition": 2028}}}), rolled_back():
-        with pytest.raises(hive.FailedPreconditionError, match="await aenqueue under async_to_sync"):
-            asyncio.run(tasks.echo.aenqueue())
+    settings = override_settings(TASKS={"default": {"BACKEND": BACKEND, "OPTIONS": {"edition": 2028}}})
+    with settings, rolled_back(), pytest.raises(hive.FailedPreconditionError, match="aenqueue under async_to_sync"):
+        asyncio.run(tasks.echo.aenqueue())
     assert (relay(), sent()) == (0, [])
 
 

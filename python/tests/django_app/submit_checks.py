@@ -191,9 +191,9 @@ def test_a_submit_under_asyncio_run_does_not_escape_the_transaction_silently(nod
 
 
 def test_a_call_in_two_transactions_raises(node):
-    with transaction.atomic(), transaction.atomic("other"):
-        with pytest.raises(hive.FailedPreconditionError, match="open on both 'default' and 'other'"):
-            day.submit(1)
+    refusal = pytest.raises(hive.FailedPreconditionError, match="open on both 'default' and 'other'")
+    with transaction.atomic(), transaction.atomic("other"), refusal:
+        day.submit(1)
     assert (relay(), relay("other"), sent()) == (0, 0, [])
 
 

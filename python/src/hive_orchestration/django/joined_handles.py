@@ -58,7 +58,7 @@ def new_key(alias: str) -> str:
 
 
 def shared_id(alias: str, key: str, request: str) -> str:
-    """The id for a row with a chosen key. Its checksum tells the row from others with that key, which may be refused."""
+    """The id for a row with a chosen key. Its checksum tells the row from a refused one with that key."""
     return f"{key_prefix(alias)}{_checksum(request)}-{key}"
 
 
