@@ -1,5 +1,6 @@
 """Under edition 2028, the journal shows a step's arguments, without secrets and in at most 1 KiB."""
 
+import asyncio
 import dataclasses
 import datetime
 import enum
@@ -78,10 +79,10 @@ def test_positional_arguments_get_the_names_of_their_parameters():
 
         def pay(self, user, pin, *rest, note=""): ...
 
-    expected = {"user": "ada", "pin": "p", "rest": [3], "note": "n"}
+    expected = {"user": "ada", "pin": "p", "rest": "***", "note": "n"}
     for function in (pay, functools.cache(pay), Bank().pay, Bank().cached, functools.partial(Bank.pay, None)):
         assert shown_arguments(function, ("ada", "p", 3), {"note": "n"}) == expected
-    assert (shown_arguments(max, (1, 2), {}), shown_arguments(max, (), {})) == ({"args": [1, 2]}, None)
+    assert (shown_arguments(max, (1, 2), {}), shown_arguments(max, (), {})) == ({"args": "***"}, None)
 
 
 def test_a_wrapped_function_with_a_secret_parameter_has_all_positional_arguments_masked():
@@ -98,6 +99,37 @@ def test_a_wrapped_function_with_a_secret_parameter_has_all_positional_arguments
     for function in (log_in, functools.partial(log_in), Door(), Door().__call__):
         arguments = shown_arguments(function, ("ada", "hunter2"), {"note": "n"})
         assert arguments == {"database": "***", "user": "***", "note": "n"}
+
+
+def test_arguments_that_a_wrapper_passes_on_are_masked():
+    def log_in(user, password): ...
+
+    def retried(tries, function, arguments): ...
+
+    login = ("ada", "hunter2")
+    arguments = shown_arguments(asyncio.to_thread, (log_in, *login), {"note": "n", "token": "t"})
+    assert arguments == {"func": "<function>", "args": "***", "note": "n", "token": "***"}
+    assert shown_arguments(lambda *given: log_in(*given[:2]), login, {}) == {"given": "***"}
+    assert shown_arguments(retried, (3, log_in, login), {}) == {
+        "tries": 3,
+        "function": "<function>",
+        "arguments": "***",
+    }
+
+
+@pytest.mark.parametrize(
+    ("value", "expected"),
+    [
+        ([("Authorization", "s"), ["Accept", "json"]], [["Authorization", "***"], ["Accept", "json"]]),
+        ([(b"x-api-key", "s")], [["<bytes>", "***"]]),
+        (["login", "--password", "s", "ada"], ["login", "--password", "***", "ada"]),
+        ({"name": "API_TOKEN", "value": "s"}, {"name": "API_TOKEN", "value": "***"}),
+        (["Reset your password", "Hello"], ["Reset your password", "Hello"]),
+    ],
+    ids=range(5),
+)
+def test_a_value_that_follows_the_name_of_a_secret_is_masked(value, expected):
+    assert shown(value) == expected
 
 
 def test_large_arguments_are_cut_without_being_copied_and_leave_room_for_the_others():

@@ -238,21 +238,42 @@ test.each([
   expect(await run.result()).toBe(1);
 });
 
+const shownValue = (given: unknown) => Object(shownArguments((value: unknown) => value, [given])).value;
+
 test("arguments get the names of their parameters, and secrets are masked", () => {
   const source = (text: string): object => new Function(`return ${text}`)();
   const shown = (text: string) => shownArguments(source(text), ["a", "b", "c"]);
-  expect(shown("async token => 1")).toEqual({ token: "***", 1: "b", 2: "c" });
+  expect(shown("async token => 1")).toEqual({ token: "***", 1: "***", 2: "***" });
+  expect(shown("(user, ...args) => 1")).toEqual({ user: "a", args: "***" });
+  expect(shown("((user, password) => 1).bind(null)")).toEqual({ 0: "***", 1: "***", 2: "***" });
   expect(shown("function f({ a, b } = [1, 2], /* x, */ to = ',)', password) {}")).toEqual({ 0: "a", to: "b", password: "***" });
   expect(shown("(user, ...keys) => 1")).toEqual({ user: "a", keys: "***" });
   const comment = `/**${"\n * the login, never logged".repeat(100)} */`;
-  expect(shown(`(user, ${comment} password) => 1`)).toEqual({ user: "a", password: "***", 2: "c" });
+  expect(shown(`(user, ${comment} password) => 1`)).toEqual({ user: "a", password: "***", 2: "***" });
   expect(shown("([user, password], { a: token }, [to]) => 1")).toEqual({ 0: "***", 1: "***", 2: "c" });
   expect(shown("(user, ...[to, password]) => 1")).toEqual({ user: "a", 1: "***" });
   const secret = ["key", "apiKey", "APIKEY", "X-Api-Key", "tokens", "client_secret", "dbPassword", "Authorization"];
   secret.push("SSHKey", "JWTSecret", "KEYs", "passphrase", "db_pwd", "credentials", "Cookie");
   const names = [...secret, "keyword", "monkey", "secretary", "tokenizer"];
   const masked = Object.fromEntries(names.map((name) => [name, secret.includes(name) ? "***" : 1]));
-  expect(shownArguments(Math.max, [Object.fromEntries(names.map((name) => [name, 1]))])).toEqual({ 0: masked });
+  expect(shownValue(Object.fromEntries(names.map((name) => [name, 1])))).toEqual(masked);
+});
+
+test.each([
+  [[["x-api-key", "s"], ["Accept", "json"]], [["x-api-key", "***"], ["Accept", "json"]]],
+  [["login", "--password", "s", "ada"], ["login", "--password", "***", "ada"]],
+  [{ name: "API_TOKEN", value: "s" }, { name: "API_TOKEN", value: "***" }],
+  [["Reset your password", "Hello"], ["Reset your password", "Hello"]],
+])("a value that follows the name of a secret is masked: %j", (value, expected) => {
+  expect(shownValue(value)).toEqual(expected);
+});
+
+test("the closures of one function have their source parsed once", () => {
+  const parse = vi.spyOn(String.prototype, "matchAll");
+  const shown = [1, 2, 3].map((fee) => shownArguments((cents: number, tax: number) => cents + tax + fee, [fee]));
+  const count = parse.mock.calls.length;
+  parse.mockRestore();
+  expect([shown, count]).toEqual([[{ cents: 1 }, { cents: 2 }, { cents: 3 }], 1]);
 });
 
 test("other objects appear as their type, and large arguments leave room for the others", () => {
@@ -261,10 +282,10 @@ test("other objects appear as their type, and large arguments leave room for the
   }
   const values = [new Secret(), new Uint8Array(1), new Date(0), 2n ** 63n, 10n ** 5000n];
   const expected = ["<Secret>", "<Uint8Array>", "1970-01-01T00:00:00.000Z", 2n ** 63n, "<bigint>"];
-  expect(shownArguments(Math.max, [values])).toEqual({ 0: expected });
+  expect(shownValue(values)).toEqual(expected);
   const rows = Array(1000).fill(Array(1000).fill({ text: "x" }));
   for (const large of ["x".repeat(1e7), `x${"🐝".repeat(1e6)}`, Array(1e6).fill(1e15), rows]) {
-    const shown = shownArguments(Math.max, [large, 7]);
-    expect([Buffer.byteLength(JSON.stringify(shown)) <= BYTES_MAX, Object(shown)[1]]).toEqual([true, 7]);
+    const shown = shownArguments((first: unknown, last: number) => [first, last], [large, 7]);
+    expect([Buffer.byteLength(JSON.stringify(shown)) <= BYTES_MAX, Object(shown).last]).toEqual([true, 7]);
   }
 });

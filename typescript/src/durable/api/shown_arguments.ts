@@ -9,19 +9,26 @@ const PASSES = [
   { characters: 40, members: 8, depth: 3 },
   { characters: 20, members: 3, depth: 1 },
 ] as const;
+const LABEL_MAX = 100;
+const SOURCES_MAX = 4096;
 const [MASK, MORE] = ["***", "..."];
 const SECRET =
   /((?<![a-z])(api|access|private|secret)?key|token|secret|passw(or)?d|passphrase|pwd|credential|cookie|authorization)s?(?![a-z])/;
 const WORD_START = /(?<=[a-z])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z]{2})/g;
 const TOKEN = /\/\*[\s\S]*?\*\/|\/\/.*|(["'`]).*?\1|[\w$]+|\S/g;
 
-function isSecret(name: string): boolean {
+export function isSecret(name: string): boolean {
   return SECRET.test(name.slice(0, BYTES_MAX).replace(WORD_START, "_").toLowerCase());
 }
 
+/** Whether the value is one word that names a secret, as in a header's pair. The next value is then that secret. */
+function labelsSecret(value: unknown): boolean {
+  const text = typeof value === "string" ? value.slice(0, LABEL_MAX) : "";
+  return !text.includes(" ") && isSecret(text);
+}
+
 /** The source text of each parameter, which is the only place that has their names. */
-function parametersOf(run: object): string[] {
-  const source = Function.prototype.toString.call(run);
+function parameterTexts(source: string): string[] {
   const [, only] = /^(?:async\s+)?([\w$]+)\s*=>/.exec(source) ?? [];
   if (only) return [only];
   const parameters = [""];
@@ -35,18 +42,33 @@ function parametersOf(run: object): string[] {
   return parameters;
 }
 
-/** The arguments by their parameters' names, or else by their places, from 0. Masks a pattern that names a secret. */
+/** A parameter's name, or else its place from 0, and whether its value may be shown. */
+type Parameter = { name: string; isShown: boolean; isRest: boolean };
+
+/** By the function's source, because a workflow makes a new closure for each step. */
+const knownParameters = new Map<string, Parameter[]>();
+
+function parametersOf(run: object): Parameter[] {
+  const source = Function.prototype.toString.call(run);
+  const known = knownParameters.get(source);
+  if (known) return known;
+  const parameters = parameterTexts(source).map((text, index) => {
+    const [, rest, name] = /^(\.{3})?([\w$]+)?/.exec(text) ?? [];
+    const isShown = text !== "" && !rest && !isSecret(name ?? text);
+    return { name: name ?? String(index), isShown, isRest: Boolean(rest) };
+  });
+  if (knownParameters.size === SOURCES_MAX) knownParameters.clear();
+  knownParameters.set(source, parameters);
+  return parameters;
+}
+
+/** Names the arguments. Only its name shows that a value is no secret, so one without its own parameter is masked. */
 function named(run: object, args: readonly unknown[]): [string, unknown][] {
   const parameters = parametersOf(run);
-  const members: [string, unknown][] = [];
-  for (const [index, value] of args.slice(0, BYTES_MAX).entries()) {
-    const source = parameters[index] ?? "";
-    const [, rest, name] = /^(\.{3})?([\w$]+)?/.exec(source) ?? [];
-    const given = rest ? args.slice(index) : value;
-    members.push([name ?? String(index), !name && isSecret(source) ? MASK : given]);
-    if (rest) break;
-  }
-  return members;
+  return args.slice(0, parameters.at(-1)?.isRest ? parameters.length : BYTES_MAX).map((value, index) => {
+    const parameter = parameters[index];
+    return [parameter?.name ?? String(index), parameter?.isShown ? value : MASK];
+  });
 }
 
 /** One pass over the arguments. It stops copying once the result is certain to be too large. */
@@ -57,7 +79,10 @@ class Copier {
 
   /** Copies named values, and says how many `more` there are. */
   members(members: readonly [string, unknown][], more: number, depth: number): object {
-    const shown = members.map(([name, value]) => [this.#text(name), isSecret(name) ? MASK : this.#copy(value, depth)]);
+    const shown = members.map(([name, value], at) => [
+      this.#text(name),
+      isSecret(name) || labelsSecret(members[at - 1]?.[1]) ? MASK : this.#copy(value, depth),
+    ]);
     return Object.fromEntries(more > 0 ? [...shown, [MORE, `${more} more`]] : shown);
   }
 
@@ -70,7 +95,8 @@ class Copier {
     const isData = depth < this.limits.depth && !("toJSON" in value); // that method may hide a secret
     const limit = Math.min(this.limits.members, this.bytesLeft);
     if (isData && Array.isArray(value)) {
-      const shown = value.slice(0, limit).map((member) => this.#copy(member, depth + 1));
+      const copy = (member: unknown, at: number) => this.#copy(labelsSecret(value[at - 1]) ? MASK : member, depth + 1);
+      const shown = value.slice(0, limit).map(copy);
       return value.length > limit ? [...shown, `${MORE} ${value.length - limit} more`] : shown;
     }
     if (!isData || !isPlain(value)) return this.#text(`<${value.constructor?.name ?? "Object"}>`);

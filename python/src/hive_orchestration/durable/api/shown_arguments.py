@@ -22,6 +22,7 @@ from ...values.hints import signature_of
 BYTES_MAX = 1024
 _PASSES = ((BYTES_MAX, BYTES_MAX, 8), (200, 20, 4), (40, 8, 3), (20, 3, 1))
 """The most characters of a text, members of a container, and levels. Arguments that do not fit get the next pass."""
+_LABEL_MAX = 100
 _MASK, _MORE = "***", "..."
 _SECRET = re.compile(
     r"((?<![a-z])(api|access|private|secret)?key|token|secret|passw(or)?d|passphrase|pwd|credential|cookie"
@@ -34,14 +35,21 @@ _POSITIONAL = (inspect.Parameter.POSITIONAL_ONLY, inspect.Parameter.POSITIONAL_O
 
 def shown_arguments(function: Callable[..., Any], args: Sequence[Any], kwargs: Mapping[str, Any]) -> Any:
     """A JSON object of at most :data:`BYTES_MAX`, by the names of the parameters. None without arguments, or if they
-    cannot be read. The time that it takes does not depend on their size."""
+    cannot be read. The time that it takes does not depend on their size.
+
+    Only its name shows that a value is no secret. So positional arguments are masked if they have no parameter of their
+    own, or follow a function, which may receive them under other names."""
     if not (args or kwargs):
         return None
     try:
         names, rest = _parameters_of(function)
-        if _is_wrapped(function) and any(map(_is_secret, (*names, rest))):
-            args = [_MASK] * min(len(args), BYTES_MAX)  # a wrapper that adds an argument shifts the names
-        named = {**dict(zip(names, args)), **({rest: args[len(names) :]} if len(args) > len(names) else {}), **kwargs}
+        # A decorator that adds an argument shifts the names.
+        is_hidden = _is_wrapped(function) and any(map(_is_secret, (*names, rest)))
+        named = {}
+        for name, value in zip(names, args):
+            named[name] = _MASK if is_hidden else value
+            is_hidden = is_hidden or callable(value)
+        named.update({rest: _MASK} if len(args) > len(names) else {}, **kwargs)
         for limits in _PASSES:
             try:
                 shown = _Copier(*limits).members(named.items(), len(named), 0)
@@ -82,6 +90,12 @@ def _is_secret(name: str) -> bool:
     return _SECRET.search(_WORD_START.sub("_", name).lower()) is not None
 
 
+def _labels_secret(value: Any) -> bool:
+    """Whether the value is one word that names a secret, as in a header's pair. The next value is then that secret."""
+    label = value.value if issubclass(type(value), enum.Enum) else value
+    return issubclass(type(label), (str, bytes)) and " " not in (text := repr(label[:_LABEL_MAX])) and _is_secret(text)
+
+
 class _TooLargeError(Exception):
     """The copy would exceed :data:`BYTES_MAX`."""
 
@@ -97,12 +111,13 @@ class _Copier:
     def members(self, items: Iterable[tuple[Any, Any]], count: int, depth: int) -> dict[str, Any]:
         """Copies the first of ``count`` named values."""
         limit = self._members_max if depth else count
-        shown = {}
+        shown, previous = {}, None
         for key, value in itertools.islice(items, limit):
             name = str(self._copy(key, self._depth_max))
-            is_secret = _is_secret(key[:BYTES_MAX] if type(key) is str else name)
+            is_secret = _is_secret(key[:BYTES_MAX] if type(key) is str else name) or _labels_secret(previous)
             # The name of a key of another class is unknown, and so is whether its value is a secret.
             shown[name] = _MASK if is_secret or name.startswith("<") else self._copy(value, depth)
+            previous = value
         return shown if count <= limit else {**shown, _MORE: f"{count - limit} more"}
 
     def _copy(self, value: Any, depth: int) -> Any:
@@ -126,7 +141,8 @@ class _Copier:
             return self.members(value.items(), len(value), depth)
         if kind in (list, tuple, set, frozenset):
             more = len(value) - self._members_max
-            shown = [self._copy(member, depth) for member in itertools.islice(value, self._members_max)]
+            pairs = zip(itertools.chain([None], value), itertools.islice(value, self._members_max))
+            shown = [self._copy(_MASK if _labels_secret(previous) else one, depth) for previous, one in pairs]
             return [*shown, f"{_MORE} {more} more"] if more > 0 else shown
         if (fields := fields_of(kind)) is None or loads_lazily(kind) or hasattr(kind, "get_secret_value"):
             return None
