@@ -236,6 +236,30 @@ def test_a_child_task_counts_as_a_step_and_a_child_workflow_has_its_steps_drille
     assert cases(order, check=lambda: None)[1:8] == [*faults_of("shop.charge"), *faults_of("shop.deliver/ship")[:3]]
 
 
+@pytest.mark.parametrize("method", ["ask", "send"])
+def test_the_steps_of_an_entity_are_drilled_for_the_messages_of_the_run(app, method):
+    def deposit(ctx: Context, state: dict, thing: str) -> None:
+        ctx.step("bank", add, thing)
+
+    @app.workflow
+    def wallet(ctx: Context, state=None) -> None:
+        ctx.serve(state or {}, {"deposit": deposit})
+
+    @app.workflow
+    def order(ctx: Context) -> None:
+        getattr(ctx, method)(wallet.keyed("ada"), "deposit", "money")
+
+    def setup() -> None:
+        held.clear()
+        wallet.keyed("ada").request("deposit", "savings")
+
+    def check() -> None:
+        wallet.keyed("ada").request("deposit", "interest")
+
+    assert findings(order, check=lambda: held["money"] <= 1) == ["shop.wallet/bank runs twice: check failed"]
+    assert cases(order, setup=setup, check=check) == ["no fault", *faults_of("shop.wallet/bank#2")[:3]]
+
+
 def test_parallel_children_undo_their_own_work(app):
     @app.workflow
     def book(ctx: Context, thing: str) -> None:
@@ -272,7 +296,9 @@ def test_one_case_can_be_repeated_with_its_log(order_with, capsys):
     order, case = order_with(), "ship fails after its effect, then refund runs twice"
     assert cases(order, only=case) == [case]
     assert "the drill's fault: ship fails after its effect" in capsys.readouterr().err
-    assert "has not come to 'shop runs twice'" in findings(order, only="shop runs twice")[0]
+    [typo] = findings(order, only="shop runs twice")
+    assert "not come to 'shop runs twice'; set only to a case such as 'no fault', 'charge runs twice', " in typo
+    assert "'ship runs twice'" in typo
 
 
 def test_a_failure_without_a_fault_ends_the_drill(order_with):

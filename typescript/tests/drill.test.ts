@@ -186,6 +186,19 @@ describe.each([2027, 2028] as const)("a drill under edition %i", (edition) => {
     expect((await cases(order, { check: pass })).slice(1, 8)).toEqual(expected);
   });
 
+  test.each(["ask", "send"] as const)("drills the steps of an entity that gets ctx.%s", async (method) => {
+    const app = shop();
+    const wallet = app.workflow("wallet", ({ state = {} }: { state?: object }, ctx) =>
+      ctx.serve(state, { deposit: () => ctx.step("bank", () => add("money")) }),
+    );
+    const order = app.workflow("order", (_, ctx) => ctx[method](wallet.keyed("ada", {}), "deposit"));
+    const tasks = [wallet];
+    const found = await findings(order, { tasks, check: () => count("money") <= 1 });
+    expect(found).toEqual(["shop.wallet/bank runs twice: check failed"]);
+    const expected = ["no fault", ...faultsOf("shop.wallet/bank").slice(0, 3)];
+    expect(await cases(order, { tasks, check: pass })).toEqual(expected);
+  });
+
   test("lets no undo overtake a slow child, and stops no child before its undo", async () => {
     const app = shop();
     const charge = app.task("charge", async () => {
@@ -225,7 +238,9 @@ describe.each([2027, 2028] as const)("a drill under edition %i", (edition) => {
   test("repeats one case", async () => {
     const only = "ship fails after its effect, then refund runs twice";
     expect(await cases(orderWith(), { only })).toEqual([only]);
-    expect((await findings(orderWith(), { only: "shop runs twice" }))[0]).toContain("not come to 'shop runs twice'");
+    const [typo] = await findings(orderWith(), { only: "shop runs twice" });
+    expect(typo).toContain("not come to 'shop runs twice'; set only to a case such as 'no fault', 'charge runs twice'");
+    expect(typo).toContain("'ship runs twice'");
   });
 
   test("ends after a failure without a fault", async () => {

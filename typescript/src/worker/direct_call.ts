@@ -75,13 +75,17 @@ class DirectCall implements Family {
   #hasReturned = false;
   #skips = 0;
 
-  constructor(options: DirectOptions) {
+  constructor(
+    options: DirectOptions,
+    private readonly faults: Faults | undefined,
+  ) {
     this.#options = options;
-    this.mail = new Mail(this, options);
+    this.mail = new Mail(this, options, faults);
     this.#approvals = new Map(Object.entries(options.approvals ?? {}).map(([name, answers]) => [name, [...answers]]));
   }
 
-  async run(task: TaskRef, spec: Api.TaskSpec, faults: Faults | undefined): Promise<unknown> {
+  async run(task: TaskRef, spec: Api.TaskSpec): Promise<unknown> {
+    const { faults } = this;
     const run = this.mail.add(new Run(this, task, { ...this.#options, spec, faults }));
     const { outcome, value, content_type, message = "" } = await run.ended;
     this.#hasReturned = true;
@@ -183,6 +187,6 @@ export async function callDirectly(
   if (followsNode(task)) checkFields({ ...spec, unique: undefined }); // a declared one may leave its key to each call
   if (task.config.input) await validate(task.config.input, roundTrip(input, "payload"), "payload");
   const release = tolerateJournalErrors();
-  const result = await new DirectCall(options).run(task, spec, faults).finally(release);
+  const result = await new DirectCall(options, faults).run(task, spec).finally(release);
   return task.config.output ? validate(task.config.output, result, "result") : result;
 }

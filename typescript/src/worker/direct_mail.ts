@@ -4,7 +4,7 @@ import { HiveError } from "../base/errors.js";
 import { roundTrip } from "../base/values.js";
 import type { Delivery } from "../durable/api/messages.js";
 import { TaskError } from "../reports/failures.js";
-import type { Family } from "./direct_attempt.js";
+import type { Family, Faults } from "./direct_attempt.js";
 import { failedMessage, type Outcome } from "./direct_journal.js";
 import type { Run } from "./direct_run.js";
 
@@ -19,6 +19,7 @@ export class Mail {
   constructor(
     private readonly family: Family,
     private readonly options: DirectOptions,
+    private readonly faults: Faults | undefined,
   ) {}
 
   /** Makes a run a possible receiver. */
@@ -65,7 +66,7 @@ export class Mail {
     if (key === undefined) return this.#byId.get(task_id);
     const holder = this.#byId.get(this.#idsByKey.get(key) ?? "");
     if (holder && !holder.hasEnded) return holder;
-    const successor = this.family.startChild(key, start, undefined) as Run;
+    const successor = this.family.startChild(start?.type ?? key, start, undefined, this.faults) as Run;
     this.#idsByKey.set(key, successor.id);
     return successor;
   }

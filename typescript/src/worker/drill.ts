@@ -13,6 +13,7 @@ import type { Outcome } from "./direct_journal.js";
 const NO_FAULT = "no fault";
 const THEN = ", then ";
 const RUNS_MAX = 1000;
+const LISTED_MAX = 40;
 
 /** Gives the name of a fault at a step. */
 type Fault = (name: string) => string;
@@ -86,7 +87,11 @@ class Trial<Result> {
     // In parallel branches, timing can decide where a cancel is possible, and which undos follow a fault.
     const certain = isChosen ? this.#faults : this.#faults.slice(0, 1).filter((one) => !one.startsWith(CANCEL("")));
     const missed = certain.find((fault) => !this.offered.has(fault));
-    if (missed) return `the run has not come to '${missed}'; check that setup resets everything`;
+    if (missed) {
+      const cases = [NO_FAULT, ...this.offered.keys()].slice(0, LISTED_MAX).join("', '");
+      const advice = isChosen ? `set only to a case such as '${cases}'` : "check that setup resets everything";
+      return `the run has not come to '${missed}'; ${advice}`;
+    }
     if (!earlier || state === earlier.state || this.offered.get(this.#faults.at(-1) ?? "") !== TWICE) return undefined;
     return `the run has ${state}, and not ${earlier.state}${message && `: ${message}`}`;
   }

@@ -14,7 +14,7 @@ from contextlib import nullcontext, redirect_stderr
 from dataclasses import dataclass
 from typing import Any, Callable
 
-from ..authoring.tasks import TaskFunction
+from ..authoring.tasks import TaskFunction, submitting_to
 from ..base.running_loop import running_loop, separate_loop
 from ..context import TaskError
 from ..durable.api.step_options import misfit_of
@@ -25,8 +25,19 @@ from ..errors import InvalidArgumentError
 from ..messages.answers import Task
 from ..messages.entries import APPROVAL, CANCELED, COMPLETED, FAILED, SLEEP, TIMEOUT, WITHDRAWN, Key
 from ..messages.specs import Spec
-from .eager import _as_stored, _attempts, _attempts_max, _handle, _run, _store, eager
-from .eager_keys import EagerLink
+from .eager import (
+    _as_stored,
+    _attempts,
+    _attempts_max,
+    _expect_messages,
+    _handle,
+    _run,
+    _store,
+    _submit,
+    _submit_async,
+    eager,
+)
+from .eager_keys import EagerLink, MailboxLink, SentMessage
 from .run import Run
 
 _NO_FAULT = "no fault"
@@ -35,6 +46,7 @@ _BEFORE = "{} fails before its effect"
 _AFTER = "{} fails after its effect"
 _CANCEL = "the run is canceled at {}"
 _THEN = ", then "
+_LISTED_MAX = 40
 
 
 @dataclass(frozen=True)
@@ -79,11 +91,12 @@ def drill(
     given = {"signals": _lists(signals), "approvals": _lists(approvals)}
 
     def attempt(case: str, earlier: DrillRun | None) -> _Trial:
-        with eager():
+        trial = _Trial(case)
+        with eager(), submitting_to(_submit, _submit_async, lambda one: _expect_messages(one, trial.receiver_link)):
             _store.clear()  # an outer block would keep the keys and entities of the previous run
             _settle(setup())
             with nullcontext() if case == only else redirect_stderr(io.StringIO()):
-                trial = _Trial(case, workflow, workflow.spec_of(*arguments), given)
+                trial.perform(workflow, workflow.spec_of(*arguments), given)
             trial.judge(check, earlier, is_chosen=case == only)
             return trial
 
@@ -122,9 +135,10 @@ def _explore(name: str, attempt: Callable[[str, DrillRun | None], _Trial], only:
 
 
 class _Trial:
-    """One run, with the faults that ``case`` names. Making it runs the workflow."""
+    """One run, with the faults that ``case`` names."""
 
-    def __init__(self, case: str, workflow: TaskFunction[Any, Any, Any], spec: Spec, given: Mapping[str, Any]) -> None:
+    def __init__(self, case: str) -> None:
+        self.run = DrillRun(case, FAILED, None, "")
         self.offered: dict[str, str] = {}
         """The faults that this run could have had, with their templates."""
         self.attempts: list[Run] = []
@@ -132,15 +146,34 @@ class _Trial:
         self.error: BaseException | None = None
         self._faults = [] if case == _NO_FAULT else case.split(_THEN)
         self._left = set(self._faults)
+        self._counts: Counter[str] = Counter()
+        self._is_running = False  # the entities that setup and check ask get no faults
+
+    def perform(self, workflow: TaskFunction[Any, Any, Any], spec: Spec, given: Mapping[str, Any]) -> None:
+        """Runs the workflow, and sets :attr:`run`."""
+        self._is_running = True
         link = _DrillLink(self, "", workflow, _as_stored(spec), **given)
         try:
             task = _run(workflow, _attempts(workflow, spec, None, lambda *_: link))
         except WouldParkError as parking:
             self.note_stuck(str(parking), parking)
             task = Task.of({"status": {"state": FAILED}})
+        self._is_running = False
         state = CANCELED if link.is_canceled else task.state
         result = _handle(workflow, task).result() if state == COMPLETED else None
-        self.run: DrillRun = DrillRun(case, state, result, task.message if state == FAILED else "")
+        self.run = DrillRun(self.run.case, state, result, task.message if state == FAILED else "")
+
+    def next_name(self, prefix: str, function: TaskFunction[Any, Any, Any]) -> str:
+        """The name of a new child or keyed run in the cases."""
+        name = prefix + (function.call_name or function.task_type)
+        self._counts[name] += 1
+        return str(Key("", name, self._counts[name]))
+
+    def receiver_link(
+        self, function: TaskFunction[Any, Any, Any], spec: Spec, waiting: list[SentMessage]
+    ) -> MailboxLink:
+        """The journal of a run that a keyed message starts."""
+        return _ReceiverLink(self, self.next_name("", function), function, spec, waiting=waiting)
 
     def note_stuck(self, message: str, error: BaseException | None = None) -> None:
         """Fails the case, because the run would not end on a node. The first reason counts."""
@@ -149,7 +182,7 @@ class _Trial:
 
     def offer(self, name: str, *faults: str) -> None:
         """Notes that these faults can happen to the step."""
-        self.offered.update({fault.format(name): fault for fault in faults})
+        self.offered.update({fault.format(name): fault for fault in faults if self._is_running})
 
     def take(self, name: str, fault: str) -> bool:
         """Whether this fault is to happen now. Each happens once."""
@@ -176,7 +209,9 @@ class _Trial:
         if self.problem:
             return
         if missed := [one for one in (self._faults if is_chosen else certain) if one not in self.offered]:
-            self.problem = f"the run has not come to {missed[0]!r}; check that setup resets everything"
+            cases = ", ".join(map(repr, [_NO_FAULT, *self.offered][:_LISTED_MAX]))
+            advice = f"set only to a case such as {cases}" if is_chosen else "check that setup resets everything"
+            self.problem = f"the run has not come to {missed[0]!r}; {advice}"
         elif earlier and self.offered.get(self._faults[-1]) == _TWICE and run.state != earlier.state:
             self.problem = f"the run has {run.state}, and not {earlier.state}: {run.message}".removesuffix(": ")
         else:
@@ -208,7 +243,6 @@ class _DrillLink(EagerLink):
         self.is_canceled = False
         self._trial, self._name, self._durable = trial, name, function.durable
         self._prefix = f"{name}/" if name else ""
-        self._child_counts: Counter[str] = Counter()
         super().__init__(**given, max_attempts=_attempts_max(spec), run_in_place=self._drill_child)
 
     def around_task(self, run: Run, body: Callable[[], Any], /) -> Any:
@@ -249,12 +283,12 @@ class _DrillLink(EagerLink):
         return super()._close(key, **fields)
 
     def _drill_child(self, function: TaskFunction[Any, Any, Any], spec: Spec) -> Task:
-        name = function.call_name or function.task_type
-        self._child_counts[name] += 1
-        new_link = functools.partial(
-            _DrillLink, self._trial, self._prefix + str(Key("", name, self._child_counts[name]))
-        )
+        new_link = functools.partial(_DrillLink, self._trial, self._trial.next_name(self._prefix, function))
         return _run(function, _attempts(function, spec, self._durable.edition, new_link))
+
+
+class _ReceiverLink(_DrillLink, MailboxLink):
+    """The journal of a key's run, such as an entity. Its steps get the faults of a child's."""
 
 
 def _is_stuck(run: Run) -> bool:

@@ -115,10 +115,16 @@ async def _submit_async(function: TaskFunction[Any, Any, Any], spec: Spec) -> Ha
     return _handle(function, await _run_async(function, _attempts(function, spec)))
 
 
-def _expect_messages(function: TaskFunction[Any, Any, Any]) -> None:
+def _new_mailbox_link(function: TaskFunction[Any, Any, Any], spec: Spec, waiting: List[SentMessage]) -> MailboxLink:
+    return MailboxLink(waiting, **_link_options(function, spec))
+
+
+def _expect_messages(
+    function: TaskFunction[Any, Any, Any], new_link: Callable[..., MailboxLink] = _new_mailbox_link
+) -> None:
     def start(spec: Spec, waiting: List[SentMessage]) -> Tuple[MailboxLink, Resume]:
         spec = _as_stored(spec)
-        link = MailboxLink(waiting, **_link_options(function, spec))
+        link = new_link(function, spec, waiting)
         task, current_spec = _begin(spec, {}, function.durable.edition), dict(spec)
 
         def resume() -> Task:
