@@ -1,5 +1,5 @@
 // In an app, the output of a schema is the same in every replay.
-import { randomUUID } from "node:crypto";
+import { randomBytes, randomUUID } from "node:crypto";
 import type { Handle, Schema } from "hive-orchestration";
 import { replay } from "hive-orchestration/testing";
 import { expect, test } from "vitest";
@@ -133,6 +133,53 @@ test("a batch skips the same signals under a wider schema", async () => {
 test("defaults that no step could hold are an error", async () => {
   const input = z.array(z.string()).default(() => Array.from({ length: 50_000 }, () => randomUUID()));
   await expect(newApp().workflow("flow", { input }, () => {}).invoke(undefined)).rejects.toThrow("limit is 1048576");
+});
+
+test.each([
+  [z.object({ apiKey: z.string().default("hunter2") }), "payload.apiKey: is named as a secret"],
+  [z.object({ credentials: z.any().default({ ada: "hunter2" }) }), "payload.credentials.ada: is named as a secret"],
+  [z.object({ salt: z.any().default(() => randomBytes(16)) }), "payload.salt: is another instance of a class"],
+])("edition 2028 refuses a default that cannot be recorded, before any step: %#", async (input, problem) => {
+  const app = newApp({ edition: 2028 });
+  const flow = app.workflow("flow", { input: input as Schema }, (_, ctx) => ctx.step("charge", () => 1));
+  await app.start();
+  const run = await flow.submit({});
+  await expect(run.result()).rejects.toThrow(problem);
+  expect(await run.journal()).toEqual([]);
+});
+
+test("under edition 2028, a parameter's default is code, a schema's defaults stay, also from 2027", async () => {
+  const deploy = async (edition: 2027 | 2028, version: string) => {
+    const app = newApp({ edition }, "defaults");
+    const input = z.object({
+      apiKey: z.string().optional(),
+      token: z.string().trim(),
+      idempotencyKey: newId,
+      // The same in two parses, like a constant, although only a record keeps a replay right.
+      day: z.string().default(() => version),
+      link: z.any().default(() => new URL("file:///same")),
+      oldKey: z.string().default("old"),
+    });
+    const flow = app.workflow("flow", { input }, async ({ apiKey = `hunter ${version}`, day, oldKey }, ctx) => {
+      await ctx.signal("go");
+      return [apiKey, day, oldKey];
+    });
+    await app.start();
+    return { app, flow };
+  };
+  const { app, flow } = await deploy(2027, "one");
+  const moved = await flow.submit({ token: " t " });
+  await moved.waitUntilAsked("go");
+  await app.drain();
+  const second = await deploy(2028, "two");
+  const begun = await second.flow.submit({ token: " t ", oldKey: "sent" });
+  await begun.waitUntilAsked("go");
+  await second.app.drain();
+  await deploy(2028, "three");
+  await Promise.all([moved.signal("go"), begun.signal("go")]);
+  expect(await moved.result()).toEqual(["hunter three", "one", "old"]);
+  expect(await begun.result()).toEqual(["hunter three", "two", "sent"]);
+  expect(JSON.stringify(await begun.journal())).not.toContain("hunter");
 });
 
 test("a schema can still migrate the state of an idle entity", async () => {

@@ -3,6 +3,7 @@
 import { isDate, isMap, isSet } from "node:util/types";
 import { HiveError } from "../../base/errors.js";
 import { isPlain, isRecord, stringify } from "../../base/json.js";
+import { isSecret } from "../api/shown_arguments.js";
 import { fingerprintOf } from "../digests.js";
 
 /**
@@ -53,6 +54,17 @@ export function formOf(value: unknown, sent: unknown): Form {
   if (typeof value === "number") return { number: Object.is(value, -0) ? "-0" : String(value) };
   if (typeof value === "bigint") return { bigint: String(value) };
   return Object(value) === value || typeof value === "symbol" ? { digest: contentDigest(value) } : { value };
+}
+
+/** The instances of classes in an output, and its default texts under a secret's name, by their paths. */
+export function* delicateParts(form: Form, sent: unknown, path: string, isHidden = false): Generator<[string, Form]> {
+  if (!form) return;
+  const isText = "value" in form && typeof form.value === "string" && form.value !== "";
+  if ("digest" in form || (isHidden && isText)) yield [path, form];
+  for (const [key, inner] of "fields" in form ? form.fields : "items" in form ? form.items.entries() : []) {
+    const part = partOf(sent, key);
+    yield* delicateParts(inner, part, `${path}.${key}`, isHidden || (part === undefined && isSecret(`${key}`)));
+  }
 }
 
 interface Versions {

@@ -1,11 +1,12 @@
 // Keeps the output of a schema the same in every replay, whatever its defaults or the clock do.
+import { isDeepStrictEqual } from "node:util";
 import { deflateSync, inflateSync } from "node:zlib";
 import { invalid, TooLargeError } from "../../base/errors.js";
 import { copyOf, isRecord } from "../../base/json.js";
 import { type Issue, keysOf, outputOf, refusalOf, type Schema, validate } from "../../base/values.js";
 import { Key } from "../entries.js";
 import type { Policy } from "../machine/policy.js";
-import { changedValue, type Form, formOf, partOf, restore } from "./seen_forms.js";
+import { changedValue, delicateParts, type Form, formOf, partOf, restore } from "./seen_forms.js";
 
 const MEMO_PREFIX = "ctx.seen:";
 
@@ -39,6 +40,26 @@ function pack(text: string, field: string): string {
 
 function unpack(text: string): Memo {
   return JSON.parse(text.startsWith("{") ? text : inflateSync(Buffer.from(text, "base64")).toString());
+}
+
+/**
+ * Throws if a default cannot be recorded, before any work depends on it. A second parse shows that for these parts: no
+ * replay could rebuild an instance that differs, and a secret that does not would be the program's own.
+ */
+async function checkRecordable(parts: Map<string, Form>, schema: Schema, sent: unknown, field: string): Promise<void> {
+  const again = new Map(delicateParts(formOf(await validate(schema, copyOf(sent), field), sent), sent, field));
+  for (const [path, form] of parts) {
+    const [isInstance, isSame] = [Object.hasOwn(Object(form), "digest"), isDeepStrictEqual(form, again.get(path))];
+    if (isInstance && !isSame) {
+      const problem = "is another instance of a class each time, which cannot be recorded";
+      throw changedValue(path.slice(0, 200), problem, "make it plain data, or generate it in a step");
+    }
+    if (!isInstance && isSame) {
+      const problem = "is named as a secret, but the journal would store the default that its schema gives";
+      const advice = "make it optional, and give the default in the function, as in ({ apiKey = KEY }, ctx) => ...";
+      throw changedValue(path.slice(0, 200), problem, advice);
+    }
+  }
 }
 
 /** The memos of one journal: steps that no call asks for, in which the runtime notes what the function has seen. */
@@ -86,7 +107,15 @@ export class SeenValues {
       value = restore(memo.output ?? null, { sent, current: value, path: field, dropsFields: memo !== first });
     }
     if (verdict.issues) this.#overrule(verdict.issues, value, field);
-    else this.add(`${id}`, { output: formOf(value, sent) }, field);
+    else {
+      const output = formOf(value, sent);
+      const parts = new Map(this.link.policy.hasEdition2028 ? delicateParts(output, sent, field) : []);
+      for (const [path] of memos.flatMap((memo) => [...delicateParts(memo.output ?? null, sent, field)])) {
+        parts.delete(path); // a recorded default stays valid
+      }
+      if (parts.size > 0) await checkRecordable(parts, schema, sent, field);
+      this.add(`${id}`, { output }, field);
+    }
     return isEntity && isRecord(value) ? Object.assign(value, { state: partOf(current, "state") }) : value;
   }
 
