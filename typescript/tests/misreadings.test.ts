@@ -177,6 +177,19 @@ describe("a part of an entity's state from before ctx.serve", () => {
     expect((await run(2028, code, { requests: requests.slice(0, 2) })).result).toMatchObject({ list: ["eve"] });
   });
 
+  test.each<[string, Read, unknown]>([
+    ["an array", (old) => old.list.includes("eve"), false],
+    ["a changed key", (old) => old.users.count, 0],
+    ["a read after a step", (old, ctx) => ctx.step("look up", () => {}).then(() => old.list.slice()), []],
+    ["an object that the handler has frozen", (old) => Object.freeze(old.users).count, 0],
+  ])("gets one warning under edition 2027, and reads as before: %s", async (_, read, value) => {
+    const [old, seen] = [initial(), [] as unknown[]];
+    const note: Read = async (...args) => seen.push(await read(...args));
+    const { log } = await run(2027, entity(note, old), { requests: [["block"], ["check"], ["check"]] });
+    expect(log.match(/the handler of check reads a part of the state from before ctx.serve/g)).toHaveLength(1);
+    expect([seen, Reflect.ownKeys(old.list)]).toEqual([[value, value], ["length"]]);
+  });
+
   test.each([2027, 2028] as const)("keeps its class under %s, and its prototype before 2028", async (edition) => {
     let seen: boolean[] = [];
     const look: Read = ({ list, users }) => {

@@ -124,6 +124,7 @@ class Entity {
   readonly work: HandlerWork;
   /** The fields that the initial state has gained since it was recorded. */
   #added: [string, unknown][] = [];
+  #hasWarnedOfStale = false;
 
   constructor(
     readonly ctx: Calls,
@@ -281,18 +282,20 @@ class Entity {
   /** Reports the handler's first read of an outdated part of the object that was passed to `ctx.serve`. */
   #watchStaleReads(name: string): void {
     const { runtime } = this;
-    if (!runtime.machine.policy.hasEdition2028) return; // a program can see the traps
-    const parts = this.passed.staleParts();
+    const { hasEdition2028 } = runtime.machine.policy;
+    const parts = this.#hasWarnedOfStale ? [] : this.passed.staleParts();
     if (parts.length === 0) return;
     const onRead = () => {
       runtime.onDelivery(undefined);
+      this.#hasWarnedOfStale = !hasEdition2028;
       runtime.noteMisreading(
         `the handler of ${name} reads a part of the state from before ctx.serve, which is stale; read the handler's ` +
           "first parameter instead, or pass ctx.serve a structuredClone of a constant that handlers read",
       );
     };
-    setTraps(parts, onRead);
-    runtime.onDelivery(() => void Promise.resolve().then(() => setTraps(parts, onRead)));
+    const watch = () => setTraps(parts, onRead, hasEdition2028);
+    watch();
+    runtime.onDelivery(() => void Promise.resolve().then(watch));
   }
 }
 

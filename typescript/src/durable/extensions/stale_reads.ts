@@ -4,6 +4,7 @@
 // the current turn have run, when no other run's code can see them.
 
 const KEYS_MAX = 100;
+const ARRAY_METHODS = Object.getOwnPropertyNames(Array.prototype).filter((key) => !/^(length|constructor)$/.test(key));
 
 /** An outdated object or array, with the keys in which it differs from the state. */
 export type StalePart = readonly [part: object, keys: readonly string[]];
@@ -24,16 +25,24 @@ export function removeTraps(): void {
   for (const remove of removals.splice(0)) remove();
 }
 
-/** Calls `onRead` at the first read of an outdated key or of an array's method. Call this in a promise callback. */
-export function setTraps(parts: readonly StalePart[], onRead: () => void): void {
+/**
+ * Calls `onRead` at the first read of an outdated key or of an array's method. Call this in a promise callback.
+ *
+ * Only a replaced prototype shows the read of a key that the object lacks. But libraries then no longer take the object
+ * for a plain one, so programs from before edition 2028 must keep their prototypes.
+ */
+export function setTraps(parts: readonly StalePart[], onRead: () => void, replacesPrototypes: boolean): void {
   removeTraps();
+  let readCount = 0;
   const spring = () => {
     removeTraps();
-    onRead();
+    if (++readCount === 1) onRead();
   };
   for (const [part, keys] of parts) {
-    trapInherited(part, (key) => (Array.isArray(part) || keys.includes(key as string)) && spring());
-    for (const key of keys) trapOwn(part, key, spring);
+    for (const key of keys) if (Object.hasOwn(part, key)) trapOwn(part, key, spring);
+    const isArray = Array.isArray(part);
+    if (replacesPrototypes) trapInherited(part, (key) => (isArray || keys.includes(key as string)) && spring());
+    else if (isArray) for (const key of ARRAY_METHODS) trapOwn(part, key, spring);
   }
   process.nextTick(removeTraps);
 }
@@ -52,15 +61,17 @@ function trapInherited(part: object, onKey: (key: PropertyKey) => unknown): void
 
 function trapOwn(part: object, key: string, spring: () => void): void {
   const own = Reflect.getOwnPropertyDescriptor(part, key);
-  if (!own) return;
+  if (own && !own.writable) return;
+  const old = Reflect.get(part, key); // the trap stays if the handler freezes the object
   const get = () => {
     spring();
-    return Reflect.get(part, key);
+    return old;
   };
   const set = (value: unknown) => {
     removeTraps();
     Reflect.set(part, key, value);
   };
-  Reflect.defineProperty(part, key, { get, set });
-  removals.push(() => Object.hasOwn(part, key) && Reflect.defineProperty(part, key, own));
+  Reflect.defineProperty(part, key, { get, set, configurable: own?.configurable ?? true });
+  if (own) removals.push(() => Object.hasOwn(part, key) && Reflect.defineProperty(part, key, own));
+  else removals.push(() => Reflect.deleteProperty(part, key));
 }
