@@ -4,8 +4,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Hive } from "hive-orchestration";
 
 const app = new Hive("idle", { edition: 2028, slots: 2, grace: "1m" });
-const plain = app.task("plain", () => "outside");
-// Only code inside a task is refused this wait.
+const plain = app.task("plain", { delay: "1h" }, () => "outside");
+// Only code inside a task is refused this wait. The delay keeps the awaited task from finishing first.
 const probe = app.task("probe", async (ms) => {
   await sleep(ms);
   return plain.run().catch(() => "inside");
