@@ -1,7 +1,7 @@
 // Handlers that ignore their timeout or cancel, or block the event loop.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
@@ -14,14 +14,15 @@ import { longTest, test } from "./run_length.js";
 import { childEnv, ownNode, pathOf, reaches, temporaryFolder } from "./scene.js";
 
 const TIMED = { runTimeout: "1h", maxAttempts: 1 } as const;
+const RETURNED = { state: expect.stringMatching(/scheduled|queued/), returns: 0 };
 
 /** Forwards to the node, and returns its own URL. `see` can throw to fail a request. `changes` go into each answer. */
-async function proxy(target: string, see: (url: string, body?: string) => void, changes = {}) {
+async function proxy(target: string, see: (url: string, body?: string) => unknown, changes = {}) {
   const http = createServer(async (request, response) => {
     const { method, url = "" } = request;
     try {
       const body = (await text(request)) || undefined;
-      see(url, body);
+      await see(url, body);
       const answer = await fetch(target + url, { method, body });
       response.writeHead(answer.status).end(JSON.stringify({ ...((await answer.json()) as object), ...changes }));
     } catch {
@@ -194,7 +195,8 @@ test("a blocked event loop keeps no task that it has not started, and no result"
 
 test.each([
   ["blocksLater", 75, "at Object.blocks"],
-  ["callsNative", "SIGKILL", ""],
+  ["callsNativeLater", 75, ""],
+  ["readsInput", "SIGKILL", ""],
 ])("a hung handler that %s ends the process, and its neighbor runs again uncounted", async (way, status, stack) => {
   const { launch, submit, hang, firstWorker } = await stage();
   const worker = launch({ slots: 2 });
@@ -232,17 +234,78 @@ longTest("a long computation without a timeout is named, and not killed for a ne
   expect(await blocker.result()).toBe(1);
 });
 
-longTest("a long computation is not killed for the hung handler in whose async context it runs", async () => {
-  const { launch, submit, hang, hung, open } = await stage();
-  const worker = launch({});
-  await hang(worker, "hung", "startsQueue");
-  await expect.poll(hung).toHaveLength(1);
-  const long = await submit("long", "blocksInQueue");
-  await expect.poll(() => worker.log).toContain("blocks");
-  open("long");
-  expect(worker.log).toContain("a task blocks the event loop");
-  expect(await long.result()).toBe(1);
-});
+for (const way of ["blocksInQueue", "callsNativeInQueue"]) {
+  longTest(`a task that ${way} is not killed for the hung handler in whose async context it runs`, async () => {
+    const { launch, submit, hang, hung, open } = await stage();
+    const worker = launch({ slots: 2 });
+    await hang(worker, "hung", "startsQueue");
+    await expect.poll(hung).toHaveLength(1);
+    const long = await submit("long", way);
+    await expect.poll(() => worker.log).toContain("blocks");
+    open("long");
+    expect(worker.log).toContain("a task blocks the event loop");
+    expect(await long.result()).toBe(1);
+  });
+}
+
+function isRunning(pid: string | undefined): boolean {
+  try {
+    return !readFileSync(`/proc/${pid}/stat`, "utf8").includes(") Z ");
+  } catch {
+    return false;
+  }
+}
+
+for (const way of process.platform === "linux" ? ["startsChildren", "startsChildrenAndBlocks"] : []) {
+  test(`a hung handler that ${way} leaves only detached processes behind`, async () => {
+    const { launch, hang, hung } = await stage();
+    const worker = launch({});
+    await hang(worker, "hung", way);
+    await expect.poll(() => worker.said).toHaveLength(3);
+    const exit = once(worker.child, "exit");
+    if (way === "startsChildren") {
+      await expect.poll(hung).toHaveLength(1);
+      worker.child.kill("SIGTERM");
+    }
+    await exit;
+    const pids = Object.fromEntries(worker.said.map((line) => line.split(" ")));
+    expect([isRunning(pids.child), isRunning(pids.detached)]).toEqual([false, true]);
+  });
+}
+
+for (const way of ["charges", "chargesNatively"]) {
+  longTest(`a hung step that ${way} cannot run on once the node has its run back`, async () => {
+    const { url, launch, submit, open } = await stage();
+    const run = await submit("charge", way, {}, "order");
+    // The step could finish as soon as the worker gives the run up, and the answer takes its time.
+    const see = async (path: string, body = "") => {
+      if (!/\/sessions\/[^/]+$/.test(path) && !body.includes('"returned"')) return;
+      open("charge");
+      await sleep(500);
+    };
+    const worker = launch({ url: await proxy(url, see), slots: 1 });
+    expect([await worker.exit, worker.said]).toEqual([75, ["charge"]]);
+    expect((await run.get()).status).toMatchObject({ ...RETURNED, workers_lost: 0 });
+  });
+}
+
+longTest(
+  "tasks that wait for a hung handler's lock run again in a fresh process, but one that is alive finishes",
+  async () => {
+    const { launch, submit, hang, hung, open } = await stage();
+    const worker = launch({ slots: 3, drainTimeout: "1s" });
+    await hang(worker, "hung", "locks");
+    await expect.poll(hung).toHaveLength(1);
+    const [waiter, alive] = [await submit("waiter", "locks"), await submit("alive", "sleeps")];
+    const warnings = () => worker.log.match(/(?<=may be waiting for a hung handler task=)\S+/g);
+    await expect.poll(warnings, { timeout: 120_000 }).toEqual([waiter.id]);
+    open("alive");
+    expect([await alive.result(), await worker.exit]).toEqual([1, 75]);
+    expect(worker.log).toContain("hung=1: one has not ended in time");
+    expect((await waiter.get()).status).toMatchObject({ ...RETURNED, failures: 0 });
+  },
+  180_000,
+);
 
 longTest("abandoned tries of steps count toward the bound", async () => {
   const { launch, submit } = await stage();
@@ -271,8 +334,9 @@ longTest("a blocked process ends only when a node can take its results", async (
   const worker = launch({ url: await proxy(url, refuse) });
   await expect.poll(() => worker.said).toContain("step");
   isDown = true;
-  await expect.poll(() => worker.log).toContain("killing the worker's process");
+  await expect.poll(() => worker.log).toContain("the worker ends once a node answers");
   await sleep(6000); // longer than its last requests may take
+  expect(worker.log).not.toContain("killing");
   isDown = false;
   expect(await worker.exit).toBe(75);
   const next = launch({});
@@ -288,7 +352,7 @@ longTest("a hung step of an undo block ends only as many workers as it has attem
   await expect.poll(() => last.said).toEqual(["refund"]);
 });
 
-for (const way of ["blocksLater", "callsNative"]) {
+for (const way of ["blocksLater", "callsNative", "callsNativeLater"]) {
   longTest(`a step that ${way} beyond its timeout fails that try, and ends the process`, async () => {
     const { launch, submit } = await stage();
     const run = await submit("step", way, {}, "flow");

@@ -1,7 +1,8 @@
 // Lets the session thread find out whose code blocks the event loop. The first part of a handler or step is announced
-// in shared memory, which works in every runtime. After an `await`, only an interrupt can tell. The async context then
+// in shared memory, which works in every runtime. After an `await`, an interrupt tells. The async context then
 // gives a suspect, and the async stack shows whether that awaits the code: a shared queue's loop has the context of the
-// task that has started it, but runs the work of all.
+// task that has started it, but runs the work of all. A native call cannot be interrupted, so a hook also announces the
+// owner of each callback.
 import { randomUUID } from "node:crypto";
 import { runInThisContext } from "node:vm";
 import { isMainThread } from "node:worker_threads";
@@ -9,6 +10,7 @@ import { currentScope, type StepTry } from "../durable/drivers/places.js";
 import type { Link } from "../durable/links/link.js";
 import { currentAttempt } from "./executing.js";
 import type { Listed } from "./held_list.js";
+import { Life, Owners } from "./owners.js";
 import type { Blocker, HandlerName, Sighting } from "./session_protocol.js";
 import type { Shared } from "./shared_memory.js";
 
@@ -17,14 +19,15 @@ const OWN_FRAMES = 2;
 const AWAITER_MARK = "hiveSuspectedAwaiter";
 
 type Attempt = Link & Listed & { readonly context: object };
+type Owner = { link: Link; step?: StepTry; life: Life };
 
 export function handlerOf({ assignment: { task_id, attempt }, task }: Link, step?: StepTry): HandlerName {
   return { task_id, attempt, type: task.type, step: step?.name };
 }
 
-function blockerOf(link: Link, step?: StepTry): Blocker {
+function blockerOf(link: Link, step?: StepTry, now = performance.now()): Blocker {
   if (!step || !Number.isFinite(step.hangsAt)) return handlerOf(link, step);
-  return { ...handlerOf(link, step), graceLeftMs: step.hangsAt - performance.now(), record: step.timeoutRecord() };
+  return { ...handlerOf(link, step), graceLeftMs: step.hangsAt - now, record: step.timeoutRecord() };
 }
 
 /** Whether the running code is what `awaiter` waits for. A stack shows only names, so it gets its own for a moment. */
@@ -47,6 +50,9 @@ export class Blockers {
   readonly #typeIndexes: Map<string, number>;
   /** The function that awaits each try, and each handler by its `ctx`, which the attempts of a kept entity share. */
   readonly #awaiters = new WeakMap<object, () => unknown>();
+  readonly #lives = new WeakMap<object, Life>();
+  readonly owners = new Owners<Owner>((owner, isPresumed) => this.#announce(owner, isPresumed));
+  #announced: { owner?: Owner; at: number } = { at: 0 };
 
   /** `services` identifies the worker among those of the process. */
   constructor(
@@ -70,10 +76,10 @@ export class Blockers {
   }
 
   /** Calls `code`, which runs a handler up to its first `await`. Writes indexes, because JSON is too slow. */
-  runHandler({ place, task, context }: Attempt, code: () => unknown): Promise<unknown> {
-    this.shared.noteCall(place, this.#typeIndexes.get(task.type));
+  runHandler(attempt: Attempt, code: () => unknown): Promise<unknown> {
+    this.shared.noteCall(attempt.place, this.#typeIndexes.get(attempt.task.type));
     try {
-      return this.#await(context, code);
+      return this.#await(attempt, undefined, code);
     } finally {
       this.shared.noteTurn();
       this.shared.noteCall();
@@ -85,21 +91,58 @@ export class Blockers {
     this.shared.noteTurn(); // or an earlier computation would count against the step's timeout
     this.shared.step.write(JSON.stringify(blockerOf(link, step)));
     try {
-      return this.#await(step, code);
+      return this.#await(link as Attempt, step, code);
     } finally {
       this.shared.noteTurn();
       this.shared.step.write("");
     }
   }
 
+  /** When an attempt last gave a sign of life. One that is not followed always does. */
+  aliveAt({ context }: Attempt, now: number): number {
+    const life = this.owners.isOn ? this.#lives.get(context) : undefined;
+    return !life || life.isWaiting ? now : life.ranAt;
+  }
+
   close(): void {
+    this.owners.turnOff();
     if (this.key) Reflect.deleteProperty(this.#root, Symbol.for(this.key));
   }
 
-  #await(key: object, code: () => unknown): Promise<unknown> {
-    const awaiter = async () => await code();
-    this.#awaiters.set(key, awaiter);
-    return awaiter();
+  #await(link: Attempt, step: StepTry | undefined, code: () => unknown): Promise<unknown> {
+    const of = { owner: this.owners.isOn ? this.#newOwner(link, step) : undefined };
+    const awaiter = async () => {
+      this.owners.enter(of); // only now, because nobody awaits this function's own promise yet
+      try {
+        return await code();
+      } finally {
+        of.owner = undefined;
+      }
+    };
+    this.#awaiters.set(step ?? link.context, awaiter);
+    const result = awaiter();
+    this.owners.leave();
+    return result;
+  }
+
+  #newOwner(link: Attempt, step?: StepTry): Owner {
+    const life = this.#lives.get(link.context) ?? new Life();
+    this.#lives.set(link.context, life);
+    life.ranAt = this.shared.turnedAt;
+    if (step && Number.isFinite(step.hangsAt)) life.addWait(() => step.timeoutRecord());
+    return { link, step, life };
+  }
+
+  #announce(owner: Owner | undefined, isPresumed: boolean): void {
+    const link = owner?.link.current as Attempt;
+    const at = this.shared.turnedAt; // the session thread counts a block from there
+    if (!owner || (!owner.step && link.phase !== "running")) this.shared.noteResumed();
+    else if (owner === this.#announced.owner && at === this.#announced.at) this.shared.noteResumed(isPresumed);
+    else {
+      this.#announced = { owner, at };
+      owner.life.ranAt = at;
+      this.shared.noteResumed(isPresumed, JSON.stringify(blockerOf(owner.step ? owner.link : link, owner.step, at)));
+    }
   }
 
   #suspect(key: object, link: Link, step?: StepTry): Blocker {

@@ -5,7 +5,7 @@ import { HiveError } from "../base/errors.js";
 import { jsonBytes, Raw } from "../base/json.js";
 import { Queue } from "../base/queue.js";
 import type { TaskRef } from "../base/target.js";
-import { warnIfHookIsMissing } from "../durable/drivers/places.js";
+import { IDLE_MS, warnIfHookIsMissing } from "../durable/drivers/places.js";
 import { tolerateJournalErrors } from "../durable/event_loop/rejections.js";
 import type { TryWatch } from "../durable/links/link.js";
 import type { Mode } from "../durable/rules.js";
@@ -17,6 +17,7 @@ import { Outbox, type Report } from "../reports/outbox.js";
 import { type Body, nameOf } from "../reports/reporter.js";
 import { Attempt } from "./attempt.js";
 import { Blockers } from "./blockers.js";
+import { endChildren } from "./children.js";
 import { isolated, whileExecuting } from "./executing.js";
 import { FailureLog, type OnFailure } from "./failure_log.js";
 import { FunctionTypes } from "./function_types.js";
@@ -42,6 +43,7 @@ const START_MS = 5; // of a task that ends sooner, only the end is reported
 const OVERTIME_MS = 1000; // the node ends a task whose time is over; so does the worker, if it cannot hear the node
 const STOP_MS = 5000; // for handlers to stop after the drain timeout
 const HOOKS_MS = 10_000; // for onFailure hooks to end after the last task, even if the drain ends sooner
+const KEPT_SESSION_MS = 6000; // by then the process has ended, unless its handlers have
 const IDLE_WITHOUT_SESSION_MS = 30_000;
 const LOST: Body = { returned: { why: "the worker had lost this attempt", is_workers_cause: true } };
 
@@ -122,7 +124,10 @@ export class Engine implements Services {
     this.blockers = new Blockers(this, this.#shared, options.spec.task_types);
     this.tries = {
       abandonsCanceled: options.abandonsHung,
-      run: (link, step, body) => this.blockers.runStep(link, step, body),
+      run: (link, step, body) => {
+        if (options.abandonsHung) this.blockers.owners.turnOn();
+        return this.blockers.runStep(link, step, body);
+      },
       noteLate: (link, step) => this.#hung.addLateTry(link, step),
       noteHung: (link, step, isAwaited) => this.#hung.addTry(link, step, isAwaited),
       noteEnded: (step) => this.#hung.delete(step),
@@ -137,8 +142,11 @@ export class Engine implements Services {
       (attempt) => this.#run(attempt),
       () => this.#registration.holdsLeases && !this.#shared.isSeized,
     );
-    this.#hung = new HungHandlers(this.#slots, options, (hung, isPaused) =>
-      this.#registration.wakeThread({ health: { hung, isPaused } }),
+    this.#hung = new HungHandlers(
+      this.#slots,
+      options,
+      (hung, isPaused) => this.#registration.wakeThread({ health: { hung, isPaused } }),
+      (attempt, now) => this.blockers.aliveAt(attempt, now),
     );
     this.#shares = new HeldShares(options.spec.resources);
     this.registered = this.#opened.wait();
@@ -159,6 +167,7 @@ export class Engine implements Services {
         onFailure: (error) => this.#fail(error),
       },
     );
+    if (endsProcess) process.prependListener("exit", this.prepareExit);
     this.done = this.#live().finally(tolerateJournalErrors());
   }
 
@@ -193,6 +202,13 @@ export class Engine implements Services {
     this.#changed.ring();
   }
 
+  /** Call when the process ends, under edition 2028. It blocks, so no handler runs once its task has been given up. */
+  readonly prepareExit = (): void => {
+    process.off("exit", this.prepareExit);
+    if (this.hasRunningHandlers) endChildren();
+    this.#registration.leave();
+  };
+
   async #live(): Promise<void> {
     const loops = [this.#claimTasks(), this.outbox.run()].map((loop) => loop.catch((error) => this.#fail(error)));
     const ticker = setInterval(() => this.#changed.ring(), TICK_MS);
@@ -202,13 +218,17 @@ export class Engine implements Services {
     if (this.#hung.givenUp > 0)
       await Promise.race([this.#hung.recordGivenUp(), sleep(STOP_MS, undefined, { ref: false })]);
     this.outbox.close();
+    // A hung step's undo must not begin on another worker while the step's code can still run here.
+    const keepsSession = this.#options.ownsProcess && this.#hung.hasOpenAttempts && !this.#failure;
     for (const attempt of this.#held.values()) attempt.stop("shut_down");
     if (this.#held.size > 0)
       this.connection.logger.warn(`the worker has stopped with ${this.#held.size} unfinished tasks`);
-    await this.#registration.close();
+    await this.#registration.close(keepsSession);
     this.blockers.close();
     await Promise.all(loops);
     await this.#awaitHooks();
+    if (keepsSession) setTimeout(() => this.#registration.leave(), KEPT_SESSION_MS).unref();
+    else if (!this.hasRunningHandlers) process.off("exit", this.prepareExit);
     if (this.#failure) throw this.#failure.error;
     if (this.hungError) throw this.hungError;
   }
@@ -239,13 +259,15 @@ export class Engine implements Services {
     const { idleExitMs, lifetimeMs, drainTimeoutMs } = this.#options;
     this.#shared.noteTurn();
     if (now - this.#lookedAt > BLOCKED_MS / 2) this.#registration.wakeThread(); // it may have told the node of a block
+    this.#hung.findStalled(this.#held.values(), now, now - this.#lookedAt);
     this.#lookedAt = now;
     this.#warnOfLoss(this.#lostResults, "finished tasks");
     this.#lostResults = 0;
     this.#kept.trim(now);
     if (this.#held.size > this.#hung.givenUp) this.#busyAt = now;
+    if (now - this.#busyAt > IDLE_MS && !this.hasRunningHandlers) this.blockers.owners.turnOff();
     if (this.#stopsAt === undefined)
-      this.hungError = this.#hung.checkBound(this.#held.values(), now - drainTimeoutMs, this.#shared.nodeTakesNews);
+      this.hungError = this.#hung.checkBound(this.#held.values(), now, this.#shared.nodeTakesNews);
     const isIdle = idleExitMs > 0 && now - this.#busyAt >= Math.max(idleExitMs, session ? 0 : IDLE_WITHOUT_SESSION_MS);
     if (isIdle || this.hungError || (lifetimeMs > 0 && now - this.#startedAt >= lifetimeMs)) {
       // Running tasks may finish. The timeout then only limits the wait for a node that does not answer. Nobody has
@@ -376,6 +398,9 @@ export class Engine implements Services {
     this.#startTimer ??= setImmediate(() => this.#reportStarts()); // a task that ends at once needs no wake-up
     const { task_id } = attempt.assignment;
     const kept = this.#kept.take(task_id);
+    // The hook slows down promises, and a handler that runs alone needs no telling apart.
+    if (this.#options.abandonsHung && this.#slots.count + this.#slots.extra + this.#hung.count > 1)
+      this.blockers.owners.turnOn();
     const execute = () => (attempt.asksForResources ? this.#shares.execute(attempt) : attempt.execute(kept));
     let report = await isolated(attempt.task, () => whileExecuting(attempt, execute));
     this.#hung.delete(attempt);

@@ -10,13 +10,17 @@ import { describeHandler } from "./session_protocol.js";
 import type { Slots } from "./slots.js";
 
 const BOUND_MIN = 4;
+/** How long a hung handler may stay in the worker's own process, where other tasks may wait for its lock or pool. */
+const STAY_MS = 60_000;
+/** After a longer block of the event loop, silence counts anew, because no task could give a sign of life. */
+const STANDSTILL_MS = 5000;
 const CAUSE = "because it cannot get rid of its hung handlers";
-const AT_LIMIT = "they have reached their limit";
 
 interface WorkerFacts {
   /** Without it, hung handlers are only named. */
   abandonsHung: boolean;
   ownsProcess: boolean;
+  drainTimeoutMs: number;
   spec: { name?: string };
   connection: { logger: Logger };
 }
@@ -27,6 +31,7 @@ interface Hung {
   /** Whether a drain leaves its attempt behind. */
   isGivenUp: boolean;
   keepsSlot: boolean;
+  since: number;
 }
 
 export class HungHandlers {
@@ -35,6 +40,10 @@ export class HungHandlers {
   readonly #all = new Map<Attempt | StepTry, Hung>();
   /** The tries that have timed out, but can still succeed. They do not count as hung yet. */
   readonly #late = new Map<Attempt | StepTry, Link>();
+  /** The attempts that have long been silent beside a hung handler, and may be waiting for it. */
+  #stalled = new Set<Attempt>();
+  /** Since when the worker has had a hung handler, and a working event loop. */
+  #since = 0;
   readonly #bound: number;
 
   constructor(
@@ -42,6 +51,8 @@ export class HungHandlers {
     private readonly worker: WorkerFacts,
     /** Gets all hung handlers after each change of them, or of the pause. */
     private readonly onChange: (hung: Api.HungHandler[], isPaused: boolean) => void,
+    /** When an attempt without a run timeout last gave a sign of life. */
+    private readonly aliveAt: (attempt: Attempt, now: number) => number,
   ) {
     this.#bound = Math.max(slots.count, BOUND_MIN);
   }
@@ -58,6 +69,11 @@ export class HungHandlers {
   /** How many of those keep their slots. */
   get givenUpWithSlots(): number {
     return this.#attemptsWith((one) => one.isGivenUp && one.keepsSlot).size;
+  }
+
+  /** Whether the node still counts one of those as running, so that it would continue on another worker. */
+  get hasOpenAttempts(): boolean {
+    return this.#attemptsWith((one) => one.isGivenUp && one.step !== undefined).size > 0;
   }
 
   /** `canFreeSlot`: the node can stop counting the attempt, or else it would send no task for that slot. */
@@ -98,33 +114,63 @@ export class HungHandlers {
     if (this.count > 0 && this.#all.delete(handler)) this.#tell();
   }
 
+  /** Call regularly. A drain does not wait for a stalled attempt, unless the worker is embedded. */
+  findStalled(held: Iterable<Attempt>, now: number, sinceLastCallMs: number): void {
+    if (sinceLastCallMs > STANDSTILL_MS) this.#since = now;
+    const { abandonsHung, drainTimeoutMs, connection } = this.worker;
+    const silentSince = now - Math.max(STAY_MS, drainTimeoutMs);
+    const earlier = this.#stalled;
+    this.#stalled = new Set();
+    if (!abandonsHung || this.count === 0 || this.#since > silentSince) return;
+    const hung = new Set(Array.from(this.#all.values(), (one) => (one.keepsSlot || one.isGivenUp) && one.link));
+    for (const one of held) {
+      if (one.phase !== "running" || hung.has(one) || this.#lastSign(one, now) > silentSince) continue;
+      this.#stalled.add(one);
+      const name = describeHandler(handlerOf(one));
+      if (!earlier.has(one)) connection.logger.warn(`a task may be waiting for a hung handler ${name}`);
+    }
+  }
+
   /**
    * Logs and returns the reason if the worker must now drain and end. A drain cannot be undone, so beside other
-   * attempts the worker only pauses, if the node allows that. Beside one that began before `longSince`, it works on, or
-   * one long job would leave all slots idle.
+   * attempts the worker only pauses, if the node allows that. Beside one that has been alive for longer than the drain
+   * timeout, it works on, or one long job would leave all slots idle.
    */
-  checkBound(held: Iterable<Attempt>, longSince: number, canPause: boolean): HiveError | undefined {
-    if (!this.worker.abandonsHung) return undefined;
-    const hasUsableSlots = this.#attemptsWith((one) => one.keepsSlot).size < this.slots.count;
-    if (hasUsableSlots && this.count < this.#bound) return this.#setPaused(false);
+  checkBound(held: Iterable<Attempt>, now: number, canPause: boolean): HiveError | undefined {
+    const { abandonsHung, ownsProcess, drainTimeoutMs } = this.worker;
+    if (!abandonsHung) return undefined;
+    const reason = this.#reasonToGo(now);
+    if (!reason) return this.#setPaused();
     const heldUp = this.#attemptsWith((one) => one.keepsSlot || one.isGivenUp);
     const others = [...held].filter((one) => one.phase === "running" && !heldUp.has(one));
-    if (others.some((one) => one.beganAt < longSince)) return this.#setPaused(false);
-    this.#setPaused(canPause && others.length > 0);
+    const isLong = (one: Attempt) => (ownsProcess ? this.#lastSign(one, now) : now) > one.beganAt + drainTimeoutMs;
+    if (others.some(isLong)) return this.#setPaused();
+    this.#setPaused(canPause && others.length > 0 ? reason : undefined);
     if (this.isPaused) return undefined;
-    this.#warn("drains", hasUsableSlots ? AT_LIMIT : "they keep all slots");
+    this.#warn("drains", reason);
     const nextStep = "restart the process, and pass ctx.abortSignal to the calls that its tasks await";
     return new HiveError("failed_precondition", `the worker has stopped, ${CAUSE}`, { nextStep });
+  }
+
+  #reasonToGo(now: number): string | undefined {
+    if (this.#attemptsWith((one) => one.keepsSlot, []).size >= this.slots.count) return "they keep all slots";
+    if (this.count >= this.#bound) return "they have reached their limit";
+    const [oldest] = this.#all.values();
+    return this.worker.ownsProcess && oldest && now - oldest.since >= STAY_MS ? "one has not ended in time" : undefined;
+  }
+
+  #lastSign(attempt: Attempt, now: number): number {
+    return Number.isFinite(attempt.timeLeftMs) ? now : Math.max(attempt.beganAt, this.aliveAt(attempt, now));
   }
 
   #countLate(): void {
     this.slots.extra = Math.min(new Set(this.#late.values()).size, this.#bound);
   }
 
-  #setPaused(isPaused: boolean): undefined {
-    if (isPaused === this.isPaused) return;
-    this.isPaused = isPaused;
-    if (isPaused) this.#warn("pauses", AT_LIMIT);
+  #setPaused(reason?: string): undefined {
+    if (Boolean(reason) === this.isPaused) return;
+    this.isPaused = Boolean(reason);
+    if (reason) this.#warn("pauses", reason);
     this.#tell();
   }
 
@@ -133,16 +179,19 @@ export class HungHandlers {
     connection.logger.warn(`the worker ${verb}, ${CAUSE} name=${spec.name} hung=${this.count}: ${reason}`);
   }
 
-  #attemptsWith(isWanted: (hung: Hung) => boolean): Set<Link> {
+  #attemptsWith(isWanted: (hung: Hung) => boolean, stalled: Iterable<Attempt> = this.#stalled): Set<Link> {
     const attempts = new Set<Link>();
+    for (const one of this.worker.ownsProcess ? stalled : []) if (one.phase === "running") attempts.add(one);
     for (const hung of this.worker.abandonsHung ? this.#all.values() : []) {
       if (isWanted(hung) && (hung.link as Attempt).phase === "running") attempts.add(hung.link);
     }
     return attempts;
   }
 
-  #add(key: Attempt | StepTry, hung: Hung): void {
-    this.#all.set(key, hung);
+  #add(key: Attempt | StepTry, hung: Omit<Hung, "since">): void {
+    const since = performance.now();
+    if (this.count === 0) this.#since = since;
+    this.#all.set(key, { ...hung, since });
     const name = describeHandler(handlerOf(hung.link, hung.step));
     this.worker.connection.logger.warn(`a handler is hung ${name}: it has ignored its timeout or cancel`);
     this.#tell();

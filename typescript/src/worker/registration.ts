@@ -147,6 +147,8 @@ export class Registration {
   #session: Session | undefined;
   #graceNs = 0n;
   #isClosed = false;
+  /** Whether the session outlasts {@link close}. */
+  #isKept = false;
 
   constructor(
     connection: Connection,
@@ -196,15 +198,31 @@ export class Registration {
     this.#thread.postMessage(message);
   }
 
-  /** Ends the heartbeats, and unregisters. */
-  async close(): Promise<void> {
+  /** Ends the heartbeats, and unregisters. With `keepsSession`, only {@link leave} does that. */
+  async close(keepsSession: boolean): Promise<void> {
     const { session } = this;
     this.#isClosed = true;
+    this.#isKept = keepsSession;
     this.#replace(undefined);
+    if (keepsSession) {
+      this.wakeThread({ hasEnded: true });
+      return this.#thread.unref();
+    }
     await this.#thread.terminate();
     await session?.end().catch((error: Error) => {
       this.#connection.logger.warn(`the worker has stopped, but could not unregister: ${error.message}`);
     });
+  }
+
+  /** Ends a session that {@link close} has kept. Blocks until the thread has left, also if it leaves unasked. */
+  leave(): void {
+    if (this.#isKept) {
+      this.#shared.beginLeaving();
+      this.wakeThread({ leaves: true });
+    }
+    this.#shared.awaitLeaving();
+    if (this.#isKept) void this.#thread.terminate();
+    this.#isKept = false;
   }
 
   #replace(session: Session | undefined): void {

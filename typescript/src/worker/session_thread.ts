@@ -45,6 +45,8 @@ const watch = new Watch(workerData as ThreadData, shared, { connection, tell, be
 worker.on("message", (message: WorkerMessage) => {
   unknownSession = message.unknownSession ?? unknownSession;
   watch.health = message.health ?? watch.health;
+  if (message.hasEnded) watch.isEndingProcess = true;
+  if (message.leaves) void watch.leave();
   endPause();
 });
 

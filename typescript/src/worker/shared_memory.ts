@@ -8,12 +8,15 @@ export const RUNNING_MAX = 4096;
 export const [WAITING, ENDED, NO_TIMEOUT] = [0, -1, 2 ** 31 - 1];
 
 const [SESSION, TURN, SEIZURES, HELD_COUNT, IS_HELD_CUT, CALL_PLACE, CALL_TYPE, TAKES_NEWS] = [0, 1, 2, 3, 4, 5, 6, 7];
-const FIRST_MARK = 8;
+const [RESUMED, LEAVE, FIRST_MARK] = [8, 9, 10];
+const [NOBODY, CERTAIN, PRESUMED] = [0, 1, 2];
+const [STAYING, LEAVING, LEFT] = [0, 1, 2];
 const [VERSION, LENGTH] = [0, 1];
 const TEXT_HEADER_BYTES = 8;
 const ATTEMPT_BYTES_MAX = 64;
 const ENDS_BYTES_MAX = 256 << 10;
 const STEP_BYTES_MAX = 8 << 10;
+const LEAVE_MS = 10_000;
 
 /** A text that the worker writes, and the session thread reads. */
 class SharedText {
@@ -56,6 +59,7 @@ function newMemory() {
     held: text(RUNNING_MAX * ATTEMPT_BYTES_MAX),
     ends: [text(ENDS_BYTES_MAX), text(ENDS_BYTES_MAX)],
     step: text(STEP_BYTES_MAX),
+    resumed: text(STEP_BYTES_MAX),
   };
 }
 
@@ -74,6 +78,9 @@ export interface Held {
 export class Shared {
   /** The Blocker as JSON, while the worker is in the first, synchronous part of a step. */
   readonly step: SharedText;
+  /** When the worker last called {@link noteTurn}, by `performance.now()`. Only the worker knows it. */
+  turnedAt = 0;
+  readonly #resumed: SharedText;
   readonly #numbers: Int32Array;
   readonly #heard: BigInt64Array;
   readonly #held: SharedText;
@@ -86,6 +93,7 @@ export class Shared {
     this.#held = new SharedText(memory.held);
     this.#ends = memory.ends.map((one) => new SharedText(one)) as [SharedText, SharedText];
     this.step = new SharedText(memory.step);
+    this.#resumed = new SharedText(memory.resumed);
   }
 
   /** The number of the open session, or 0. The session thread sets it. */
@@ -122,6 +130,7 @@ export class Shared {
 
   noteTurn(): void {
     Atomics.add(this.#numbers, TURN, 1);
+    this.turnedAt = performance.now();
   }
 
   /** The handler in whose first, synchronous part the worker is: its indexes in the held list and in `task_types`. */
@@ -133,6 +142,35 @@ export class Shared {
   noteCall(place = -1, type = 0): void {
     this.#numbers[CALL_TYPE] = type;
     Atomics.store(this.#numbers, CALL_PLACE, place + 1);
+  }
+
+  /** The handler or step whose code runs after an `await`: its Blocker as JSON, and whether that is only presumed. */
+  get resumed(): { text: string; isPresumed: boolean } | undefined {
+    const [text, trust] = [this.#resumed.read(), Atomics.load(this.#numbers, RESUMED)];
+    return text && trust !== NOBODY ? { text, isPresumed: trust === PRESUMED } : undefined;
+  }
+
+  /** Without `isPresumed`, no such code runs. Without `text`, the last one holds. */
+  noteResumed(isPresumed?: boolean, text?: string): void {
+    if (text) this.#resumed.write(text);
+    this.#numbers[RESUMED] = isPresumed === undefined ? NOBODY : isPresumed ? PRESUMED : CERTAIN;
+  }
+
+  // The end of the process. The worker's thread stands still while the session thread gives up the attempts, so that
+  // none of their code runs once another worker can have them.
+
+  beginLeaving(): void {
+    Atomics.compareExchange(this.#numbers, LEAVE, STAYING, LEAVING);
+  }
+
+  endLeaving(): void {
+    Atomics.store(this.#numbers, LEAVE, LEFT);
+    Atomics.notify(this.#numbers, LEAVE);
+  }
+
+  /** Blocks while the session thread is leaving. */
+  awaitLeaving(): void {
+    Atomics.wait(this.#numbers, LEAVE, LEAVING, LEAVE_MS);
   }
 
   // The held attempts

@@ -6,6 +6,7 @@ import { Raw } from "../base/json.js";
 import type * as Api from "../generated/api.js";
 import type { Connection, Query } from "../http/connection.js";
 import { type Body, nameOf } from "../reports/reporter.js";
+import { endChildren } from "./children.js";
 import { interrupt } from "./interrupts.js";
 import {
   type Blocker,
@@ -52,8 +53,9 @@ class Block {
   /** The reports that the node has answered. */
   readonly sent = new Set<string>();
   isRelieved = false;
-  logged: "blocker" | "hung" | undefined;
-  hungBlocker: Blocker | undefined;
+  isLogged = false;
+  /** Set once the code that blocks is known to be a hung handler's. */
+  hung: { blocker: Blocker | undefined; subject: string } | undefined;
 
   constructor(readonly turn: number) {}
 }
@@ -131,8 +133,8 @@ export class Watch {
     this.#takesNews = this.shared.nodeTakesNews = ended !== undefined;
     if (ended) this.#watchdog.noteEnded(ended);
     const block = this.#block;
-    if (block?.logged === "hung" && this.data.endsProcess && !this.isEndingProcess)
-      return void this.#endProcess(block, block.hungBlocker);
+    if (this.isEndingProcess) return;
+    if (block?.hung && this.data.endsProcess) return void this.#endProcess(block);
     // An older node fills the free slots again, so returning more than once would only pass tasks to and fro.
     if (!block || this.#isRelieving || !(ended ? this.#hasSentBlock : !block.isRelieved)) return;
     this.#isRelieving = true;
@@ -155,7 +157,7 @@ export class Watch {
   #news(): { hung?: Api.HungHandler[]; is_blocked?: boolean } {
     if (!this.#takesNews) return {};
     const block = this.#block;
-    const { task_id, attempt, step } = block?.hungBlocker ?? {};
+    const { task_id, attempt, step } = block?.hung?.blocker ?? {};
     const { hung: listed, isPaused } = this.health;
     const isListed = listed.some((one) => one.task_id === task_id && one.attempt === attempt && one.step === step);
     const hung = task_id && !isListed ? [{ task_id, attempt, step, keeps_slot: true }, ...listed] : listed;
@@ -173,33 +175,28 @@ export class Watch {
     const suspects = this.#watchdog.running.slice(0, SUSPECTS_MAX).map((name) => JSON.parse(`{${name}}`).task_id);
     const subject = blocker ? describeHandler(blocker) : `task=unknown running=${suspects}`;
     if (this.#watchdog.isBlockerHung(blocker)) {
-      const text = this.data.endsProcess
-        ? `killing the worker's process, which a hung handler blocks ${subject}`
-        : `a hung handler blocks the event loop ${subject}: the worker takes no work until it returns`;
-      if (block.logged !== "hung") log(`${text}\n${stack}`);
-      block.logged = "hung";
-      block.hungBlocker = blocker;
+      const effect = this.data.endsProcess ? "ends once a node answers" : "takes no work until it returns";
+      if (!block.hung) log(`a hung handler blocks the event loop ${subject}: the worker ${effect}\n${stack}`);
+      block.hung = { blocker, subject };
       if (!this.data.endsProcess) return;
       // The next heartbeat's answer ends the process. In an outage, that would lose the unsent results.
       if (blockedMs < OUTAGE_MS) this.thread.beatNow();
-      else await this.#endProcess(block, blocker);
-    } else if (!block.logged && blockedMs >= (this.#logsAfterMs.get(blocker?.type) ?? LOG_AFTER_MS)) {
+      else await this.#endProcess(block);
+    } else if (!block.hung && !block.isLogged && blockedMs >= (this.#logsAfterMs.get(blocker?.type) ?? LOG_AFTER_MS)) {
       log(`a task blocks the event loop ${subject}\n${stack}`);
-      block.logged = "blocker";
+      block.isLogged = true;
       this.#logsAfterMs.set(blocker?.type, 2 * blockedMs);
     }
   }
 
   async #findBlocker(): Promise<Sighting> {
     const { probeKey } = this.data;
-    let sighting: Sighting | undefined;
     // An interrupt waits for the end of a native call, and its late answer would be about an earlier moment.
-    if (probeKey && !this.#probe) {
-      this.#probe = interrupt<Sighting>(`globalThis[Symbol.for("${probeKey}")]()`).finally(() => {
-        this.#probe = undefined;
-      });
-      sighting = await Promise.race([this.#probe, sleep(PROBE_MS, undefined)]);
-    }
+    if (!probeKey || this.#probe) return { blocker: this.#announcedBlocker() ?? this.#resumedBlocker(), stack: "" };
+    this.#probe = interrupt<Sighting>(`globalThis[Symbol.for("${probeKey}")]()`).finally(() => {
+      this.#probe = undefined;
+    });
+    const sighting = await Promise.race([this.#probe, sleep(PROBE_MS, undefined)]);
     return { blocker: this.#announcedBlocker() ?? sighting?.blocker, stack: sighting?.stack ?? "" };
   }
 
@@ -207,9 +204,19 @@ export class Watch {
   #announcedBlocker(): Blocker | undefined {
     const { call } = this.shared;
     if (call) return { ...JSON.parse(this.shared.held)[call.place], type: this.data.spec.task_types?.[call.type] };
-    const step: Blocker | undefined = JSON.parse(this.shared.step.read() || "null") ?? undefined;
-    if (step?.graceLeftMs) step.graceLeftMs -= this.#watchdog.blockedMs;
-    return step;
+    const step = this.shared.step.read();
+    return step ? this.#parseBlocker(step) : undefined;
+  }
+
+  #resumedBlocker(): Blocker | undefined {
+    const { resumed } = this.shared;
+    return resumed && { ...this.#parseBlocker(resumed.text), isPresumed: resumed.isPresumed };
+  }
+
+  #parseBlocker(text: string): Blocker {
+    const blocker: Blocker = JSON.parse(text);
+    if (blocker.graceLeftMs) blocker.graceLeftMs -= this.#watchdog.blockedMs;
+    return blocker;
   }
 
   /** Sends the results that the block holds up, and returns all tasks that have not started. */
@@ -234,26 +241,40 @@ export class Watch {
     block.isRelieved = true;
   }
 
-  /** Gives up all tasks, so that they are queued again at once and uncounted, and ends the process. */
-  async #endProcess(block: Block, blocker: Blocker | undefined): Promise<void> {
+  async #endProcess(block: Block): Promise<void> {
     this.isEndingProcess = true;
+    log(`killing the worker's process, which a hung handler blocks ${block.hung?.subject}`);
     this.shared.seize(); // for good
+    await this.leave(block, () => {
+      // The exit waits for the leaving. If a native call returns meanwhile, the interrupt is the next code to run.
+      this.shared.beginLeaving();
+      this.thread.tell({ kind: "exit" }); // in case the block ends in a runtime without interrupts
+      void interrupt(`process.exit(${HUNG_EXIT_STATUS})`);
+      endChildren();
+    });
+    await sleep(EXIT_MS);
+    process.kill(process.pid, "SIGKILL"); // nothing else ends a native call
+  }
+
+  /** Gives up all tasks, so that they are queued again at once and uncounted. */
+  async leave(block = new Block(0), stopWorker?: () => void): Promise<void> {
+    const blocker = block.hung?.blocker;
     const running = [...marksOf(this.shared.readHeld())].filter(([, mark]) => mark > 0);
     const reports = running.map(([name]) => reportOf(name, reportOfStop("shut_down")));
     // Without this record, the try would not count, and would block one worker after the other.
     const isOverdue = blocker?.record && (blocker.graceLeftMs ?? 1) <= 0;
     if (isOverdue) reports.unshift(reportOf(nameOf(blocker), { record: blocker.record }));
-    const leave = async () => {
+    reports.unshift(...this.shared.readEnds());
+    stopWorker?.(); // only now, because it may stop in the middle of a write
+    const unregister = async () => {
       await this.#ask("POST", "/drain", {});
-      await this.#report(block, [...this.shared.readEnds(), ...reports]);
+      await this.#report(block, reports);
       // The node then runs the blocker's retries alone, or each would end the same other tasks again.
       const known = this.#takesNews && !blocker?.isPresumed ? blocker : undefined;
       await this.#ask("DELETE", "", undefined, { blocker: known?.task_id });
     };
-    await Promise.race([leave().catch(() => {}), sleep(ANSWER_MS)]);
-    this.thread.tell({ kind: "exit" }); // in case the block ends
-    await Promise.race([interrupt(`process.exit(${HUNG_EXIT_STATUS})`), sleep(EXIT_MS)]);
-    process.kill(process.pid, "SIGKILL"); // nothing else ends a native call
+    await Promise.race([unregister().catch(() => {}), sleep(ANSWER_MS)]);
+    this.shared.endLeaving();
   }
 
   async #report(block: Block, reports: string[]): Promise<void> {

@@ -173,7 +173,8 @@ function workflowTypes(tasks: readonly TaskRef[]): Api.WorkflowType[] | undefine
 }
 
 /** Exits beside hung handlers. Node.js then waits for its pool of threads, where one may be stuck in a system call. */
-function exitForcibly(status?: number): never {
+function exitForcibly(engine: Engine, status?: number): never {
+  engine.prepareExit(); // first, because it would end the shell too
   // The shell kills this process, unless the end of its input first shows that it has exited.
   const script = `(sleep ${EXIT_MS / 1000}; kill -KILL ${process.pid}) & read line; kill $!`;
   spawn("sh", ["-c", script], { stdio: ["pipe", "ignore", "ignore"] }).on("error", () => {});
@@ -186,7 +187,7 @@ function exitIfHeldUp(engine: Engine): void {
   const exit = () => {
     if (!engine.hasRunningHandlers) return;
     engine.connection.logger.warn("the process exits, although handlers are still running");
-    exitForcibly();
+    exitForcibly(engine);
   };
   exitTimer = setTimeout(exit, EXIT_MS).unref();
 }
@@ -292,7 +293,7 @@ export class Worker implements AsyncDisposable {
       await this.#done;
     } catch (error) {
       if (error !== engine.hungError || !isMainThread) throw error;
-      if (signals === 0) exitForcibly(HUNG_EXIT_STATUS);
+      if (signals === 0) exitForcibly(engine, HUNG_EXIT_STATUS);
     } finally {
       for (const signal of SIGNALS) process.off(signal, onSignal);
     }

@@ -1,6 +1,7 @@
 // A worker with jobs that hang in several ways. Its argument has the app's options as JSON, and `isEmbedded`.
-import { execFileSync } from "node:child_process";
-import { existsSync, writeSync } from "node:fs";
+import { execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync, readFileSync, writeSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Hive } from "hive-orchestration";
@@ -8,6 +9,8 @@ import { Hive } from "hive-orchestration";
 const { isEmbedded, ...options } = JSON.parse(process.argv[2]);
 const app = new Hive("hanging", { grace: "1m", ...options });
 const say = (text) => writeSync(1, `${text}\n`);
+/** Waits for the file $0, or the end of this process. */
+const WAIT = 'while [ ! -e "$0" ] && kill -0 $PPID; do sleep 0.05; done';
 
 // Skip the rest of the minute in which a step that has timed out can still succeed.
 const { setTimeout: setRealTimeout } = globalThis;
@@ -18,6 +21,9 @@ let queue;
 async function serveQueue() {
   for (; ; await sleep(10)) queue.shift()?.();
 }
+
+/** A lock that all tasks share, as a pool with one connection is. */
+let lock;
 
 /** Each goes on until the file `gate` exists. */
 const WAYS = {
@@ -37,14 +43,50 @@ const WAYS = {
     await WAYS.waits(gate);
   },
   blocksInQueue: (gate) => new Promise((resolve) => queue.push(() => resolve(WAYS.blocks(gate)))),
+  callsNativeInQueue: (gate) => new Promise((resolve) => queue.push(() => resolve(WAYS.callsNative(gate)))),
+  async callsNativeLater(gate) {
+    await null;
+    await readFile(process.argv[1]);
+    WAYS.callsNative(gate);
+  },
+  locks(gate) {
+    lock = Promise.resolve(lock).then(() => WAYS.waits(gate));
+    return lock;
+  },
+  sleeps: (gate) => once(spawn("sh", ["-c", WAIT, gate]), "exit"),
+  // The grandchild ignores SIGTERM. Both say their ids, and end with the test's folder.
+  startsChildren(gate) {
+    const script = `trap '' TERM; echo "$1 $$"; while [ -d "$(dirname "$0")" ]; do sleep 0.05; done`;
+    const start = (name, detached) =>
+      spawn("sh", ["-c", 'sh -c "$0" "$@" & wait', script, gate, name], { stdio: ["ignore", 1, "ignore"], detached });
+    start("detached", true);
+    return once(start("child", false), "exit");
+  },
+  async startsChildrenAndBlocks(gate) {
+    void WAYS.startsChildren(gate);
+    await WAYS.callsNative(gate);
+  },
+  // Says when it sees the gate, which it does as long as its code can run.
+  async charges(gate) {
+    await WAYS.waits(gate);
+    say("charged");
+  },
+  async chargesNatively(gate) {
+    await sleep(1);
+    try {
+      WAYS.callsNative(gate);
+    } finally {
+      say("charged");
+    }
+  },
   // Opening a pipe without a writer occupies a thread of Node's pool.
   readsPipe(gate) {
     execFileSync("mkfifo", [gate]);
     return readFile(gate);
   },
-  // The shell ends with this process.
-  callsNative: (gate) =>
-    execFileSync("sh", ["-c", 'while [ ! -e "$0" ] && kill -0 $PPID; do sleep 0.05; done', gate], { stdio: "pipe" }),
+  callsNative: (gate) => execFileSync("sh", ["-c", WAIT, gate], { stdio: "pipe" }),
+  // Nothing ends this call, not even the end of the child processes.
+  readsInput: () => readFileSync(0),
 };
 
 async function job({ name, way, gate }, ctx) {

@@ -3,7 +3,7 @@
 // An AsyncLocalStorage carries the scope, so step keys and shields work in every runtime. A hook adds what only Node.js
 // shows: outside work, and the scope of a rejected promise. Both slow down all promises of a Node.js process, so they
 // are enabled only while they are needed.
-import { AsyncLocalStorage, AsyncResource, createHook } from "node:async_hooks";
+import { AsyncLocalStorage, AsyncResource, createHook, type HookCallbacks } from "node:async_hooks";
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { FETCH_CHANNEL, watchAwaits, watchWrites } from "../../base/interpreter.js";
 import type { Logger } from "../../base/logger.js";
@@ -45,11 +45,12 @@ function onFetch(message: unknown): void {
   storage.getStore()?.outsideWaits?.addFetch((message as { request: object }).request);
 }
 
-function enableHook(): { disable(): void } {
+/** Enables an async hook, and creates a promise, which a working hook sees at once. */
+export function enableHook(callbacks: HookCallbacks): { disable(): void } {
   try {
-    const created = createHook({ init: onResource });
+    const created = createHook(callbacks);
     created.enable();
-    void Promise.resolve(); // shows whether the hook works
+    void Promise.resolve();
     return created;
   } catch {
     return { disable() {} }; // the runtime has no hooks
@@ -69,7 +70,7 @@ export function holdScopes(): void {
   holders++;
   if (hook) return;
   const hasWorkedBefore = isHookWorking;
-  hook = enableHook();
+  hook = enableHook({ init: onResource });
   if (isHookWorking && !hasWorkedBefore) watchWrites((socket) => storage.getStore()?.outsideWaits?.addWrite(socket));
   subscribe(FETCH_CHANNEL, onFetch);
 }
