@@ -9,6 +9,7 @@ import threading
 from collections.abc import Iterator
 from contextlib import closing, contextmanager, suppress
 from pathlib import Path
+from typing import Any
 
 import pytest
 from certificate_rig import make_authority, variables
@@ -22,11 +23,11 @@ from hive_orchestration.resources.descendants import _children_of
 from hive_orchestration.testing import Server
 
 APP = """
-import asyncio, atexit, ctypes, os, re, signal, subprocess, sys, threading
+import asyncio, atexit, ctypes, logging, os, re, signal, subprocess, sys, threading, time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from hive_orchestration import Hive
-from hive_orchestration.worker import exiting
+from hive_orchestration.worker import exiting, watchdog
 
 exiting.THREADS_SECONDS = 0.1
 app = Hive("shop", edition=int(os.environ.get("EDITION", 2028)), slots=4, kill_grace=0.05)
@@ -50,6 +51,28 @@ def hang(name: str) -> None:
 async def hang_in_pool(name: str) -> None:
     loop = asyncio.get_running_loop()
     await loop.run_in_executor(ThreadPoolExecutor(), lambda: (note(name), threading.Event().wait()))
+
+lock, pool = threading.Lock(), ThreadPoolExecutor(1)
+
+@app.task
+def hang_with_lock_and_pool(name: str) -> None:
+    pool.submit(lambda: (lock.acquire(), note(name), threading.Event().wait())).result()
+
+@app.task
+def needs_lock(name: str) -> None:
+    note(name)
+    with lock:
+        pass
+
+@app.task
+async def needs_pool(name: str) -> None:
+    note(name)
+    await asyncio.get_running_loop().run_in_executor(pool, int)
+
+@app.task
+def run_code(name: str, code: str) -> None:
+    note(name)
+    exec(code)
 
 @app.task
 def detach() -> int:
@@ -123,13 +146,13 @@ class Program:
     def output(self) -> str:
         return (self.folder / "output").read_text()
 
-    def await_start(self, task_type: str, name: str) -> str:
-        task_id = create_task(task_type, {"name": name})
+    def await_start(self, task_type: str, name: str, code: str = "", **options: Any) -> str:
+        task_id = create_task(task_type, {"name": name, **({"code": code} if code else {})}, **options)
         eventually((self.folder / name).exists, f"{name} has started", START_SECONDS)
         return task_id
 
-    def hang(self, task_type: str, name: str) -> str:
-        task_id = self.await_start(task_type, name)
+    def hang(self, task_type: str, name: str, code: str = "") -> str:
+        task_id = self.await_start(task_type, name, code)
         get_client().cancel_task(task_id, grace=0.001)
         return task_id
 
@@ -230,6 +253,39 @@ def test_the_command_starts_a_fresh_process_at_the_bound(hive_server, tmp_path) 
         eventually(lambda: "starting a fresh worker process" in worker.output(), "the first process has ended")
         assert worker_pid() != first
         assert worker.output().count("the worker has started name=named ") == 2
+
+
+@pytest.mark.long
+def test_tasks_that_wait_for_a_hung_handler_end_in_a_fresh_process(hive_server, tmp_path) -> None:
+    with program(tmp_path, *COMMAND, "--drain-timeout=1ms", AT_IMPORT="watchdog.STAY_SECONDS = 3") as worker:
+        holder = worker.await_start("shop.hang_with_lock_and_pool", "holder")
+        tasks = [worker.await_start(f"shop.{name}", name, max_attempts=1) for name in ("needs_lock", "needs_pool")]
+        get_client().cancel_task(holder, grace=0.001)
+        ended = [get_task(one, wait=START_SECONDS) for one in tasks]
+        assert [(one.state, one.attempt) for one in ended] == [("completed", 2)] * 2
+        assert "hung=1: one has not ended in time" in worker.output()
+
+
+@pytest.mark.long
+def test_a_hung_handler_ends_its_process_only_after_the_tasks_that_show_life(hive_server, tmp_path) -> None:
+    words = *COMMAND, "--drain-timeout=1ms", "--slots=8"
+    with program(tmp_path, *words, AT_IMPORT="watchdog.STAY_SECONDS = 3") as worker:
+        first = worker_pid()
+        healthy = [
+            worker.await_start("shop.wait", "polls"),
+            worker.await_start("shop.sleep", "sleeps_async"),
+            worker.await_start("shop.run_code", "sleeps", "time.sleep(600)"),
+            worker.await_start("shop.run_code", "has_child", "subprocess.run(['sleep', '600'])"),
+            worker.await_start("shop.run_code", "has_timeout", "threading.Event().wait()", run_timeout=600),
+        ]
+        silent = worker.await_start("shop.run_code", "silent", "threading.Event().wait()")
+        worker.hang("shop.hang", "hung")
+        eventually(lambda: "may be waiting for a hung handler" in worker.output(), "a task is named", START_SECONDS)
+        assert worker_pid() == first
+        assert re.findall(r"may be waiting for a hung handler task=(\S+)", worker.output()) == [silent]
+        for task_id in healthy:
+            get_client().cancel_task(task_id, grace=0.001)
+        eventually(lambda: not is_alive(first), "the process has ended", START_SECONDS)
 
 
 @pytest.mark.parametrize(

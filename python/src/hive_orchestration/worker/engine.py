@@ -87,7 +87,6 @@ class Engine:
         """Why the nodes refuse this worker for good, or why it has given up."""
         self.has_given_up = False
         """Whether it ends because of its hung handlers, and nobody has asked it to end."""
-        self._owns_process = False
         self._handlers = Handlers()
         self._watchdog: Watchdog
         self._name = spec["name"]
@@ -173,7 +172,7 @@ class Engine:
 
     def start(self, supervisor: Optional[Supervisor] = None, *, owns_process: bool = False) -> None:
         """Begins to connect and work. With ``owns_process``, the process is killed if a hung handler blocks it."""
-        self._owns_process = owns_process
+        self._watchdog.owns_process = owns_process
         if self._options.needs_monitor:
             monitor = self._handlers.monitor = Monitor(self._registration, self._options, supervisor)
             if owns_process:
@@ -275,7 +274,7 @@ class Engine:
     def _awaited(self) -> List[Run]:
         """The attempts that a drain waits for."""
         held = list(self._held.values())
-        return [run for run in held if not self._watchdog.cannot_end(run, ends_process=self._owns_process)]
+        return [run for run in held if not self._watchdog.cannot_end(run)]
 
     def _watch_handlers(self) -> None:
         while not self.done.wait(LOOK_SECONDS) and not self._registration.is_closed:

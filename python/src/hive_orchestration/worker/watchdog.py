@@ -24,6 +24,7 @@ from .monitor_process import GRACE_SECONDS, NAMED_MAX, NAMING_SECONDS, state_of
 from .options import WorkerOptions
 from .run import Run
 from .session import Registration
+from .signs_of_life import SignsOfLife
 from .slots import Slots
 
 if TYPE_CHECKING:
@@ -32,6 +33,9 @@ if TYPE_CHECKING:
 _log = logging.getLogger("hive_orchestration.worker")
 
 LOOK_SECONDS = 0.25
+STAY_SECONDS = 60.0
+"""How long a hung handler may stay in a process that the worker owns, and a task beside it may stand still."""
+_LIFE_SECONDS = 1.0
 _HUNG_MIN = 4  # the bound of a worker with fewer slots
 _LISTED_MAX = 4096
 _BLOCKED_LOOKS = 4  # looks instead of seconds, because a pause of the whole process does not block the loop
@@ -87,12 +91,17 @@ class Watchdog:
         self._bound = max(options.slot_count, _HUNG_MIN)
         self._probe = _LoopProbe()
         self._hung: dict[Handler, bool] = {}  # whether each keeps a slot
+        self._found_at: dict[Handler, float] = {}  # when each was found hung
+        self._life, self._life_at = SignsOfLife(), -math.inf
+        self._stalled: set[Run] = set()  # they may be waiting for a hung handler
         self._late: set[Run] = set()  # the workflows that wait for a try to succeed after its timeout
         self._looked_at = self._blocked_at = self._spin_at = self._busy_at = self._news_at = time.monotonic()
         self._loop_blocked_at = -math.inf
         self._ticks: dict[int, int] = {}
         self._is_spinning = self._has_named_blocker = self._has_warned_of_waits = False
         self._is_loop_lost = False
+        self.owns_process = False
+        """Whether the process ends with the worker, and with it the hung handlers."""
         self.blocker = ""
         """The id of the task whose hung handler blocks the event loop and so ends the worker, if it is known."""
         self.is_paused = False
@@ -115,21 +124,22 @@ class Watchdog:
         tasks = {one.run.task_id for one in blockers}
         self.blocker = tasks.pop() if self._is_loop_lost and is_certain and len(tasks) == 1 else ""
         listed = {(one.run, one.step_name): _entry_of(one, keeps_slot=keeps) for one, keeps in self._hung.items()}
+        self._find_stalled(running, is_loop_blocked=blocked_seconds > 0)
         reason = self._reason_to_end(held) if self._options.abandons_hung else ""
         is_blocked = self.is_paused or (self._needs_loop and blocked_seconds > 0)
         self.news = {"hung": list(listed.values())[:_LISTED_MAX], "is_blocked": is_blocked}
         self._look_at_waits(held)
         return reason
 
-    def cannot_end(self, run: Run, *, ends_process: bool) -> bool:
+    def cannot_end(self, run: Run) -> bool:
         """Whether a drain must not wait for this attempt. A workflow that waits for its hung step must stay here as
         long as that step can run, or another worker's undo could overtake it."""
         if not self._options.abandons_hung or run.has_ended:
             return False
-        if self._is_loop_lost and run.function.is_async:
+        if (self._is_loop_lost and run.function.is_async) or (self.owns_process and run in self._stalled):
             return True
         hung = self._hung.copy().items()
-        return any(one.run is run and (one.is_function or (keeps and ends_process)) for one, keeps in hung)
+        return any(one.run is run and (one.is_function or (keeps and self.owns_process)) for one, keeps in hung)
 
     def hung_steps(self, run: Run) -> list[Step]:
         """The hung tries of the attempt's workflow."""
@@ -160,7 +170,7 @@ class Watchdog:
     def _find_hung(self, running: Collection[Handler], blockers: Collection[Handler]) -> None:
         now, ended = time.monotonic(), self._registration.ended_attempts()
         for handler in [one for one in self._hung if one not in running]:
-            del self._hung[handler]
+            del self._hung[handler], self._found_at[handler]
             _log.info("a hung handler has ended %s", handler.describe())
         if ended is not None or not self._registration.holds_leases():
             self._news_at = now
@@ -187,11 +197,9 @@ class Watchdog:
             self._slots.thread_jobs.make_room(sum(not one.is_function and one.task is None for one in self._hung))
 
     def _add_hung(self, handler: Handler, *, is_blocker: bool) -> None:
-        self._hung[handler] = True
-        if handler.task is None or is_blocker:
-            _log_hung(handler)
-        else:  # only its event loop may read where a coroutine waits
-            _call_soon(handler.task.get_loop(), _log_hung, handler)
+        self._hung[handler], self._found_at[handler] = True, time.monotonic()
+        template = "a handler is hung %s: it has ignored its timeout or cancel%s"
+        _warn_with_stack(template, handler, is_blocker=is_blocker)
         if handler.step is not None and self._options.abandons_hung:
             handler.step.abandon()
 
@@ -218,6 +226,23 @@ class Watchdog:
             return bool(now - run.stop_asked_at > GRACE_SECONDS)
         return bool(run.seconds_over > GRACE_SECONDS if ended is None else run.name in ended)
 
+    def _find_stalled(self, running: Collection[Handler], *, is_loop_blocked: bool) -> None:
+        """Finds the attempts that have shown no sign of life for long, while a handler has been hung."""
+        now = time.monotonic()
+        if not (self._hung and self._options.abandons_hung):
+            self._life, self._stalled = SignsOfLife(), set()
+        elif self._stalled or now - self._life_at >= _LIFE_SECONDS:
+            self._life_at, hung_runs = now, {one.run for one in self._hung}
+            others = [one for one in running if not (one.run in hung_runs or one.run.has_ended)]
+            self._life.look(others, is_loop_blocked=is_loop_blocked)
+            if (loop := self._slots.loop_if_any()) is not None and not is_loop_blocked:
+                _call_soon(loop, self._life.look_on_loop)
+            patience = max(STAY_SECONDS, self._options.drain_timeout)
+            stalled = {run for run, moved_at in self._life.moved_at.items() if now - moved_at > patience}
+            for one in {one.run: one for one in others if one.run in stalled and one.run not in self._stalled}.values():
+                _warn_with_stack("a task may be waiting for a hung handler %s%s", one, is_blocker=is_loop_blocked)
+            self._stalled = stalled
+
     def _reason_to_end(self, held: Collection[Run]) -> str:
         if self._is_loop_lost:
             return "one blocks the event loop"
@@ -226,12 +251,19 @@ class Watchdog:
         beyond_bound = sum(not keeps for keeps in self._hung.values()) - self._bound
         if len(kept) + max(beyond_bound, 0) >= self._options.slot_count:
             return "they keep all slots"
-        reason = "one keeps using the CPU" if self._is_spinning else "they have reached their limit"
         now, hung_runs = time.monotonic(), {one.run for one in self._hung}
-        innocent = [run for run in held if run.began_at and not (run.has_ended or run.stop_reason or run in hung_runs)]
+        reasons = {
+            "one keeps using the CPU": self._is_spinning,
+            "they have reached their limit": len(self._hung) >= self._bound,
+            "one has not ended in time": self.owns_process
+            and now - min(self._found_at.values(), default=now) > STAY_SECONDS,
+        }
+        reason = next((text for text, applies in reasons.items() if applies), "")
+        lost, moved_at = (hung_runs | self._stalled, self._life.moved_at) if self.owns_process else (hung_runs, {})
+        innocent = [run for run in held if run.began_at and not (run.has_ended or run.stop_reason or run in lost)]
         # A drain cannot be undone, and would leave the other slots idle until a long task has ended.
-        has_long_task = any(now - run.began_at > self._options.drain_timeout for run in innocent)
-        must_end = (self._is_spinning or len(self._hung) >= self._bound) and not has_long_task
+        has_long_task = any(moved_at.get(run, now) - run.began_at > self._options.drain_timeout for run in innocent)
+        must_end = bool(reason) and not has_long_task
         was_paused, self.is_paused = self.is_paused, bool(must_end and innocent and now - self._news_at < _NEWS_SECONDS)
         if self.is_paused and not was_paused:
             template = "the worker pauses, because it cannot get rid of its hung handlers name=%s hung=%d: %s"
@@ -279,8 +311,14 @@ def _call_soon(loop: asyncio.AbstractEventLoop, function: Callable[..., None], *
         loop.call_soon_threadsafe(function, *args, context=unowned_variables())
 
 
-def _log_hung(handler: Handler) -> None:
-    _log.warning("a handler is hung %s: it has ignored its timeout or cancel%s", handler.describe(), handler.stack())
+def _warn_with_stack(template: str, handler: Handler, *, is_blocker: bool) -> None:
+    def warn() -> None:
+        _log.warning(template, handler.describe(), handler.stack())
+
+    if handler.task is None or is_blocker:
+        warn()
+    else:  # only its event loop may read where a coroutine waits
+        _call_soon(handler.task.get_loop(), warn)
 
 
 def _entry_of(handler: Handler, *, keeps_slot: bool) -> dict[str, Any]:
