@@ -183,8 +183,12 @@ def worker_pid() -> int:
     return get_task(create_task("shop.pid"), wait=START_SECONDS).result
 
 
+def workers() -> list[dict]:
+    return get_client().blocking.send(get("/workers")).json()["workers"]
+
+
 def is_blocked() -> bool:
-    return any(one.get("is_blocked") for one in get_client().blocking.send(get("/workers")).json()["workers"])
+    return any(one.get("is_blocked") for one in workers())
 
 
 def test_run_exits_with_status_75_at_the_bound(hive_server, tmp_path) -> None:
@@ -196,6 +200,22 @@ def test_run_exits_with_status_75_at_the_bound(hive_server, tmp_path) -> None:
         (tmp_path / "release").touch()
         assert worker.process.wait(SECONDS) == 75
     assert (get_task(innocent).result, get_task(innocent).attempt) == ("released", 1)
+
+
+@pytest.mark.parametrize(
+    ("at_import", "held"),
+    [("logging.basicConfig()", "logging.root.handlers[0].lock"), ("", "logging._lock")],
+    ids=["handler", "module"],
+)
+def test_a_task_that_hangs_inside_logging_does_not_stall_the_worker(hive_server, tmp_path, at_import, held) -> None:
+    with program(tmp_path, "app.py", AT_IMPORT=at_import) as worker:
+        code = f"{held}.acquire(); logging.root.setLevel('INFO'); note('locked'); threading.Event().wait()"
+        worker.hang("shop.run_code", "logger", code)
+        eventually((tmp_path / "locked").exists, "it has the lock")
+        eventually(lambda: workers()[0].get("hung_handlers"), "the node knows")
+        for number in range(3):
+            worker.hang("shop.hang", str(number))
+        assert worker.process.wait(START_SECONDS) == 75
 
 
 @pytest.mark.parametrize(

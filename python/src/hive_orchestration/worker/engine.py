@@ -24,6 +24,7 @@ from ..resources.gpu_assignment import GpuAssignment
 from ..resources.held_shares import HeldShares
 from ..resources.unenforced import UnenforcedRequests
 from . import sentry
+from .background_log import background_log
 from .capture import start_capture, stop_capture
 from .final_failures import FinalFailures
 from .handlers import Handlers
@@ -302,6 +303,12 @@ class Engine:
 
     def guard(self, work: Callable[[], None]) -> None:
         """A fault in here must not leave a worker that looks alive."""
+        if self._options.abandons_hung or work == self._watch_handlers:
+            background_log.cover(self._guard, work)
+        else:
+            self._guard(work)
+
+    def _guard(self, work: Callable[[], None]) -> None:
         try:
             work()
         except Exception as fault:
@@ -478,6 +485,7 @@ class Engine:
         if self._last_resort is not None:
             self._last_resort.cancel()
         _log.info("the worker has stopped name=%s tasks_unfinished=%d", self._name, len(self._held))
+        background_log.flush()
         self.done.set()
 
     def _leave_handlers(self) -> None:

@@ -14,6 +14,7 @@ from contextlib import suppress
 
 from ..base import system
 from . import sentry
+from .background_log import background_log
 
 _log = logging.getLogger("hive_orchestration.worker")
 
@@ -62,6 +63,8 @@ def limit_exit(status: int) -> None:
 
     Python does not reveal that status. The process exits with ``status`` where the wait cannot be interrupted, or
     after ``EXIT_SECONDS``, because an exit handler may wait for the hung thread too."""
+    if background_log.is_stalled:
+        logging._handlerList.clear()  # type: ignore[attr-defined]  # closing them would wait for the same lock
     exiting, joined = threading.Event(), threading.Event()
     join_threads = threading._shutdown  # type: ignore[attr-defined]
 

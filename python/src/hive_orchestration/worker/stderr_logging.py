@@ -6,6 +6,8 @@ import logging
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+from .background_log import background_log
+
 LOG_FORMAT = "%(asctime)s %(levelname)s %(name)s: %(message)s"
 
 
@@ -22,8 +24,13 @@ def logging_to_stderr() -> Iterator[None]:
     level = logger.level
     logger.addHandler(handler)
     logger.setLevel(level or logging.INFO)
+
+    def restore() -> None:
+        logger.removeHandler(handler)
+        logger.setLevel(level)
+
     try:
         yield
     finally:
-        logger.removeHandler(handler)
-        logger.setLevel(level)
+        background_log.put(restore)  # a hung handler may have the lock of logging
+        background_log.flush()

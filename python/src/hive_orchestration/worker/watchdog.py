@@ -19,6 +19,7 @@ from ..base.awaiters import chain_of
 from ..client.nested_waits import unfinished_of
 from ..durable.event_loop.activity import unowned_variables
 from ..errors import HiveError
+from .background_log import background_log
 from .handlers import Handler, Handlers
 from .monitor_process import GRACE_SECONDS, NAMED_MAX, NAMING_SECONDS, state_of
 from .options import WorkerOptions
@@ -318,7 +319,7 @@ def _warn_with_stack(template: str, handler: Handler, *, is_blocker: bool) -> No
     if handler.task is None or is_blocker:
         warn()
     else:  # only its event loop may read where a coroutine waits
-        _call_soon(handler.task.get_loop(), warn)
+        _call_soon(handler.task.get_loop(), background_log.cover, warn)
 
 
 def _entry_of(handler: Handler, *, keeps_slot: bool) -> dict[str, Any]:
