@@ -255,13 +255,48 @@ def test_a_hung_job_of_the_programs_own_thread_pool_is_named(hive_server, tmp_pa
         eventually(lambda: f"a handler is hung task={task_id}" in worker.output(), "it is named")
 
 
+def test_the_command_imports_the_program_once(hive_server, tmp_path) -> None:
+    at_import = "import random; random.seed(input()); os.mkdir('claimed'); print('imported', os.getpid())"
+    shell = "sh", "-c", 'echo secret > input; exec "$@" < input', "sh"
+    with program(tmp_path, *COMMAND, prefix=shell, AT_IMPORT=at_import) as worker:
+        assert worker_pid() != worker.process.pid
+        code = "assert random.random() == random.Random('secret').random()"
+        assert get_task(worker.await_start("shop.run_code", "draw", code), wait=SECONDS).state == "completed"
+        worker.process.terminate()
+        assert worker.process.wait(SECONDS) == 0
+        assert re.findall(r"imported (\d+)", worker.output()) == [str(worker.process.pid)]
+
+
 @pytest.mark.parametrize(
-    ("what", "code"), [("a timer", "signal.alarm(3600)"), ("a process", "helper = subprocess.Popen('cat', stdin=-1)")]
+    ("what", "code"),
+    [
+        ("a thread", "threading.Thread(target=time.sleep, args=[600]).start()"),
+        pytest.param("a timer", "signal.alarm(3600)", marks=pytest.mark.long),
+        pytest.param("a process", "helper = subprocess.Popen('cat', stdin=-1)", marks=pytest.mark.long),
+        pytest.param("a file lock", "import fcntl; fcntl.lockf(f := open('f', 'w'), 2)", marks=pytest.mark.long),
+    ],
 )
-def test_the_command_does_not_repeat_an_import_that_has_started_something(hive_server, tmp_path, what, code) -> None:
+def test_the_command_is_the_first_worker_if_a_fork_would_lose_something(hive_server, tmp_path, what, code) -> None:
     with program(tmp_path, *COMMAND, AT_IMPORT=code) as worker:
         assert worker_pid() == worker.process.pid
-        assert f"because an import has started {what}" in worker.output()
+        assert f"because an import has left {what}" in worker.output()
+        for number in range(4):
+            worker.hang("shop.hang", str(number))
+        eventually(lambda: "starting a fresh worker process" in worker.output(), "the first process has ended")
+        fresh = worker_pid()
+        assert _children_of(worker.process.pid) == {fresh}
+
+
+@pytest.mark.long
+def test_a_fresh_process_does_not_run_other_code_under_the_same_version(hive_server, tmp_path) -> None:
+    with program(tmp_path, *COMMAND, "--version=v1") as worker:
+        for number, source in enumerate([APP, APP + "# edited"]):
+            pid = worker_pid()
+            (tmp_path / "app.py").write_text(source)
+            worker.hang("job", f"blocker-{number}")
+            eventually(lambda pid=pid: not is_alive(pid), "the process is killed")
+        assert worker.process.wait(START_SECONDS) == 1
+        assert "the module app has changed on disk, so a fresh worker process cannot run as version" in worker.output()
 
 
 @pytest.mark.long

@@ -10,17 +10,19 @@ from typing import Any
 from ..development import ChangeWatcher
 from ..errors import HiveError, InvalidArgumentError
 from ..worker import LOG_FORMAT, Worker
-from ..worker.monitor import Start, Supervisor, become_supervisor
+from ..worker.monitor import Supervisor
+from ..worker.monitor_process import HUNG_STATUS
 from .flags import worker_options
+from .fresh_processes import FirstProcess, check_code
 
 
 def run_worker(find: Callable[[], Worker], chosen: Mapping[str, Any], *, is_command_line: bool) -> int:
     """Runs the worker that ``find`` imports, with the parsed flags applied, and returns the exit status.
 
-    ``is_command_line``: running this process's command line again starts the same worker. If the worker may need a
-    fresh process, this one then becomes its supervisor. Only the import shows that, so the worker imports again."""
+    ``is_command_line``: running this process's command line again starts the same worker. The command then replaces a
+    worker that cannot get rid of its hung handlers."""
     supervisor = Supervisor.find()
-    start = Start.note()
+    first = FirstProcess()
     options = worker_options(chosen)
     level = options.pop("log_level", None)
     watcher = ChangeWatcher() if options.pop("exit_on_change", False) else None
@@ -41,9 +43,10 @@ def run_worker(find: Callable[[], Worker], chosen: Mapping[str, Any], *, is_comm
         if level:
             logging.root.setLevel(level.upper())
         worker._override(**options, resources={**worker._options.resources, **resources})
-        if is_command_line and supervisor is None and not is_detecting and worker._settled_options().needs_monitor:
-            become_supervisor(start)
-        worker._hive_supervisor = supervisor
+        version = worker._options.version if watcher is None else ""  # a reloading worker is meant to run new code
+        check_code(version)
+        is_first = is_command_line and supervisor is None and not is_detecting and worker._settled_options().needs_monitor
+        worker._hive_supervisor = first.prepare(version) if is_first else supervisor
         return worker
 
     if is_detecting:
@@ -52,7 +55,12 @@ def run_worker(find: Callable[[], Worker], chosen: Mapping[str, Any], *, is_comm
         return 0
     if watcher is not None:
         return watcher.run(load)
-    load().run()
+    try:
+        load().run()
+    except SystemExit as end:
+        if end.code == HUNG_STATUS and first.can_replace_itself:
+            first.replace()
+        raise
     return 0
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import atexit
 import faulthandler
 import itertools
 import logging
@@ -14,15 +13,12 @@ import subprocess
 import sys
 import threading
 import time
-from collections.abc import Mapping
 from contextlib import suppress
 from typing import NamedTuple
 
 from ..base import system
 from ..base.forks import renew_in_children
-from .exiting import flush_streams
 from .monitor_process import SUPERVISOR_VARIABLE, board
-from .monitor_process.supervisor import descendants
 from .options import WorkerOptions
 from .session import Registration
 
@@ -34,7 +30,7 @@ _MAIN = "import sys; sys.path += sys.argv[1:2]; from monitor_process.roles impor
 
 
 class Supervisor(NamedTuple):
-    """The monitor that has started this process."""
+    """The monitor that is the parent of this process."""
 
     board_file: int
     pid: int
@@ -55,65 +51,11 @@ class Supervisor(NamedTuple):
         return bool(board.SIGNALS.unpack(os.pread(self.board_file, board.SIGNALS.size, board.PULSE.size))[1])
 
 
-class Start(NamedTuple):
-    """This process before it has imported the program."""
-
-    folder: str
-    environment: Mapping[str, str]
-    children: set[int]
-
-    @classmethod
-    def note(cls) -> Start:
-        """Call before the import."""
-        return cls(os.getcwd(), dict(os.environ), _children(set()))
-
-
-def become_supervisor(start: Start) -> None:
-    """Replaces this process with a monitor, which runs its command line again as it was at the ``start``.
-
-    The process keeps its id, so a service manager sees no restart. Returns only if no monitor can be started,
-    or if the import has started something that a second import would duplicate."""
-    if not system.IS_WINDOWS and (started := _started_since(start)):
-        advice = "start it in an on_start hook, or restart the command when it exits"
-        _log.warning("the command cannot replace a hung worker, because an import has started %s; %s", started, advice)
-        return
-    try:
-        subprocess.run([*_monitor_command(), "check"], check=True, capture_output=True)
-    except (OSError, subprocess.CalledProcessError):
-        return
-    command = [*_monitor_command(), "supervise", sys.executable, *_own_arguments()]
-    atexit._run_exitfuncs()  # the import may have made lock files or temporary folders
-    flush_streams()
-    os.chdir(start.folder)
-    os.execve(command[0], command, start.environment)
-
-
-def _started_since(start: Start) -> str:
-    """Names what would outlive an ``exec``; empty if nothing would."""
-    if any(signal.getitimer(one)[0] for one in (signal.ITIMER_REAL, signal.ITIMER_VIRTUAL, signal.ITIMER_PROF)):
-        return "a timer"
-    return "a process" if _children(start.children) else ""
-
-
-def _children(spared: set[int]) -> set[int]:
-    return descendants(os.getpid(), spared) if sys.platform == "linux" else set()
-
-
-def _monitor_command() -> list[str]:
+def monitor_command() -> list[str]:
+    """Starts a monitor, given its role. Raises OSError where none can run."""
     if system.IS_WINDOWS or getattr(sys, "frozen", False) or not sys.executable:
         raise OSError("this program has no interpreter that can fork")
     return [sys.executable, "-I", "-S", "-B", "-c", _MAIN, os.path.dirname(__file__)]
-
-
-def _own_arguments() -> list[str]:
-    """The arguments of ``python`` that have started this process. A script may have left its first folder."""
-    main = sys.modules["__main__"]
-    script = sys.argv[0] if main.__spec__ else getattr(main, "__file__", sys.argv[0])
-    if arguments := getattr(sys, "orig_argv", None):  # since Python 3.10
-        return [script if word == sys.argv[0] else word for word in arguments[1:]]
-    flags = subprocess._args_from_interpreter_flags()  # type: ignore[attr-defined]
-    unbuffered = ["-u"] if getattr(sys.__stdout__, "write_through", False) else []
-    return [*flags, *unbuffered, *(["-m", main.__spec__.name] if main.__spec__ else [script]), *sys.argv[1:]]
 
 
 class Monitor:
@@ -145,7 +87,7 @@ class Monitor:
         try:
             self._board = mmap.mmap(file, board.BOARD_BYTES)
             if self._supervisor is None:
-                command = [*_monitor_command(), "watch", str(file), str(os.getpid())]
+                command = [*monitor_command(), "watch", str(file), str(os.getpid())]
                 pipe, none = subprocess.PIPE, subprocess.DEVNULL
                 self._process = subprocess.Popen(command, 0, None, pipe, none, pass_fds=[file], start_new_session=True)
             if signal.getsignal(number := signal.SIGRTMAX - 1) == signal.SIG_DFL:

@@ -27,7 +27,7 @@ def main(role: str, *arguments: str) -> int:
         _watch(*map(int, arguments))
     elif role == "check":
         os.close(new_board())
-    elif (code := Supervisor(arguments).run()) >= 0:
+    elif (code := Supervisor(*arguments).run()) >= 0:
         return code
     else:
         with suppress(OSError):  # SIGKILL has no handler

@@ -6,7 +6,6 @@ import mmap
 import os
 import signal
 import time
-from collections.abc import Sequence
 from contextlib import suppress
 
 from . import ENDING, FORWARDED, HUNG_STATUS, LOOK_SECONDS, SUPERVISOR_VARIABLE, log, read, state_of, threads_of
@@ -22,10 +21,13 @@ _PR_SET_PDEATHSIG, _PR_SET_CHILD_SUBREAPER = 1, 36
 class Supervisor:
     """Stands where the worker command stood: it gets the signals, and ends with the last worker's status."""
 
-    def __init__(self, command: Sequence[str]) -> None:
-        self._command = list(command)
-        self._began_at = time.monotonic()
-        self._worker: tuple[int, mmap.mmap] | None = None
+    def __init__(self, began_at: str, first: str, *command: str) -> None:
+        """``began_at``: when the first worker has started. ``first``: its board and its process id, unless it has ended."""
+        self._command = command
+        self._began_at = float(began_at)
+        self._worker: tuple[int, int, mmap.mmap] | None = None
+        if first:
+            self._adopt(*map(int, first.split()))
         self._is_ending = False
         is_nohup = signal.getsignal(signal.SIGHUP) == signal.SIG_IGN
         self._numbers = [number for number in FORWARDED if not (is_nohup and number == signal.SIGHUP)]
@@ -35,11 +37,12 @@ class Supervisor:
         signal.signal(signal.SIGCHLD, signal.SIG_DFL)
         for number in self._numbers:
             signal.signal(number, self._forward)
-        _prctl(_PR_SET_CHILD_SUBREAPER, 1)  # the orphans of a worker stay descendants of this process
+        signal.pthread_sigmask(signal.SIG_UNBLOCK, FORWARDED)
+        prctl(_PR_SET_CHILD_SUBREAPER, 1)  # the orphans of a worker stay descendants of this process
         pause = 0.0
-        while not self._is_ending:
+        while True:
             began_at = time.monotonic()
-            if (code := self._run_worker()) != HUNG_STATUS:
+            if (code := HUNG_STATUS if self._worker is None else self._await_worker(*self._worker)) != HUNG_STATUS:
                 return code
             is_steady = time.monotonic() - began_at > _STEADY_SECONDS
             pause = _PAUSE_FIRST if is_steady or not pause else min(2 * pause, _PAUSE_MAX)
@@ -48,29 +51,35 @@ class Supervisor:
             ends_at = time.monotonic() + pause
             while not self._is_ending and time.monotonic() < ends_at:
                 time.sleep(LOOK_SECONDS)
-        return 0
+            if not self._start_worker():
+                return 0
 
     def _forward(self, number: int, _frame: object) -> None:
         """Ctrl-C reaches the worker directly too. It therefore cannot count signals, and reads the board instead."""
         if self._worker is not None:
-            pid, board = self._worker
+            _, pid, board = self._worker
             if number in ENDING and not (times := SIGNALS.unpack_from(board, PULSE.size))[1]:
                 SIGNALS.pack_into(board, PULSE.size, times[0] or time.monotonic(), times[0] and time.monotonic())
             with suppress(ProcessLookupError):
                 os.kill(pid, number)
         self._is_ending |= number in ENDING
 
-    def _run_worker(self) -> int:
+    def _adopt(self, file: int, pid: int) -> None:
+        self._worker = file, pid, mmap.mmap(file, BOARD_BYTES)
+
+    def _start_worker(self) -> bool:
         file, supervisor = new_board(), os.getpid()
-        board = mmap.mmap(file, BOARD_BYTES)
-        earlier = descendants(supervisor, set())
         mask = signal.pthread_sigmask(signal.SIG_BLOCK, self._numbers)
         if self._is_ending:
-            return 0
+            return False
         if (pid := os.fork()) == 0:
             self._become_worker(file, supervisor, mask)
-        self._worker = pid, board
+        self._adopt(file, pid)
         signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+        return True
+
+    def _await_worker(self, file: int, pid: int, board: mmap.mmap) -> int:
+        earlier = descendants(os.getpid(), {pid})
         was_killed = False
         while (ended := os.waitpid(-1, os.WNOHANG))[0] != pid:  # it also reaps orphans
             if not ended[0]:
@@ -79,11 +88,11 @@ class Supervisor:
         self._worker = None
         os.close(file)
         if any(record[0] != HELD for _, record in records_of(board)):  # it has ended in the middle of a handler
-            _end_orphans(earlier)
+            end_orphans(earlier)
         return HUNG_STATUS if was_killed else os.waitstatus_to_exitcode(ended[1])
 
     def _become_worker(self, file: int, supervisor: int, mask: set[int | signal.Signals]) -> None:
-        _prctl(_PR_SET_PDEATHSIG, int(signal.SIGKILL))
+        die_with_parent()
         for number in self._numbers:
             signal.signal(number, signal.SIG_DFL)
         signal.pthread_sigmask(signal.SIG_SETMASK, mask)
@@ -92,7 +101,13 @@ class Supervisor:
         os.execv(self._command[0], self._command)
 
 
-def _prctl(option: int, value: int) -> None:
+def die_with_parent() -> None:
+    """Has the kernel kill this process when its parent ends."""
+    prctl(_PR_SET_PDEATHSIG, int(signal.SIGKILL))
+
+
+def prctl(option: int, value: int) -> None:
+    """Sets a property of this process, where the system allows it."""
     with suppress(ImportError, AttributeError):  # only Linux has it
         import ctypes
 
@@ -110,8 +125,8 @@ def descendants(parent: int, spared: set[int]) -> set[int]:
     return found
 
 
-def _end_orphans(spared: set[int]) -> None:
-    """SIGTERM comes first, so that they can clean up, as the resource tracker of multiprocessing does."""
+def end_orphans(spared: set[int]) -> None:
+    """Ends the descendants. SIGTERM comes first, so that they can clean up, as the resource tracker of multiprocessing does."""
     for number in (signal.SIGTERM, signal.SIGKILL):
         ends_at, signaled = time.monotonic() + _TERMINATE_SECONDS, set[int]()
         while (left := descendants(os.getpid(), spared)) and time.monotonic() < ends_at:
