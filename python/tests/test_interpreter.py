@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import contextvars
+import ctypes
 import functools
 import gc
 import json
@@ -10,7 +11,8 @@ import re
 import socket
 import subprocess
 import sys
-from concurrent.futures import Future
+import threading
+from concurrent.futures import Future, ThreadPoolExecutor
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -333,3 +335,14 @@ def test_the_json_encoder_writes_and_refuses_as_the_standard_one(has_extension, 
     for value in (cycle, float("nan"), {(): 1}):
         with pytest.raises((TypeError, ValueError), match=r"Circular|Out of range|keys must"):
             encode(value)
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="only the monitor needs it")
+def test_the_interpreter_lock_names_its_holder():
+    lock_at, id_offset = interpreter.place_of_lock()
+    assert lock_at
+    with ThreadPoolExecutor(1) as pool:
+        holder = pool.submit(
+            lambda: ctypes.c_ulong.from_address(ctypes.c_size_t.from_address(lock_at).value + id_offset).value
+        )
+        assert holder.result() == pool.submit(threading.get_ident).result()

@@ -110,6 +110,11 @@ async def sleep(name: str) -> None:
     await asyncio.sleep(600)
 
 @app.task
+def sleep_on_thread(name: str) -> None:
+    note(name)
+    time.sleep(600)
+
+@app.task
 async def block(ctx, name: str) -> None:
     if ctx.attempt < 5:
         re.match("(a+)+$", "a" * 99 + "b") if name == "lock" else threading.Event().wait()
@@ -345,7 +350,12 @@ def test_a_hung_handler_ends_its_process_only_after_the_tasks_that_show_life(hiv
 
 @pytest.mark.parametrize(
     ("blocker", "innocent"),
-    [("job", "shop.wait"), ("job", "shop.sleep"), pytest.param("shop.match", "shop.sleep", marks=pytest.mark.long)],
+    [
+        ("job", "shop.wait"),
+        ("job", "shop.sleep"),
+        ("job", "shop.sleep_on_thread"),
+        pytest.param("shop.match", "shop.sleep", marks=pytest.mark.long),
+    ],
 )
 def test_the_command_replaces_a_process_that_a_hung_handler_blocks(hive_server, tmp_path, blocker, innocent) -> None:
     with program(tmp_path, *COMMAND) as worker:
@@ -357,6 +367,12 @@ def test_the_command_replaces_a_process_that_a_hung_handler_blocks(hive_server, 
         (killing,) = worker.output().split("killing the worker's process, which a hung handler blocks ")[1:]
         assert killing.startswith(f"task={task_id} type={blocker} attempt=1\n")
         assert "app.py" in killing
+
+
+def test_a_thread_of_a_pool_gets_the_process_killed_once_all_tasks_are_hung(hive_server, tmp_path) -> None:
+    with program(tmp_path, "app.py") as worker:
+        worker.hang("shop.run_code", "blocker", "pool.submit(re.match, '(a+)+$', 'a' * 99 + 'b').result()")
+        assert worker.process.wait(SECONDS) == -signal.SIGKILL
 
 
 @pytest.mark.parametrize("end", ["killed", pytest.param("drained", marks=pytest.mark.long)])
@@ -611,7 +627,7 @@ def test_a_task_may_hold_the_lock_beside_a_hung_one_also_over_tls(tmp_path, monk
                 hung = worker.await_start("shop.hang", "hung")
                 holder = worker.await_start("job", "holder")
                 get_client().cancel_task(hung, grace=0.001)
-                eventually(lambda: f"blocking the worker's process task={holder}" in worker.output(), "it is named")
+                eventually(lambda: f"blocks the worker's process task={holder}" in worker.output(), "it is named")
                 worker.release_lock()
                 assert (get_task(holder, wait=SECONDS).state, get_task(holder).attempt) == ("completed", 1)
         finally:

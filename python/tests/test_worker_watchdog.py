@@ -474,6 +474,27 @@ def test_a_blocked_loop_returns_the_tasks_that_it_has_not_started(hive_server) -
         assert (sorted(starts), worker._engine._slots._free) == ([0, 1], 4)
 
 
+def test_a_task_goes_back_before_its_run_timeout_even_if_the_block_has_not_been_noticed(released, monkeypatch) -> None:
+    monkeypatch.setattr(watchdog, "_BLOCKED_LOOKS", 1_000_000)
+    script, started = Script(), SimpleQueue()
+
+    async def job(number: int) -> None:
+        started.put(number)
+        released.wait()
+
+    with FakeNode(script) as node:
+        worker = Worker(url=node.url, slots=2)
+        worker.task("job")(job)
+        with worker:
+            script.claims.put([assignment(1)])
+            assert started.get(timeout=SECONDS) == 1
+            script.claims.put([{**assignment(2), "run_limit_ms": 200}])
+            returned = eventually(lambda: [one for one in script.reports if "returned" in one], "it is returned")
+            released.set()
+    assert [(one["task_id"], one["returned"]["is_untouched"]) for one in returned] == [("task-2", True)]
+    assert started.empty()
+
+
 @pytest.mark.parametrize("edition", [2027, 2028])
 def test_a_retiring_worker_lets_a_plain_task_finish_beside_a_hung_blocker(released, edition) -> None:
     shop, may_end = Shop(released, edition, slots=2, lifetime=1, drain_timeout=0.1), threading.Event()

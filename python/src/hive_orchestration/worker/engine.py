@@ -6,6 +6,7 @@ The answer to a task's end brings the next tasks, so a step of a chain costs one
 from __future__ import annotations
 
 import logging
+import math
 import sys
 import threading
 import time
@@ -31,7 +32,7 @@ from .handlers import Handlers
 from .hooks import Hooks
 from .modules import ModuleCheck
 from .monitor import Monitor, Supervisor
-from .monitor_process import STEP_FAILURE
+from .monitor_process import BLOCKED_REASON, STEP_FAILURE
 from .options import WorkerOptions
 from .outbox import Queued
 from .processes import Processes
@@ -41,7 +42,7 @@ from .sender import Sender
 from .session import Registration, Session
 from .slots import Slots
 from .spawning import Recipe
-from .watchdog import LOOK_SECONDS, Watchdog
+from .watchdog import LOOK_SECONDS, LOOP_BLOCKED, Watchdog
 
 if TYPE_CHECKING:
     from ..outbox import Relay
@@ -425,7 +426,7 @@ class Engine:
             else:
                 ready.append(run)
         if ready and monitor is not None and monitor.was_blocked_since(asked_at):
-            self._give_back(ready, _SILENT)  # the answer has lain unread, so the node may have ended these attempts
+            self._give_back(ready, BLOCKED_REASON)  # the answer has lain unread, so these attempts may be over
             ready = []
         self._slots.add(ready, keep)
         news += self._heed_cancels(answer.get("cancel", ()))
@@ -526,6 +527,7 @@ class Engine:
         if now < self._looks_at:
             return
         self._looks_at = now + _LOOK_SECONDS
+        self._give_back(self._slots.take_unstarted(math.inf), LOOP_BLOCKED)  # in time, even for a short run timeout
         must_stop = self._stops_at is not None and now >= self._stops_at
         for run in list(self._held.values()):
             if run.has_ended or run.is_overdue:

@@ -18,7 +18,9 @@ from typing import NamedTuple
 
 from ..base import system
 from ..base.forks import renew_in_children
+from ..base.interpreter import place_of_lock
 from .monitor_process import SUPERVISOR_VARIABLE, board
+from .monitor_process.supervisor import prctl
 from .options import WorkerOptions
 from .session import Registration
 
@@ -26,6 +28,7 @@ _log = logging.getLogger("hive_orchestration.worker")
 
 _PATIENCE_MIN, _PATIENCE_MAX = 0.1, 1.0  # seconds
 _NO_THREAD = bytes(8)
+_PR_SET_PTRACER = 0x59616D61
 _MAIN = "import sys; sys.path += sys.argv[1:2]; from monitor_process.roles import main; sys.exit(main(*sys.argv[2:]))"
 
 
@@ -65,8 +68,8 @@ class Monitor:
         """Starts a monitor as a child, unless the ``supervisor`` is one."""
         self._registration = registration
         self._supervisor = supervisor
-        self._settings = {"kill_grace": options.kill_grace, "drain_timeout": options.drain_timeout}
-        self._settings.update(kill_signal=0, stack_signal=0)
+        self._settings: dict[str, object] = {"kill_grace": options.kill_grace, "drain_timeout": options.drain_timeout}
+        self._settings.update(kill_signal=0, stack_signal=0, lock_place=(0, 0))
         self._board = mmap.mmap(-1, board.BOARD_BYTES)
         self._process: subprocess.Popen[bytes] | None = None
         self._unused = itertools.count(board.RECORDS_AT, board.RECORD.size)
@@ -90,6 +93,9 @@ class Monitor:
                 command = [*monitor_command(), "watch", str(file), str(os.getpid())]
                 pipe, none = subprocess.PIPE, subprocess.DEVNULL
                 self._process = subprocess.Popen(command, 0, None, pipe, none, pass_fds=[file], start_new_session=True)
+            self._settings["lock_place"] = place_of_lock()
+            # Under Yama, only ancestors may read this process's memory otherwise.
+            prctl(_PR_SET_PTRACER, os.getppid() if self._process is None else self._process.pid)
             if signal.getsignal(number := signal.SIGRTMAX - 1) == signal.SIG_DFL:
                 faulthandler.register(number, _StackFile(file))  # never undone, because the signal would then kill
                 self._settings["stack_signal"] = int(number)
@@ -128,8 +134,10 @@ class Monitor:
         return patience
 
     def was_blocked_since(self, since: float) -> bool:
-        """Whether the process has stood still for longer than the session's grace, between then and now."""
-        return time.monotonic() - self._pulse_at > self._registration.grace or self._resumed_at > since
+        """Whether, between then and now, the monitor has claimed tasks, or the process has stood still for longer than
+        the session's grace."""
+        resumed_at = max(self._resumed_at, *board.CLAIMED.unpack_from(self._board, board.CLAIMED_AT))
+        return time.monotonic() - self._pulse_at > self._registration.grace or bool(resumed_at > since)
 
     def add(self, native_id: int, thread_id: int, ends_at: float, hung_at: float, text: bytes) -> int:
         """Writes a :data:`RECORD`, and returns its place."""

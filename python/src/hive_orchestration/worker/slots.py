@@ -139,7 +139,8 @@ class Slots:
         and frees their slots."""
         now, taken = time.monotonic(), []
         for run, since in self._unstarted.copy().items():
-            if now - since >= min(older_than, run.seconds_left or older_than) and self._unstarted.pop(run, 0.0):
+            left = run.seconds_left
+            if now - since >= (older_than if left is None else min(older_than, left)) and self._unstarted.pop(run, 0.0):
                 taken.append(run)
         if taken:
             with self._lock:

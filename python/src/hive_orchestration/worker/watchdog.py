@@ -34,6 +34,7 @@ if TYPE_CHECKING:
 _log = logging.getLogger("hive_orchestration.worker")
 
 LOOK_SECONDS = 0.25
+LOOP_BLOCKED = "the worker's event loop is blocked"
 STAY_SECONDS = 60.0
 """How long a hung handler may stay in a process that the worker owns, and a task beside it may stand still."""
 _LIFE_SECONDS = 1.0
@@ -154,7 +155,7 @@ class Watchdog:
             return [], False
         # The node may send a returned task back here, so the returns slow down while the loop stays blocked.
         patience = min(max(seconds / 10, _RETURN_SECONDS_MIN), _RETURN_SECONDS_MAX)
-        self._give_back(self._slots.take_unstarted(patience), "the worker's event loop is blocked")
+        self._give_back(self._slots.take_unstarted(patience), LOOP_BLOCKED)
         task = asyncio.current_task(self._slots.loop_if_any())
         chain = chain_of(task) if task is not None else []
         known = [one for one in running if one.task in chain]

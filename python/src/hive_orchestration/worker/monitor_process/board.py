@@ -15,7 +15,9 @@ PULSE = struct.Struct("dd")
 """At the board's start: the time of the last pulse, and the silence that counts as blocked, or 0 for none."""
 SIGNALS = struct.Struct("dd")
 """Behind the pulse: when the supervisor has had its first and its second signal to end, or 0."""
-SETTINGS_AT, RECORDS_AT = PULSE.size + SIGNALS.size, 4 * 1024 * 1024
+CLAIMED, CLAIMED_AT = struct.Struct("d"), PULSE.size + SIGNALS.size
+"""When the monitor has last claimed tasks. The worker starts none that it has asked for before then."""
+SETTINGS_AT, RECORDS_AT = CLAIMED_AT + CLAIMED.size, 4 * 1024 * 1024
 TEXT_BYTES = 990
 RECORD = struct.Struct(f"QQddxx{TEXT_BYTES}s")
 """A handler: its thread's native id (0 once it has ended) and Python id, its run timeout, when its step is hung, and

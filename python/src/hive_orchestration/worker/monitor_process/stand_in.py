@@ -5,6 +5,7 @@ from __future__ import annotations
 import marshal
 import mmap
 import os
+import struct
 import time
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
@@ -19,28 +20,37 @@ from . import (
     STEP_FAILURE,
     ignore_signals,
     log,
-    read,
     state_of,
-    threads_of,
 )
-from .board import BEGUN_AT, BOARD_BYTES, HELD, PULSE, RECALLED_AT, RECORDS_AT, SETTINGS_AT, SIGNALS, records_of
+from .board import (
+    BEGUN_AT,
+    BOARD_BYTES,
+    CLAIMED,
+    CLAIMED_AT,
+    HELD,
+    PULSE,
+    RECALLED_AT,
+    RECORDS_AT,
+    SETTINGS_AT,
+    SIGNALS,
+    records_of,
+)
 
 TYPE_CHECKING = False  # importing typing would cost a megabyte
 if TYPE_CHECKING:
     from typing import Any
 
 _KEEP_SECONDS = 300.0
-_SAMPLE_SECONDS = 0.5
+_TURN_SECONDS = 0.5
 _REPORTS_MAX = 500
-_WAITS = (("threading.py", "wait"), ("selectors.py", "select"))
-_BUSY_TICKS = 3  # in one sample; a thread that only asks for the lock uses far less than one
+_CLAIM_PAUSE_SECONDS = 0.01
 
 
 class _Handler:
     """A record of the board."""
 
-    def __init__(self, native_id: int, thread_id: int, ends_at: float, hung_at: float, text: bytes) -> None:
-        self.native_id, self.thread_id, self.ends_at, self.hung_at = native_id, thread_id, ends_at, hung_at
+    def __init__(self, _native_id: int, thread_id: int, ends_at: float, hung_at: float, text: bytes) -> None:
+        self.thread_id, self.ends_at, self.hung_at = thread_id, ends_at, hung_at
         lines = text.rstrip(b"\0").decode(errors="replace").split("\n", 3)
         run, self.function, task_type, step = [*lines, "", "", ""][:4]
         self.attempt = run.split('"')[3], int(run.rpartition(":")[2])
@@ -68,57 +78,41 @@ class _StandIn:
             if state in "Tt":  # the node must give a stopped worker up
                 time.sleep(LOOK_SECONDS)
                 continue
-            recalled = self._recall() if self._ended is not None else {}  # an older node would send them back here
-            holders = self._sample(sends_heartbeats=seconds < _KEEP_SECONDS)
-            if self._ended is not None and seconds < _KEEP_SECONDS:
-                self._return_unstarted(recalled, with_unread=seconds > settings["grace"])
+            if seconds < _KEEP_SECONDS:
+                self._send_heartbeat()
+                if self._ended is not None:  # an older node would send the tasks back here
+                    self._return_unstarted()
+            time.sleep(min(self._pulse[1], _TURN_SECONDS))
             handlers = [_Handler(*record) for _, record in records_of(self._board) if record[0] != HELD]
             hung = [one for one in handlers if settings["kill_signal"] and self._is_hung(one)]
             if self._is_drain_over() and self._state() not in "XZTt":
-                self._kill("which is blocked at the end of its drain", self._suspects(handlers, holders) or handlers)
+                self._kill("which is blocked at the end of its drain", self._suspects(handlers)[0])
                 return True
             must_name = not is_named and seconds >= NAMING_SECONDS
             if not (must_name or (hung and seconds >= settings["kill_grace"])) or self._state() in "XZTt":
                 continue
-            suspects = self._suspects(handlers, holders)
-            is_certain = suspects and {one.attempt for one in suspects} <= {one.attempt for one in hung}
+            suspects, is_known = self._suspects(handlers)
+            is_sole = is_known and len({one.attempt for one in suspects}) == 1
+            is_certain = {one.attempt for one in suspects} <= {one.attempt for one in hung}
             # In an outage, a kill would lose the unsent results, and a fresh process would have nothing to do.
             if hung and ((is_certain and self._has_node) or seconds >= _KEEP_SECONDS) and self._state() not in "XZTt":
-                blocker = suspects[0].attempt[0] if is_certain and len({one.attempt for one in suspects}) == 1 else ""
+                blocker = suspects[0].attempt[0] if is_certain and is_sole else ""
                 self._kill("which a hung handler blocks", [one for one in hung if one in suspects] or hung, blocker)
                 return True
             if must_name:
                 is_named = True
-                verb = "blocks" if len({one.attempt for one in suspects}) == 1 else "may be blocking"
-                self._name("WARNING", f"a task {verb} the worker's process", suspects or handlers)
+                verb = "blocks" if is_sole else "may be blocking"
+                self._name("WARNING", f"a task {verb} the worker's process", suspects)
+                if not is_known and settings["kill_signal"]:
+                    rule = f"all tasks are hung, or one is after {_KEEP_SECONDS:g} s"
+                    log(
+                        "WARNING", f"no task is known to hold the interpreter lock, so the worker is killed once {rule}"
+                    )
         return False
 
     def _state(self) -> str:
         """The state of the worker's process, or X once its pulse is back."""
         return state_of(f"/proc/{self._pid}")[0] if PULSE.unpack_from(self._board) == self._pulse else "X"
-
-    def _sample(self, *, sends_heartbeats: bool) -> tuple[set[int], set[int]]:
-        """The threads that have computed, and those that have slept. The others keep waking to ask for the lock."""
-        before, ends_at = self._threads(), time.monotonic() + _SAMPLE_SECONDS
-        while time.monotonic() < ends_at and self._state() not in "XZTt":
-            if sends_heartbeats:
-                self._send_heartbeat()
-            time.sleep(min(self._pulse[1], _SAMPLE_SECONDS))
-        busy, asleep = set(), set()
-        for thread, (state, ticks, wakes) in self._threads().items():
-            _, earlier_ticks, earlier_wakes = before.get(thread, ("", 0, ""))
-            if ticks - earlier_ticks >= _BUSY_TICKS or (state == "R" and wakes == earlier_wakes):
-                busy.add(thread)
-            elif wakes == earlier_wakes:
-                asleep.add(thread)
-        return busy, asleep
-
-    def _threads(self) -> dict[int, tuple[str, int, str]]:
-        threads, folder = {}, f"/proc/{self._pid}/task"
-        for thread in threads_of(self._pid):
-            wakes = read(f"{folder}/{thread}/status").partition("\nvoluntary_ctxt_switches:")[2].partition("\n")[0]
-            threads[thread] = (*state_of(f"{folder}/{thread}"), wakes)
-        return threads
 
     def _is_drain_over(self) -> bool:
         """Whether the worker should have stopped its tasks, and has had the kill grace to do so."""
@@ -132,21 +126,21 @@ class _StandIn:
             return min(handler.hung_at, handler.ends_at + GRACE_SECONDS) < asked_at
         return min(handler.hung_at, self._ended.get(handler.attempt, handler.hung_at)) < asked_at
 
-    def _suspects(self, handlers: Sequence[_Handler], holders: tuple[set[int], set[int]]) -> list[_Handler]:
-        """The handlers that may hold the lock; none if another thread may. Of those that share a thread, such as that
-        of an event loop, the stack shows which one runs."""
-        busy, asleep = holders
-        if busy - {one.native_id for one in handlers}:
-            return []
-        suspects = [one for one in handlers if one.native_id in (busy or asleep) and (busy or not self._waits(one))]
-        running = [one for one in suspects if f" in {one.function}\n" in self._stack_of(one)]
-        known = {one.native_id for one in running}
-        return running + [one for one in suspects if one.native_id not in known]
+    def _suspects(self, handlers: Sequence[_Handler]) -> tuple[list[_Handler], bool]:
+        """The handlers for which the lock may be held, and whether one of them holds it itself. Any other thread, such
+        as that of a pool, may work for any of them. Of those that share a thread, the stack shows which one runs."""
+        holder = self._holder()
+        own = [one for one in handlers if one.thread_id == holder]
+        return [one for one in own if f" in {one.function}\n" in self._stack_of(one)] or own or [*handlers], bool(own)
 
-    def _waits(self, handler: _Handler) -> bool:
-        """Whether its thread sleeps in a wait of the standard library, which releases the interpreter lock."""
-        innermost = self._stack_of(handler).lstrip().partition("\n")[0]
-        return any(f'/{file}"' in innermost and innermost.endswith(f" in {name}") for file, name in _WAITS)
+    def _holder(self) -> int:
+        """The Python id of the thread that holds the lock, from the worker's memory; 0 if that cannot be read."""
+        lock_at, id_offset = self._settings["lock_place"]
+        with suppress(OSError, struct.error), open(f"/proc/{self._pid}/mem", "rb", 0) as memory:
+            state_at, is_locked = struct.unpack("Pi", os.pread(memory.fileno(), struct.calcsize("Pi"), lock_at))
+            if is_locked:
+                return int(*struct.unpack("L", os.pread(memory.fileno(), struct.calcsize("L"), state_at + id_offset)))
+        return 0
 
     def _stack_of(self, handler: _Handler) -> str:
         if self._stacks is None:
@@ -155,7 +149,7 @@ class _StandIn:
             os.lseek(self._file, BOARD_BYTES, os.SEEK_SET)
             if self._settings["stack_signal"]:
                 os.kill(self._pid, self._settings["stack_signal"])
-                time.sleep(_SAMPLE_SECONDS / 2)
+                time.sleep(_TURN_SECONDS / 2)
             text = os.pread(self._file, BOARD_BYTES, BOARD_BYTES).decode(errors="replace")
             for part in text.split("hread 0x")[1:]:  # after "Thread", or "Current thread"
                 self._stacks[int(part.split()[0], 16)] = part[part.find("\n") : part.rfind("\n") + 1]
@@ -192,20 +186,20 @@ class _StandIn:
     def _running(self) -> list[dict[str, Any]]:
         return [{"task_id": one["task_id"], "attempt": one["attempt"]} for one in self._held().values()]
 
-    def _recall(self) -> dict[int, dict[str, Any]]:
-        """Keeps the attempts that have not begun from starting, unless one is just doing so."""
+    def _return_unstarted(self) -> None:
+        """Returns the attempts that have not begun, and those in answers that the worker has not read. It first keeps
+        the worker from starting any of them, unless it is just doing so."""
+        if self._state() in "XZTt":
+            return
+        CLAIMED.pack_into(self._board, CLAIMED_AT, time.monotonic())
         held = self._held().items()
         recalled = {at: one for at, one in held if not self._board[at + BEGUN_AT] and at not in self._returned}
         for offset in recalled:
             self._board[offset + RECALLED_AT] = 1
-        return recalled
-
-    def _return_unstarted(self, recalled: Mapping[int, Any], *, with_unread: bool) -> None:
-        """``with_unread``: also the tasks in answers that the worker has not read. After a silence that is longer than
-        the grace, it starts none of those."""
+        time.sleep(_CLAIM_PAUSE_SECONDS)
         unstarted = {at: one for at, one in recalled.items() if not self._board[at + BEGUN_AT]}
         attempts = list(unstarted.values())
-        if with_unread and self._state() not in "XZ":
+        if self._state() not in "XZ":
             answer = self._request("POST", self._session + "/claim?wait=0s", {"running": self._running()})
             attempts += answer.get("tasks", ())
         returned = {"why": BLOCKED_REASON, "is_untouched": True}

@@ -22,7 +22,7 @@ class Supervisor:
     """Stands where the worker command stood: it gets the signals, and ends with the last worker's status."""
 
     def __init__(self, began_at: str, first: str, *command: str) -> None:
-        """``began_at``: when the first worker has started. ``first``: its board and its process id, unless it has ended."""
+        """``began_at``: when the first worker has started. ``first``: its board and process id, if it still runs."""
         self._command = command
         self._began_at = float(began_at)
         self._worker: tuple[int, int, mmap.mmap] | None = None
@@ -126,7 +126,7 @@ def descendants(parent: int, spared: set[int]) -> set[int]:
 
 
 def end_orphans(spared: set[int]) -> None:
-    """Ends the descendants. SIGTERM comes first, so that they can clean up, as the resource tracker of multiprocessing does."""
+    """Ends the descendants. SIGTERM comes first, so that multiprocessing's resource tracker can clean up."""
     for number in (signal.SIGTERM, signal.SIGKILL):
         ends_at, signaled = time.monotonic() + _TERMINATE_SECONDS, set[int]()
         while (left := descendants(os.getpid(), spared)) and time.monotonic() < ends_at:
