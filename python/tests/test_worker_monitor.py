@@ -124,6 +124,11 @@ def parse(ctx) -> int:
     return ctx.step("parse", lambda: ctypes.PyDLL(None).sleep(600) if ctx.attempt == 1 else 7, step_timeout=1)
 
 @app.workflow
+def order(ctx, name: str) -> None:
+    with ctx.undo("refund", note, "refund"):
+        ctx.step("charge", lambda: (note(name), threading.Event().wait()), step_timeout=1, max_attempts=1)
+
+@app.workflow
 def outlast(ctx, name: str) -> None:
     def work():
         note(name)
@@ -418,6 +423,28 @@ def test_a_step_that_blocks_the_process_costs_its_workflow_an_attempt(hive_serve
         assert get_task(task_id, wait=START_SECONDS).result == 7
         assert f"blocks task={task_id} type=shop.parse attempt=1 step=parse" in worker.output()
         assert "so its worker had to stop" in get_client().blocking.send(get(f"/tasks/{task_id}")).body.decode()
+
+
+@pytest.mark.parametrize("words", [("app.py",), pytest.param(COMMAND, marks=pytest.mark.long)])
+def test_an_undo_starts_only_when_the_process_of_its_hung_step_has_died(hive_server, tmp_path, words) -> None:
+    at_import = """if True:
+        from hive_orchestration.durable.drivers import steps
+        steps._ABANDON_SECONDS = steps._LATE_SECONDS = 0.05
+        app._override(slots=1)
+        atexit.register(lambda: Path("refund").exists() or (note("exiting"), open("pipe").read()))
+    """
+    with program(tmp_path, *words, AT_IMPORT=at_import) as worker:
+        task_id = worker.await_start("shop.order", "charge")
+        eventually((tmp_path / "exiting").exists, "the process is exiting", START_SECONDS)
+        (tmp_path / "other").mkdir()
+        with program(tmp_path / "other", "app.py"):
+            worker_pid()
+            assert (get_task(task_id).status, get_task(task_id).attempt) == ("running", 1)
+            worker.release_lock()
+            ended = get_task(task_id, wait=START_SECONDS)
+            assert (ended.state, ended.attempt, len(list(tmp_path.rglob("refund")))) == ("failed", 2, 1)
+            assert len(list(tmp_path.rglob("charge"))) == (tmp_path / "charge").stat().st_size == 1
+            assert not get_client().blocking.send(get(f"/tasks/{task_id}")).json()["status"].get("workers_lost")
 
 
 @pytest.mark.long

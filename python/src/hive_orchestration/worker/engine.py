@@ -105,6 +105,7 @@ class Engine:
         self._held: Dict[str, Run] = {}  # by Run.name: all that the node has not acknowledged the end of
         self._released: Set[str] = set()  # what has left _held since the current claim was sent
         self._imposed: Dict[str, Report] = {}  # by Run.name: the failures that the node has asked for
+        self._parting: Dict[Run, tuple[bytes, Answer]] = {}  # the end that the monitor sends, and the last answer here
         self._registration = Registration(settings, spec, lambda: list(self._held), self._stop_lost)
         self._sender = Sender(self._registration, self)
         self._outbox = self._sender.outbox
@@ -275,8 +276,8 @@ class Engine:
 
     def _awaited(self) -> List[Run]:
         """The attempts that a drain waits for."""
-        held = list(self._held.values())
-        return [run for run in held if not self._watchdog.cannot_end(run)]
+        held, parting = list(self._held.values()), self._parting
+        return [run for run in held if not (parting[run][1].done() if run in parting else self._watchdog.cannot_end(run))]
 
     def _watch_handlers(self) -> None:
         while not self.done.wait(LOOK_SECONDS) and not self._registration.is_closed:
@@ -291,15 +292,19 @@ class Engine:
                 if not run.stop_reason and any(step.strands_function for step in self._watchdog.hung_steps(run)):
                     self._return_workflow(run)
 
-    def _return_workflow(self, run: Run) -> None:
-        """Records a workflow's hung tries as ended, and leaves the rest of it to its next attempt."""
+    def _return_workflow(self, run: Run, *, after_exit: bool = False) -> None:
+        """Records a workflow's hung tries as ended, and leaves the rest of it to its next attempt. ``after_exit``: only
+        once this process has died, so that no undo on another worker overtakes those tries."""
         steps = self._watchdog.hung_steps(run)
         can_record = all(step.replayer.machine.ending is None for step in steps)
         for step in steps:
             step.abandon(is_attempt_over=True)
+        returned = Report("returned", {"why": "a step has ignored its timeout or cancel", "is_workers_cause": True})
+        if after_exit:
+            self._parting[run] = (returned if can_record else run.crashed(STEP_FAILURE)).encode(run.name), Answer()
+            self.ask_soon(run, _STARTED.encode(run.name), self._parting[run][1])  # it follows the tries' records
         self._slots.stop(run, SHUT_DOWN)
         self._slots.free_slot_of(run)
-        returned = Report("returned", {"why": "a step has ignored its timeout or cancel", "is_workers_cause": True})
         self._ended(run, returned if can_record else run.crashed(STEP_FAILURE))
 
     def guard(self, work: Callable[[], None]) -> None:
@@ -436,6 +441,8 @@ class Engine:
 
     def _ended(self, run: Run, report: Report, is_idle: bool = False) -> None:
         """On the thread that ran it. ``is_idle``: that thread's slot has no next task."""
+        if self._parting and run in self._parting:
+            return
         run.note_ended()
         if run.is_lost:  # a restored node can lease the same attempt number again, and must not get this outcome
             report = Report("returned", {"why": "the worker had lost this attempt", "is_workers_cause": True})
@@ -473,7 +480,7 @@ class Engine:
 
     def _tell(self) -> None:
         self.guard(self._report_until_over)
-        self.guard(lambda: self._registration.end(self._watchdog.blocker))
+        self.guard(self._leave_node)
         self._sender.close()
         if self.has_given_up and self.failure is None:
             self.failure = FailedPreconditionError(
@@ -488,6 +495,19 @@ class Engine:
         _log.info("the worker has stopped name=%s tasks_unfinished=%d", self._name, len(self._held))
         background_log.flush()
         self.done.set()
+
+    def _can_part(self) -> bool:
+        """Whether the monitor can end the session for this worker, once its process has died."""
+        return self._watchdog.owns_process and self._handlers.monitor is not None and self._handlers.monitor.is_read
+
+    def _leave_node(self) -> None:
+        """Ends the session, or leaves that to the monitor if a step of a workflow that is held can still run."""
+        runs = {one.run for one in self._handlers.running.copy() if one.step and one.run.name in self._held}
+        has_steps = any(self.has_given_up or self._watchdog.hung_steps(run) for run in runs)
+        monitor = self._handlers.monitor if self._can_part() and (self._parting or has_steps) else None
+        if monitor is not None:
+            monitor.hand_over([end for end, _ in self._parting.values()], self._watchdog.blocker)
+        self._registration.end(self._watchdog.blocker, keeps_session=monitor is not None)
 
     def _leave_handlers(self) -> None:
         for run in list(self._held.values()):
@@ -504,7 +524,7 @@ class Engine:
             is_idle = self._registration.is_drained() and not self._awaited()
             for run in list(self._held.values()) if is_idle else ():
                 if not run.stop_reason and self._watchdog.hung_steps(run):
-                    self._return_workflow(run)
+                    self._return_workflow(run, after_exit=self._can_part())
                     is_idle = False
             if is_idle or (time.monotonic() > self._stops_at + self._stop_seconds and not self._must_deliver()):
                 self._registration.close()

@@ -30,6 +30,7 @@ _PATIENCE_MIN, _PATIENCE_MAX = 0.1, 1.0  # seconds
 _NO_THREAD = bytes(8)
 _PR_SET_PTRACER = 0x59616D61
 _MAIN = "import sys; sys.path += sys.argv[1:2]; from monitor_process.roles import main; sys.exit(main(*sys.argv[2:]))"
+_kept: list[object] = []  # a monitor takes the closing of its standard input for the end of this process
 
 
 class Supervisor(NamedTuple):
@@ -69,7 +70,9 @@ class Monitor:
         self._registration = registration
         self._supervisor = supervisor
         self._settings: dict[str, object] = {"kill_grace": options.kill_grace, "drain_timeout": options.drain_timeout}
-        self._settings.update(kill_signal=0, stack_signal=0, lock_place=(0, 0))
+        self._settings.update(
+            kill_signal=0, stack_signal=0, lock_place=(0, 0), parting=None, is_child=supervisor is None
+        )
         self._board = mmap.mmap(-1, board.BOARD_BYTES)
         self._process: subprocess.Popen[bytes] | None = None
         self._unused = itertools.count(board.RECORDS_AT, board.RECORD.size)
@@ -78,10 +81,13 @@ class Monitor:
         self._pulse_at, self._resumed_at = time.monotonic(), 0.0
         self._closed = threading.Event()
         self._writing = threading.Lock()  # so that no pulse follows close()
+        self.is_read = False
+        """Whether a monitor reads the board."""
         renew_in_children(self)
         try:
             if sys.platform == "linux":  # the monitor reads /proc
                 self._connect()
+                self.is_read = True
         except OSError as failure:
             _log.warning("the worker has no monitor, so its heartbeats need the interpreter lock: %s", failure)
 
@@ -182,8 +188,18 @@ class Monitor:
         if self._process is not None and self._process.stdin is not None:
             self._process.stdin.close()
 
+    def hand_over(self, reports: list[bytes], blocker: str) -> None:
+        """Ends the pulse. The monitor keeps the session until this process has died, and then sends the reports and
+        deregisters. ``blocker``: as for :meth:`Registration.end`."""
+        self._settings["parting"] = reports, blocker
+        self.publish()
+        self._closed.set()
+
     def close(self) -> None:
-        """Ends the pulse, and a monitor that is a child."""
+        """Ends the pulse, and a monitor that is a child, unless that has got the session."""
+        if self._settings["parting"]:
+            _kept.append(self._process)
+            return
         with self._writing:
             self._closed.set()
             board.PULSE.pack_into(self._board, 0, 0.0, 0.0)

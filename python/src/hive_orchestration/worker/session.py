@@ -379,11 +379,13 @@ class Registration:
         session = self._session
         return session is not None and session.is_drained
 
-    def end(self, blocker: str = "") -> None:
+    def end(self, blocker: str = "", *, keeps_session: bool = False) -> None:
         """Deregisters, if the node can be reached, and ends attempts to register. ``blocker``: the id of a task whose
-        hung handler blocks the event loop. The node then runs it alone."""
+        hung handler blocks the event loop. The node then runs it alone. ``keeps_session``: the monitor deregisters."""
         self.close()
-        if self._session is not None:
+        if keeps_session:
+            self.abort()
+        elif self._session is not None:
             self._deregister(self._session, blocker)
         self._connections.close()  # a registration that ends later still needs them to deregister
         self._reads.abort()  # a workflow's last poll of its journal may still be under way

@@ -19,6 +19,7 @@ def _watch(file: int, pid: int) -> None:
     board = mmap.mmap(file, BOARD_BYTES)
     while not select.select([0], [], [], LOOK_SECONDS)[0] and os.getppid() == pid:
         look(file, board, pid)
+    look(file, board, pid, has_died=True)
 
 
 def main(role: str, *arguments: str) -> int:

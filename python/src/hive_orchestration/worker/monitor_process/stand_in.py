@@ -5,6 +5,7 @@ from __future__ import annotations
 import marshal
 import mmap
 import os
+import select
 import struct
 import time
 from collections.abc import Mapping, Sequence
@@ -83,6 +84,8 @@ class _StandIn:
                 if self._ended is not None:  # an older node would send the tasks back here
                     self._return_unstarted()
             time.sleep(min(self._pulse[1], _TURN_SECONDS))
+            if settings["parting"]:
+                continue
             handlers = [_Handler(*record) for _, record in records_of(self._board) if record[0] != HELD]
             hung = [one for one in handlers if settings["kill_signal"] and self._is_hung(one)]
             if self._is_drain_over() and self._state() not in "XZTt":
@@ -110,8 +113,20 @@ class _StandIn:
                     )
         return False
 
+    def part(self) -> bool:
+        """Call once the worker has died. Ends its session, if it has handed that over."""
+        if self._settings["parting"]:
+            import json
+
+            reports, blocker = self._settings["parting"]
+            self._send_heartbeat()
+            self._leave([json.loads(one) for one in reports], blocker)
+        return False
+
     def _state(self) -> str:
         """The state of the worker's process, or X once its pulse is back."""
+        if self._settings["is_child"] and select.select([0], [], [], 0)[0]:  # it has died, or become a supervisor
+            return "X"
         return state_of(f"/proc/{self._pid}")[0] if PULSE.unpack_from(self._board) == self._pulse else "X"
 
     def _is_drain_over(self) -> bool:
@@ -168,8 +183,11 @@ class _StandIn:
         for task_id, attempt in {one.attempt for one in blockers if one.hung_at < time.monotonic()}:
             failed = {"message": STEP_FAILURE, "is_retryable": True}
             reports.append({"task_id": task_id, "attempt": attempt, "failed": failed, "journal": {"taken_signals": []}})
+        self._leave(reports, known)
+
+    def _leave(self, reports: Sequence[object], blocker: str) -> None:
         self._report(reports)
-        query = f"?blocker={known}" if known and self._ended is not None else ""
+        query = f"?blocker={blocker}" if blocker and self._ended is not None else ""
         self._request("DELETE", self._session + query)  # so that the node requeues its tasks at once
 
     def _held(self) -> dict[int, dict[str, Any]]:
@@ -275,12 +293,14 @@ class _StandIn:
             connection.close()
 
 
-def look(file: int, board: mmap.mmap, pid: int) -> bool:
-    """If the worker's pulse has stopped, stands in until that ends. Returns whether the worker was killed.
+def look(file: int, board: mmap.mmap, pid: int, *, has_died: bool = False) -> bool:
+    """If the worker's pulse has stopped, stands in until that ends. Returns whether the worker was killed. Call it a
+    last time when the worker ``has_died``.
 
     The stand-in is a fork, so that the memory for HTTP and TLS is freed afterwards."""
     pulse_at, patience = PULSE.unpack_from(board)
-    if not patience or time.monotonic() - pulse_at < patience or state_of(f"/proc/{pid}")[0] in "XZ":
+    is_silent = time.monotonic() - pulse_at >= patience and state_of(f"/proc/{pid}")[0] not in "XZ"
+    if not (patience and (is_silent or has_died)):
         return False
     try:
         stand_in = os.fork()
@@ -291,6 +311,7 @@ def look(file: int, board: mmap.mmap, pid: int) -> bool:
     status = 0
     try:
         ignore_signals()
-        status = HUNG_STATUS if _StandIn(file, board, pid).run() else 0
+        act = _StandIn.part if has_died else _StandIn.run
+        status = HUNG_STATUS if act(_StandIn(file, board, pid)) else 0
     finally:
         os._exit(status)

@@ -86,9 +86,10 @@ class Supervisor:
                 time.sleep(LOOK_SECONDS)
                 was_killed |= look(file, board, pid)
         self._worker = None
-        os.close(file)
         if any(record[0] != HELD for _, record in records_of(board)):  # it has ended in the middle of a handler
             end_orphans(earlier)
+        look(file, board, pid, has_died=True)
+        os.close(file)
         return HUNG_STATUS if was_killed else os.waitstatus_to_exitcode(ended[1])
 
     def _become_worker(self, file: int, supervisor: int, mask: set[int | signal.Signals]) -> None:
