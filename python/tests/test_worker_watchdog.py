@@ -424,6 +424,30 @@ def test_process_mode_replaces_the_child_of_a_step_that_was_given_up(released) -
         eventually(lambda: not is_alive(first), "the first child has ended")
 
 
+@pytest.mark.parametrize("edition", [2027, 2028])
+def test_process_mode_lists_a_step_that_hangs_in_a_child(released, caplog, tmp_path, edition) -> None:
+    app = Hive("shop", edition=edition, processes=1, start_method="fork", worker_name="shop")
+
+    def await_file(name: str) -> None:
+        while not (tmp_path / name).exists():
+            time.sleep(0.02)
+
+    @app.workflow
+    async def order(ctx: Context) -> None:
+        with suppress(StepFailed):
+            await ctx.step("fetch", await_file, "fetched", step_timeout=1, max_attempts=1)
+        await ctx.step("next", await_file, "end")
+
+    with app:
+        handle = order.submit()
+        eventually(lambda: ", in await_file\n" in caplog.text.partition("a handler is hung")[2], "it is logged")
+        assert eventually(hung_at_node, "the node knows") == [(handle.task_id, "fetch", False)]
+        (tmp_path / "fetched").touch()
+        eventually(lambda: not hung_at_node(), "the step has ended")
+        (tmp_path / "end").touch()
+        handle.result(SECONDS)
+
+
 def test_process_mode_kills_the_child_that_a_step_blocks(released) -> None:
     app = Hive("shop", edition=2028, processes=1, start_method="fork", kill_grace=0.05)
 

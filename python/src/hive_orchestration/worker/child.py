@@ -7,6 +7,7 @@ that they are read while the function runs. A durable function also sends JOURNA
 After its downloads, a task sends LEASES, and the parent answers with the reason to stop, or with "" once it may start.
 A child that is due to be replaced sends LEAVING if its stop hooks have run, but its threads need more time.
 WAITING says that a wait for other tasks begins or ends, and STEP how long a try may still run.
+On the second connection, the child lists its hung handlers as JSON.
 """
 
 from __future__ import annotations
@@ -14,6 +15,7 @@ from __future__ import annotations
 import asyncio
 import atexit
 import functools
+import json
 import marshal
 import os
 import threading
@@ -34,9 +36,10 @@ from ..resources.confinement import Confinement, Meter, peak_memory_bytes
 from ..resources.descendants import MARK_VARIABLE
 from .channel import Channel
 from .exiting import THREADS_SECONDS, finish_process, flush_streams
-from .handlers import Handlers
+from .handlers import Handler, Handlers
 from .hooks import Hooks
 from .inherited import InheritedFiles
+from .monitor_process import NAMED_MAX
 from .options import WorkerOptions
 from .run import Host, Run
 from .thread_jobs import ThreadJobs
@@ -44,6 +47,7 @@ from .thread_jobs import ThreadJobs
 READY, BROKEN, LOG, PROGRESS, END, JOURNAL, LEASES, LEAVING, WAITING, STEP = range(10)
 
 _ONE_TASK_THREADS_SECONDS = 2.0
+_LOOK_SECONDS = 1.0
 _MOMENT_SECONDS = 0.1  # for the idle threads of executors to end
 
 
@@ -131,6 +135,7 @@ class Child:
         self._options = options
         around = hooks.around_on(self._loop)
         self._handlers = Handlers()
+        self._hung: dict[Handler, bool] = {}  # as the parent knows them
         self._host = Host(
             around=around,
             settings=options.settings(),
@@ -261,6 +266,9 @@ class Child:
     def _listen_for_stops(self) -> None:
         with suppress(EOFError, OSError):
             while True:
+                self._tell_hung()
+                if not self._stops.poll(_LOOK_SECONDS):
+                    continue
                 stop = marshal.loads(self._stops.recv_bytes())
                 if not isinstance(stop[1], str):
                     self._heed_notice(*stop)
@@ -268,6 +276,16 @@ class Child:
                 with self._stopping:
                     self._last_stop = stop
                     self._apply_stop()
+
+    def _tell_hung(self) -> None:
+        """Sends the steps and thread jobs that hang here, if they have changed. The parent kills a hung function."""
+        overdue = (one for one in self._handlers.running.copy() if one.is_overdue())
+        hung = {one: one.is_awaited() for one in overdue if not (one.step and one.step.is_late)}
+        if hung != self._hung:
+            new = [(one.describe(), one.stack()) for one in hung if one not in self._hung][:NAMED_MAX]
+            entries = [one.entry(keeps_slot=keeps) for one, keeps in hung.items()]
+            self._stops.send_bytes(json.dumps([entries, new]).encode())
+            self._hung = hung
 
     def _heed_notice(self, name: str, kind: int, *details: Any) -> None:
         run = self._run

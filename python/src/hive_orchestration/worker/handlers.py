@@ -12,6 +12,9 @@ from typing import TYPE_CHECKING, Any
 
 from ..base.interpreter import frames_of
 from .monitor import Monitor
+from .monitor_process import GRACE_SECONDS
+
+HUNG_LINE = "a handler is hung %s: it has ignored its timeout or cancel%s"
 
 if TYPE_CHECKING:
     from ..durable.drivers.steps import Step
@@ -77,6 +80,19 @@ class Handler:
         """Whether it has outlived its attempt, which was asked to stop at least ``grace`` seconds ago."""
         run = self.run
         return bool(run.has_ended and run.stop_reason and time.monotonic() - run.stop_asked_at >= grace)
+
+    def is_overdue(self) -> bool:
+        """For a step's try or a thread job: whether it has ignored its stop for too long."""
+        return (self.step is not None and time.monotonic() > self.step.hung_at) or self.is_left_behind(GRACE_SECONDS)
+
+    def is_awaited(self) -> bool:
+        """For the same: whether its attempt waits for it, and so keeps its slot."""
+        return bool(self.step is not None and self.step.is_awaited and not self.run.has_ended)
+
+    def entry(self, *, keeps_slot: bool) -> dict[str, Any]:
+        """Lists it as hung in a heartbeat."""
+        run = self.run
+        return {"task_id": run.task_id, "attempt": run.attempt, "step": self.step_name, "keeps_slot": keeps_slot}
 
     def describe(self) -> str:
         """The task and the step, for the worker's log."""

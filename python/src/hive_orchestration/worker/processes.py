@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import json
 import logging
 import marshal
 import os
@@ -29,6 +30,7 @@ from ..resources.lingering import Lingering
 from .channel import Channel
 from .child import BROKEN, END, JOURNAL, LEASES, LEAVING, LOG, PROGRESS, STEP, WAITING, Program, run_child
 from .forker import Forker, kill_group
+from .handlers import HUNG_LINE
 from .hooks import Hooks
 from .inherited import ConnectionWarnings
 from .options import WorkerOptions
@@ -68,6 +70,7 @@ class _Process:
         self._lock = threading.Lock()  # guards _is_ended
         self._notifying = threading.Lock()  # guards _stops
         self._is_ended = False
+        self._hung: list[dict[str, Any]] = []
         self.is_ready = False
         self.is_spent = False
         """Whether the child takes no more tasks."""
@@ -106,6 +109,18 @@ class _Process:
     def notify(self, *notice: Any) -> None:
         with self._notifying, suppress(OSError):
             self._stops.send_bytes(marshal.dumps(notice))
+
+    def list_hung(self) -> list[dict[str, Any]]:
+        """The hung handlers that the child has last listed. Logs the new ones."""
+        with self._lock:
+            try:
+                while self._stops.poll(0.0):
+                    self._hung, new = json.loads(self._stops.recv_bytes())
+                    for name, stack in new:
+                        _log.warning(HUNG_LINE, name, stack)
+            except (OSError, EOFError):  # it has died
+                self._hung = []
+        return self._hung
 
     def reply(self, answer: Any) -> None:
         self.tasks.send_bytes(marshal.dumps(answer))
@@ -307,6 +322,10 @@ class Processes:
         process = self._busy.get(run)
         if process is not None:
             process.ask_to_stop(run)
+
+    def list_hung(self) -> list[dict[str, Any]]:
+        """The hung steps and thread jobs of all children, as a heartbeat lists them."""
+        return [one for process in {*self._idle.copy(), *self._busy.copy().values()} for one in process.list_hung()]
 
     def kill(self, run: Run) -> None:
         """Kill the child that runs the task."""

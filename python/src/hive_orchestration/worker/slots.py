@@ -16,7 +16,7 @@ import time
 import traceback
 from collections import deque
 from queue import Empty, SimpleQueue
-from typing import Callable, Deque, Dict, Iterable, List, Optional, Set
+from typing import Any, Callable, Deque, Dict, Iterable, List, Optional, Set
 
 from ..base.loop_thread import LoopThread
 from ..base.running_loop import separate_loop
@@ -162,6 +162,10 @@ class Slots:
             self._free += count - self.extra
             self.extra = count
         self.add(())
+
+    def hung_in_children(self) -> List[Dict[str, Any]]:
+        """See :meth:`Processes.list_hung`."""
+        return [] if self._processes is None else self._processes.list_hung()
 
     def is_full(self) -> bool:
         """Whether every slot is in use."""

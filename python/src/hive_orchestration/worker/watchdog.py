@@ -20,7 +20,7 @@ from ..client.nested_waits import unfinished_of
 from ..durable.event_loop.activity import unowned_variables
 from ..errors import HiveError
 from .background_log import background_log
-from .handlers import Handler, Handlers
+from .handlers import HUNG_LINE, Handler, Handlers
 from .monitor_process import GRACE_SECONDS, NAMED_MAX, NAMING_SECONDS, state_of
 from .options import WorkerOptions
 from .run import Run
@@ -125,11 +125,14 @@ class Watchdog:
         self._is_loop_lost = self._options.abandons_hung and (any(hung) if is_certain else bool(hung) and all(hung))
         tasks = {one.run.task_id for one in blockers}
         self.blocker = tasks.pop() if self._is_loop_lost and is_certain and len(tasks) == 1 else ""
-        listed = {(one.run, one.step_name): _entry_of(one, keeps_slot=keeps) for one, keeps in self._hung.items()}
+        listed = {(one.run, one.step_name): one.entry(keeps_slot=keeps) for one, keeps in self._hung.items()}
         self._find_stalled(running, is_loop_blocked=blocked_seconds > 0)
         reason = self._reason_to_end(held) if self._options.abandons_hung else ""
         is_blocked = self.is_paused or (self._needs_loop and blocked_seconds > 0)
-        self.news = {"hung": list(listed.values())[:_LISTED_MAX], "is_blocked": is_blocked}
+        self.news = {
+            "hung": [*listed.values(), *self._slots.hung_in_children()][:_LISTED_MAX],
+            "is_blocked": is_blocked,
+        }
         self._look_at_waits(held)
         return reason
 
@@ -190,7 +193,7 @@ class Watchdog:
         freed = sum(not keeps for keeps in self._hung.values())
         for handler, keeps_slot in self._hung.copy().items():
             if not handler.is_function:
-                self._hung[handler] = handler.step is not None and handler.step.is_awaited and not handler.run.has_ended
+                self._hung[handler] = handler.is_awaited()
             elif keeps_slot and self._options.abandons_hung and ended is not None and freed < self._bound:
                 self._slots.free_slot_of(handler.run)
                 self._hung[handler] = False
@@ -200,8 +203,7 @@ class Watchdog:
 
     def _add_hung(self, handler: Handler, *, is_blocker: bool) -> None:
         self._hung[handler], self._found_at[handler] = True, time.monotonic()
-        template = "a handler is hung %s: it has ignored its timeout or cancel%s"
-        _warn_with_stack(template, handler, is_blocker=is_blocker)
+        _warn_with_stack(HUNG_LINE, handler, is_blocker=is_blocker)
         if handler.step is not None and self._options.abandons_hung:
             handler.step.abandon()
 
@@ -221,7 +223,7 @@ class Watchdog:
         if is_held_up or now - self._blocked_at < kill_grace:
             return False
         if not handler.is_function:
-            return (handler.step is not None and now > handler.step.hung_at) or handler.is_left_behind(GRACE_SECONDS)
+            return handler.is_overdue()
         if not run.stop_reason or now - run.stop_asked_at < kill_grace:
             return False
         if run.is_lost:
@@ -321,8 +323,3 @@ def _warn_with_stack(template: str, handler: Handler, *, is_blocker: bool) -> No
         warn()
     else:  # only its event loop may read where a coroutine waits
         _call_soon(handler.task.get_loop(), background_log.cover, warn)
-
-
-def _entry_of(handler: Handler, *, keeps_slot: bool) -> dict[str, Any]:
-    run = handler.run
-    return {"task_id": run.task_id, "attempt": run.attempt, "step": handler.step_name, "keeps_slot": keeps_slot}
