@@ -32,7 +32,7 @@ class _BackgroundLog:
         self.renew()
         renew_in_children(self)
         for logger in map(logging.getLogger, ("hive_orchestration", "hive_orchestration.worker")):
-            logger.filters.insert(0, functools.partial(self._divert, logger))
+            logger.filters.insert(0, functools.partial(self._divert, logger))  # type: ignore[arg-type]
             vars(logger)["isEnabledFor"] = functools.partial(self._is_enabled, logger)  # the original takes the lock
 
     def renew(self) -> None:
