@@ -30,7 +30,9 @@ def optional_fields() -> set[tuple[str, str]]:
 def levels_by_holder() -> dict[str, dict[str, int]]:
     """The levels of the requests' fields, by the part of a refusal's path that precedes their names."""
     fields = SCHEMA.fields(SCHEMA.requests)
-    holders: defaultdict[str, set[str]] = defaultdict(set, {request: {""} for request in SCHEMA.requests})
+    # An older node lacks the route of a request whose fields are all new, and so never names one of those.
+    known = {field.message for field in fields if not field.since}.intersection(SCHEMA.requests)
+    holders: defaultdict[str, set[str]] = defaultdict(set, {request: {""} for request in known})
     for field in fields:
         holders[field.type].add(field.name + "[]" * field.is_repeated)
         # The body may be this field alone, or one item of it, unless the field came later than its operation.
