@@ -56,6 +56,7 @@ class async_client {
   future<v1::GetPublishedResponse> published(v1::GetPublishedRequest request);
   future<v1::GetStreamResponse> stream(v1::GetStreamRequest request);
   future<v1::ApproveTaskResponse> approve(v1::ApproveTaskRequest request);
+  future<v1::ResolveStepResponse> resolve(v1::ResolveStepRequest request);
   future<v1::RerunTaskResponse> rerun(v1::RerunTaskRequest request);
 
   future<v1::RegisterWorkerResponse> register_worker(v1::WorkerSpec spec);
@@ -247,6 +248,9 @@ class client {
   /// Approves or rejects. failed_precondition: no such approval is open; permission_denied: others have to answer. Not
   /// sent again after a lost connection.
   result<v1::ApproveTaskResponse> approve(v1::ApproveTaskRequest request);
+  /// Sets the outcome of a step of a workflow or plan. failed_precondition: a try may be running, or later work depends
+  /// on the old outcome.
+  result<v1::ResolveStepResponse> resolve(v1::ResolveStepRequest request);
   /// Creates a new task that starts with a part of a finished task's journal.
   result<v1::RerunTaskResponse> rerun(v1::RerunTaskRequest request);
 

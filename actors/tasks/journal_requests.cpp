@@ -9,6 +9,7 @@
 #include "core/queries/journal_queries.hpp"
 #include "core/queries/queries.hpp"
 #include "core/queries/task_intake.hpp"
+#include "core/records/journal_reader.hpp"
 #include "core/validation/text_rules.hpp"
 #include "wire/messages/request_key.hpp"
 
@@ -92,6 +93,16 @@ caf::result<v1::ApproveTaskResponse> task_manager_state::serve(v1::ApproveTaskRe
       *this, request, true, [&](v1::Command& command) { copy_request(request, *command.mutable_approve_task()); },
       [](const v1::Outcome& outcome, v1::ApproveTaskResponse& response) {
         *response.mutable_key() = outcome.journal().entry().key();
+        response.set_state(outcome.state());
+        response.set_warning(outcome.warning());
+      });
+}
+
+caf::result<v1::ResolveStepResponse> task_manager_state::serve(v1::ResolveStepRequest& request) {
+  return change_one<v1::ResolveStepResponse>(
+      *this, request, true, [&](v1::Command& command) { copy_request(request, *command.mutable_resolve_step()); },
+      [](const v1::Outcome& outcome, v1::ResolveStepResponse& response) {
+        response.set_step(core::counted_name(outcome.journal().entry().key()));
         response.set_state(outcome.state());
         response.set_warning(outcome.warning());
       });

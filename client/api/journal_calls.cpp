@@ -25,6 +25,9 @@ async_client::future<v1::GetStreamResponse> async_client::stream(v1::GetStreamRe
 async_client::future<v1::ApproveTaskResponse> async_client::approve(v1::ApproveTaskRequest request) {
   return ask(*channel_, std::move(request));
 }
+async_client::future<v1::ResolveStepResponse> async_client::resolve(v1::ResolveStepRequest request) {
+  return ask(*channel_, std::move(request));
+}
 async_client::future<v1::RerunTaskResponse> async_client::rerun(v1::RerunTaskRequest request) {
   if (request.idempotency_key().empty()) request.set_idempotency_key(unique_key());
   return ask(*channel_, std::move(request), repeat::always);
@@ -50,6 +53,9 @@ result<v1::GetStreamResponse> client::stream(v1::GetStreamRequest request) {
 }
 result<v1::ApproveTaskResponse> client::approve(v1::ApproveTaskRequest request) {
   return async().approve(std::move(request)).get();
+}
+result<v1::ResolveStepResponse> client::resolve(v1::ResolveStepRequest request) {
+  return async().resolve(std::move(request)).get();
 }
 result<v1::RerunTaskResponse> client::rerun(v1::RerunTaskRequest request) {
   return async().rerun(std::move(request)).get();

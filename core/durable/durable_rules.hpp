@@ -10,6 +10,7 @@ namespace hive::core {
 /// Any report for which uses_journal() holds.
 v1::Outcome apply_journal_report(context& on, const v1::Command& command);
 v1::Outcome apply_approve_task(context& on, const v1::ApproveTaskRequest& command);
+v1::Outcome apply_resolve_step(context& on, const v1::ResolveStepRequest& command);
 v1::Outcome apply_rerun_task(context& on, const v1::RerunTaskRequest& command);
 
 /// The timers journal_due, journal_purge, child_sweep and child_end.

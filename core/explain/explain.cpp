@@ -409,15 +409,20 @@ void explain_final(const subject& on) {
       on.sum_up("Skipped at " + when + why);
       break;
   }
+  const bool is_in_doubt =
+      offer_resolutions(on.tables, on.id, on.status, on.answer) || may_repeat_effect(on.tables, on.id, on.status);
+  const std::string caution = "Check whether the failed work had its effect. If it had none,";
   const std::string advice = advise_on_retry(on.tables, on.id, on.status);
   if (!advice.empty()) on.add(advice);
   if (is_item(on.status)) {
     on.add("This is an array item: retrying the array runs its failed and canceled items again.");
+    if (is_in_doubt) on.add(caution + " retry it.");
   } else if (on.status.plan_id() != 0) {
-    on.add("It is a step: retry its plan to run it again.");
+    on.add((is_in_doubt ? caution : "It is a step:") + " retry its plan to run it again.");
   } else if (advice.empty()) {
-    on.add(on.status.is_plan_parent() ? "Retry the plan to continue; completed steps keep their results."
-                                      : "Retry it to run it again.");
+    on.add((is_in_doubt ? caution + " retry " : "Retry ") +
+           (on.status.is_plan_parent() ? "the plan to continue; completed steps keep their results."
+                                       : "it to run it again."));
   }
 }
 
@@ -461,6 +466,7 @@ result<v1::ExplainTaskResponse> explain_task_to(const v1::Caller& caller, const 
   explain_delayed_message(*status, answer);
   if (status->has_journal() || status->has_parent()) explain_journal(tables, id, *status, now_unix_ms, answer);
   explain_failing_work(id, *status, answer);
+  if (!is_final_state(status->state())) offer_resolutions(tables, id, *status, answer);
   explain_kept_units(*status, answer);
   explain_version(tables, id, *status, answer);
   explain_sub_plans(tables, id, *status, now_unix_ms, answer);

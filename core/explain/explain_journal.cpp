@@ -12,18 +12,18 @@
 #include "core/records/interrupted_holder.hpp"
 #include "core/records/journal_reader.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/records/resolvable_steps.hpp"
 #include "core/records/retry_scope.hpp"
-#include "core/records/undo_rows.hpp"
 
 namespace hive::core {
 namespace {
 
 constexpr std::size_t awaited_named_max = 10;
 
-/// A name as one word of a shell command.
-std::string as_shell_word(const std::string& name) {
+/// A name as one word of a shell command: a positional argument, or the value of an option.
+std::string as_shell_word(const std::string& name, bool is_positional = true) {
   constexpr std::string_view plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.:/#@";
-  const std::string options_end = name.starts_with('-') ? "-- " : "";
+  const std::string options_end = is_positional && name.starts_with('-') ? "-- " : "";
   if (name.find_first_not_of(plain) == std::string::npos) return options_end + name;
   std::string word = options_end + "'";
   for (const char letter : name) word += letter == '\'' ? std::string{"'\\''"} : std::string{letter};
@@ -183,7 +183,60 @@ void explain_messages(task_id id, const v1::TaskStatus& status, v1::ExplainTaskR
   }
 }
 
+std::string resolve_command(task_id run, const std::string& step) {
+  return "hivectl task resolve " + to_string(run) + " --step " + as_shell_word(step, /*is_positional=*/false);
+}
+
+std::string offer_result(const std::string& what, const std::string& command) {
+  return "If " + what + " had its effect, record its result with " + command + " --result JSON.";
+}
+
+/// Returns whether a retry would repeat one of the steps.
+bool offer_for_journal(const table_reader& tables, task_id id, const v1::TaskStatus& status,
+                       v1::ExplainTaskResponse& answer) {
+  const bool has_met_error = status.state() == v1::TASK_STATE_FAILED || status.reason() == v1::REASON_PARKED;
+  bool is_repeated = false;
+  for (const v1::JournalEntry& step : read_unsettled_steps(tables, id, status, {}, awaited_named_max)) {
+    const bool is_completed = step.outcome() == v1::JournalEntry::OUTCOME_COMPLETED;
+    if ((is_completed && !has_met_error) || check_resolvable(tables, id, status, step, /*fails=*/false)) continue;
+    // With its count, the name cannot come to mean a later step.
+    const std::string command = resolve_command(id, step.key().name() + "#" + std::to_string(step.key().count()));
+    const std::string name = describe_key(step.key());
+    answer.add_details(is_completed ? "If the result of " + name + " does not fit, correct it with " + command +
+                                          " --result JSON."
+                                    : offer_result(name, command));
+    is_repeated = is_repeated || !is_completed;
+    if (is_completed || check_resolvable(tables, id, status, step, /*fails=*/true)) continue;
+    const bool rejects = has_entity_state(tables, id) && !step.has_undo();
+    answer.add_details((rejects ? "To reject its message, run " : "To give it up, run ") + command +
+                       " --fail MESSAGE.");
+  }
+  return is_repeated;
+}
+
 }  // namespace
+
+bool offer_resolutions(const table_reader& tables, task_id id, const v1::TaskStatus& status,
+                       v1::ExplainTaskResponse& answer) {
+  if (!has_feature(tables, feature::resolved_steps)) return false;
+  if (status.has_journal() && offer_for_journal(tables, id, status, answer)) return true;
+  if (status.state() != v1::TASK_STATE_FAILED) return false;
+  if (status.is_plan_parent()) {
+    if (views::read_plan_status(tables, id.value).value_or(v1::PlanStatus{}).steps_failed() == 0) return false;
+    answer.add_details(offer_result("a failed step", resolve_command(id, "NAME")));
+    return true;
+  }
+  const auto step = views::read_step(tables, status.plan_id(), status.step_index());
+  if (!step || views::is_item(status) || check_resolvable(*step, status)) return false;
+  answer.add_details(offer_result("this step", resolve_command(task_id{status.plan_id()}, step->name())));
+  return true;
+}
+
+bool may_repeat_effect(const table_reader& tables, task_id id, const v1::TaskStatus& status) {
+  if (status.reason() == v1::REASON_POISON || status.reason() == v1::REASON_RUN_TIMEOUT) return true;
+  const auto has_failed = [](const v1::JournalEntry& one) { return one.outcome() == v1::JournalEntry::OUTCOME_FAILED; };
+  return status.has_journal() && retry_scope::of(tables, id.value, status).find_removed(has_failed);
+}
 
 void explain_journal(const table_reader& tables, task_id id, const v1::TaskStatus& status, std::int64_t now_unix_ms,
                      v1::ExplainTaskResponse& answer) {
@@ -233,9 +286,9 @@ std::string advise_on_retry(const table_reader& tables, task_id id, const v1::Ta
   if (const task_id other{read_replacement(tables, id.value, status)}; other.is_set())
     return "It cannot be retried, because " + to_string(other) + " has taken over its work.";
   const retry_scope scope = retry_scope::of(tables, id.value, status);
-  if (scope.stop ? scope.stop->has_cleanup_left
-                 : status.journal().undo_entries() != 0 && scope.find_removed(is_failed_undo))
-    return "Its cleanup has not finished. hivectl task retry repeats only that.";
+  if (scope.stop ? scope.stop->has_cleanup_left : status.journal().undo_entries() != 0 && scope.changes_undo())
+    return "Its cleanup has not finished. hivectl task retry repeats only that, so check first whether it had its "
+           "effect.";
   const auto has_child_undone = [&](const v1::JournalEntry& call) {
     const auto child = call.child_task_id() != 0 ? views::read_status(tables, call.child_task_id()) : std::nullopt;
     return child && child->state() != v1::TASK_STATE_COMPLETED && may_have_undone(child->journal());

@@ -13,6 +13,14 @@ namespace hive::core {
 void explain_journal(const table_reader& tables, task_id id, const v1::TaskStatus& status, std::int64_t now_unix_ms,
                      v1::ExplainTaskResponse& answer);
 
+/// Adds the forms of `hivectl task resolve` that fit a workflow, a plan or a plan's step. Returns whether a retry would
+/// run one of those steps again.
+bool offer_resolutions(const table_reader& tables, task_id id, const v1::TaskStatus& status,
+                       v1::ExplainTaskResponse& answer);
+
+/// Whether a retry of this ended task would repeat an attempt that was cut off, or a failed entry of its journal.
+bool may_repeat_effect(const table_reader& tables, task_id id, const v1::TaskStatus& status);
+
 /// For a failed or canceled function that a retry would not simply run again. Otherwise empty.
 std::string advise_on_retry(const table_reader& tables, task_id id, const v1::TaskStatus& status);
 

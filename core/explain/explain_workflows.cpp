@@ -59,7 +59,9 @@ void explain_failing_work(task_id id, const v1::TaskStatus& status, v1::ExplainT
     } else {
       answer.add_details("It has been parked since " + since + ", until this step succeeds: " + parking.message());
     }
-    answer.add_details("To try the step at once, run hivectl task retry " + to_string(id) + ".");
+    answer.add_details((needs_operator(status) ? "Check whether the step had its effect. If it had none, run"
+                                               : "To try the step at once, run") +
+                       (" hivectl task retry " + to_string(id) + "."));
   }
   if (!status.has_lost_work()) return;
   const v1::LostWork& lost = status.lost_work();

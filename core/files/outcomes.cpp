@@ -68,6 +68,7 @@ void add_members(const context& on, std::uint64_t array_or_plan, lineage_digest&
 
 /// Whether the task's key may not describe the work that it did.
 bool is_key_unreliable(const context& on, task_id id, const v1::TaskStatus& status) {
+  if (status.reason() == v1::REASON_RESOLVED) return true;
   if (status.has_cache()) return !is_key_reliable(status.cache());
   if (status.reused_task_id() != 0 && !status.is_array()) return true;  // from a plan without a lineage
   if (!reported_changed_input(on, id, status).empty()) return true;

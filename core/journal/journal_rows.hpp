@@ -113,6 +113,8 @@ void resume_stop(const open_journal& journal);
 std::optional<error> check_workflow_retry(const context& on, task_id id, const v1::TaskStatus& status);
 
 // core/journal/retrying.cpp
+/// The failed undo with this number gets another outcome, although work has followed it.
+void note_repeated_undo(const open_journal& journal, std::uint32_t number);
 /// Begins to remove the failures that the function has not acted on, and the calls whose children were canceled with
 /// it. A call takes the steps about its child with it. A structured run that cannot continue keeps its journal, and
 /// ends in the state `from` again once it is queued.

@@ -120,7 +120,7 @@ std::optional<error> check_workflow_retry(const context& on, task_id id, const v
   const retry_scope scope = retry_scope::of(on.tables, id.value, status);
   if (scope.stop && !scope.stop->has_cleanup_left) return undone_refusal(id, status);
   if (auto unknown = check_unknown_outcomes(on, scope, status)) return unknown;
-  const bool repeats_undo = status.journal().undo_entries() != 0 && scope.find_removed(is_failed_undo);
+  const bool repeats_undo = status.journal().undo_entries() != 0 && scope.changes_undo();
   if (!scope.stop && !repeats_undo && may_have_undone(status.journal())) {
     if (status.journal().has_raised_after_undo()) return undone_refusal(id, status);
     return retry_refusal("the function went on" + name_next_entry(scope, status.journal().failed_number()) +

@@ -134,11 +134,7 @@ std::uint32_t count_repeated_cleanups(const open_journal& journal, const retry_s
 
 void forget_failures(const open_journal& journal) {
   const retry_scope scope = retry_scope::of(journal.on.tables, journal.id.value, journal.status);
-  if (const std::uint32_t first = scope.first_undo_number; first != 0) {
-    const std::uint32_t earlier = journal.summary().repeated_undo_number();
-    journal.summary().set_repeated_undo_number(earlier != 0 ? std::min(earlier, first) : first);
-    require_journal_level(journal.on, journal.status, persistent_journal_level);
-  }
+  if (scope.first_undo_number != 0) note_repeated_undo(journal, scope.first_undo_number);
   resume_stalled_steps(journal);
   if (journal.status.lost_work().reason() == v1::REASON_CLEANUP_FAILED)
     forget_lost_work(journal.on, journal.id, journal.status, count_repeated_cleanups(journal, scope));
@@ -152,6 +148,12 @@ void forget_failures(const open_journal& journal) {
 }
 
 }  // namespace
+
+void note_repeated_undo(const open_journal& journal, std::uint32_t number) {
+  const std::uint32_t earlier = journal.summary().repeated_undo_number();
+  journal.summary().set_repeated_undo_number(earlier != 0 ? std::min(earlier, number) : number);
+  require_journal_level(journal.on, journal.status, persistent_journal_level);
+}
 
 void begin_retry(const open_journal& journal, v1::TaskState from) {
   if (journal.status.run().is_structured() && check_workflow_retry(journal.on, journal.id, journal.status))

@@ -86,6 +86,8 @@ std::optional<error> check_subject(const context& on, const v1::Command& command
       return view.check_own_task(command.cancel_task().task_id());
     case command_body::kRetryTask:
       return view.check_own_task(command.retry_task().task_id());
+    case command_body::kResolveStep:
+      return view.check_own_task(command.resolve_step().task_id());
     case command_body::kPurgeTask:
       return view.check_own_task(command.purge_task().task_id());
     case command_body::kRerunTask:

@@ -93,6 +93,7 @@ constexpr std::array kinds{
                  about<&c::purge_task, &v1::PurgeTask::task_id>(table::task_status)},
     command_kind{body::kSignalTask, apply_part<&c::signal_task, apply_signal_task>, is_new_work},
     command_kind{body::kApproveTask, apply_part<&c::approve_task, apply_approve_task>},
+    command_kind{body::kResolveStep, apply_part<&c::resolve_step, apply_resolve_step>},
     command_kind{body::kRerunTask, apply_part<&c::rerun_task, apply_rerun_task>, is_new_work},
     command_kind{body::kRegisterWorker, apply_part<&c::register_worker, apply_register_worker>},
     command_kind{body::kDrainWorker, apply_part<&c::drain_worker, apply_drain_worker>, false,

@@ -48,7 +48,7 @@ retry_scope retry_scope::of(const table_reader& tables, std::uint64_t task, cons
                             const std::optional<ended_stop>& stop) {
   const v1::JournalStatus& summary = status.journal();
   retry_scope scope{tables, journal_of(task, status), summary.worked_after_number(), status.run().is_structured(),
-                    stop};
+                    stop,   status.attempt()};
   // A run that a retry can continue keeps its history, and an entity's undos belong to messages that it has finished.
   const bool has_only_cleanup = stop || may_have_undone(summary) || summary.repeated_undo_number() != 0;
   if (!scope.is_structured || summary.undo_entries() == 0 || !has_only_cleanup) return scope;
@@ -68,9 +68,15 @@ bool retry_scope::reaches(const v1::JournalEntry& entry) const {
 
 bool retry_scope::removes(const v1::JournalEntry& entry) const {
   if (stop && !entry.is_shielded() && (stop->first_number != 0 || entry.child_task_id() != 0)) return false;
+  if (is_newly_resolved(entry)) return false;
   if (is_closed(entry)) return entry.outcome() != v1::JournalEntry::OUTCOME_COMPLETED && reaches(entry);
   return entry.key().kind() == v1::JournalKey::KIND_CALL &&
          (!entry.is_detached() || (is_structured && entry.is_withdrawing()));
+}
+
+bool retry_scope::changes_undo() const {
+  return find_removed(is_failed_undo) ||
+         find_undo(tables, journal, [this](const v1::JournalEntry& undo) { return is_newly_resolved(undo); });
 }
 
 std::optional<v1::JournalEntry> retry_scope::find_removed(

@@ -39,6 +39,7 @@ struct retry_scope {
   std::uint32_t worked_after_number = 0;
   bool is_structured = false;
   std::optional<ended_stop> stop;
+  std::uint32_t attempt = 0;  // the task's latest
   /// The lowest number of a failed undo that is repeated although work has followed it; 0 if there is none.
   std::uint32_t first_undo_number = 0;
 
@@ -54,7 +55,13 @@ struct retry_scope {
   }
   /// Whether a closed entry that has ended badly is late enough to be removed, or is an undo that is repeated.
   [[nodiscard]] bool reaches(const v1::JournalEntry& entry) const;
+  /// Whether an operator has resolved this step since the latest attempt. Even as a failure, it is not removed.
+  [[nodiscard]] bool is_newly_resolved(const v1::JournalEntry& entry) const {
+    return entry.is_resolved() && !entry.is_copied() && entry.attempt() == attempt;
+  }
   [[nodiscard]] bool removes(const v1::JournalEntry& entry) const;
+  /// Whether the next attempt repeats a failed undo, or finds one resolved.
+  [[nodiscard]] bool changes_undo() const;
   /// The first entry that is removed and `is_wanted`.
   [[nodiscard]] std::optional<v1::JournalEntry> find_removed(
       const std::function<bool(const v1::JournalEntry&)>& is_wanted) const;

@@ -25,6 +25,12 @@ void add_referenced(const std::vector<std::vector<std::string>>& references, std
   }
 }
 
+bool has_files_of(const std::vector<std::vector<std::string>>& references, const std::string& name) {
+  return std::ranges::any_of(references, [&](const std::vector<std::string>& path) {
+    return path.size() > 2 && path[0] == "steps" && path[1] == name && path[2] == "files";
+  });
+}
+
 void add_json_references(const std::string& json, std::set<std::string>& names) {
   if (!expr::may_have_templates(json)) return;
   if (const auto references = expr::check_json_template(json)) add_referenced(*references, names);
@@ -89,6 +95,18 @@ std::set<std::string> steps_read_as_a_whole(v1::TaskSpec written) {
   std::set<std::string> names;
   add_referenced(references, names);
   return names;
+}
+
+bool reads_files_of(const v1::TaskSpec& spec, const v1::PlanStep& step, const std::string& name) {
+  return has_files_of(template_references(spec), name) || has_files_of(template_references(step), name);
+}
+
+bool reads_files_of(const v1::PlanSpec& plan, const std::string& name) {
+  const auto reads = [&](const std::string& text) {
+    const auto parsed = expr::expression::parse(text);
+    return parsed && has_files_of(parsed->references(), name);
+  };
+  return reads(plan.result()) || std::ranges::any_of(plan.outputs(), reads, &v1::Label::value);
 }
 
 bool inserts_item(const v1::TaskSpec& shared) {

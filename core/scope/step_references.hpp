@@ -27,6 +27,11 @@ std::set<std::string> steps_read_by(const std::string& expression);
 /// The steps whose files or values the templates of a task read, other than through `steps.NAME.item` or for its title.
 std::set<std::string> steps_read_as_a_whole(v1::TaskSpec written);
 
+/// Whether a template of a step reads `steps.NAME.files` of the step `name`.
+bool reads_files_of(const v1::TaskSpec& spec, const v1::PlanStep& step, const std::string& name);
+/// Whether a plan's result or outputs read `steps.NAME.files` of the step `name`.
+bool reads_files_of(const v1::PlanSpec& plan, const std::string& name);
+
 /// Whether a template in the payload or files of an array's shared spec reads the item, or the earlier item that it
 /// continues.
 bool inserts_item(const v1::TaskSpec& shared);

@@ -85,6 +85,7 @@ enum class feature : std::uint32_t {
   reported_links = 21,        // foreach over a folder logs the links that it skips, or fails in a strict plan
   reported_run_times = 22,    // a worker can say how long an attempt ran
   requests = 21,              // a function replies to a signal whose sender waits
+  resolved_steps = 23,        // an operator can set the outcome of a step
   restart_drops_files = 21,   // a restarted function drops the files that its new payload does not name
   restore_holds = 21,         // one hold pauses a whole restored cluster
   restored_generations = 21,  // a current piece may have a higher generation than a restored cluster's count

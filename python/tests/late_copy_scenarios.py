@@ -148,6 +148,14 @@ def _(scene):
     worker.record(entry_key("approval", "ship", 2), wait={})
 
 
+@scenario("ResolveStep")
+def _(scene):
+    worker, task = scene.running_function()
+    worker.record(entry_key("step", "pay"), step={"outcome": "failed"})
+    worker.report(failed={"message": "declined"})
+    yield scene.call("ResolveStep", {"step": "pay", "result": 1}, task_id=task)
+
+
 @scenario("RerunTask")
 def _(scene):
     worker, task = scene.running_function()

@@ -170,6 +170,11 @@ def do_journals(api: Connection) -> None:
     assert len(api.ask("GetJournal", task_id=task)["journal"]["entries"]) == 3
     worker.report(completed={})
     assert api.ask("RerunTask", {"from": "ship", "dry_run": True}, task_id=task)["kept_count"] == 2
+    task = worker.begin()
+    worker.record(entry_key("step", "pay"), step={"outcome": "failed"})
+    worker.report(failed={"message": "declined"})
+    assert api.ask("ResolveStep", {"step": "pay", "result": {"receipt": 1}}, task_id=task)["state"] == "queued"
+    assert api.ask("GetJournal", task_id=task)["journal"]["entries"][0]["value"] == {"receipt": 1}
 
 
 def do_the_rest(api: Connection, task: str) -> None:

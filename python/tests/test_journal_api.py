@@ -103,6 +103,38 @@ def test_hivectl_shows_signals_approves_cancels_and_reruns(node, api):
     assert [one["key"]["name"] for one in worker.claim()["journal"]["entries"]] == ["build"]
 
 
+def test_hivectl_resolves_steps(node, api):
+    worker = Session(api, "payout")
+    task = worker.begin()
+    for name in ("pay", "tip"):
+        worker.record(entry_key("step", name), step={"outcome": "failed"})
+    worker.report(failed={"message": "the response was lost"})
+    resolve = ["task", "resolve", task, "--step"]
+    assert f"hivectl {' '.join(resolve)} pay#1 --result JSON" in hivectl(node, "task", "explain", task)
+    assert "either a result" in hivectl(node, *resolve, "pay", status=11)
+    assert "not valid JSON" in hivectl(node, *resolve, "pay", "--result", "receipt", status=11)
+    assert hivectl(node, *resolve, "pay#1", "--result", '"receipt 1"').splitlines() == [
+        f"{task}  pay completed",
+        "warning: the run has not continued: step tip has failed too; settle that, or run it again with"
+        f" hivectl task retry {task}",
+    ]
+    answer = json.loads(hivectl(node, "-o", "json", *resolve, "tip", "--result", "null"))
+    assert (answer["step"], answer["state"]) == ("tip", "queued")
+    pay, tip = worker.claim()["journal"]["entries"]
+    assert (pay["outcome"], pay["value"], pay["is_resolved"], tip["value"]) == ("completed", "receipt 1", True, None)
+    (event, _) = api.ask("ReadEvents", name="task.resolved")["events"]
+    assert pay["by"] == event["by"] != ""
+
+    retried = {"outcome": "failed", "is_retryable": True, "retry_after_ms": 3_600_000}
+    worker.record(entry_key("step", "mail"), step=retried)
+    assert "may be running" in hivectl(node, *resolve, "mail", "--fail", "no such address", status=14)
+    worker.report(suspended={"awaited": [entry_key("step", "mail")]})
+    assert "mail failed" in hivectl(node, *resolve, "mail", "--fail", "no such address")
+    assert worker.claim()["journal"]["entries"][2]["error_fields"] == {"is_final": True}
+    assert "resolved; Resolved: no such address" in hivectl(node, "task", "journal", task)
+    assert api.ask("Check")["violations"] == []
+
+
 @pytest.mark.long
 def test_a_function_shields_withdraws_and_signals_over_http(node, api):
     worker = Session(api, "refunds", journal_level=21)

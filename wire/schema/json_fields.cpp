@@ -80,7 +80,8 @@ bool is_always_json(const FieldDescriptor& bytes) {
   if (std::find(owners.begin(), owners.end(), owner) != owners.end()) return true;
   if (owner.starts_with("Signal") || owner == "ApproveTaskRequest" || owner == "Call") return true;
   if (owner == "DefinitionCall" || owner == "RunDefinitionRequest" || owner == "SubmitPlanFileRequest") return true;
-  if (owner == "RerunPlanRequest" || owner == "Send" || owner == "Deliver") return true;
+  if (owner == "RerunPlanRequest" || owner == "ResolveStepRequest") return true;
+  if (owner == "Send" || owner == "Deliver") return true;
   constexpr std::array<std::string_view, 5> of_messages = {"Reply", "RequestReply", "PublishedValue", "StreamEmit",
                                                            "StreamItem"};
   if (owner.starts_with("Journal") && bytes.name() == "arguments") return true;

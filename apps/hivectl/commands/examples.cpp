@@ -66,6 +66,8 @@ constexpr auto help_examples = std::to_array<help_example>({
     {"task stream", "task-0000000000001 --follow"},
     {"task stream", "--by-unique-key chat:ada -o json"},
     {"task approve", "task-0000000000001 'release#1@1' --message 'looks good'"},
+    {"task resolve", R"(task-0000000000001 --step pay --result '"receipt 17"')"},
+    {"task resolve", "task-0000000000001 --step ship --fail 'the carrier has closed'"},
     {"task rerun", "task-0000000000001 --from 'plan#3' --dry-run"},
     {"task purge", "--finished-before 1d"},
     {"plan submit", "--watch examples/plans/text_map_reduce.yaml"},

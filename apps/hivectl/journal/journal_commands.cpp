@@ -24,6 +24,13 @@ struct approve_options {
   bool is_rejected = false;
 };
 
+struct resolve_options {
+  std::string id;
+  std::string step;
+  std::string result;
+  std::string fail;
+};
+
 struct rerun_options {
   std::string id;
   std::string from;
@@ -60,6 +67,7 @@ std::string entry_detail(const v1::JournalEntry& entry) {
   if (entry.is_request()) add("request");
   if (entry.origin().has_start()) add("with a start");
   if (entry.is_copied()) add("copied");
+  if (entry.is_resolved()) add("resolved");
   if (entry.is_shielded()) add("shielded");
   if (entry.has_undo()) add("undo");
   if (entry.receiver_task_id() != 0) add(to_string(task_id{entry.receiver_task_id()}));
@@ -135,6 +143,26 @@ int answer_approval(session& context, const approve_options& options) {
                            (options.is_rejected ? " rejected" : " approved"));
 }
 
+int resolve_step(session& context, const resolve_options& options) {
+  const auto id = read_task_id(options.id);
+  if (!id) return fail(context, id.failure());
+  const auto value = read_json_argument(options.result, "--result");
+  if (!value) return fail(context, value.failure());
+  v1::ResolveStepRequest request;
+  request.set_task_id(id->value);
+  request.set_step(options.step);
+  request.set_result(*value);
+  request.set_fail(options.fail);
+  const auto connection = context.connection();
+  if (!connection) return context.failed_status;
+  const auto resolved = connection->resolve(std::move(request));
+  if (!resolved) return fail(context, resolved.failure());
+  if (!resolved->warning().empty()) std::cerr << "warning: " << one_line(resolved->warning()) << "\n";
+  return print_outcome(
+      context, *resolved,
+      to_string(*id) + "  " + one_line(resolved->step()) + (options.fail.empty() ? " completed" : " failed"));
+}
+
 int rerun_function(session& context, const rerun_options& options) {
   const auto id = read_task_id(options.id);
   if (!id) return fail(context, id.failure());
@@ -191,6 +219,14 @@ void add_journal_commands(CLI::App& tasks, session& context) {
   approve->add_option("--data", answer->data, "JSON to pass to the function: text, @FILE, or - for standard input");
   approve->add_option("--message", answer->message, "Reason, passed to the function");
   approve->add_option("--as", answer->answered_as, "Person on whose behalf you answer; recorded with your own name");
+
+  const auto [resolve, outcome] = add_journal_command(
+      tasks, context, "resolve", "Set the outcome of a failed or parked step, and continue its run.", resolve_step);
+  resolve->add_option("id", outcome->id, "Workflow, entity or plan")->required();
+  resolve->add_option("--step", outcome->step, "The step, as NAME[#COUNT]")->required();
+  CLI::Option* const result = resolve->add_option(
+      "--result", outcome->result, "Complete the step with this JSON: text, @FILE, or - for standard input");
+  resolve->add_option("--fail", outcome->fail, "Fail a step that keeps trying, with this message")->excludes(result);
 
   const auto [rerun, again] = add_journal_command(
       tasks, context, "rerun", "Run a finished workflow again as a new task, and print its id.", rerun_function);

@@ -244,6 +244,15 @@ def an_open_approval(team: Team) -> Request:
     return Request({}, {"task_id": worker.held["task_id"]}, shows=team.secret)
 
 
+@case("ResolveStep")
+def a_failed_step(team: Team) -> Request:
+    worker = team.begin()
+    task = worker.held["task_id"]
+    worker.report(record={"key": entry_key("step", team.secret), "step": {"outcome": "failed"}})
+    worker.report(failed={"message": "declined"})
+    return Request({"step": team.secret, "result": 1}, {"task_id": task})
+
+
 @case("RerunTask")
 def a_rerun_of_a_function(team: Team) -> Request:
     return Request({}, {"task_id": ended_task(team)})

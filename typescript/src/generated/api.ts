@@ -363,6 +363,23 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/tasks/{task_id}/resolve": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Set the outcome of a step that has failed or keeps trying, and continue its workflow or plan. */
+        post: operations["ResolveStep"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/tasks/{task_id}/rerun": {
         parameters: {
             query?: never;
@@ -2521,9 +2538,10 @@ export interface components {
          *     - `message_dropped`: Only for lost work: an entity has dropped a signal.
          *     - `undeliverable`: Failed: the receiver of a delayed message could not take it.
          *     - `previous_holder`: Blocked until the task that held its unique key before it has ended.
+         *     - `resolved`: Completed: an operator has set the result of a plan's failed step.
          * @enum {string}
          */
-        Reason: "not_before" | "retry_backoff" | "dependencies" | "plan_paused" | "waits_for_worker" | "worker_lost" | "lease_returned" | "assigned" | "executing" | "driven_by_client" | "plan" | "cancel_requested" | "handler_error" | "queue_timeout" | "run_timeout" | "total_timeout" | "poison" | "canceled_by_client" | "plan_canceled" | "upstream_failed" | "plan_failed" | "retried_by_client" | "updated_by_client" | "plan_deadline" | "returned_too_often" | "condition_false" | "branch_not_taken" | "nothing_failed" | "exit_rule" | "plan_ended_early" | "bad_expression" | "waits_for_time" | "waits_for_approval" | "rejected" | "not_approved" | "repeating" | "out_of_rounds" | "plan_parallel" | "items" | "items_failed" | "not_targeted" | "restarting" | "plan_limits" | "timed_out" | "waits_to_run_alone" | "backfill" | "suspended" | "resumed" | "parent_canceled" | "copying_journal" | "sub_plan" | "sub_plan_failed" | "waits_for_signal" | "no_signal" | "reused" | "cached" | "same_key_running" | "internal_error" | "throttled" | "parent_canceling" | "parked" | "cleanup_failed" | "message_dropped" | "undeliverable" | "previous_holder";
+        Reason: "not_before" | "retry_backoff" | "dependencies" | "plan_paused" | "waits_for_worker" | "worker_lost" | "lease_returned" | "assigned" | "executing" | "driven_by_client" | "plan" | "cancel_requested" | "handler_error" | "queue_timeout" | "run_timeout" | "total_timeout" | "poison" | "canceled_by_client" | "plan_canceled" | "upstream_failed" | "plan_failed" | "retried_by_client" | "updated_by_client" | "plan_deadline" | "returned_too_often" | "condition_false" | "branch_not_taken" | "nothing_failed" | "exit_rule" | "plan_ended_early" | "bad_expression" | "waits_for_time" | "waits_for_approval" | "rejected" | "not_approved" | "repeating" | "out_of_rounds" | "plan_parallel" | "items" | "items_failed" | "not_targeted" | "restarting" | "plan_limits" | "timed_out" | "waits_to_run_alone" | "backfill" | "suspended" | "resumed" | "parent_canceled" | "copying_journal" | "sub_plan" | "sub_plan_failed" | "waits_for_signal" | "no_signal" | "reused" | "cached" | "same_key_running" | "internal_error" | "throttled" | "parent_canceling" | "parked" | "cleanup_failed" | "message_dropped" | "undeliverable" | "previous_holder" | "resolved";
         /** @description The items of an array, counted by state. */
         ItemCounts: {
             /**
@@ -2588,7 +2606,7 @@ export interface components {
             /** @description Output only. If the undo fails for good, a retry repeats it even after later work, because its worker can replay that. */
             readonly is_repeatable?: boolean;
         };
-        /** @description One step, wait, signal or call. An entry is open until it has an outcome. A closed entry never changes. */
+        /** @description One step, wait, signal or call. An entry is open until it has an outcome. Only an operator changes a closed entry. */
         JournalEntry: {
             /** @description Identifies the entry. */
             key: components["schemas"]["JournalKey"];
@@ -2637,7 +2655,7 @@ export interface components {
              * @description The task's attempt that recorded it.
              */
             attempt: number;
-            /** @description Who sent the signal or answered the approval. */
+            /** @description Who sent the signal, answered the approval or resolved the step. */
             by?: string;
             /** @description For an approval: the question. */
             prompt?: string;
@@ -2705,6 +2723,8 @@ export interface components {
              * @description For a step: how many of its tries have timed out.
              */
             timed_out_tries?: number;
+            /** @description For a step: an operator has set its outcome. Its value has not been checked against the step's type. */
+            is_resolved?: boolean;
         };
         /** @description The answer to a JournalRecord. */
         JournalAnswer: {
@@ -4712,6 +4732,29 @@ export interface components {
             /** @description The task's state afterwards. */
             state: components["schemas"]["TaskState"];
             /** @description Set if the name could also have meant an earlier question. */
+            warning?: string;
+        };
+        /** @description Sets the outcome of a step that has failed or keeps trying, and continues its run. It needs `result` or `fail`. */
+        ResolveStepRequest: {
+            /**
+             * @description Leave this out of the body, because the path gives it.
+             * @example task-0000000000001
+             */
+            task_id?: string;
+            /** @description The step: NAME, or NAME#COUNT if a workflow has several that could be meant. */
+            step?: string;
+            /** @description Completes the step with this value: JSON, at most as large as a payload. */
+            result?: unknown;
+            /** @description Fails the step with this message, which is cut to 4 KiB. An entity then rejects its message. Not for a plan. */
+            fail?: string;
+        };
+        /** @description The step's outcome is durable. */
+        ResolveStepResponse: {
+            /** @description The step that was resolved: NAME, or NAME#COUNT for a later one of its name. */
+            step?: string;
+            /** @description The state of the workflow, or of the plan's task, afterwards. */
+            state?: components["schemas"]["TaskState"];
+            /** @description Set if the run has not continued. It says why, and what to do next. */
             warning?: string;
         };
         /** @description Creates a new task from a finished one, with a copy of the first part of its journal. */
@@ -7882,6 +7925,7 @@ export interface components {
          *     - task.approval_requested: A workflow asks for an approval. The message names it.
          *     - task.suspended: A workflow gives up its worker to wait.
          *     - task.parked: A workflow has met a bug or a failing undo, or needs an operator. The message says why.
+         *     - task.resolved: An operator sets the outcome of a step. The message names the step and its outcome.
          *     - task.cleanup_failed: A workflow could not undo its work. The message says why.
          *     - task.message_dropped: An entity has dropped a signal. The message says why.
          *     - task.restarted: A workflow starts over with an empty journal.
@@ -9839,6 +9883,8 @@ export type CreateTaskTokenRequest = components['schemas']['CreateTaskTokenReque
 export type CreateTaskTokenResponse = components['schemas']['CreateTaskTokenResponse'];
 export type ApproveTaskRequest = components['schemas']['ApproveTaskRequest'];
 export type ApproveTaskResponse = components['schemas']['ApproveTaskResponse'];
+export type ResolveStepRequest = components['schemas']['ResolveStepRequest'];
+export type ResolveStepResponse = components['schemas']['ResolveStepResponse'];
 export type RerunTaskRequest = components['schemas']['RerunTaskRequest'];
 export type RerunTaskResponse = components['schemas']['RerunTaskResponse'];
 export type Rate = components['schemas']['Rate'];
@@ -11220,6 +11266,48 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["ApproveTaskResponse"];
+                };
+            };
+            /** @description An error, as problem details (RFC 9457) */
+            default: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    ResolveStep: {
+        parameters: {
+            query?: {
+                /** @description Server-side timeout, such as 10s; at most 10m */
+                timeout?: string;
+            };
+            header?: {
+                /** @description A random id that all tries of one call share. Only one of them takes effect, and the others get its response */
+                "Hive-Call-Id"?: string;
+            };
+            path: {
+                /** @description The workflow, entity or plan. */
+                task_id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: {
+            content: {
+                "application/json": components["schemas"]["ResolveStepRequest"];
+            };
+        };
+        responses: {
+            /** @description Success */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ResolveStepResponse"];
                 };
             };
             /** @description An error, as problem details (RFC 9457) */

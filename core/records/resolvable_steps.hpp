@@ -1,0 +1,27 @@
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "base/ids.hpp"
+#include "core/records/journal_reader.hpp"
+#include "hive/v1/plan.pb.h"
+
+/// Which steps an operator can resolve. docs/internals/journals.md describes the cases.
+namespace hive::core {
+
+/// The steps of a journal that are open, have failed or were resolved, apart from those that no retry reaches. With a
+/// `name`, only those of that name.
+std::vector<v1::JournalEntry> read_unsettled_steps(const table_reader& tables, task_id id, const v1::TaskStatus& status,
+                                                   std::string_view name, std::size_t count_max);
+
+/// failed_precondition if an operator cannot complete this step of the task's journal now, or with `fails`, fail it.
+std::optional<error> check_resolvable(const table_reader& tables, task_id id, const v1::TaskStatus& status,
+                                      const v1::JournalEntry& step, bool fails);
+
+/// failed_precondition if this step of a plan cannot be resolved, whatever the other steps have done.
+std::optional<error> check_resolvable(const v1::PlanStep& step, const v1::TaskStatus& status);
+
+}  // namespace hive::core
