@@ -453,6 +453,7 @@ expectation task_model::apply(const v1::Command& command) {
     case body::kPauseWebhook:
     case body::kNotePost:
     case body::kPurgeEvents:  // history_test
+    case body::kResolveStep:  // resolutions_test
     case body::kReuseSteps:   // rerun_test
     case body::kDefinePlan:   // definitions_test
     case body::kDeleteDefinition:
