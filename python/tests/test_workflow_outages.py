@@ -148,6 +148,113 @@ def test_a_failed_coroutine_ends_only_the_steps_of_its_own_group(app, service):
     assert service.calls["mail"] == 10
 
 
+@pytest.mark.parametrize("form", ["failure in a group", "group of coroutines", "task", "race", "task group"])
+def test_a_failure_ends_the_steps_of_nested_groups(app, service, form):
+    if form == "task group" and not hasattr(asyncio, "TaskGroup"):
+        form = "task"
+
+    @app.workflow(**FAST)
+    async def order(ctx: Context):
+        async def mail():
+            await ctx.step("mail", service.call)
+
+        async def grouped():
+            with suppress(Exception):
+                async with asyncio.TaskGroup() as group:
+                    group.create_task(mail())
+
+        async with ctx.undo("refund", service.refund):
+            pay = ctx.step("pay", decline)
+            members = {
+                "failure in a group": lambda: [ctx.step("mail", service.call), ctx.all([pay, ctx.step("log", int)])],
+                "group of coroutines": lambda: [ctx.all([mail()], return_exceptions=True), pay],
+                "task": lambda: [asyncio.gather(asyncio.ensure_future(mail())), pay],
+                "race": lambda: [ctx.first([mail()]), pay],
+                "task group": lambda: [grouped(), pay],
+            }
+            await ctx.all(members[form]())
+
+    with app, pytest.raises(TaskFailedError, match="declined"):
+        order.submit().result(SECONDS)
+    assert service.calls == {"mail": 10, "refund": 1}
+
+
+def test_a_step_that_a_failed_group_has_left_behind_keeps_trying(app, service):
+    @app.workflow(**FAST)
+    async def order(ctx: Context):
+        async def begin():
+            return left.append(ctx.step("mail", service.call))
+
+        left = []
+        with suppress(StepFailed):
+            await ctx.all([begin(), ctx.step("pay", decline)])
+        return await left[0]
+
+    with app:
+        run = order.submit()
+        eventually(lambda: service.calls["mail"] > 12, "it keeps trying")
+        service.is_down = False
+        assert run.result(SECONDS) == "mail"
+
+
+@both_kinds
+@pytest.mark.parametrize("form", ["stalled step", "child", "ask", "send"])
+def test_a_failed_sibling_ends_parked_work_also_in_a_replay(app, service, kind, form):
+    wallet, errors = wallet_of(app, service).keyed("ada"), []
+
+    def hang():
+        service.calls["mail"] += 1
+        expire_step_timeout()
+        current_context().raise_if_canceled()
+
+    @app.task(**FAST)
+    def mail():
+        service.call()
+
+    @app.workflow
+    def pay(ctx: Context):
+        ctx.signal("answer")
+        decline()
+
+    @app.workflow(**FAST)
+    @kind
+    def order(ctx: Context):
+        work = {
+            "stalled step": lambda: ctx.start(ctx.step, "mail", hang, step_timeout=3600),
+            "child": lambda: ctx.start(mail),
+            "ask": lambda: ctx.start(ctx.ask, wallet, "withdraw", 30),
+            "send": lambda: ctx.start(ctx.send, wallet, "withdraw", 30),
+        }[form]()
+        payment = ctx.start(pay)
+        if form == "child":  # the node wakes a function for a group of children only at its end
+            yield ctx.first([payment])
+        try:
+            yield ctx.all([payment, work])
+        except TaskFailedError as error:
+            errors.append(str(error))
+        try:
+            yield ctx.all([work])
+        except (StepFailed, TaskFailedError) as error:
+            errors.append(str(error))
+        yield ctx.signal("go")
+
+    with app:
+        if form in ("ask", "send"):
+            interrupt(wallet, service)
+        run = order.submit()
+        parking_of(run.task_id)
+        payment = eventually(lambda: get_client().list_tasks(task_type=pay.task_type), "the payment has begun")[0]
+        get_client().signal_task(payment.id, "answer")
+        run.wait_until_asked("go", timeout=SECONDS)
+        run.signal("go", 1)
+        run.result(SECONDS)
+    assert len(errors) > 2
+    assert all("declined" in text for text in errors[::2])
+    assert all(
+        {"stalled step": "StepTimeout", "send": "send:withdraw"}.get(form, "given up") in one for one in errors[1::2]
+    )
+
+
 @pytest.mark.parametrize("is_in_entity", [False, True])
 def test_a_failed_sibling_does_not_end_cleanup_in_a_shield(app, service, is_in_entity):
     async def pay(ctx, state=None, value=None):
@@ -313,9 +420,19 @@ def test_a_direct_call_says_that_a_child_would_park_the_run(service, options, me
     assert service.calls == Counter(mail=10, refund=len(options))
 
 
+def interrupt(wallet, service):
+    """Cancels an entity that has a state, so that it takes no messages until a retry. Returns its id."""
+    service.is_down = False
+    wallet.request("withdraw", 1, timeout=SECONDS)
+    task_id = wallet.signal("withdraw", 1).task_id
+    eventually(lambda: wallet.published("state") == {"balance": 98}, "the entity has a state")
+    get_client().cancel_task(task_id)
+    assert get_client().get_task(task_id, wait=SECONDS).state == "canceled"
+    return task_id
+
+
 @both_kinds
 def test_an_ask_waits_for_an_interrupted_entity(app, service, kind):
-    service.is_down = False
     wallet = wallet_of(app, service).keyed("ada")
 
     @app.workflow(**FAST)
@@ -327,11 +444,7 @@ def test_an_ask_waits_for_an_interrupted_entity(app, service, kind):
             return str(error)
 
     with app:
-        wallet.request("withdraw", 1, timeout=SECONDS)
-        task_id = wallet.signal("withdraw", 1).task_id
-        eventually(lambda: wallet.published("state") == {"balance": 98}, "the entity has a state")
-        get_client().cancel_task(task_id)
-        assert get_client().get_task(task_id, wait=SECONDS).state == "canceled"
+        task_id = interrupt(wallet, service)
         assert "was never delivered" in order.submit(0.05).result(SECONDS)
         run = order.submit(3600)
         parking_of(run.task_id)
@@ -434,3 +547,21 @@ def test_a_local_undo_that_keeps_failing_ends(service, edition, message):
     with pytest.raises((TaskError, StepFailed), match=message) as raised:
         order()
     assert (isinstance(raised.value, StepFailed), service.calls) == (edition == 2027, {"mail": 10})
+
+
+@pytest.mark.parametrize("error", [TaskError("no", is_retryable=False), LookupError("no")])
+def test_edition_2027_marks_each_error_that_ends_a_persistent_step_as_final(hive_server, error):
+    app = Hive("shop", edition=2027)
+
+    def refuse():
+        raise error
+
+    @app.workflow(no_retry_on=(LookupError,))
+    def order(ctx: Context):
+        with ctx.undo("refund", refuse):
+            ctx.step("pay", refuse)
+
+    with app:
+        run = order.submit()
+        get_client().get_task(run.task_id, wait=SECONDS)
+    assert {one.name: one.get("error_fields") for one in run.journal()} == {"pay": None, "refund": {"is_final": True}}

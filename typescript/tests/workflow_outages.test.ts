@@ -107,6 +107,72 @@ test.each(["calls", "branches"])("a failed sibling ends only the steps of its ow
   expect([await recover(run), calls.mail]).toEqual(["other", 10]);
 });
 
+type Mail = () => Promise<unknown>;
+const NESTINGS: Record<string, (ctx: WorkflowContext, mail: Mail, pay: Mail) => unknown[]> = {
+  "async functions": (_, mail, pay) => [mail, pay].map(async (call) => await call()),
+  "later calls": (ctx, mail, pay) => [mail, pay].map(async (call) => (await ctx.step("look up", () => 1)) && call()),
+  "a chain": (_, mail, pay) => [(async () => await mail())().then(String).catch(String), pay()],
+  "a call's chain": (_, mail, pay) => [mail().then(String).catch(String), pay()],
+  "Promise.all": (_, mail, pay) => [Promise.all([mail()]).then(String), pay()],
+  "an inner group": (ctx, mail, pay) => [ctx.all([(async () => await mail())()]).catch(String), pay()],
+  "an inner race": (ctx, mail, pay) => [ctx.first([(async () => await mail())()]), pay()],
+  "an inner failure": (ctx, mail, pay) => [mail(), ctx.all([pay(), ctx.step("log", () => 1)])],
+};
+
+test.each(Object.keys(NESTINGS))("a failure ends the steps of %s, but no others", async (form) => {
+  const { app, calls, step, recover } = stage();
+  const flow = app.workflow("order", FAST, async (_, ctx) => {
+    const before = (async () => await step(ctx, "before"))();
+    const [mail, pay] = [() => step(ctx, "mail"), () => ctx.step("pay", decline)];
+    const group = ctx.all(NESTINGS[form]?.(ctx, mail, pay) ?? []).catch(({ message }) => ctx.publish("error", message));
+    return Promise.all([before, step(ctx, "beside"), group.then(() => step(ctx, "after"))]);
+  });
+  await app.start();
+  const run = await flow.submit();
+  await expect.poll(() => calls.after).toBeGreaterThan(11);
+  expect(await run.published("error")).toContain("declined");
+  expect([await recover(run), calls.mail]).toEqual([["before", "beside", "after"], 10]);
+});
+
+test.each(["stalled step", "child", "ask", "send"] as const)("a failed sibling ends a parked %s", async (form) => {
+  const { app, service, wallet: walletOf } = stage();
+  const wallet = walletOf();
+  const errors: string[] = [];
+  const mail = app.task("mail", FAST, () => Promise.reject(new Unreachable("503")));
+  const pay = app.workflow("pay", (_, ctx) => ctx.signal("answer").then(decline));
+  const flow = app.workflow("order", FAST, async (_, ctx) => {
+    const hang = () => sleep(60_000, undefined, { signal: ctx.abortSignal });
+    const work = {
+      "stalled step": () => ctx.step("mail", hang, { timeout: "1ms" }),
+      child: () => ctx.call(mail),
+      ask: () => ctx.ask(wallet, "withdraw", 30),
+      send: () => ctx.send(wallet, "withdraw", 30),
+    }[form]();
+    const payment = ctx.start(pay);
+    ctx.publish("payment", await payment.id());
+    if (form === "child") await ctx.first([payment]); // the node wakes a function for such a group only at its end
+    for (const wait of [ctx.all([payment, work]), work]) await wait.catch(({ message }) => errors.push(message));
+    await ctx.signal("go");
+  });
+  service.isDown = false;
+  await app.start();
+  const entity = await wallet.signal("withdraw", 1);
+  await wallet.request("withdraw", 1);
+  await entity.cancel();
+  await entity.ended();
+  const run = await flow.submit();
+  await bugOf(run);
+  await expect.poll(() => run.published("payment")).toBeTruthy();
+  await client.handle(String(await run.published("payment"))).signal("answer");
+  await expect.poll(() => errors.length).toBeGreaterThan(1);
+  await reaches(run, "suspended");
+  await run.signal("go");
+  await run.result();
+  const own = { "stalled step": "StepTimeout", send: "send:withdraw", child: "given up", ask: "given up" }[form];
+  const pair = [expect.stringContaining("declined"), expect.stringContaining(own)];
+  expect([...errors.slice(0, 2), ...errors.slice(-2), errors.length > 2]).toEqual([...pair, ...pair, true]);
+});
+
 test.each([false, true])("a failed sibling does not end cleanup in a shield, in an entity: %s", async (isInEntity) => {
   const { app, calls, service, step } = stage();
   const flow = app.workflow("order", FAST, async (_: { state?: object }, ctx) => {

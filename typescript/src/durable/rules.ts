@@ -73,11 +73,11 @@ function inheritedTries(link: Link): number {
   return Number.isFinite(chosen) ? chosen : link.policy.stepAttempts;
 }
 
-/** Whether a step parks its run instead of failing after its tries, because nobody has chosen their number. */
+/** Whether a step may park its run instead of failing after its tries, because nobody has chosen their number. */
 export function keepsTrying({ policy, task, assignment }: Link, own: Api.RetryPolicy | undefined): boolean {
   const { retry: sent } = assignment.spec;
   const isDefault = sent?.has_default_attempts || !sent?.max_attempts || sent.max_attempts === sent.fallback_attempts;
-  return policy.hasEdition2028 && policy.hasUndo && isDefault && !own?.max_attempts && !task.options.maxAttempts;
+  return policy.hasEdition && policy.hasUndo && isDefault && !own?.max_attempts && !task.options.maxAttempts;
 }
 
 /** True if children and asks outlast an outage, and the node counts the tries that have timed out. */

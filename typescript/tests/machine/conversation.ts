@@ -66,6 +66,7 @@ function hostOf({ free, draining, outside }: Options = {}): Host {
     canKeep: () => false,
     objection: (decision) => (decision === outside ? { ms: 1000 } : undefined),
     rivalTimers: () => "none",
+    doomed: () => [],
     reportBranchErrors: () => undefined,
     branchExit: () => undefined,
   };

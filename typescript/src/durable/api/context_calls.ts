@@ -12,7 +12,7 @@ import type { Target } from "../../base/target.js";
 import { encode, encodeJson, JSON_TYPE, type Schema, type Stored } from "../../base/values.js";
 import { withoutSourceHashes } from "../../client/cache.js";
 import { fingerprintOf, MARKER_FINGERPRINT } from "../digests.js";
-import { type Activity, currentScope, type StepTry, unscoped } from "../drivers/places.js";
+import { type Activity, backdate, currentScope, type StepTry, unscoped } from "../drivers/places.js";
 import type { Replayer } from "../drivers/replayer.js";
 import { Restarting } from "../drivers/restarts.js";
 import { runShielded } from "../drivers/shields.js";
@@ -44,7 +44,7 @@ import { batches, Started, startBranch, startPromise } from "./handles.js";
 import { checkNextInput, type RunInput } from "./inputs.js";
 import { askFor, type MessageTarget, sendMessage } from "./messages.js";
 import { type IncomingRequest, requestOutcome } from "./requests.js";
-import { requiredSignals, Siblings } from "./siblings.js";
+import { beginningOf, requiredSignals, Siblings, throwingGroups } from "./siblings.js";
 import {
   type DurableStepOptions,
   prepareStep,
@@ -118,7 +118,7 @@ async function allOf(
   onEnd?: OnEnd,
 ): Promise<unknown[]> {
   const ends = await Promise.all(Array.from(promises, (promise) => endOf(promise, onEnd)));
-  const errors = siblings?.errorsByTime(ends) ?? ends.flatMap((end) => (end.status === "rejected" ? [end.reason] : []));
+  const errors = siblings?.close(ends) ?? ends.flatMap((end) => (end.status === "rejected" ? [end.reason] : []));
   const cancel = errors.find((error) => error instanceof TaskStoppedError);
   if (cancel || (errors.length > 0 && !returnsErrors)) throw cancel ?? firstOf(errors);
   return ends.map((end) => (end.status === "fulfilled" ? end.value : end.reason));
@@ -509,15 +509,20 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
     const promises = this.#promisesOf(list);
     const calls = promises.filter((one) => this.#isCall(one));
     for (const promise of promises) batches.get(promise as object)?.noteAwaited();
-    const siblings = this.#source.policy.hasEdition2028 && !returnExceptions ? new Siblings(promises) : undefined;
+    const { hasEdition2028, allowsCalls } = this.#source.policy;
+    const siblings = hasEdition2028 && !returnExceptions ? new Siblings(promises) : undefined;
+    if (allowsCalls) siblings?.open(this.#source.replayer);
     const noteResult = (failure: Thrown | undefined) => {
       if (failure) siblings?.noteRejection(failure.error);
       if (this.#source.activity.owner.isDurable) this.#source.replayer.races.noteCollected();
     };
-    if (calls.length < promises.length) return allOf(promises, returnExceptions, siblings, noteResult);
-    const waits = calls.map(({ wait }) => wait);
+    if (calls.length < promises.length) {
+      return backdate(allOf(promises, returnExceptions, siblings, noteResult), beginningOf(promises));
+    }
+    const group = new Group(calls.map(({ wait }) => wait), true);
+    if (siblings) throwingGroups.add(group);
     const values = () => calls.map(async (call) => call.value());
-    return new Pending(this.#replayer, new Group(waits, true), () => allOf(values(), returnExceptions, siblings));
+    return new Pending(this.#replayer, group, () => allOf(values(), returnExceptions, siblings));
   }
 
   /** Returns the handle that ends first, also if it has failed. The others go on, and a losing signal is not taken. */
@@ -571,13 +576,15 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
       if (!replayer.machine.metCancel) for (const member of list) batches.get(member as object)?.cancel();
       return outcome();
     };
-    if (!isGrouped) return firstEnd.then(decide);
+    const beganAt = beginningOf(promises);
+    if (!isGrouped) return backdate(firstEnd.then(decide), beganAt);
     replayer.scopeFor("for the result of another entry");
-    return new Promise<() => unknown>((resolve) => {
+    const winner = new Promise<() => unknown>((resolve) => {
       const giveUp = () => replayer.unwatch(group);
       replayer.watch(group, () => resolve(() => race.receive()));
       void firstEnd.then(resolve).then(giveUp);
-    }).then(decide);
+    });
+    return backdate(winner.then(decide), beganAt);
   }
 
   /**

@@ -14,7 +14,6 @@ import { classesByName, type ErrorClass, typedOutcome } from "../results/typed_e
 import { stepOutcome } from "../results/values.js";
 import { keepsTrying, requireLevel, stepRetry } from "../rules.js";
 import { shownArguments } from "./shown_arguments.js";
-import { hasFailedSibling } from "./siblings.js";
 
 /** The options of `ctx.step`. The retry options default to those of the task. */
 export interface DurableStepOptions extends RetryOptions {
@@ -77,14 +76,16 @@ export function prepareStep(replayer: Replayer, name: string, code: StepFunction
   const { run, fingerprint, kept } = withArguments(code, args);
   const shown = link.policy.hasEdition2028 && link.policy.hasLevel23 ? () => shownArguments(inner, kept) : undefined;
   return (): Promise<unknown> => {
-    const { branches, shields } = link.activity.scope;
+    const { branches } = link.activity.scope;
     const isUndoable = branches.some(({ traits }) => traits.isUndoable);
     const isPersistent = branches.some(({ traits }) => traits.persists);
     const retry = stepRetry(link, own, isPersistent);
     const isSingle = retry?.max_attempts === 1;
     const call = replayer.call({ kind: "step", name, body: RUN, fingerprint, isSingle, arguments: shown });
-    const isCleanup = shields.length > (call.message ? 1 : 0); // every handler of an entity runs in one shield
-    const mayGoOn = () => !isPersistent && keepsTrying(link, own) && (isCleanup || !hasFailedSibling(call, branches));
+    const mayGoOn = () => {
+      const outlasts = link.policy.hasEdition2028 || replayer.machine.isParked(call.key); // also after a rollback
+      return outlasts && !isPersistent && keepsTrying(link, own) && !replayer.doomed().includes(call);
+    };
     replayer.steps.add(call, { run, retry, raises, timeoutMs, isPersistent, isUndoable, keepsTrying: mayGoOn });
     return Pending.of(replayer, call, raises ? (entry) => typedOutcome(entry, raises) : stepOutcome);
   };

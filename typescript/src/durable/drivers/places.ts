@@ -3,7 +3,7 @@
 // An AsyncLocalStorage carries the scope, so step keys and shields work in every runtime. A hook adds what only Node.js
 // shows: outside work, and the scope of a rejected promise. Both slow down all promises of a Node.js process, so they
 // are enabled only while they are needed.
-import { AsyncLocalStorage, AsyncResource, createHook, type HookCallbacks } from "node:async_hooks";
+import { AsyncLocalStorage, AsyncResource, createHook, executionAsyncId, type HookCallbacks } from "node:async_hooks";
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { FETCH_CHANNEL, watchAwaits, watchWrites } from "../../base/interpreter.js";
 import type { Logger } from "../../base/logger.js";
@@ -14,11 +14,12 @@ import type { Policy } from "../machine/policy.js";
 import { Restarting } from "./restarts.js";
 
 const SCOPE = Symbol("hive.scope");
+const START = Symbol("hive.start");
 const CONTEXT_TYPE = "HIVE_SCOPE";
 /** How long hooks stay on without use. Switching them for every attempt would cost more than it saves. */
 export const IDLE_MS = 1000;
 
-type Carrier = { [SCOPE]?: Scope };
+type Carrier = { [SCOPE]?: Scope; [START]?: number };
 
 const storage = new AsyncLocalStorage<Scope | undefined>();
 const errorScopes = new WeakMap<object, Scope>();
@@ -29,13 +30,23 @@ let isHookWorking = false;
 let hasWarnedOfHook = false;
 let holders = 0;
 let idleTimer: NodeJS.Timeout | undefined;
+/** The id of the latest promise in any scope, and that of the first promise in its chain of `then`. */
+let lastId = 0;
+let lastStart = 0;
+const backdated = { id: 0, start: 0 };
 
-function onResource(asyncId: number, type: string, _trigger: number, resource: object): void {
+function onResource(asyncId: number, type: string, trigger: number, resource: object): void {
   if (type === CONTEXT_TYPE) return;
   const scope = storage.getStore();
   if (type === "PROMISE") {
     isHookWorking = true;
-    if (scope) (resource as Carrier)[SCOPE] = scope;
+    if (!scope) return;
+    if (trigger === executionAsyncId()) lastStart = asyncId; // it follows no other promise
+    else if (trigger === backdated.id) lastStart = backdated.start;
+    else if (trigger !== lastId) lastStart = trigger;
+    lastId = asyncId;
+    (resource as Carrier)[SCOPE] = scope;
+    (resource as Carrier)[START] = lastStart;
   } else {
     scope?.outsideWaits?.addResource(asyncId, type, resource);
   }
@@ -97,6 +108,24 @@ export function warnIfHookIsMissing(logger: Logger): void {
 
 export function currentScope(): Scope | undefined {
   return storage.getStore();
+}
+
+/** A time that advances with each promise of a function. Without a working hook it stays 0. */
+export function promiseClock(): number {
+  return lastId;
+}
+
+/** When a promise, or the first in its chain of `then`, was created. Infinity if that is unknown. */
+export function startOf(promise: unknown): number {
+  return (promise as Carrier | undefined)?.[START] ?? Number.POSITIVE_INFINITY;
+}
+
+/** Dates a new promise back to the `time` at which the work that it awaits began. Its next `then` inherits that. */
+export function backdate<Result extends object>(promise: Result, time: number): Result {
+  if (!isHookWorking || time >= startOf(promise)) return promise;
+  backdated.id = startOf(promise);
+  (promise as Carrier)[START] = backdated.start = lastStart = time;
+  return promise;
 }
 
 /** The scope in which a promise was created, if that is known. */

@@ -20,7 +20,7 @@ import { SeenValues } from "../results/seen_values.js";
 import type { Thrown } from "../results/values.js";
 import { requireLevel } from "../rules.js";
 import { FunctionEnd } from "./function_end.js";
-import { type Scope, unscoped } from "./places.js";
+import { promiseClock, type Scope, unscoped } from "./places.js";
 import { Restart } from "./restarts.js";
 import { Steps } from "./steps.js";
 
@@ -45,6 +45,12 @@ export class Replayer {
   readonly strays = new Strays();
   /** Is called by {@link endStranding}. Returns whether it has made the function go on. */
   onStranded: (() => boolean) | undefined;
+  /** Each unfinished `ctx.all` that throws its earliest failure. */
+  readonly groups = new Set<{ doomed(replayer: Replayer): Call[] }>();
+  /** When the function got its latest result, by the clock of promises. */
+  turnBeganAt = 0;
+  /** The call of that result. */
+  #cause: Call | undefined;
   readonly #firstLink: Link;
   readonly #host: Host;
   /** Resumes the code that awaits each watched wait. */
@@ -74,6 +80,7 @@ export class Replayer {
       isDraining: () => link.services.isDraining(),
       isFull: () => link.services.isFull(),
       canKeep: () => this.link.canKeep && link.activity.isIdle,
+      doomed: () => this.doomed(),
       objection: (decision) => this.outside.objection(decision),
       rivalTimers: () => this.outside.rivalTimers(),
       reportBranchErrors: () => this.functionEnd.reportBranches(),
@@ -115,6 +122,11 @@ export class Replayer {
     return this.scopeFor(what);
   }
 
+  /** See {@link Host.doomed}. */
+  doomed(): Call[] {
+    return [...this.groups].flatMap((group) => group.doomed(this));
+  }
+
   get callCount(): number {
     return this.machine.calls.length;
   }
@@ -122,6 +134,8 @@ export class Replayer {
   call(spec: CallSpec): Call {
     checkName(spec.name);
     const call = new Call(spec);
+    call.madeAt = promiseClock();
+    call.cause = this.#cause;
     const scope = this.scopeFor(call.title);
     this.#calledAt = performance.now();
     if (this.#isSuspended) this.outside.noteLateCall(call.title);
@@ -380,6 +394,10 @@ export class Replayer {
   }
 
   #deliver(waits: readonly Wait[]): void {
+    let last = waits[0];
+    while (last && !(last instanceof Call)) last = last.winner;
+    this.#cause = last ?? this.#cause; // an empty group only continues the turn before it
+    this.turnBeganAt = promiseClock();
     this.races.noteDelivery(waits);
     this.onDelivery?.();
     for (const wait of waits) {

@@ -14,7 +14,6 @@ import type { FindingKind } from "../machine/findings.js";
 import type { RunStep, StopStep } from "../machine/protocol.js";
 import { type ErrorClass, errorFields, isListed } from "../results/typed_errors.js";
 import { type Thrown, withdrawal } from "../results/values.js";
-import { hasPersistentCalls } from "../rules.js";
 import { captureContext, holdScopes, releaseScopes, Scope, type StepTry, unscoped } from "./places.js";
 import { BIND_ADVICE, TryOutput, StreamBudget } from "./streaming.js";
 
@@ -105,8 +104,9 @@ class Step implements StepTry {
   /** The fields that tell the node whether to try again. `isExpected`: the error is listed in `raises`. */
   retryFields({ isExpected = false, hasTimedOut = false }): Partial<StepEnd> {
     const { retry, isPersistent, keepsTrying } = this.body;
-    const has_timed_out = hasTimedOut ? hasPersistentCalls(this.steps.link.policy) : undefined;
+    const { policy } = this.steps.link;
     const goesOn = this.number >= (retry?.max_attempts ?? 0) && !isExpected && keepsTrying();
+    const has_timed_out = (hasTimedOut && policy.hasLevel23 && (policy.hasEdition2028 || goesOn)) || undefined;
     if (goesOn) return { retry: { ...retry, max_attempts: undefined }, is_persistent: true, has_timed_out };
     return { retry, is_persistent: isPersistent || undefined, has_timed_out };
   }

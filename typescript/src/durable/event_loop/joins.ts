@@ -4,8 +4,9 @@
 // the native behavior. No hook is needed, so this works in every runtime.
 import { HiveError } from "../../base/errors.js";
 import { batches } from "../api/handles.js";
+import { beginningOf } from "../api/siblings.js";
 import type { Race } from "../checks/losers.js";
-import { type Activity, currentScope } from "../drivers/places.js";
+import { type Activity, backdate, currentScope } from "../drivers/places.js";
 import type { Replayer } from "../drivers/replayer.js";
 import { Group } from "../machine/calls.js";
 import { Pending } from "./pending.js";
@@ -32,6 +33,7 @@ class Join {
   /** Each tells one unfinished member that the join has ended without it. */
   readonly #releases = new Set<() => void>();
   readonly #race: Race | undefined;
+  readonly members: unknown[] = [];
   /** The members that are no journal calls, and that the join has ended without. */
   readonly #losers: Promise<unknown>[] = [];
 
@@ -49,6 +51,7 @@ class Join {
 
   #add(member: unknown): Promise<unknown> {
     const { replayer, kind } = this;
+    this.members.push(member);
     // In a journal that began outside an app, a losing call has taken its signal.
     const unwatchesLosers = kind.endsAtValue && !replayer.link.policy.predatesEdition;
     if (unwatchesLosers && member instanceof Pending && member.replayer === replayer) {
@@ -85,10 +88,12 @@ class Join {
 }
 
 function wrap(name: string, kind: Kind): boolean {
-  const apply = (native: () => unknown, self: unknown, [members]: [Iterable<unknown>]) => {
+  const apply = (native: () => object, self: unknown, [members]: [Iterable<unknown>]) => {
     const scope = currentScope();
     const replayer = self === Promise && scope?.activity.isFollowed && !scope.step && replayers.get(scope.activity);
-    return Reflect.apply(native, self, [replayer ? new Join(replayer, kind).promisesOf(members) : members]);
+    if (!replayer) return Reflect.apply(native, self, [members]);
+    const join = new Join(replayer, kind);
+    return backdate(Reflect.apply(native, self, [join.promisesOf(members)]), beginningOf(join.members));
   };
   return Reflect.set(Promise, name, new Proxy(Reflect.get(Promise, name), { apply }));
 }

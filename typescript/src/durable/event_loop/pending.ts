@@ -1,7 +1,7 @@
 // The promises that journal calls give to a function. Awaiting one watches its call in the machine.
 import { TaskStoppedError } from "../../base/errors.js";
 import { copyOf } from "../../base/json.js";
-import { traceError } from "../drivers/places.js";
+import { backdate, traceError } from "../drivers/places.js";
 import type { Replayer } from "../drivers/replayer.js";
 import type { Entry } from "../entries.js";
 import { Call, type Wait } from "../machine/calls.js";
@@ -82,7 +82,7 @@ export class Pending<Value> implements Promise<Value> {
       this.replayer.scopeFor("for the result of another entry");
       this.replayer.watch(this.wait, resolve);
     }).then(() => this.receive());
-    return this.#promise.then(onValue, onError);
+    return backdate(this.#promise.then(onValue, onError), this.wait.madeAt);
   }
 
   catch<Rescued = never>(onError?: ((error: unknown) => Rescued | PromiseLike<Rescued>) | null) {

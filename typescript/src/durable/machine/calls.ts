@@ -80,6 +80,13 @@ export class Call {
   /** The delivered result. It is the journal's own entry, which must not change. */
   entry: Entry | undefined;
   droppedBy: DropCause | undefined;
+  /** Whether the program has shielded it, so that a failed sibling in `ctx.all` does not end it. */
+  isCleanup = false;
+  /** Whether this attempt ends its tries, because such a sibling has failed. */
+  isGivenUp = false;
+  /** For the driver: when the call was made, by its clock of promises, and after the result of which call. */
+  madeAt = 0;
+  cause: Call | undefined;
 
   constructor(readonly spec: CallSpec) {
     this.key = new Key(spec.kind, spec.name, 0);
@@ -140,10 +147,11 @@ export class Call {
     return this.withdrawnAt !== undefined;
   }
 
-  place(shield: number, origin: Origin, branches: readonly Branch[]): void {
+  place({ shields, branches }: Place, origin: Origin): void {
     this.undoAfter = branches.find(({ traits }) => traits.undoAfter !== undefined)?.traits.undoAfter;
     this.message = branches.findLast(({ traits }) => traits.isMessage);
-    this.shield = shield;
+    this.shield = shields.at(-1) ?? 0;
+    this.isCleanup = shields.length > (this.message ? 1 : 0); // every handler of an entity runs in one shield
     this.origin = origin;
   }
 
@@ -180,6 +188,11 @@ export class Group {
     readonly isAll: boolean,
     readonly isShielded: boolean = members.every((member) => member.isShielded),
   ) {}
+
+  /** See {@link Call.madeAt}. It is that of the first call. */
+  get madeAt(): number {
+    return this.members.reduce((first, { madeAt }) => Math.min(first, madeAt), Number.POSITIVE_INFINITY);
+  }
 
   settle(winner: Wait | undefined): void {
     this.winner = winner;

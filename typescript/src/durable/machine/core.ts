@@ -81,7 +81,7 @@ export class Machine extends MachineState {
     this.#pause?.disturb();
     const shield = shields.at(-1) ?? 0;
     if (!this.#refusals.admit(call, shield, branches, this.closing)) return;
-    call.place(shield, this.progress.origin, branches);
+    call.place({ shields, branches }, this.progress.origin);
     for (const branch of branches) branch.add(call);
     if (call.spec.child) this.work.need(call.spec.child);
     this.matcher.match(call);
@@ -358,7 +358,11 @@ export class Machine extends MachineState {
     const pause = this.#startWork(now, host) ?? this.#pauseEntity(host);
     if (pause) return pause;
     if (this.work.isBusy || this.waits.roots.size === 0) return this.#waitInPlace(now);
-    const retries = this.work.retries().map(({ call }) => call.key);
+    let retries = this.work.retries().map(({ call }) => call.key);
+    if (this.policy.hasEdition2028 && retries.some(this.isParked)) {
+      const watched = [...this.waits.roots].flatMap(this.unfinishedCalls); // any sibling's failure may end the step
+      retries = retries.concat(watched.map(({ key }) => key).filter(({ id }) => this.journal.open.has(id)));
+    }
     return this.#lingerOrSuspend(Suspension.of(this.waits, this.journal, [...this.waits.roots], retries), now, host);
   }
 
@@ -507,6 +511,9 @@ export class Machine extends MachineState {
 
   /** The jobs to start now. A worker that wants to stop leaves new steps to the next attempt. */
   #dueJobs(now: number, host: Host): Job[] {
+    if (this.journal.hasParked && this.policy.hasEdition2028) {
+      for (const call of host.doomed()) this.work.giveUp(call, this.progress.origin);
+    }
     const due = this.work.due(now);
     const mustFinish = this.#phase >= Phase.CLOSING || this.journal.isCancelPending;
     if (due.length === 0 || mustFinish || !host.isDraining()) return due;

@@ -20,6 +20,8 @@ export class JournalCopy {
   /** The highest number of an entry that a cancel has closed. */
   canceledNumber = 0;
   firstCanceledNumber = 0;
+  /** Whether an entry has been parked: open with `is_persistent`. */
+  hasParked = false;
   readonly #early = new Map<string, Entry>();
   #pendingSince = -1;
   #isCancelTaken: boolean;
@@ -62,8 +64,12 @@ export class JournalCopy {
 
   /** Whether a step or an ask still needs a try: it has not closed, and an ask is not delivered yet. */
   needsTry(key: Key): boolean {
-    const open = this.open.get(key.id);
-    return !this.hasClosed(key) && (key.kind === "step" || !open || Boolean(open.is_persistent));
+    return !this.hasClosed(key) && (key.kind === "step" || !this.open.has(key.id) || this.isParked(key));
+  }
+
+  /** Whether the entry keeps its run parked while it is being retried. */
+  isParked({ id }: Key): boolean {
+    return Boolean(this.open.get(id)?.is_persistent);
   }
 
   /** Whether the node has closed an entry, even if it is still held back. */
@@ -97,6 +103,7 @@ export class JournalCopy {
         this.firstCanceledNumber = Math.min(this.firstCanceledNumber || entry.number, entry.number);
       }
       if (entry.number) continue;
+      if (entry.is_persistent) this.hasParked = true;
       if (entry.due_at && now_at) this.due.set(id, now + Date.parse(entry.due_at) - Date.parse(now_at));
       else this.due.delete(id);
     }

@@ -157,6 +157,8 @@ export interface Host {
   isFull(): boolean;
   /** Whether the function could stay in memory after this attempt. */
   canKeep(): boolean;
+  /** The calls for which a `ctx.all` only waits to throw the error of another member. */
+  doomed(): readonly Call[];
   objection(decision: Decision): Objection | undefined;
   rivalTimers(): RivalTimers;
   /** Logs the errors of unawaited branches. Returns the message of a bug if one is a programming mistake. */

@@ -61,6 +61,7 @@ export abstract class MachineState {
   readonly closedEntries = (): Entry[] => this.journal.closedEntries();
   readonly closedEntry = (key: Key): Entry | undefined => this.journal.closed.get(key.id);
   readonly hasClosed = (key: Key): boolean => this.journal.hasClosed(key);
+  readonly isParked = (key: Key): boolean => this.journal.isParked(key);
   readonly isRecorded = (spec: CallSpec): boolean => this.matcher.isRecorded(spec);
   readonly untakenSignals = (): Entry[] => this.signals.untaken();
   readonly isUnasked = (key: Key): boolean => this.matcher.unaskedWork.has(key.id);

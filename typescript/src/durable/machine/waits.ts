@@ -11,6 +11,11 @@ import type { Progress } from "./progress.js";
 import type { BatchEnd, Claim, Signals } from "./signals.js";
 
 const BEFORE_ALL = -2; // the rank of a false guard
+const GIVEN_UP = {
+  outcome: "failed",
+  child_state: "failed",
+  message: "it kept failing, and was given up because another member of ctx.all has failed",
+} as const;
 
 type Watcher = Group | "function";
 
@@ -222,9 +227,12 @@ export class Waits {
     return wait.number || (wait instanceof Call ? (this.#entryOf(wait)?.number ?? 0) : AT_ONCE);
   }
 
+  /** The call's result. A parked child or ask that was withdrawn, but not by the function, was given up. */
   #entryOf(call: Call): Entry | undefined {
     if (!call.isAdmitted) return undefined;
-    return call.isSignal ? this.#signalEntry(call) : this.closed.get(call.key.id);
+    const entry = call.isSignal ? this.#signalEntry(call) : this.closed.get(call.key.id);
+    if (entry?.outcome !== "withdrawn" || call.isWithdrawn || call.key.kind === "step") return entry;
+    return entry.is_persistent ? { ...entry, ...GIVEN_UP } : entry;
   }
 
   // Signals

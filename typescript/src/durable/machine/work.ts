@@ -4,6 +4,7 @@
 // outcome. It is queued again if the entry stays open for another try, as does a message whose receiver is not ready.
 import type * as Api from "../../generated/api.js";
 import { finalFailure } from "../../reports/failures.js";
+import type { Entry } from "../entries.js";
 import { type Call, MARK, type Origin, type RecordBody, RUN, type StepEnd } from "./calls.js";
 import type { Changes } from "./changes.js";
 import type { JournalCopy } from "./journal_copy.js";
@@ -43,7 +44,7 @@ export class Job {
   }
 
   get hasTries(): boolean {
-    return this.call.hasTries && this.body !== WITHDRAW;
+    return this.call.hasTries && this.body === this.call.spec.body;
   }
 
   get runsCode(): boolean {
@@ -122,6 +123,19 @@ export class Work {
     this.#withdrawals.set(call, job);
   }
 
+  /**
+   * Ends the tries of a call if it is parked, and no try is under way here. A step fails with its last error. A child
+   * or an ask is withdrawn, and the function gets that as a failure.
+   */
+  giveUp(call: Call, origin: Origin): void {
+    const { journal } = this;
+    if (call.isGivenUp || call.isWithdrawn || this.isBusyWith(call) || !journal.isParked(call.key)) return;
+    call.isGivenUp = true;
+    const { message, error } = journal.open.get(call.key.id) as Entry;
+    const step: StepEnd = { outcome: "failed", message, error, try_number: journal.nextTry(call.key) };
+    this.#queue.add(new Job(call, call.key.kind === "step" ? { step } : WITHDRAW, origin));
+  }
+
   /** The jobs that could start now. */
   due(now: number): Job[] {
     const due = [];
@@ -145,7 +159,7 @@ export class Work {
   }
 
   #isObsolete({ call, body }: Job): boolean {
-    if (body !== WITHDRAW) return !this.#needsJob(call);
+    if (body === call.spec.body) return !this.#needsJob(call);
     return this.journal.hasClosed(call.key) || Boolean(this.journal.open.get(call.key.id)?.is_withdrawing);
   }
 
@@ -173,7 +187,7 @@ export class Work {
 
   /** Whether the call still has something to run or record. A timeout is needless once its signal has come. */
   #needsJob(call: Call): boolean {
-    if (call.isWithdrawn && !this.#needed.has(call)) return false;
+    if (call.isGivenUp || (call.isWithdrawn && !this.#needed.has(call))) return false;
     return call.hasTries ? this.journal.needsTry(call.key) : !call.entry && !this.journal.has(call.key);
   }
 
@@ -221,7 +235,9 @@ export class Work {
     if (job.runsCode) this.#beginTry(job, now);
     else if (job.isMarker) this.#send(job, { step: { outcome: "completed", value } });
     else if (body.send) this.#send(job, { send: { ...body.send, call: call.spec.child?.key.toJSON() } });
-    else this.#send(job, body);
+    else if (body.deliver && call.key.kind === "ask" && this.journal.isParked(call.key)) {
+      this.#send(job, { deliver: { ...body.deliver, is_persistent: true } }); // also after a rollback
+    } else this.#send(job, body);
   }
 
   /**

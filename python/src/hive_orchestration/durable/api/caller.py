@@ -36,6 +36,7 @@ from ..machine.guards import GuardOrder
 from ..machine.protocol import Phase
 from ..outcomes import Restarted, Suspended
 from ..results.values import Outcome, result_of
+from .groups import Siblings, note_call
 from .handles import Handle, Member, Read, all_values
 
 _LATE_CALLS_MAX = 1000  # of one branch, after the function's end
@@ -151,6 +152,7 @@ class Caller:
         read = functools.partial(result_of, call, outcome)
         if (scope := in_scope.get()) is not None:
             scope.add_call(call, replayer.context)
+        note_call(call, replayer)
         if driver is None and waits:
             thread = ThreadDriver(replayer)
             with replayer.lock:
@@ -172,7 +174,14 @@ class Caller:
         body = {"wait": wait} if self.begin(driver, call) and wait is not None else None
         return self.give(driver, call, body, outcome, waits=waits)
 
-    def group(self, handles: Sequence[Any], outcome: Callable[[Sequence[Member], Group], Any], *, is_all: bool) -> Any:
+    def group(
+        self,
+        handles: Sequence[Any],
+        outcome: Callable[[Sequence[Member], Group], Any],
+        *,
+        is_all: bool,
+        siblings: Siblings | None = None,
+    ) -> Any:
         """Waits for all of the handles, or for the first."""
         driver = self.driver()
         self.replayer.check_call("result of another entry")
@@ -184,7 +193,7 @@ class Caller:
                     next_step="in a plain function, get them from ctx.start",
                 )
         members = [handle.as_member() for handle in handles]
-        group = Group([member.wait for member in members], is_all=is_all)
+        group = Group([member.wait for member in members], is_all=is_all, siblings=siblings)
         read = functools.partial(outcome, members, group)
         return ThreadDriver(self.replayer).result_of(group, read) if driver is None else _pending(driver, group, read)
 

@@ -388,13 +388,12 @@ class ContextCalls:
         driver = self.caller.driver()
         # A failure can end the tries of its siblings, whose errors must not hide it.
         by_time = self.replayer.policy.has_edition_2028 and not return_exceptions
-        if by_time:
-            handles = groups.as_siblings(handles, starts_tasks=driver is not None)
+        siblings = groups.Siblings(self.replayer, handles, starts_tasks=driver is not None) if by_time else None
+        handles = siblings.members if siblings else handles
         if driver is not None and not all(isinstance(handle, Pending) for handle in handles):
-            return groups.gathered(list(map(groups.future_of, handles)), return_exceptions, by_time=by_time)
-        return self.caller.group(
-            handles, functools.partial(all_values, return_exceptions, by_time=by_time), is_all=True
-        )
+            return groups.gathered(list(map(groups.future_of, handles)), return_exceptions, siblings)
+        outcome = functools.partial(all_values, return_exceptions, by_time=by_time)
+        return self.caller.group(handles, outcome, is_all=True, siblings=siblings)
 
     def first(self, handles: Sequence[Any]) -> Any:
         """See :meth:`Context.first`."""

@@ -5,53 +5,83 @@ from __future__ import annotations
 import asyncio
 import contextvars
 import weakref
-from collections.abc import Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
-from ...base.awaiters import Join
+from ...base.awaiters import Join, awaited_by, parts_of
 from ...base.interpreter import allow_dropping
 from ...messages.entries import ASK, FAILED, TIMED_OUT, TIMEOUT
+from ..drivers.places import scope_here
+from ..drivers.replayer import Replayer
+from ..drivers.shields import shields_here
 from ..event_loop.pending import Pending, SlowToCancel, has_ended
-from ..machine.calls import Call
+from ..machine.calls import Call, Group
 from ..outcomes import Suspended
 from .handles import Handle
 
-_enclosing: contextvars.ContextVar[tuple[Sequence[object], ...]] = contextvars.ContextVar("hive_siblings", default=())
-"""In the coroutines of ``ctx.all``: the members of each such group around the running code."""
+_enclosing: contextvars.ContextVar[tuple[Siblings, ...]] = contextvars.ContextVar("hive_siblings", default=())
+"""In the coroutines of ``ctx.all``: each such group around the running code."""
 required_signals: weakref.WeakSet[Call] = weakref.WeakSet()
 """The waits for signals that raise at their timeout."""
 
 
-def as_siblings(members: Sequence[Any], *, starts_tasks: bool) -> list[Any]:
-    """Notes that the failure of one of these members fails their ``ctx.all``, and returns them. With ``starts_tasks``,
-    coroutines become futures."""
-    siblings: list[Any] = []
-    token = _enclosing.set((*_enclosing.get(), siblings))
-    try:
-        siblings += map(future_of, members) if starts_tasks else members
-    finally:
-        _enclosing.reset(token)
-    for member in siblings:
-        for call in member.wait.calls() if isinstance(member, Handle) else ():
-            call.add_siblings(siblings)
-    return siblings
+class Siblings:
+    """The members of a ``ctx.all`` that raises their earliest failure. The replayer refers to it only weakly."""
+
+    def __init__(self, replayer: Replayer, members: Sequence[Any], *, starts_tasks: bool) -> None:
+        """With ``starts_tasks``, coroutines become futures."""
+        self.calls: list[Call] = []
+        """The calls that its coroutines, and the tasks that they start, have made."""
+        token = _enclosing.set((*_enclosing.get(), self))
+        try:
+            self.members = list(map(future_of, members) if starts_tasks else members)
+        finally:
+            _enclosing.reset(token)
+        with replayer.lock:
+            replayer.groups.add(self)
+
+    def has_failed(self) -> bool:
+        """Whether a member has failed for good."""
+        return any(_has_failed(one.wait if isinstance(one, Handle) else one) for one in self.members)
+
+    def doomed(self) -> list[Call]:
+        """The calls for which the group only waits to raise another's error. Cleanup in a shield does not count."""
+        calls = (*self.calls, *_awaited_calls(self.members)) if self.has_failed() else ()
+        return [call for call in calls if not call.is_cleanup]
 
 
-def has_failed_sibling(call: Call, variables: contextvars.Context) -> bool:
-    """Whether a ``ctx.all`` only waits for this call to raise another's error. ``variables``: those of the caller."""
-    return any(_has_failed(one) for members in (*call.siblings, *variables.get(_enclosing, ())) for one in members)
+def note_call(call: Call, replayer: Replayer) -> None:
+    """Adds a new call to the groups around the calling code, and notes whether it is cleanup."""
+    for siblings in _enclosing.get():
+        siblings.calls.append(call)
+    if call.shield:
+        scope = scope_here(replayer.context)
+        entity_shields = 1 if scope is not None and scope.message else 0  # every handler runs in one
+        call.is_cleanup = len(shields_here(replayer.machine)) > entity_shields
 
 
 def _has_failed(member: object) -> bool:
-    if isinstance(member, Handle) and isinstance(call := member.wait, Call):
-        if (entry := call.entry) is None:
-            return False
+    if isinstance(member, Group):
+        return isinstance(member.siblings, Siblings) and member.siblings.has_failed()
+    if isinstance(member, Call) and (entry := member.entry) is not None:
         if entry.key.kind == TIMEOUT:
-            return call in required_signals and not call.is_withdrawn
+            return member in required_signals and not member.is_withdrawn
         return entry.outcome == FAILED or (entry.key.kind == ASK and entry.outcome == TIMED_OUT)
     if not isinstance(member, asyncio.Future) or not has_ended(member) or member.cancelled():
         return False
     return isinstance(asyncio.Future.exception(member), Exception)
+
+
+def _awaited_calls(members: Iterable[Any]) -> Iterator[Call]:
+    """The calls that the members await now, also through tasks and joins that were made before the group."""
+    left = [part for member in members for part in parts_of(member)]
+    seen = set()
+    while left:
+        if isinstance(part := left.pop(), Handle):
+            yield from part.wait.calls()
+        elif isinstance(part, asyncio.Task) and part not in seen:
+            seen.add(part)
+            left += awaited_by(part)
 
 
 def future_of(member: Any) -> asyncio.Future[Any]:
@@ -66,16 +96,18 @@ def future_of(member: Any) -> asyncio.Future[Any]:
 
 
 def gathered(
-    futures: Sequence[asyncio.Future[Any]], return_exceptions: bool, *, by_time: bool
+    futures: Sequence[asyncio.Future[Any]], return_exceptions: bool, siblings: Siblings | None
 ) -> asyncio.Future[list[Any]]:
-    """``ctx.all`` over coroutines of the function's own. It raises the first failure in the list, or ``by_time`` the
-    earliest. Results come one at a time, so a replay has the same order."""
+    """``ctx.all`` over coroutines of the function's own. It raises the first failure in the list, or with ``siblings``
+    the earliest. Results come one at a time, so a replay has the same order."""
 
     async def gather() -> list[Any]:
         ended: list[asyncio.Future[Any]] = []
-        for future in futures if by_time else ():
+        for future in futures if siblings else ():
             future.add_done_callback(ended.append)
         results: list[Any] = await asyncio.gather(*futures, return_exceptions=True)
+        if siblings:
+            siblings.members = []  # a call that a member has left behind no longer holds it up
         result_of = dict(zip(futures, results))
         failed = [result_of[one] for one in ended or futures if one.cancelled() or one.exception() is not None]
         urgent = [one for one, future in zip(results, futures) if _unwinds(future)]

@@ -32,7 +32,8 @@ class Options(NamedTuple):
     persists: bool
     """Whether the step parks its run from its first failure, and ends only by a deliberate error or its own limit."""
     keeps_trying: bool
-    """Whether the step parks its run after the tries in ``retry``, because nobody has chosen that number."""
+    """Whether the step parks its run after the tries in ``retry``, because nobody has chosen that number. Before
+    edition 2028, that holds only for a step that is parked already."""
     is_undoable: bool
     """Whether the step is in an undo block. A stopped try then lasts until its threads have ended, so that the undo
     cannot overtake its effect."""
@@ -72,7 +73,7 @@ class StepOptions:
         persists = scope is not None and scope.persists and policy.has_undo
         retry = self._take_retry(name, function, kwargs) if kwargs else {}
         has_own_rule = persists or retry.get("max_attempts")
-        keeps_trying = policy.has_edition_2028 and policy.has_undo and not has_own_rule and self._has_default_attempts()
+        keeps_trying = policy.has_edition and policy.has_undo and not has_own_rule and self._has_default_attempts()
         if policy.step_attempts:
             retry = {**self._inherited_retry(persists=persists), **retry}
         timeout = self._take_timeout(name, function, kwargs) if "step_timeout" in kwargs else 0.0

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import contextvars
+import functools
 import threading
 import time
-from collections.abc import Mapping, Sequence
+import weakref
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Callable, NoReturn, Protocol, Union
 
 from ...base.compatibility import BLOCKING_TIMEOUT, has_blocking_timeouts
@@ -51,6 +53,10 @@ Chore = Union[Try, Send, None]
 another thread, and waiting."""
 
 
+def _doomed_in(groups: Iterable[Any]) -> list[Call]:
+    return [call for siblings in groups for call in siblings.doomed()]
+
+
 class Replayer:
     """Drives the machine of one attempt, and carries out its actions. All threads and event loops share it.
 
@@ -68,7 +74,10 @@ class Replayer:
         """``can_keep``: see :attr:`Host.can_keep`."""
         self.context = context
         self.link = link
-        self.host = Host(link.is_draining, link.is_full, lambda _: None, can_keep)  # a thread has no outside work
+        self.groups: weakref.WeakSet[Any] = weakref.WeakSet()
+        """The ``Siblings`` of each ``ctx.all``. Using them needs the lock."""
+        doomed = functools.partial(_doomed_in, self.groups)
+        self.host = Host(link.is_draining, link.is_full, lambda _: None, can_keep, doomed)  # no outside work
         self.key_prefix, self.foreseen, self.declared_retry = rules.key_prefix, rules.foreseen, rules.retry
         self.lock = threading.RLock()
         self.machine = Machine(page, rules.policy, time.monotonic())

@@ -32,7 +32,6 @@ from ...values.codec import Codec, MissingAnnotationError
 from ...values.dict_keys import check_keys
 from ...values.time_zones import check_zones
 from ..api.changed_arguments import Argument, ChangedArguments, can_change, copied, states_of
-from ..api.groups import has_failed_sibling
 from ..api.step_options import Options, misfit_of
 from ..event_loop.turns import Turns
 from ..links.link import in_background
@@ -41,9 +40,8 @@ from ..machine.findings import MODIFIED, MUTATED, STRAY, USAGE
 from ..results.renames import remark_on
 from ..results.typed_errors import error_fields
 from ..results.values import encoded
-from .places import in_step, scope_here, step_jobs
+from .places import in_step, step_jobs
 from .replayer import Chore, Replayer
-from .shields import shields_here
 from .streaming import TryOutput
 
 _ABANDON_SECONDS = 5.0  # how long a body may ignore its timeout or a cancel
@@ -78,9 +76,6 @@ class Body:
         self.variables = contextvars.copy_context()
         if current not in self.variables:  # a direct call has not made its context the current one
             self.variables.run(current.set, self.replayer.context)
-        scope = scope_here(self.replayer.context)
-        entity_shields = 1 if scope is not None and scope.message else 0  # every handler runs in one
-        self.is_cleanup = len(shields_here(self.replayer.machine)) > entity_shields
 
     def new_try(self, number: int) -> Step:
         """The try with this number, which has not begun."""
@@ -494,14 +489,20 @@ class Step:
 
     def _retry_fields(self, *, is_listed: bool = False) -> Mapping[str, Any]:
         """The fields that tell the node whether to try again. A step that has used up the default attempts goes on,
-        unless the function expects this error in ``raises``, or has a sibling's failure to deal with. Cleanup in a
-        shield goes on despite a sibling."""
-        step, options = self._step, self._step.options
-        is_used_up = options.keeps_trying and self._number >= options.retry["max_attempts"]
-        if is_used_up and not is_listed and (step.is_cleanup or not has_failed_sibling(self.call, step.variables)):
-            return {"retry": {**options.retry, "max_attempts": 0}, "is_persistent": True}
+        unless the function expects this error in ``raises``, or has a sibling's failure to deal with."""
+        options = self._step.options
+        if not is_listed and self._outlasts_attempts():
+            with self.replayer.lock:
+                if self.call not in self.replayer.host.doomed():
+                    return {"retry": {**options.retry, "max_attempts": 0}, "is_persistent": True}
         fields = {"retry": options.retry, "is_persistent": options.persists}
         return {name: value for name, value in fields.items() if value}
+
+    def _outlasts_attempts(self) -> bool:
+        """Whether the default attempts are used up, and the step may go on. A parked one does after a rollback too."""
+        replayer, options = self.replayer, self._step.options
+        is_used_up = options.keeps_trying and self._number >= options.retry["max_attempts"]
+        return is_used_up and (replayer.policy.has_edition_2028 or replayer.machine.is_parked(self.key))
 
     def _end(self, end: Mapping[str, Any], *, blocks: bool, warning: str = "") -> Chore:
         """Ends the try, only once. With ``blocks``, the caller sends its record."""
@@ -561,7 +562,8 @@ class Step:
             self.replayer.context.log(f"hive: a try of the step {self.key} failed\n{message}", "stderr")
             error = {"type": "StepTimeout"}
             end = {"outcome": FAILED, "message": message, "error": error, "is_retryable": True, **self._retry_fields()}
-            if self.replayer.policy.has_persistent_calls:
+            policy = self.replayer.policy
+            if policy.has_persistent_calls or (policy.has_level_23 and self._outlasts_attempts()):
                 end["has_timed_out"] = True
         fields = dict(end)
         outcome = fields.pop("outcome")

@@ -19,7 +19,6 @@ from ..machine.protocol import (
     Deliver,
     End,
     Fate,
-    Host,
     Idle,
     Keep,
     Objection,
@@ -61,7 +60,7 @@ class LoopDriver:
         """Whether the function is at rest, and has got no result since. Only outside work can then wake its code."""
         self._replayer = replayer
         self._machine = replayer.machine
-        self._host = Host(replayer.host.is_draining, replayer.host.is_full, self._objection, self._can_keep)
+        self._host = replayer.host._replace(objection=self._objection, can_keep=self._can_keep)
         self._is_direct = is_direct
         self._outside_work: OutsideWork | None = None
         self.unwinding = Unwinding(self.listeners, self._activity, self.turns)

@@ -42,8 +42,10 @@ class Call(Wait):
     """For a step: a short JSON form of its arguments, for people to read. None if they stay off the node."""
     undo_after: int | None = None
     """For the call of an undo: the highest number that the function had received when it entered the block."""
-    siblings: tuple[Sequence[object], ...] = ()
-    """The members of each ``ctx.all`` that waits for this call, and then raises. Only drivers read them."""
+    is_cleanup = False
+    """Whether the program has shielded it, so that a failed sibling in ``ctx.all`` does not end it."""
+    is_given_up = False
+    """Whether this attempt ends its tries, because such a sibling has failed."""
 
     def __init__(
         self,
@@ -114,10 +116,6 @@ class Call(Wait):
         """Sets :attr:`undo_after`. Call before the call's work is queued."""
         self.undo_after = after_number
 
-    def add_siblings(self, members: Sequence[object]) -> None:
-        """Adds a group to :attr:`siblings`."""
-        self.siblings += (members,)
-
     def withdraw(self, position: int) -> None:
         """Notes that the function has canceled the call, at this position."""
         self.is_withdrawn, self.position = True, position
@@ -133,9 +131,11 @@ class Group(Wait):
     winner: Wait | None = None
     """The member whose result has ended the group."""
 
-    def __init__(self, members: Sequence[Wait], *, is_all: bool) -> None:
+    def __init__(self, members: Sequence[Wait], *, is_all: bool, siblings: object = None) -> None:
         self.members = members
         self.is_all = is_all
+        self.siblings = siblings
+        """The drivers' view of a ``ctx.all`` that raises its earliest failure."""
 
     def calls(self) -> Iterator[Call]:
         for member in self.members:

@@ -482,6 +482,9 @@ class Machine(MachineState):
             self._match_deferred()
         if self._memos.unsent and not self._matcher.deferred:
             self._send_memos()
+        if self._journal.has_parked and self.policy.has_edition_2028:
+            for call in host.doomed():
+                work.give_up(call)
         if not work.queue or self.phase >= Phase.PARKING:
             return
         jobs = [job for job in markers if job.call.key in work.queue] if markers else self._due_jobs(agenda, now, host)
@@ -590,7 +593,10 @@ class Machine(MachineState):
         if self.is_withholding:
             suspension, left = Suspension(), 0.0
         else:
-            suspension = Suspension.of(self._waits, self._journal, list(self._work.queue))
+            keys = list(self._work.queue)
+            if policy.has_edition_2028 and any(map(self._journal.is_parked, keys)):  # any sibling's failure may end it
+                keys += [key for key in self._waits.watched_keys() if key in self._journal.open]
+            suspension = Suspension.of(self._waits, self._journal, keys)
             left = self.active_at + self._patience(suspension, host) - now
         if left <= 0 and (pause := self._put_off(Decision.SUSPEND, host)):
             left = pause.seconds or 0.0

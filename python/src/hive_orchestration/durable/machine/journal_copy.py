@@ -27,6 +27,8 @@ class JournalCopy:
         """The lowest number of an entry that a cancel has closed; 0 if there is none."""
         self.has_cancel = False
         """Whether a cancel is pending, or has closed an entry."""
+        self.has_parked = False
+        """Whether an entry has been parked: open with ``is_persistent``."""
         self._early: dict[Key, Entry] = {}
         self._pending_since = -1
         if page:
@@ -48,8 +50,11 @@ class JournalCopy:
 
     def needs_try(self, key: Key) -> bool:
         """Whether the entry is open until this worker tries again: a step, or an ask that is not delivered yet."""
-        entry = self.open.get(key)
-        return entry is not None and (key.kind == STEP or (key.kind == ASK and bool(entry.fields.get("is_persistent"))))
+        return key in self.open if key.kind == STEP else key.kind == ASK and self.is_parked(key)
+
+    def is_parked(self, key: Key) -> bool:
+        """Whether the entry keeps its run parked while it is being retried."""
+        return key in self.open and bool(self.open[key].fields.get("is_persistent"))
 
     def next_try(self, step: Key) -> int:
         """The number of the step's try that is not recorded yet."""
@@ -110,6 +115,7 @@ class JournalCopy:
 
     def _add_open(self, entry: Entry, node_time: str, now: float) -> None:
         self.open[entry.key] = entry
+        self.has_parked |= self.is_parked(entry.key)
         seconds = entry.seconds_to_due(node_time)
         if seconds is None:
             self.due.pop(entry.key, None)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import enum
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Callable, NamedTuple, Union
 
@@ -189,3 +189,5 @@ class Host(NamedTuple):
     """The driver's reason not to make this decision now, or None."""
     can_keep: Callable[[], bool] = lambda: False
     """Whether the function, as it is now, could go on in another attempt."""
+    doomed: Callable[[], Iterable[Call]] = tuple
+    """The calls for which a ``ctx.all`` only waits to raise the error of another member."""

@@ -12,7 +12,7 @@ import itertools
 from collections import deque
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-from ...messages.entries import CANCELED, FIRST_CANCEL, SIGNAL, WITHDRAWN, Entry, Key
+from ...messages.entries import CANCELED, FAILED, FIRST_CANCEL, SIGNAL, STEP, WITHDRAWN, Entry, Key
 from .calls import Call, Group, Wait
 from .progress import Progress
 from .protocol import WAKE, Action, AnnounceCancel, Deliver
@@ -21,6 +21,11 @@ from .signals import Claim, Signals
 _ALL_AWAITED_MAX = 10_000  # a suspension names only so many members of a group, the last ones
 _AT_ONCE = -1  # the number of an empty group
 _BEFORE_ALL = -2  # the rank of a false guard
+_GIVEN_UP = {
+    "outcome": FAILED,
+    "child_state": FAILED,
+    "message": "it kept failing, and was given up because another member of ctx.all has failed",
+}
 
 
 class Agenda:
@@ -152,14 +157,14 @@ class Waits:
         call = agenda.ready[0][2]
         if not isinstance(call, Call) or call.is_withdrawn:
             return None
-        entry = self._closed.get(call.key)
+        entry = self._entry_of(call)
         return entry if entry is not None and entry.outcome == WITHDRAWN and entry.number == number else None
 
     def deliver(self, agenda: Agenda) -> Deliver | AnnounceCancel:
         """Delivers the result that :meth:`next_number` has found, or first announces that it is a cancel."""
         wait = agenda.ready[0][2]
         if isinstance(wait, Call) and not wait.number:
-            entry = self._signal_entry(wait) if wait.is_signal else self._closed[wait.key]
+            entry = self._entry_of(wait)
             assert entry is not None
             self._progress.receive(entry)
             if entry.outcome == CANCELED and agenda.announces_cancel:
@@ -179,7 +184,7 @@ class Waits:
         for call in calls:
             if not isinstance(call, Call) or call.number or call.is_marker:
                 return None
-            entry = self._signal_entry(call) if call.is_signal else self._closed.get(call.key)
+            entry = self._entry_of(call)
             if entry is not None and (first is None or entry.number < first[1].number):
                 first = call, entry
         return first
@@ -244,6 +249,13 @@ class Waits:
         entry = self._signal_entry(wait) if wait.is_signal else self._closed.get(wait.key)
         return 0 if entry is None else entry.number
 
+    def _entry_of(self, call: Call) -> Entry | None:
+        """The call's result. A parked child or ask that was withdrawn, but not by the function, was given up."""
+        entry = self._signal_entry(call) if call.is_signal else self._closed.get(call.key)
+        if entry is None or entry.outcome != WITHDRAWN or call.is_withdrawn or call.key.kind == STEP:
+            return entry
+        return Entry({**entry.fields, **_GIVEN_UP}) if entry.fields.get("is_persistent") else entry
+
     # ---- signals
 
     def bar_signals(self, *, is_barred: bool) -> None:
@@ -305,6 +317,10 @@ class Waits:
                 return keys[-_ALL_AWAITED_MAX:], True
         keys = [key for call in self._deciding(self.roots) for key in self._keys_of(call)]
         return list(dict.fromkeys([*keys, *retries])), False
+
+    def watched_keys(self) -> list[Key]:
+        """The keys of all calls that the function waits for, alone or in a group."""
+        return [wait.key for wait in self._watchers if isinstance(wait, Call)]
 
     def shielded_signals(self) -> list[Key]:
         """The signals in :meth:`awaited` for which only shielded code waits."""

@@ -10,7 +10,7 @@ from collections import deque
 from collections.abc import Mapping
 from typing import Any
 
-from ...messages.entries import CANCELED, COMPLETED, FAILED, STEP, Key
+from ...messages.entries import ASK, CALL, CANCELED, COMPLETED, FAILED, STEP, Key
 from .calls import Call
 from .changes import Changes
 from .journal_copy import JournalCopy
@@ -116,6 +116,19 @@ class Work:
             if entry is None or not entry.fields.get("is_withdrawing"):
                 self.queue[key] = Job(call, _WITHDRAW, None, is_quiet=True)
 
+    def give_up(self, call: Call) -> None:
+        """Ends the tries of a call if it is parked, and no try is under way here. A step fails with its last error. A
+        child or an ask is withdrawn, and the function gets that as a failure."""
+        key, journal = call.key, self._journal
+        if call.is_given_up or call.is_withdrawn or not journal.is_parked(key):
+            return
+        if key.kind == CALL or key in self.queue:
+            call.is_given_up = True
+            journal.due.pop(key, None)
+            error = {name: value for name, value in journal.open[key].fields.items() if name in ("message", "error")}
+            failure = {"step": {**error, "outcome": FAILED, "try_number": journal.next_try(key)}}
+            self.queue[key] = Job(call, failure if key.kind == STEP else _WITHDRAW, None, is_quiet=False)
+
     def due(self, agenda: Agenda | None, now: float) -> list[Job]:
         """The jobs that could start now. A cancel does not wait for a step's backoff."""
         journal, due = self._journal, []
@@ -195,6 +208,8 @@ class Work:
             body = _WITHDRAW
         elif call.child is not None:
             body = {"send": {**body["send"], "call": call.child.key.json()}}
+        elif "deliver" in body and call.key.kind == ASK and self._journal.is_parked(call.key):  # also after a rollback
+            body = {"deliver": {**body["deliver"], "is_persistent": True}}
         self._send(job, body, update)
 
     def _begin_try(self, job: Job, now: float, update: Update | None = None) -> None:
