@@ -286,15 +286,11 @@ def test_the_command_imports_the_program_once(hive_server, tmp_path) -> None:
         pytest.param("a file lock", "import fcntl; fcntl.lockf(f := open('f', 'w'), 2)", marks=pytest.mark.long),
     ],
 )
-def test_the_command_is_the_first_worker_if_a_fork_would_lose_something(hive_server, tmp_path, what, code) -> None:
+def test_the_command_starts_a_fresh_process_if_a_fork_would_lose_something(hive_server, tmp_path, what, code) -> None:
     with program(tmp_path, *COMMAND, AT_IMPORT=code) as worker:
-        assert worker_pid() == worker.process.pid
-        assert f"because an import has left {what}" in worker.output()
-        for number in range(4):
-            worker.hang("shop.hang", str(number))
-        eventually(lambda: "starting a fresh worker process" in worker.output(), "the first process has ended")
         fresh = worker_pid()
         assert _children_of(worker.process.pid) == {fresh}
+        assert worker.output().count(f"because an import has left {what}") == 1
 
 
 @pytest.mark.long

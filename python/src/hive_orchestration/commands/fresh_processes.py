@@ -2,7 +2,7 @@
 
 Only the import shows whether the worker may need that. Afterwards the command forks: the child goes on as the worker,
 and the parent becomes its supervisor, so a service manager sees no restart. If a fork would lose something, the command
-itself is the worker, and becomes the supervisor when that has to end.
+starts a fresh process instead. Outside Linux, it runs the first worker itself.
 """
 
 from __future__ import annotations
@@ -56,10 +56,11 @@ class FirstProcess:
                 if not (lost := self._lost_by_fork()):
                     return self._fork()
                 _log.warning(
-                    "the command dies if a hung handler blocks its first process, because an import has left %s; start"
-                    " that in an on_start hook, or restart the command when it exits",
+                    "the command imports the program again in a fresh process, because an import has left %s; to avoid"
+                    " that, start it in an on_start hook",
                     lost,
                 )
+                self.replace()
         except (OSError, subprocess.CalledProcessError):
             pass
         return None
