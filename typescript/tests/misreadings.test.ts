@@ -63,6 +63,29 @@ describe("the loser of a race", () => {
     expect(await run(2028, afterLoss(true))).toEqual({ result: [true, "none"], log: "" });
   });
 
+  test("may be awaited later although it only returns its signal", async () => {
+    const code: Code = async (ctx) => {
+      await ctx.send(ctx.taskId, "stop", true, { delay: "31d" });
+      const stop = ctx.signal("stop").then(String);
+      await Promise.race([stop, month(ctx)]);
+      await month(ctx);
+      return [await stop, await ctx.signal("stop", { timeout: "1d", default: "none" })];
+    };
+    expect(await run(2028, code)).toEqual({ result: ["true", "none"], log: "" });
+  });
+
+  test("does not park a return that would have dropped its signal anyway", async () => {
+    const once = (wait: Code): Code => async (ctx) => {
+      await ctx.send(ctx.taskId, "stop", true, { delay: "31d" });
+      await Promise.race([wait(ctx), month(ctx)]);
+      return month(ctx).then(() => "billed");
+    };
+    const direct = await run(2028, once((ctx) => ctx.signal("stop")));
+    const wrapped = await run(2028, once((ctx) => ctx.signal("stop").then(String)));
+    const warned = { result: "billed", log: expect.stringContaining("stop") };
+    expect([direct, wrapped]).toEqual([warned, warned]);
+  });
+
   test("may be raced again", async () => {
     const { result } = await run(2028, async (ctx) => {
       await ctx.send(ctx.taskId, "stop", true, { delay: "75d" });

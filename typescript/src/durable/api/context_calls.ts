@@ -568,11 +568,9 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
       return [unscoped(() => Promise.allSettled([member])).then(() => outcome)];
     });
     const firstEnd = unscoped(() => Promise.race(ends));
-    const followed = replayer.races.followed.beginRace();
+    const followed = replayer.races.beginRace();
     const decide = (outcome: () => unknown) => {
-      const findsLostSignals = replayer.link.policy.hasEdition;
-      if (findsLostSignals) for (const branch of branches) replayer.races.noteLoser(branch);
-      replayer.races.followed.endRace(followed, findsLostSignals ? branches : []);
+      replayer.races.endJoin(replayer.link.policy.hasEdition ? branches : [], followed);
       if (!replayer.machine.metCancel) for (const member of list) batches.get(member as object)?.cancel();
       return outcome();
     };

@@ -4,7 +4,6 @@ import { HiveError, TaskStoppedError } from "../../base/errors.js";
 import type { Answer } from "../../reports/advice.js";
 import { finalFailure } from "../../reports/failures.js";
 import type { Body } from "../../reports/reporter.js";
-import { Losers } from "../checks/losers.js";
 import { OutsideWork } from "../checks/outside.js";
 import { Races } from "../checks/races.js";
 import { Strays } from "../checks/strays.js";
@@ -38,7 +37,7 @@ export class Replayer {
   readonly restart = new Restart(this);
   readonly races = new Races(
     (kind, message) => this.findInCode(kind, message),
-    new Losers((message) => this.noteMisreading(message)),
+    (message) => this.noteMisreading(message),
   );
   /** Is called right before the function gets a result. */
   onDelivery: (() => void) | undefined;

@@ -5,7 +5,7 @@
 import { HiveError } from "../../base/errors.js";
 import { batches } from "../api/handles.js";
 import { beginningOf } from "../api/siblings.js";
-import type { Race } from "../checks/losers.js";
+import type { Race } from "../checks/races.js";
 import { type Activity, backdate, currentScope } from "../drivers/places.js";
 import type { Replayer } from "../drivers/replayer.js";
 import { Group } from "../machine/calls.js";
@@ -41,7 +41,7 @@ class Join {
     private readonly replayer: Replayer,
     private readonly kind: Kind,
   ) {
-    this.#race = kind.endsAtValue ? replayer.races.followed.beginRace() : undefined;
+    this.#race = kind.endsAtValue ? replayer.races.beginRace() : undefined;
   }
 
   /** The promises to pass to the native function, which also handles an error of the iteration. */
@@ -62,10 +62,7 @@ class Join {
     if (!kind.endsAtValue) batches.get(member as object)?.noteAwaited();
     const promise = Promise.resolve(member);
     replayer.races.noteMember(promise);
-    return this.#follow(promise, () => {
-      replayer.races.noteLoser(promise);
-      this.#losers.push(promise);
-    });
+    return this.#follow(promise, () => this.#losers.push(promise));
   }
 
   #follow(promise: Promise<unknown>, release: () => void): Promise<unknown> {
@@ -83,7 +80,7 @@ class Join {
     if (!endsJoin) return;
     for (const release of this.#releases) release();
     this.#releases.clear();
-    if (this.#race) this.replayer.races.followed.endRace(this.#race, this.#losers);
+    this.replayer.races.endJoin(this.#losers, this.#race);
   }
 }
 
