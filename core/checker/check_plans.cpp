@@ -34,6 +34,7 @@ struct plan_walk {
   std::uint32_t steps_cached = 0;
   std::uint64_t items_cached = 0;
   std::uint32_t undoing = 0;  // durable functions that wait while they undo their work
+  bool has_resolved_step = false;
 
   void expect(bool holds, const char* what) const { run.expect(holds, name, what); }
   [[nodiscard]] bool is_staged() const {
@@ -142,6 +143,7 @@ void check_step(plan_walk& on, std::uint32_t index) {
                 "was started although a step that it needs has not completed");
   const bool is_running = status->state() == v1::TASK_STATE_LEASED || status->state() == v1::TASK_STATE_RUNNING;
   if (status->journal().has_stop() && !is_running) ++on.undoing;
+  if (status->reason() == v1::REASON_RESOLVED) on.has_resolved_step = true;
   if (status->has_place() && !is_final_state(status->state())) ++on.under_way;
   if (status->has_lineage() && is_final_state(status->state())) {
     if (status->reason() == v1::REASON_CACHED) ++on.steps_cached;
@@ -212,8 +214,10 @@ void check_counts(const plan_walk& on) {
   const bool is_completed = on.status.state() == v1::PLAN_STATE_COMPLETED;
   const bool has_bad_result =
       is_whole && (on.status.reason() == v1::REASON_BAD_EXPRESSION || on.status.reason() == v1::REASON_INTERNAL_ERROR);
+  // A plan keeps its end until a retry, even if an operator has resolved its only failed step.
+  const bool awaits_retry = is_whole && on.has_resolved_step && is_final_state(on.status.state());
   on.expect(on.status.releases_open() != 0 || on.status.early_end() != v1::PLAN_END_UNSPECIFIED || has_bad_result ||
-                is_completed == is_whole,
+                awaits_retry || is_completed == is_whole,
             "its state and the number of completed steps contradict each other");
   on.expect(!on.status.retries_items_only() || !is_final_state(on.status.state()),
             "has ended, but is marked as retrying items");
