@@ -67,6 +67,7 @@ void check_coverage(const coverage& seen) {
              "approve step",      "reject step", "answer function", "signal",
              "pause queue",       "hold",        "change in bulk",  "drop cache",
              "delete definition", "worker lost", "upgrade"});
+  check_all({"resolve step", "reason: resolved"});
   check_all({"canary on time", "wait named by explain", "file read by a worker", "file removed"});
 }
 

@@ -197,7 +197,7 @@ void stall_a_run(const std::function<v1::Outcome(const v1::Command&)>& apply, st
       workflows { type: "slow" is_structured: true is_guarded: true } } })");
   const std::string report = "reporting_worker_id: " + worker + " report { task_id: " + task + " attempt: 1 ";
   apply_text("offer_slots { session: 1 slots: 1 worker_id: " + worker + " }");
-  apply_text(report + "started { } }");
+  apply_text(report + R"(record { key { kind: KIND_STEP name: "book" count: 1 } open { } } })");
   apply_text("tick { limit: 100 }");
   apply_text(report + "canceled { } }");
   apply_text("cancel_task { task_id: " + task + " }");

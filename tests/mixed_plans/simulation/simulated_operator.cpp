@@ -202,6 +202,19 @@ void simulated_operator::rerun_plan(std::uint64_t plan) {
   on_.log.count("rerun plan");
 }
 
+void simulated_operator::resolve(std::uint64_t task) {
+  const v1::TaskStatus status = core::views::read_status(on_.node.tables(), task).value();
+  const auto step = core::views::read_step(on_.node.tables(), status.plan_id(), status.step_index());
+  const bool is_of_plan = step && (!status.has_journal() || on_.random.is_one_in(2));
+  v1::Command command;
+  v1::ResolveStepRequest& request = *command.mutable_resolve_step();
+  request.set_task_id(is_of_plan ? status.plan_id() : task);
+  request.set_step(is_of_plan ? step->name() : "work");
+  request.set_result(on_.random.text({"null", "[1, 2]", R"({"a": "b"})"}));
+  if (core::has_feature(on_.node.tables(), core::feature::resolved_steps))
+    send("resolve step", command, id_text(request.task_id()) + " " + request.step() + " as " + request.result());
+}
+
 void simulated_operator::change_in_bulk() {
   v1::Command command;
   v1::BulkChange& change = *command.mutable_start_bulk_change()->mutable_change();
@@ -267,6 +280,9 @@ void simulated_operator::interfere_with_task() {
       update.set_task_id(task);
       send("update task", command, id_text(task) + " with " + fields);
     });
+  } else if (random.wants("resolve", 3)) {
+    with_task([](const auto& one) { return one.state() == v1::TASK_STATE_FAILED && !one.is_plan_parent(); },
+              [this](std::uint64_t task) { resolve(task); });
   } else if (reruns_left_ > 0 && random.is_one_in(2)) {
     const auto is_single = [](const auto& one) { return one.plan_id() == 0 && one.array_id() == 0; };
     with_task([&](const auto& one) { return has_ended(one) && one.has_journal() && is_single(one); },

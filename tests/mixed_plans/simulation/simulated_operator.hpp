@@ -50,6 +50,7 @@ class simulated_operator {
   void set_limit(std::uint32_t max_running);
   void define(std::size_t index);
   void rerun_plan(std::uint64_t plan);
+  void resolve(std::uint64_t task);
   void change_in_bulk();
 
   world& on_;
