@@ -44,6 +44,13 @@ test("an explanation loses the node's command, but not the user's text", () => {
       "Approve it with hivectl plan approve task-0008000000001 task-0008000000002, or add --reject to reject it.",
     ),
   ).toBe("");
+  const resolve = "hivectl task resolve task-0008000000001 --step pay#1";
+  expect(withoutCommands(`Record its result with ${resolve} --result JSON.`)).toBe(
+    "Record its result with “Resolve the step”.",
+  );
+  expect(withoutCommands(`To give it up, run ${resolve} --fail MESSAGE.`)).toBe(
+    "To give it up, use “Resolve the step” in the journal.",
+  );
 });
 
 test("an edit drops only the hidden fields that belong to a replaced value", () => {

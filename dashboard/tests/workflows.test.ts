@@ -37,12 +37,12 @@ const nextId = (page: Page, old = "") =>
     [...new URL(page.url()).pathname.matchAll(/task-\w+$/g)].map(String).find((id) => id !== old),
   );
 
-/** Plays the worker of one attempt of a function of the type "ship". */
-async function runAttempt(reports: object[]) {
+/** Plays the worker of one attempt of a function. */
+async function runAttempt(reports: object[], type = "ship") {
   const { session_id } = await api<{ session_id: string }>("POST", "/sessions", {
     name: "shipper",
     slots: 1,
-    task_types: ["ship"],
+    task_types: [type],
   });
   const [{ task_id, attempt }] = (
     await api<{ tasks: { task_id: string; attempt: number }[] }>("POST", `/sessions/${session_id}/claim?wait=20s`, {
@@ -105,6 +105,55 @@ test("a function's journal is a timeline, and its buttons signal, approve and re
   );
   expect(copy.journal.entries.map((one) => one.key)).toEqual([key("step", "plan")]);
   await page.getByRole("link", { name: "rerun of an earlier task" }).waitFor();
+  expect(faults).toEqual([]);
+});
+
+test("a failed step is resolved from the journal, which then says who did it", async () => {
+  const { task_id: id } = await api<{ task_id: string }>("POST", "/tasks", { type: "pay" });
+  const key = { kind: "step", name: "pay", count: 1 };
+  await runAttempt(
+    [
+      { record: { key, step: { outcome: "failed", message: "the response was lost" } } },
+      { failed: { message: "the response was lost" }, journal: { failed_number: 1 } },
+    ],
+    "pay",
+  );
+  const { page, faults } = await show(`/tasks/${id}`);
+  await press(page, "pay");
+  await press(page, "Resolve the step");
+  await page.getByLabel("Result, as JSON").fill("receipt 1");
+  await confirm(page, "Resolve");
+  expect(await page.getByRole("dialog").getByRole("alert").textContent()).toContain("result: this is not valid JSON");
+  await page.getByLabel("Result, as JSON").fill(big);
+  await checkLooks(page, "resolve");
+  await confirm(page, "Resolve");
+  await page.getByLabel("Entry pay").getByText(big, { exact: true }).waitFor();
+  const { journal } = await api<{ journal: { entries: { by: string }[] } }>("GET", `/tasks/${id}/journal`);
+  await page.getByText(`resolved by ${journal.entries[0].by}`).waitFor();
+
+  await runAttempt([{ parked: { message: "the result does not fit" } }], "pay");
+  await press(page, "Resolve the step");
+  await page.getByLabel("Fail the step").check();
+  await page.getByLabel("Error message").fill("the bank has no such payment");
+  await confirm(page, "Resolve");
+  await page.getByLabel("Entry pay").getByText("Resolved: the bank has no such payment").waitFor();
+  await runAttempt([{ completed: {} }], "pay");
+  expect(faults).toEqual([]);
+});
+
+test("a plan's failed step is resolved from its page", async () => {
+  const steps = [
+    { name: "pay", task: { type: "charge", retry: { max_attempts: 1 } } },
+    { name: "mail", needs: ["pay"], task: { type: "process", payload: { script: "true" } } },
+  ];
+  const { plan_id } = await api<{ plan_id: string }>("POST", "/plans", { document: { steps } });
+  await runAttempt([{ failed: { message: "the response was lost" } }], "charge");
+  await reaches(plan_id, "failed");
+  const { page, faults } = await show(`/plans/${plan_id}?step=pay`);
+  await press(page, "Resolve the step");
+  await page.getByLabel("Result, as JSON").fill("null");
+  await confirm(page, "Resolve");
+  await reaches(plan_id, "completed");
   expect(faults).toEqual([]);
 });
 

@@ -1,10 +1,10 @@
-// The buttons of a durable function: approve, signal and rerun.
+// The buttons of a durable function: approve, signal, resolve and rerun.
 import { useState } from "preact/hooks";
 import { useLocation } from "wouter-preact";
 import { withJson } from "../api/json";
 import { useRead } from "../api/query";
 import { request } from "../api/request";
-import type { RerunTaskResponse } from "../api/schema_types";
+import type { RerunTaskResponse, ResolveStepResponse } from "../api/schema_types";
 import type { JournalEntry, JournalKey } from "../api/workflow_types";
 import { tell } from "../parts/actions";
 import { Question } from "../parts/approval";
@@ -74,6 +74,54 @@ function SignalForm({ id, onDone, close }: { id: string; onDone: () => void; clo
 export const SignalButton = ({ id, onDone }: { id: string; onDone: () => void }) => (
   <DialogButton label="Send a signal" operation="SignalTask">
     {(close) => <SignalForm id={id} onDone={onDone} close={close} />}
+  </DialogButton>
+);
+
+interface Resolving {
+  /** The workflow or plan. */
+  id: string;
+  step: string;
+  canFail?: boolean;
+  onDone: () => void;
+}
+
+function ResolveForm({ id, step, canFail, onDone, close }: Resolving & { close: () => void }) {
+  const [fails, setFails] = useState(false);
+  const [text, setText] = useState("");
+  const submit = async () => {
+    const body = fails ? { step, fail: text } : withJson({ step }, { result: text.trim() });
+    const { warning } = await request<ResolveStepResponse>("POST", `/tasks/${id}/resolve`, body);
+    tell(warning ? `Step resolved, but ${warning}` : "Step resolved", Boolean(warning));
+    close();
+    onDone();
+  };
+  return (
+    <Form label="Resolve" onSubmit={submit} buttons={<Back onClick={close} />}>
+      <p>The step does not run again. Check first whether it had its effect, because later work relies on this.</p>
+      {canFail && (
+        <label class="check">
+          <input type="checkbox" checked={fails} onChange={(event) => setFails(event.currentTarget.checked)} /> Fail the
+          step, so that the workflow's own handling and undo run
+        </label>
+      )}
+      <label>
+        {fails ? "Error message" : "Result, as JSON"}
+        <textarea
+          required
+          rows={3}
+          placeholder={fails ? "" : 'null, "text", 42 or {"key": "value"}'}
+          value={text}
+          onInput={(event) => setText(event.currentTarget.value)}
+        />
+      </label>
+    </Form>
+  );
+}
+
+/** Sets the outcome of a workflow's or a plan's step. */
+export const ResolveButton = (resolving: Resolving) => (
+  <DialogButton label="Resolve the step" operation="ResolveStep">
+    {(close) => <ResolveForm {...resolving} close={close} />}
   </DialogButton>
 );
 

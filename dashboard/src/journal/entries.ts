@@ -23,6 +23,10 @@ export function stateOf(
 export const isStalled = ({ timed_out_tries, due_at }: JournalEntry): boolean =>
   Boolean(timed_out_tries && due_at?.startsWith("9999"));
 
+/** Whether an operator may be able to set the entry's outcome. The node decides by what has followed it. */
+export const isResolvable = ({ key, outcome, is_resolved }: JournalEntry): boolean =>
+  key.kind === "step" && (!outcome || outcome === "failed" || Boolean(is_resolved));
+
 /** The step that answers a request is named NAME.reply:COUNT. */
 const replyName = /^(.+)\.reply:(\d+)$/s;
 /** A longer name of a reply may have been cut to fit into 128 bytes. */
@@ -67,6 +71,7 @@ export function remarksOn(entry: JournalEntry): { short: string; long: string }[
       "The run had passed this point before the guard was added, and keeps the old branch.",
     ],
     [!is_marker && is_inserted, "inserted", "Changed code added this entry behind the point that the run had reached."],
+    [entry.is_resolved, `resolved by ${entry.by || "an operator"}`, "An operator has set the outcome of this step."],
     [entry.undo, "undo", "This entry undoes earlier work, which a retry or rerun therefore cannot reuse."],
     [entry.is_shielded, "shielded", "This entry is shielded: the task's cancel and total timeout do not reach it."],
     [entry.outcome === "withdrawn", "canceled by the function", "The function canceled this entry."],

@@ -11,11 +11,12 @@ import { State } from "../parts/state";
 import { Table, type Column } from "../parts/table";
 import { duration, plural, withoutEscapes } from "../parts/text";
 import { Ago, Time } from "../parts/time";
-import { JournalApproval, RerunButton } from "./actions";
+import { JournalApproval, RerunButton, ResolveButton } from "./actions";
 import { JournalAxis } from "./axis";
 import {
   fullNameOf,
   isReplyTo,
+  isResolvable,
   isStalled,
   kindOf,
   nameOf,
@@ -37,6 +38,7 @@ const Child = ({ entry }: { entry: JournalEntry }) =>
 function noteOf(entry: JournalEntry) {
   if (entry.child_task_id) return <Child entry={entry} />;
   if (entry.receiver_task_id) return <a href={`tasks/${entry.receiver_task_id}`}>asked task</a>;
+  if (entry.is_resolved) return entry.message;
   if (entry.outcome) return entry.is_copied ? "copied" : (entry.message ?? (entry.by && `by ${entry.by}`));
   if (!entry.due_at) return null;
   if (isStalled(entry)) return "needs an operator";
@@ -64,18 +66,20 @@ function Details({
   entry,
   entries,
   choice,
+  onChange,
 }: {
   task: Task;
   entry: JournalEntry;
   entries: JournalEntry[];
   choice: (entry: JournalEntry) => ComponentChildren;
+  onChange: () => void;
 }) {
   const { id } = task;
   const isReply = kindOf(entry) === "reply";
   const request = useMemo(() => isReply && entries.find((one) => isReplyTo(entry, one)), [entry, entries]);
   const reply = useMemo(() => entry.is_request && entries.find((one) => isReplyTo(one, entry)), [entry, entries]);
   const hasData = (entry.outcome || entry.key.kind === "step") && !request;
-  const readKey = hasData ? `${id} ${fullNameOf(entry.key)} ${entry.number}` : null;
+  const readKey = hasData ? `${id} ${fullNameOf(entry.key)} ${entry.number} ${entry.closed_at}` : null;
   const whole = useRead(readKey, (signal) => readEntry(id, entry, signal), false).data;
   const value = whole?.value;
   return (
@@ -83,6 +87,9 @@ function Details({
       <h2>
         {nameOf(entry.key)} <State state={stateOf(entry, task.status.state === "running")} />
         {isFinal(task.status.state) && entry.outcome && <RerunButton id={id} from={entry.key} />}
+        {task.status.state !== "completed" && isResolvable(entry) && (
+          <ResolveButton id={id} step={`${entry.key.name}#${entry.key.count}`} canFail onDone={onChange} />
+        )}
       </h2>
       {remarksOn(entry).map((one) => (
         <p key={one.short}>{one.long}</p>
@@ -109,8 +116,17 @@ function Details({
   );
 }
 
-function Timeline({ task, entries }: { task: Task; entries: JournalEntry[] }) {
-  const [chosen, setChosen] = useState("");
+function Timeline({
+  task,
+  entries,
+  selection: [chosen, setChosen],
+  onChange,
+}: {
+  task: Task;
+  entries: JournalEntry[];
+  selection: [chosen: string, choose: (name: string) => void];
+  onChange: () => void;
+}) {
   const first = Date.parse(task.status.created_at);
   const last = task.status.finished_at ? Date.parse(task.status.finished_at) : now.value;
   const endOf = (one: JournalEntry) => (one.closed_at ? Date.parse(one.closed_at) : last);
@@ -173,13 +189,14 @@ function Timeline({ task, entries }: { task: Task; entries: JournalEntry[] }) {
         height="28rem"
         empty="No entries yet."
       />
-      {entry && <Details task={task} entry={entry} entries={entries} choice={choice} />}
+      {entry && <Details task={task} entry={entry} entries={entries} choice={choice} onChange={onChange} />}
     </>
   );
 }
 
 export function Journal({ task, onChange }: { task: Task; onChange: () => void }) {
   const { id, status } = task;
+  const selection = useState(""); // outlasts the timeline, which goes while the journal is read again
   // A restart or a retry removes entries, so the journal is then read from its beginning.
   const key = `journal ${id} ${status.journal?.generation} ${status.rerun?.count}`;
   const known = useRef({ key, entries: [] as JournalEntry[] });
@@ -188,10 +205,10 @@ export function Journal({ task, onChange }: { task: Task; onChange: () => void }
     known.current = { key, entries };
     return entries;
   });
-  // The end of an attempt can reject a signal. No other closed entry ever changes.
+  // The end of an attempt can reject a signal, and an operator can resolve a step. No other closed entry changes.
   useEffect(() => {
     const first = known.current.entries.findIndex(
-      (one) => one.key.kind === "signal" && one.outcome && !one.is_rejected,
+      (one) => one.outcome && (one.key.kind === "signal" ? !one.is_rejected : isResolvable(one)),
     );
     if (first < 0) return;
     known.current = { ...known.current, entries: known.current.entries.slice(0, first) };
@@ -202,6 +219,7 @@ export function Journal({ task, onChange }: { task: Task; onChange: () => void }
     ? []
     : (entries ?? []).filter((one) => one.key.kind === "approval" && !one.outcome);
   const reload = () => {
+    known.current = { key, entries: [] };
     query.reload();
     onChange();
   };
@@ -212,7 +230,11 @@ export function Journal({ task, onChange }: { task: Task; onChange: () => void }
       ))}
       <section>
         <h2>Journal {entries && <small class="quiet">{plural(entries.length, "entry", "entries")}</small>}</h2>
-        {entries ? <Timeline task={task} entries={entries} /> : <Missing problem={query.problem} />}
+        {entries ? (
+          <Timeline task={task} entries={entries} selection={selection} onChange={reload} />
+        ) : (
+          <Missing problem={query.problem} />
+        )}
       </section>
     </>
   );

@@ -10,6 +10,9 @@ const rewrites: [RegExp, string][] = [
   [/hivectl task explain (task-\w{13} (?:shows what it is waiting for|explains the first unfinished one)\.)$/, "$1"],
   [/ To retry it at once, run hivectl task retry task-\w{13}\.$/, ""],
   [/^To try the step at once, run hivectl task retry task-\w{13}\.$/, ""],
+  [/(If it had none,) run hivectl task retry task-\w{13}\.$/, "$1 retry the run."],
+  [/ with hivectl task resolve task-\w{13} --step .* --result JSON\./, " with “Resolve the step”."],
+  [/, run hivectl task resolve task-\w{13} --step .* --fail MESSAGE\./, ", use “Resolve the step” in the journal."],
   [/with hivectl task move task-\w{13} --to-version VERSION\.$/, "to another version."],
   [/through hivectl task move task-\w{13} --to-version VERSION\.$/, "if you move it."],
   [

@@ -33,7 +33,7 @@ function textsOf({ status }: Task): [string, string] {
   if (cause === "step" && status.journal?.stalled_steps)
     return [
       "Needs an operator",
-      "A step keeps timing out, and each try may have had its effect. Retry it, or cancel the run to let it clean up.",
+      "A step keeps timing out, and each try may have had its effect. Resolve it in the journal, retry it, or cancel the run.",
     ];
   if (cause === "step")
     return ["Parked by a failing step", "The step is retried, and the run continues by itself when it succeeds."];

@@ -3,7 +3,7 @@ import type { ComponentChildren } from "preact";
 import { mayNot } from "../api/caller";
 import { useQuery } from "../api/query";
 import { type Explanation, isFinal, type Task, type TaskStatus } from "../api/types";
-import { RerunButton, SignalButton } from "../journal/actions";
+import { RerunButton, ResolveButton, SignalButton } from "../journal/actions";
 import { Action } from "../parts/actions";
 import { ApprovalById } from "../parts/approval";
 import { Files } from "../parts/files";
@@ -61,6 +61,9 @@ export function TaskActions({
           done="Task requeued"
           onDone={onChange}
         />
+      )}
+      {status.state === "failed" && status.plan_id && task.step_name && !task.array_task_id && (
+        <ResolveButton id={status.plan_id} step={task.step_name} onDone={onChange} />
       )}
       <RunNowButton task={task} onDone={onChange} />
       {isOver && isFunction && !status.plan_id && <RerunButton id={id} />}
