@@ -167,6 +167,24 @@ export class Handle<Result = unknown> extends Reader {
     this.#remembered = undefined;
   }
 
+  /**
+   * Sets the outcome of a step that has failed or keeps trying, and continues its workflow, entity or plan. That is
+   * refused while a try may be running, and once later work depends on the old outcome. The response has a `warning`,
+   * which is also logged, if the run has not continued.
+   *
+   * @param step A name such as `pay` or `pay#2`.
+   * @param outcome Either `result` or `fail`.
+   */
+  async resolve(step: string, outcome: {
+    /** Completes the step with this JSON value. Pass null for a step that returns nothing. */
+    result?: unknown;
+    /** Fails the step with this message, so that the workflow's own handling and undo run. */
+    fail?: string;
+  }): Promise<Api.ResolveStepResponse> {
+    const body = { step, result: encodeJson(outcome?.result, "result"), fail: outcome?.fail };
+    return this.#client.request("POST", `${this.#path}/resolve`, { body });
+  }
+
   /** Deletes a finished task. After that, the next message to an entity's key starts it with its initial state. */
   async purge(): Promise<void> {
     await this.#client.request("DELETE", this.#path, { isRepeatable: true });
@@ -449,6 +467,7 @@ const ANSWER_OPTIONS = optionsOf<AnswerOptions>()(
 );
 const CANCEL_OPTIONS = optionsOf<OptionsAt<Handle["cancel"], 0>>()(["message", "grace", "now"]);
 const MOVE_OPTIONS = optionsOf<MoveOptions>()(["queue", "priority", "delay", "toVersion"], STRICT);
+const RESOLVE_OPTIONS = optionsOf<OptionsAt<Handle["resolve"], 1>>()(["result", "fail"], STRICT);
 const RERUN_OPTIONS = optionsOf<OptionsAt<Handle["rerun"], 0>>()(
   ["from", "keepApprovals"],
   { hazards: [isSelection, isIdempotencyKey] },
@@ -475,6 +494,7 @@ checkMethods("handle", Handle, {
   get: promises(),
   cancel: changes(CANCEL_OPTIONS),
   retry: changes(ALL_ITEMS),
+  resolve: changes("step", RESOLVE_OPTIONS),
   purge: changes(),
   move: changes(MOVE_OPTIONS),
   createToken: changes(TOKEN_OPTIONS),

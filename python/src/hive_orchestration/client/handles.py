@@ -20,7 +20,7 @@ from ..messages.specs import Spec
 from ..messages.task_tokens import TaskToken
 from . import Client, client_at
 from .creating import create_all
-from .journal_calls import rerun_of
+from .journal_calls import NO_RESULT, rerun_of
 from .messaging import Messaging
 from .nested_waits import check_wait, counted_wait, guarded
 from .progress import Progress, progress_of
@@ -147,6 +147,11 @@ class Handle(Messaging, Generic[T]):
         """Answers an open approval. Pass the ``id`` of the question from :meth:`wait_until_asked`, so that a late or
         repeated answer cannot approve the next one; see :meth:`Client.approve_task`."""
         return self.client.approve_task(self._hive_id(), name, reject=reject, data=data, message=message)
+
+    def resolve(self, step: str, *, result: Any = NO_RESULT, fail: str = "") -> Record:
+        """Sets the outcome of a step that has failed or keeps trying; see :meth:`Client.resolve_step`. Blocks, or is
+        awaited."""
+        return self.client.resolve_step(self._hive_id(), step, result=result, fail=fail)
 
     def create_token(self, *, lifetime: Duration = 0.0) -> TaskToken:
         """A token for a browser that follows the task; see :meth:`Client.create_task_token`. Blocks, or is awaited."""

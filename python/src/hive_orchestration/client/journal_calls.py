@@ -20,6 +20,9 @@ from ..transport.calls import Calls
 from ..values.codec import encode_by_class
 from .waiting import Deadline
 
+NO_RESULT: Any = object()
+"""The default of ``result``, for which None is a value."""
+
 _WAIT_MS_MAX = 1000  # the node's limit for a journal
 _ENTRY_DEFAULTS = {
     "outcome": "",
@@ -101,6 +104,24 @@ class JournalCalls(Calls):
             lambda answer: _answered(task_id, answer),
         )
 
+    def resolve_step(self, task_id: str, step: str, *, result: Any = NO_RESULT, fail: str = "") -> Record:
+        """Sets the outcome of a step that has failed or keeps trying, and continues its workflow, entity or plan.
+        ``step`` is a name such as ``pay`` or ``pay#2``. Pass either the ``result`` that completes it, or as ``fail``
+        the message with which it fails. Returns the ``step``, the task's ``state``, and a ``warning``, which is also
+        logged, and says why the run has not continued.
+
+        Raises FailedPreconditionError while a try may be running, and once later work depends on the old outcome."""
+        if isinstance(result, (bytes, bytearray)):  # the step would get their base64 text
+            raise InvalidArgumentError("must be JSON, got bytes", field="result", next_step="pass them as UTF-8 text")
+        body: dict[str, Any] = texts_of(step=step, fail=fail)
+        if result is not NO_RESULT:
+            with self._with_files():
+                body["result"] = plain_value(result, "result")
+        return self.ask(
+            change("POST", f"/tasks/{in_path(task_id, 'task_id')}/resolve", body),
+            lambda answer: _resolved(task_id, answer),
+        )
+
     def rerun_task(
         self,
         task_id: str,
@@ -119,6 +140,11 @@ class JournalCalls(Calls):
 def _answered(task_id: str, answer: Mapping[str, Any]) -> Record:
     log_warnings(task_id, answer)
     return Record(name=str(Key.of(answer["key"])), state=answer.get("state", ""))
+
+
+def _resolved(task_id: str, answer: Mapping[str, Any]) -> Record:
+    log_warnings(task_id, answer)
+    return Record(step=answer["step"], state=answer.get("state", ""), warning=answer.get("warning", ""))
 
 
 def rerun_of(task_id: str, start_at: str, idempotency_key: str = "", **flags: bool) -> Steps[Record]:

@@ -53,6 +53,7 @@ from ..machine.work import MARK, RUN
 from ..outcomes import Request
 from ..results import values
 from ..results.renames import checked_outcome
+from ..results.resolved import resolved_outcome
 from ..results.seen import stable
 from ..results.typed_errors import typed_outcome
 from ..results.values import Outcome
@@ -142,7 +143,7 @@ class ContextCalls:
         outcome: Outcome = values.plain_outcome if codec is None else functools.partial(values.step_outcome, codec)
         if codec is not None and replayer.machine.unasked and replayer.policy.is_structured:
             outcome = functools.partial(checked_outcome, replayer, codec)
-        outcome = stable(replayer, codec, outcome)
+        outcome = functools.partial(resolved_outcome, replayer, function, hint, stable(replayer, codec, outcome))
         if raises:
             outcome = functools.partial(typed_outcome, raises, outcome)
         arguments, records_digest, mutable = self._identify(STEP, name, args, kwargs)

@@ -105,20 +105,20 @@ def _read_slots(kind: type) -> dict[str, Any]:
 slots_of: Callable[[Any], dict[str, Any]] = functools.lru_cache(maxsize=_CODECS_MAX)(_read_slots)
 
 
-def codec_of(function: Callable[..., Any]) -> Codec | None:
+def codec_of(function: Callable[..., Any], *, is_strict: bool = False) -> Codec | None:
     """The codec for the return annotation of a step's function; None if its values travel as they are."""
     while isinstance(function, functools.partial):
         function = function.func
     if hasattr(function, "__wrapped__"):
         function = inspect.unwrap(function)
     code = getattr(function, "__code__", None)
-    if code is None:
-        return codec_for(function) if isinstance(function, type) else _declared_codec(function)
+    if code is None or is_strict:
+        return codec_for(function if isinstance(function, type) else _declared_hint(function), is_strict=is_strict)
     if code in _codecs and not getattr(function, "__closure__", None):
         return _codecs[code]
     if len(_codecs) >= _CODECS_MAX:
         _codecs.clear()
-    codec = _codecs[code] = _declared_codec(function)
+    codec = _codecs[code] = codec_for(_declared_hint(function))
     return codec
 
 
@@ -137,7 +137,7 @@ def _cached_codec(hint: Any, is_strict: bool) -> Codec | None:
     return Codec.of(hint, "result", is_strict=is_strict)
 
 
-def _declared_codec(function: Callable[..., Any]) -> Codec | None:
+def _declared_hint(function: Callable[..., Any]) -> Any:
     try:
         annotation = signature_of(function).return_annotation
     except (TypeError, ValueError):  # many built-in functions have no signature
@@ -147,7 +147,7 @@ def _declared_codec(function: Callable[..., Any]) -> Codec | None:
     hint = Hints(function).resolve(annotation)
     if hasattr(get_origin(hint), "__await__") and get_args(hint):  # Awaitable[T], Coroutine[Any, Any, T]
         hint = get_args(hint)[-1]
-    return codec_for(hint)
+    return hint
 
 
 def encoded(value: Any, codec: Codec | None) -> dict[str, Any]:
