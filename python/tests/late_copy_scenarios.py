@@ -154,6 +154,8 @@ def _(scene):
     worker.record(entry_key("step", "pay"), step={"outcome": "failed"})
     worker.report(failed={"message": "declined"})
     yield scene.call("ResolveStep", {"step": "pay", "result": 1}, task_id=task)
+    worker.claim()
+    worker.report(failed={"message": "the result does not fit"})
 
 
 @scenario("RerunTask")
