@@ -127,9 +127,10 @@ def test_hivectl_resolves_steps(node, api):
 
     retried = {"outcome": "failed", "is_retryable": True, "retry_after_ms": 3_600_000}
     worker.record(entry_key("step", "mail"), step=retried)
-    assert "may be running" in hivectl(node, *resolve, "mail", "--fail", "no such address", status=14)
+    give_up = ["task", "resolve", task, "--step", "mail", "--fail", "no such address"]
+    assert "may be running" in hivectl(node, *give_up, status=14)
     worker.report(suspended={"awaited": [entry_key("step", "mail")]})
-    assert "mail failed" in hivectl(node, *resolve, "mail", "--fail", "no such address")
+    assert "mail failed" in hivectl(node, *give_up)
     assert worker.claim()["journal"]["entries"][2]["error_fields"] == {"is_final": True}
     assert "resolved; Resolved: no such address" in hivectl(node, "task", "journal", task)
     assert api.ask("Check")["violations"] == []
