@@ -300,6 +300,7 @@ void check_tickets(check_run& run) {
 void check_logs(check_run& run) {
   std::uint64_t task = 0;
   std::uint64_t expected = 0;
+  bool may_have_gap = false;
   const auto finish = [&] {
     if (task == 0) return;
     const auto status = read_status(run.tables, task);
@@ -316,6 +317,7 @@ void check_logs(check_run& run) {
       finish();
       task = id;
       expected = 0;
+      may_have_gap = read_status(run.tables, id).value_or(v1::TaskStatus{}).log_truncated();
     }
     v1::TaskLogRow row;
     try {
@@ -329,7 +331,7 @@ void check_logs(check_run& run) {
                   " starts at a different offset");
     }
     for (const auto& chunk : row.chunks()) {
-      if (chunk.offset() != expected) {
+      if (chunk.offset() < expected || (chunk.offset() > expected && !may_have_gap)) {
         run.violate("log of " + task_name(id) + ": a chunk is missing at byte " + std::to_string(expected));
       }
       expected = chunk.offset() + chunk.data().size();

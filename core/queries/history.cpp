@@ -10,6 +10,7 @@
 #include "core/records/outcome_retention.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/retention_rows.hpp"
+#include "core/tables/scans.hpp"
 #include "hive/v1/array.pb.h"
 
 namespace hive::core {
@@ -40,9 +41,18 @@ std::uint64_t bytes_of_all(const table_reader& tables, std::uint64_t first, std:
   return bytes / samples * count;
 }
 
+/// A truncated log may have dropped its middle, which `log_bytes` still counts.
+std::uint64_t stored_log_bytes(const table_reader& tables, std::uint64_t id, const v1::TaskStatus& status) {
+  if (!status.log_truncated()) return status.log_bytes();
+  std::uint64_t bytes = 0;
+  scan_prefix(tables, table::task_log, key{}.u64(id),
+              [&](std::string_view, std::string_view row) { bytes += row.size(); });
+  return std::min(bytes, status.log_bytes());
+}
+
 /// What is free once the task is purged, about.
 std::uint64_t bytes_of(const table_reader& tables, std::uint64_t id, const v1::TaskStatus& status) {
-  std::uint64_t bytes = small_rows_bytes + status.log_bytes() + status.journal().bytes();
+  std::uint64_t bytes = small_rows_bytes + stored_log_bytes(tables, id, status) + status.journal().bytes();
   for (const table where : {table::task_spec, table::task_payload, table::task_status, table::task_result})
     bytes += value_bytes(tables, where, id);
   bytes += status.published().bytes() + status.stream().generation_bytes();

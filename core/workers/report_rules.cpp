@@ -4,6 +4,7 @@
 
 #include "core/admission/key_state.hpp"
 #include "core/admission/lingering.hpp"
+#include "core/admission/useless_calls.hpp"
 #include "core/attempts/exit_rules.hpp"
 #include "core/attempts/parking.hpp"
 #include "core/attempts/repetition.hpp"
@@ -16,9 +17,10 @@
 #include "core/journal/published_state.hpp"
 #include "core/records/interrupted_holder.hpp"
 #include "core/records/journal_reader.hpp"
-#include "core/records/log_row.hpp"
+#include "core/records/run_kinds.hpp"
 #include "core/state/plan_record.hpp"
 #include "core/tasks/stopping.hpp"
+#include "core/tasks/task_log.hpp"
 #include "core/tasks/task_rows.hpp"
 #include "core/validation/file_fields.hpp"
 #include "core/validation/text_rules.hpp"
@@ -108,42 +110,11 @@ std::string_view take_new(v1::TaskStatus& status, const v1::TaskReport::LogLines
   return data;
 }
 
-/// Behind the log's last row if that is short: one task may report a byte at a time.
-void put_log_chunk(context& on, task_id id, const v1::TaskLogChunk& chunk) {
-  const key own_row = key{}.u64(id.value).u64(chunk.offset());
-  if (!on.has_level_19()) return put_message(on, table::task_log, own_row, chunk);
-  std::string row{own_row.view()};
-  std::string value;
-  on.tables.scan_back(table::task_log, own_row, [&](std::string_view last, std::string_view before) {
-    if (read_u64(last, 0) == id.value && is_open_log_row(before)) {
-      row = last;
-      value = before;
-    }
-    return false;
-  });
-  // Messages that stand one behind another are one, with the chunks of both.
-  v1::TaskLogRow added;
-  *added.add_chunks() = chunk;
-  added.AppendToString(&value);
-  on.tables.put(table::task_log, row, value);
-}
-
-/// Keeps the first log_bytes_max bytes of a task's log; the rest is dropped and marked.
-void add_log(context& on, task_id id, v1::TaskStatus& status, const v1::TaskReport::LogLines& log) {
-  const std::string_view data = take_new(status, log);
-  const std::uint64_t bytes_max = on.state.limits.log_bytes_max;
-  const std::uint64_t room = bytes_max > status.log_bytes() ? bytes_max - status.log_bytes() : 0;
-  if (room < data.size()) status.set_log_truncated(true);
-  if (room == 0 || data.empty()) return;
-  v1::TaskLogChunk chunk;
-  chunk.set_offset(status.log_bytes());
-  chunk.set_stream(log.stream());
-  chunk.set_data(std::string{data.substr(0, room)});
-  chunk.set_attempt(status.attempt());
-  chunk.set_time_unix_ms(on.now);
-  put_log_chunk(on, id, chunk);
-  status.set_log_bytes(status.log_bytes() + chunk.data().size());
-  emit_task(on, event_name::task_logged, id, status);
+/// The sender of such a signal got no warning if the task's type had no live worker then.
+void log_unread_signals(context& on, task_id id, v1::TaskStatus& status) {
+  if (status.journal().untaken_signals() == 0 || has_begun_run(status)) return;
+  if (const std::string why = describe_unread_signal(on, type_of(on, status)); !why.empty())
+    add_log_note(on, id, status, why);
 }
 
 /// What it called has told it to come back later: that is for all that ask for the same.
@@ -323,9 +294,10 @@ v1::Outcome apply_report(context& on, worker_id worker, const v1::TaskReport& re
       add_progress(on, id, status, report.progress());
       break;
     case body_case::kLog:
-      add_log(on, id, status, report.log());
+      add_log(on, id, status, report.log().stream(), take_new(status, report.log()));
       break;
     default:
+      log_unread_signals(on, id, status);
       end_lease(on, id, status, report);
       return accept(id, status);
   }

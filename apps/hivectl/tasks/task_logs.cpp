@@ -107,7 +107,11 @@ class log_printer {
     while (offset < task.status().log_bytes() && std::cout) {
       const auto page = connection_.get_task_logs(id, offset);
       if (!page) return page.failure();
+      std::uint64_t end = offset;
       for (const v1::TaskLogChunk& chunk : page->chunks()) {
+        if (chunk.offset() > end)
+          standard_error_.write(id, prefix, "[" + std::to_string(chunk.offset() - end) + " bytes dropped]\n");
+        end = chunk.offset() + chunk.data().size();
         const bool is_stderr = chunk.stream() == v1::TaskLogChunk::STREAM_STDERR;
         if (is_stderr ? options_.is_stdout_only : options_.is_stderr_only) continue;
         (is_stderr ? standard_error_ : standard_output_).write(id, prefix, chunk.data());

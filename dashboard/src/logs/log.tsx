@@ -201,7 +201,7 @@ export function Log({ task: { id, status, step_name } }: { task: Task }) {
       </div>
       {status.log_truncated && (
         <p class="log-note">
-          The node dropped the rest of the output, because the log reached <code>tasks.log_bytes_max</code>.
+          The node dropped a part of the output, because the log reached <code>tasks.log_bytes_max</code>.
         </p>
       )}
       {failure && <p class="problem">{failure}</p>}

@@ -31,7 +31,9 @@ async function readMore(id: string, log: LogText, size: number, signal: AbortSig
   for (const [at, page] of pages.entries()) {
     for (const chunk of page.chunks) log.add(chunk);
     log.offset = page.next_offset;
-    if (page.next_offset < offsets[at] + pageBytes) return false;
+    // A page that skips the dropped middle of a log ends later than expected, so the next ones would repeat its text.
+    const end = offsets[at] + pageBytes;
+    if (page.next_offset !== end) return page.next_offset > end;
   }
   return true;
 }

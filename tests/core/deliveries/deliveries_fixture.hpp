@@ -75,6 +75,21 @@ struct deliveries_fixture : messages_fixture {
     for (const std::string& detail : why->details()) text += "\n" + detail;
     return text;
   }
+  /// The stored log, with "..." for a gap.
+  [[nodiscard]] std::string log_of(std::uint64_t id) const {
+    v1::GetTaskLogsRequest request;
+    request.set_task_id(id);
+    std::string text;
+    while (request.offset() < task(id).log_bytes()) {
+      const auto page = get_task_logs(tables.inner, request);
+      REQUIRE((page && !page->chunks().empty()));
+      for (const v1::TaskLogChunk& chunk : page->chunks()) {
+        text += (chunk.offset() == request.offset() ? "" : "...") + chunk.data();
+        request.set_offset(chunk.offset() + chunk.data().size());
+      }
+    }
+    return text;
+  }
   /// The reasons of the last hour's error groups.
   [[nodiscard]] entry_texts failures() const {
     v1::ListTasksRequest request;
