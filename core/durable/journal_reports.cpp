@@ -15,6 +15,7 @@
 #include "core/durable/drained_entities.hpp"
 #include "core/durable/durable_rules.hpp"
 #include "core/durable/emits.hpp"
+#include "core/durable/keyed_signals.hpp"
 #include "core/durable/records.hpp"
 #include "core/files/cache_twins.hpp"
 #include "core/journal/failing_entries.hpp"
@@ -24,6 +25,7 @@
 #include "core/plans/places.hpp"
 #include "core/plans/plan_changes.hpp"
 #include "core/records/file_rows.hpp"
+#include "core/records/interrupted_holder.hpp"
 #include "core/runs/run_options.hpp"
 #include "core/state/attempt_end.hpp"
 #include "core/state/plan_record.hpp"
@@ -226,9 +228,7 @@ void end_attempt(const open_journal& journal, const v1::TaskReport& report) {
   admit_task(on, journal.id, status);
 }
 
-}  // namespace
-
-v1::Outcome apply_journal_report(context& on, const v1::Command& command) {
+v1::Outcome apply_any_report(context& on, const v1::Command& command) {
   const v1::TaskReport& report = command.report();
   const worker_id worker{command.reporting_worker_id()};
   for (const feature newer : {feature::journal_digests, feature::deliveries}) {
@@ -275,6 +275,17 @@ v1::Outcome apply_journal_report(context& on, const v1::Command& command) {
     answer.set_can_start(warning.can_start);
   }
   outcome.mutable_journal()->Swap(&answer);
+  return outcome;
+}
+
+}  // namespace
+
+v1::Outcome apply_journal_report(context& on, const v1::Command& command) {
+  const task_id id{command.report().task_id()};
+  const bool may_become_entity = !command.report().journal().published().empty() && on.has(feature::failed_loads) &&
+                                 !has_entity_state(on.tables, id);
+  v1::Outcome outcome = apply_any_report(on, command);
+  if (may_become_entity && is_ok(outcome.status())) adopt_first_signals(on, id);
   return outcome;
 }
 

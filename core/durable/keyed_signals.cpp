@@ -1,5 +1,6 @@
 #include "core/durable/keyed_signals.hpp"
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <string>
@@ -26,6 +27,7 @@
 #include "core/tasks/lost_work.hpp"
 #include "core/tasks/signal_waiters.hpp"
 #include "core/tasks/task_creation.hpp"
+#include "core/tasks/task_log.hpp"
 #include "core/tasks/task_rows.hpp"
 #include "core/tasks/uniqueness.hpp"
 #include "core/validation/text_rules.hpp"
@@ -34,6 +36,7 @@ namespace hive::core {
 namespace {
 
 constexpr std::size_t dropped_names_max = 20;
+constexpr std::size_t failed_starts_max = 1'000;  // earlier ones keep their signals for a retry
 
 std::optional<error> check_signal(const context& on, const v1::SignalTaskRequest& command) {
   if (has_sender_key(command) && !on.has(command.has_start() ? feature::signal_starts : feature::requests))
@@ -248,7 +251,60 @@ void move_signals(const open_journal& ended, const std::vector<v1::JournalKey>& 
   store_status(on, ended.id, ended.status);
 }
 
+/// The runs that held the key just before this task, and have failed before their first signal, oldest first.
+std::vector<task_id> find_failed_starts(const context& on, task_id id) {
+  const std::string end = key_term_row(require_spec_without_payload(on, id).unique().key(), ~std::uint64_t{0});
+  std::vector<task_id> found;
+  on.tables.scan_back(table::last_holder, end, [&](std::string_view at, std::string_view row) {
+    if (at.size() != end.size() || !at.starts_with(end.substr(0, end.size() - 8))) return false;
+    const task_id earlier{key_term_of(at, row).task};
+    if (earlier == id) return true;
+    const auto status = load_status(on, earlier);
+    if (!status || status->state() != v1::TASK_STATE_FAILED || status->keyed().has_taken_signal()) return false;
+    if (status->run().is_guarded() && status->journal().failed_number() != 0) found.push_back(earlier);
+    return found.size() < failed_starts_max;
+  });
+  std::ranges::reverse(found);
+  return found;
+}
+
+/// [stores] both tasks. Leaves the requests, whose senders have been told that they got no reply.
+void take_over_signals(const open_journal& failed, task_id entity) {
+  context& on = failed.on;
+  std::vector<v1::JournalKey> names;
+  for (const untaken_signal& signal : read_untaken_signals(on.tables, failed.name())) {
+    if (signal.has_start && !failed.require(signal.name).is_request()) names.push_back(signal.name);
+  }
+  v1::TaskSpec start;
+  v1::TaskStatus heir = load_status(on, entity).value();
+  if (names.empty() || !read_message(on.tables, table::signal_start, key{}.u64(failed.id.value), start) ||
+      !can_take_over(on, heir, failed.status, start))
+    return;
+  add_log_note(on, entity, heir,
+               "signals taken over from the failed run " + to_string(failed.id) + ": " + std::to_string(names.size()) +
+                   "; they follow the newer ones that this run has already");
+  store_status(on, entity, heir);
+  move_signals(failed, names, start, entity);
+  // A retry of the failed run keeps its journal, and must skip them.
+  for (const v1::JournalKey& name : names) {
+    v1::JournalEntry signal = failed.require(name);
+    erase_entry(failed, signal);
+    signal.set_is_rejected(true);
+    write_entry(failed, signal, nullptr);
+  }
+  store_status(on, failed.id, failed.status);
+}
+
 }  // namespace
+
+void adopt_first_signals(context& on, task_id id) {
+  const auto entity = load_status(on, id);
+  if (!entity || entity->unique_while() != v1::Unique::ACTIVE || !is_guarded_entity(on.tables, id, *entity)) return;
+  for (const task_id earlier : find_failed_starts(on, id)) {
+    v1::TaskStatus status = load_status(on, earlier).value();
+    if (keeps_first_signals(on.tables, earlier, status)) take_over_signals({on, earlier, status}, id);
+  }
+}
 
 std::optional<error> check_signal_scope(const context& on, scope_view& view, const v1::SignalTaskRequest& signal) {
   if (signal.has_start()) {

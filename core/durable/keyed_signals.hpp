@@ -22,4 +22,8 @@ v1::Outcome apply_signal_task(context& on, const v1::SignalTaskRequest& command)
 /// reports the others as dropped.
 void pass_on_signals(context& on, task_id id, v1::TaskStatus& status);
 
+/// [stores] If the task is an entity, gives it the signals of its key's earlier runs whose loading step has failed.
+/// Until a run publishes its state, it cannot be told from an ordinary workflow, which must not get those signals.
+void adopt_first_signals(context& on, task_id id);
+
 }  // namespace hive::core

@@ -35,11 +35,9 @@ inline bool keeps_first_signals(const table_reader& tables, task_id id, const v1
          asks(views::read_record<v1::TaskSpec>(tables, table::signal_start, key{}.u64(id.value)));
 }
 
-/// Whether such a task was canceled, or has failed without an exception of its own code. A failed call does not count
-/// as one, because it may be the step that loads an entity's state.
+/// Whether such a task was canceled, or has failed without an exception of its own code.
 inline bool is_interrupted_before_signals(const table_reader& tables, task_id id, const v1::TaskStatus& status) {
-  const bool has_failed_call = status.journal().failed_number() != 0 && has_feature(tables, feature::failed_loads);
-  const bool has_raised = status.reason() == v1::REASON_HANDLER_ERROR && status.has_error() && !has_failed_call;
+  const bool has_raised = status.reason() == v1::REASON_HANDLER_ERROR && status.has_error();
   const bool is_interrupted =
       status.state() == v1::TASK_STATE_CANCELED || (status.state() == v1::TASK_STATE_FAILED && !has_raised);
   return is_interrupted && keeps_first_signals(tables, id, status);

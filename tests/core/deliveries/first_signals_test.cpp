@@ -20,6 +20,15 @@ struct first_signals_fixture : deliveries_fixture {
     command.mutable_create_task()->mutable_spec()->mutable_unique()->set_on_conflict(on_conflict);
     return command;
   }
+  /// The first step fails for good, and the function does not catch that.
+  std::uint64_t fail_load(std::uint64_t id) {
+    fail_step(id, "load");
+    v1::TaskReport failure;
+    failure.mutable_failed()->mutable_error()->set_type("StepFailed");
+    failure.mutable_journal()->set_failed_number(task(id).journal().last_number());
+    sent(id, failure);
+    return id;
+  }
   std::uint64_t canceled_in_queue() {
     const auto id = applied(keeping()).id();
     cancel_task(id);
@@ -50,14 +59,6 @@ TEST_CASE_METHOD(first_signals_fixture, "a task that is interrupted before its f
     cancel_task(id, 0, /*is_immediate=*/GENERATE(false, true));
     confirm(id);
   }
-  SECTION("by the failure of a step") {
-    id = tell();
-    fail_step(id, "load");
-    v1::TaskReport failure;
-    failure.mutable_failed()->mutable_error()->set_type("StepFailed");
-    failure.mutable_journal()->set_failed_number(task(id).journal().last_number());
-    sent(id, failure);
-  }
   pass(30 * day_ms);
   const v1::Outcome refused = apply(keyed("say"));
   CHECK(verdict(refused) == "failed_precondition unique_key");
@@ -85,7 +86,32 @@ TEST_CASE_METHOD(first_signals_fixture, "an ordinary keyed workflow frees its ke
     applied(keeping());
     raise_error(tell());
   }
-  CHECK(applied(keeping()).has_started());
+  SECTION("if its first step fails") { fail_load(tell()); }
+  const v1::Outcome next = applied(keeping());
+  CHECK(next.has_started());
+  take();
+  sent(next.id(), publishing({{"state", "\"packing\""}}));
+  CHECK(task(next.id()).journal().untaken_signals() == 1);
+}
+
+TEST_CASE_METHOD(first_signals_fixture, "an entity takes over the signals of the runs whose loading step has failed") {
+  const auto first = tell("1", "once");
+  ask_key("request", "0");
+  fail_load(first);
+  const auto second = fail_load(tell("2"));
+  const auto entity = tell("3");
+  idle(entity, 1);
+  CHECK(texts(entity) == entry_texts{"signal say=3", "signal say#2=1", "signal say#3=2"});
+  CHECK(is_queued(entity));
+  CHECK(apply(keyed("say", "1", "once")).is_replay());
+  CHECK(answer(0, "request") == "unanswered");
+  CHECK_THAT(log_of(entity), Catch::Contains("signals taken over from the failed run " + named(first) + ": 1"));
+  CHECK_THAT(explanation(second), Catch::Contains("have moved to " + named(entity)));
+  take();
+  finish_after(entity, 3);
+  retried(second);
+  CHECK(task(second).journal().untaken_signals() == 0);
+  CHECK(entries(second).at(0).is_rejected());
 }
 
 TEST_CASE_METHOD(first_signals_fixture, "a task that is replaced on purpose gives up its first signals") {

@@ -12,19 +12,18 @@ bool is_being_stopped(const model_task& task) {
   return task.is_cancel_requested || task.journal.stop || is_out_of_time;
 }
 
-bool has_stranded_signals(const model_task& task, std::uint32_t level) {
+bool has_stranded_signals(const model_task& task) {
   const model_messages& messages = task.messages;
   if (!messages.start || messages.has_taken_signal || messages.has_been_rerun) return false;
   if (!task.spec.unique().keeps_signals() && !messages.start->unique().keeps_signals()) return false;
   if (std::ranges::none_of(task.journal.entries, [](const auto& one) { return one.second.is_untaken; })) return false;
-  const bool has_failed_call = level >= 23 && task.journal.failed_number != 0;
-  const bool has_raised = task.reason == v1::REASON_HANDLER_ERROR && task.has_exception && !has_failed_call;
+  const bool has_raised = task.reason == v1::REASON_HANDLER_ERROR && task.has_exception;
   return task.state == v1::TASK_STATE_CANCELED || (task.state == v1::TASK_STATE_FAILED && !has_raised);
 }
 
 /// Whether a new task would lose state, although the function has not chosen to end.
-bool has_stranded_state(const model_task& task, std::uint32_t level) {
-  if (has_stranded_signals(task, level)) return true;
+bool has_stranded_state(const model_task& task) {
+  if (has_stranded_signals(task)) return true;
   const bool is_accident = task.reason == v1::REASON_POISON || task.reason == v1::REASON_RETURNED_TOO_OFTEN ||
                            task.reason == v1::REASON_RUN_TIMEOUT || task.reason == v1::REASON_QUEUE_TIMEOUT ||
                            (task.reason == v1::REASON_HANDLER_ERROR && !task.has_exception);
@@ -62,7 +61,7 @@ std::uint64_t task_model::task_read_by(const std::string& unique_key) const {
 
 std::uint64_t task_model::keeper_of(const std::string& unique_key) const {
   const std::uint64_t last = task_read_by(unique_key);
-  return last != 0 && has_stranded_signals(tasks_.at(last), rules_level_) ? last : 0;
+  return last != 0 && has_stranded_signals(tasks_.at(last)) ? last : 0;
 }
 
 bool task_model::is_kept_for_key(std::uint64_t id) const {
@@ -75,7 +74,7 @@ bool task_model::is_kept_for_key(std::uint64_t id) const {
     return message_of(one.first).kind() == v1::JournalKey::KIND_SIGNAL &&
            one.second.outcome == v1::JournalEntry::OUTCOME_COMPLETED;
   });
-  return has_stranded_state(task, rules_level_) &&
+  return has_stranded_state(task) &&
          (task.messages.start || task.journal.generation != 0 || task.messages.is_rerun || has_signal);
 }
 
@@ -116,8 +115,7 @@ expectation task_model::send_message(const v1::SignalTaskRequest& command) {
   std::uint64_t id = command.task_id() != 0 ? command.task_id() : holder_of(command.unique_key());
   origin.is_initial = id == 0 && command.has_start();
   const model_task* const last = visible_task(task_read_by(command.unique_key()));
-  if (origin.is_initial && last != nullptr && has_stranded_state(*last, rules_level_))
-    return refuse(errc::failed_precondition);
+  if (origin.is_initial && last != nullptr && has_stranded_state(*last)) return refuse(errc::failed_precondition);
   if (origin.is_initial) id = start_by_signal(start);
   model_task* const task = visible_task(id);
   if (keeper_of(command.unique_key()) != 0) return refuse(errc::failed_precondition);
