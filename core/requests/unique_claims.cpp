@@ -8,6 +8,7 @@
 #include "core/records/interrupted_holder.hpp"
 #include "core/records/limit_table.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/tasks/child_links.hpp"
 #include "core/tasks/predecessor.hpp"
 #include "core/tasks/replaced_tasks.hpp"
 #include "core/tasks/uniqueness.hpp"
@@ -40,6 +41,25 @@ task_id make_way(context& on, task_id id, v1::TaskStatus& status) {
 bool starts_behind(const context& on, const v1::Unique& unique, task_id holder, const v1::TaskStatus& status) {
   return on.has_level_20() && unique.on_conflict() != v1::Unique::REJECT &&
          status.unique_while() != v1::Unique::ALWAYS && is_being_stopped(on, holder, status);
+}
+
+/// Whether the task is a child that is canceled with its parent.
+bool ends_with_parent(const context& on, task_id id, const v1::TaskStatus& status) {
+  return status.has_parent() && on.tables.get(table::child, child_row(status.parent().task_id(), id.value));
+}
+
+/// Whether a new task lines up behind the waiting holder of a serial key, instead of merging into it. A call needs a
+/// child of its own, and nobody else can rely on a child that its parent may cancel.
+bool cannot_merge(const context& on, const v1::Unique& unique, task_id holder, const v1::TaskStatus& status) {
+  return unique.on_conflict() == v1::Unique::RETURN && waits_for_task(on, unique, holder, status) &&
+         (on.called_by != nullptr || ends_with_parent(on, holder, status));
+}
+
+/// Empty unless the holder is canceled with its parent.
+std::string warn_of_holder_parent(const context& on, task_id holder, const v1::TaskStatus& status) {
+  if (!on.has(feature::serial_keys) || !ends_with_parent(on, holder, status)) return {};
+  return "the unique key belongs to " + to_string(holder) + ", a child that is canceled if the workflow " +
+         to_string(task_id{status.parent().task_id()}) + " ends first; detach the child, or give it another key";
 }
 
 /// Empty unless the holder of the spec's unique key has another type.
@@ -119,6 +139,7 @@ bool needs_no_place(const context& on, const v1::TaskSpec& spec) {
       on.has_level_19() && spec.has_unique() ? find_unique_holder(on, spec.unique().key()) : std::nullopt;
   if (!holder) return false;
   const auto status = load_status(on, *holder);
+  if (status && cannot_merge(on, spec.unique(), *holder, *status)) return false;
   const bool restarts = spec.unique().on_conflict() == v1::Unique::RESTART;
   if (restarts && status && is_held(status->state())) return true;  // it waits for that one first
   if (!restarts && spec.unique().on_conflict() != v1::Unique::REPLACE) return true;
@@ -147,10 +168,12 @@ unique_claim claim_unique_key(context& on, const v1::TaskSpec& spec, task_id rer
   if (unique.on_conflict() != v1::Unique::RESTART && starts_behind(on, unique, *holder, *status)) {
     return {follow_holder(on, unique, *holder, rerun_of), *holder, clash};
   }
+  if (cannot_merge(on, unique, *holder, *status)) return {std::nullopt, *holder, clash};
   if (unique.on_conflict() == v1::Unique::RETURN) {
     v1::Outcome outcome = accept(*holder, *status);
     outcome.set_is_replay(true);
     outcome.set_warning(clash.empty() ? warn_of_holder_queue(on, spec, *holder, *status) : clash);
+    add_warning(outcome, warn_of_holder_parent(on, *holder, *status));
     if (!clash.empty()) outcome.set_holder_type(type_of(on, *status));
     return {outcome, {}};
   }

@@ -157,6 +157,36 @@ TEST_CASE_METHOD(serial_key_fixture, "only a detached child can follow a task ab
   CHECK(start_all() == task_ids{next});
 }
 
+TEST_CASE_METHOD(serial_key_fixture, "a submit never merges into a child, and each call gets a child of its own") {
+  const auto holder = submit_and_start();
+  const auto caller = run(of_type("t"));
+  const auto other = run(of_type("t"));
+  const auto first = call(caller, serial()).child_task_id();
+  const auto second = call(other, serial()).child_task_id();
+  const auto plain = submit();
+  expect_behind(second, first);
+  expect_behind(plain, second);
+  CHECK(submit() == plain);
+  finish(other);
+  pass(0);
+  CHECK(task(second).state() == v1::TASK_STATE_CANCELED);
+  finish(holder);
+  REQUIRE(start_all() == task_ids{first});
+  finish(first);
+  CHECK(start_all() == task_ids{plain});
+}
+
+TEST_CASE_METHOD(serial_key_fixture, "a submit that merges into a child by another kind of key gets a warning") {
+  v1::Command command;
+  v1::TaskSpec& spec = *command.mutable_create_task()->mutable_spec() = serial();
+  spec.mutable_unique()->clear_is_serial();
+  const bool is_detached = GENERATE(false, true);
+  const auto child = call(run(of_type("t")), spec, 1, is_detached).child_task_id();
+  const v1::Outcome merged = applied(command);
+  CHECK(merged.id() == child);
+  CHECK((merged.warning().find("a child that is canceled") == std::string::npos) == is_detached);
+}
+
 TEST_CASE("a request keeps its idempotency hash when its unique key becomes serial") {
   v1::TaskSpec spec = serial_key_fixture::serial();
   const std::uint64_t hash = content_hash_of(spec, {});
