@@ -12,6 +12,7 @@
 #include "core/admission/wakings.hpp"
 #include "core/attempts/parking.hpp"
 #include "core/listing/scope_view.hpp"
+#include "core/records/journal_reader.hpp"
 #include "core/records/run_kinds.hpp"
 #include "core/requests/task_rules.hpp"
 #include "core/runs/run_options.hpp"
@@ -76,23 +77,43 @@ bool ends_parked_pause(const v1::MoveTask& command, const v1::TaskStatus& status
   return status.journal().has_parking() && command.has_delay_ms() && command.delay_ms() == 0;
 }
 
-bool only_moves_to_now(const v1::MoveTask& command) {
-  return command.queue().empty() && !command.has_priority() && command.has_delay_ms() && command.delay_ms() == 0;
+bool only_sets_delay(const v1::MoveTask& command) {
+  return command.queue().empty() && !command.has_priority() && command.has_delay_ms();
 }
 
 /// Whether the move does nothing to the task's place but start its next attempt now.
 bool only_ends_pause(const context& on, const v1::MoveTask& command, const v1::TaskStatus& status) {
-  return only_moves_to_now(command) && (status.journal().has_parking() || is_part_in_backoff(on, status));
+  return only_sets_delay(command) && command.delay_ms() == 0 &&
+         (status.journal().has_parking() || is_part_in_backoff(on, status));
 }
 
-/// Empty unless the move is only to now, and the task waits for something else than a time that a move can change.
+/// Whether a suspended run awaits only timers that end at this time or later.
+bool sleeps_until(const context& on, journal_id journal, std::uint32_t attempt, std::int64_t unix_ms) {
+  bool sleeps = true;
+  std::uint32_t seen = 0;
+  scan_index(on.tables, journal, journal_part::open, {}, [&](std::string_view at, std::string_view row) {
+    if (open_mark::of(row).attempt == attempt) {
+      const v1::JournalEntry entry = require_entry(on.tables, journal, unpack_key(at));
+      sleeps = entry.key().kind() == v1::JournalKey::KIND_SLEEP && entry.due_unix_ms() >= unix_ms;
+    }
+    if (++seen > on.state.limits.sweep_steps_max) sleeps = false;
+    return sleeps;
+  });
+  return sleeps;
+}
+
+/// Empty unless the move only sets a start time, and the task waits for something else that ends later.
 std::string describe_useless_move(const context& on, const v1::MoveTask& command, const v1::TaskStatus& status) {
   const task_id id{command.task_id()};
-  if (!on.has(feature::useless_calls) || !only_moves_to_now(command) || changes_version(on, command)) return {};
+  if (!on.has(feature::useless_calls) || !only_sets_delay(command) || changes_version(on, command)) return {};
   if (status.state() != v1::TASK_STATE_BLOCKED || status.not_before_unix_ms() > on.now) return {};
+  const std::int64_t start = due_after(on.now, command.delay_ms());
+  if (start > on.now &&
+      !(is_suspended(status) && sleeps_until(on, journal_of(id.value, status), status.attempt(), start)))
+    return {};
   if (!is_suspended(status))
     return "the move cannot start the task, which is blocked; hivectl task explain " + to_string(id) + " says why";
-  if (has_step_in_backoff(on, id, status)) return {};
+  if (start == on.now && has_step_in_backoff(on, id, status)) return {};
   return "the move cannot end a workflow's sleep or wait; to wake a run early, let it wait for a signal with a timeout";
 }
 

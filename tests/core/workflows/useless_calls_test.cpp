@@ -52,13 +52,26 @@ TEST_CASE_METHOD(useless_call_fixture, "a signal is useless if all workers of it
   CHECK(verdict(signal(plain, "stop")) == "ok");
 }
 
-TEST_CASE_METHOD(useless_call_fixture, "a move to now is useless for a sleeping run, unless it was postponed") {
+TEST_CASE_METHOD(useless_call_fixture, "the log names a useless signal that was sent while no worker was live") {
+  const auto plain = create_task("plain", of_type("plain"));
+  CHECK(verdict(signal(plain, "stop")) == "ok");
+  register_with({"declared_workflows"});
+  REQUIRE(start_all() == task_ids{plain});
+  finish(plain);
+  v1::GetTaskLogsRequest request;
+  request.set_task_id(plain);
+  CHECK_THAT(get_task_logs(tables.inner, request)->chunks().at(0).data(), Catch::Contains("is not a workflow"));
+}
+
+TEST_CASE_METHOD(useless_call_fixture,
+                 "a move to an earlier time is useless for a sleeping run, unless it was postponed") {
   const bool is_strict = GENERATE(false, true);
   register_with({is_strict ? "strict_calls" : "declared_workflows"});
   const auto id = run(of_type("flow"));
   open_wait(id, sleep_named("trial"), 60'000);
   suspend(id, {sleep_named("trial")});
   CHECK(verdict(move_by(id, 0)) == (is_strict ? "failed_precondition" : "warning"));
+  CHECK(verdict(move_by(id, 1'000)) == (is_strict ? "failed_precondition" : "warning"));
   CHECK(count_events(id, "task.moved") == 0);
   CHECK(verdict(move_by(id, 120'000)) == "ok");
   CHECK(verdict(move_by(id, 0)) == "ok");
