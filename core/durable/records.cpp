@@ -180,6 +180,7 @@ void record_step(const open_journal& journal, const v1::JournalRecord& record, v
   if (has_failed && std::max(step.try_number(), 1U) <= entry.tries()) return;  // a repeated report
   discard_ended_try(journal, entry.key(), step);
   if (before == nullptr) entry.set_opened_unix_ms(on.now - step.ran_ms());
+  if (!arguments_of(on, record).empty()) entry.set_arguments(record.arguments());  // this try had other ones
   entry.set_worker_id(journal.status.worker_id());
   entry.set_attempt(journal.status.attempt());
   entry.clear_due_unix_ms();

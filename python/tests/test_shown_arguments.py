@@ -13,7 +13,7 @@ import pytest
 from durable_scene import in_all_modes, only_plain, scene, stop  # noqa: F401
 from waiting_for import SECONDS
 
-from hive_orchestration import Worker
+from hive_orchestration import TaskError, Worker
 from hive_orchestration.durable.api.shown_arguments import BYTES_MAX, shown_arguments
 from hive_orchestration.reports.encoding import to_json
 
@@ -184,6 +184,30 @@ def test_a_changed_argument_shows_with_the_old_one_and_can_be_accepted(scene):
     deploy(scene, "Hello", on_change="fail")
     scene.work()
     assert (handle.result(SECONDS), scene.notes()) == (1, ["Helo"])
+
+
+@only_plain
+def test_a_step_that_is_tried_again_with_accepted_arguments_shows_those(scene):
+    def post(host):
+        if host == "typo":
+            raise TaskError("no such host", retry_after=3600)
+
+    def deploy_with(host):
+        @scene.workflow(edition=2028, on_change="fail")
+        def notify(ctx):
+            yield ctx.step("post", post, host)
+
+        return notify
+
+    handle = deploy_with("typo").submit()
+    worker = scene.work()
+    scene.wait_suspended(handle)
+    stop(worker)
+    deploy_with("right")
+    scene.work()
+    scene.client.move_task(handle.task_id, delay=0)
+    handle.result(SECONDS)
+    assert handle.journal()[0].arguments == {"host": "right"}
 
 
 @only_plain

@@ -238,6 +238,18 @@ test.each([
   expect(await run.result()).toBe(1);
 });
 
+test("a step that is tried again with accepted arguments shows those", async () => {
+  const post = (host: string) => {
+    if (host === "typo") throw new TaskError("no such host", { retryAfter: 3_600_000 });
+  };
+  const notify = (host: string) => (ctx: WorkflowContext) => ctx.step("post", post, { args: [host] });
+  const { deploy, run } = await suspended(notify("typo"));
+  await deploy(notify("right"), { onChange: "fail" });
+  await run.move({ delay: "0s" });
+  await run.result();
+  expect((await run.journal())[0]?.arguments).toEqual({ host: "right" });
+});
+
 const shownValue = (given: unknown) => Object(shownArguments((value: unknown) => value, [given])).value;
 
 test("arguments get the names of their parameters, and secrets are masked", () => {
