@@ -7,6 +7,7 @@
 #include "base/text.hpp"
 #include "core/listing/error_origin.hpp"
 #include "core/listing/list_filter.hpp"
+#include "core/records/journal_reader.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/stored_text.hpp"
 #include "core/tables/content_hash.hpp"
@@ -179,7 +180,14 @@ const std::string& error_grouping::type_of(const v1::TaskStatus& status) {
 std::string error_grouping::group_of(const v1::TaskStatus& status, bool with_retried) {
   const auto failure = listed_failure_of(status, with_retried);
   if (!failure) return {};
-  if (failure->retried != nullptr && !failure->retried->error_group().empty()) return failure->retried->error_group();
+  if (failure->retried != nullptr && !failure->retried->error_group().empty()) {
+    if (!needs_operator(status) || !has_feature(tables_, feature::persistent_work))
+      return failure->retried->error_group();
+    // Such runs form a group of their own, because nothing is retrying them.
+    content_hash stalled;
+    stalled.add(failure->retried->error_group());
+    return to_hex(stalled.value(), id_digits);
+  }
   const bool is_raised = failure->reason == status.reason();
   return hash_failure(status, failure->reason, failure->text, is_raised ? latest_traceback(status) : std::string{});
 }

@@ -303,7 +303,8 @@ void add_to_error_group(std::uint64_t task, const v1::TaskStatus& status, const 
   group.set_count(group.count() + 1);
   group.set_first_unix_ms(std::min(group.first_unix_ms(), failure.unix_ms));
   for (const v1::FirstFailure& first : status.first_failures()) {
-    if (first.error_group() == group.id()) group.set_first_unix_ms(std::min(group.first_unix_ms(), first.unix_ms()));
+    if (first.error_group() == (failure.retried != nullptr ? failure.retried->error_group() : group.id()))
+      group.set_first_unix_ms(std::min(group.first_unix_ms(), first.unix_ms()));
   }
   group.set_last_unix_ms(std::max(group.last_unix_ms(), failure.unix_ms));
   if (failure.retried == nullptr) return;

@@ -166,7 +166,7 @@ test("runs whose step keeps timing out are one error, wait for an operator, and 
   await page.goto(system.node.http);
   await page.getByLabel("Needs attention").getByText("2 mailing runs").waitFor();
   await page.goto(`${system.node.http}/tasks?view=errors&type=mailing`);
-  await page.getByText("2 being retried").waitFor();
+  await page.getByText("2 waiting for an operator").waitFor();
   await button(page, "Retry parked runs now").click();
   await confirm(page, "Retry 2");
   expect([await attempt({ completed: {} }), await attempt({ completed: {} })]).toEqual(ids);

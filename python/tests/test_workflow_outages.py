@@ -8,6 +8,7 @@ from types import SimpleNamespace
 
 import pytest
 from durable_scene import as_async, as_plain, expire_step_timeout
+from raw_http import hivectl
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import (
@@ -358,7 +359,7 @@ def test_a_signal_or_cancel_reaches_a_parked_run_before_its_next_try(app, servic
     assert (ended.state, service.calls) == ("failed" if event == "signal" else "canceled", {"mail": 10, "refund": 1})
 
 
-def test_a_step_that_has_timed_out_ten_times_waits_for_an_operator(app, service):
+def test_a_step_that_has_timed_out_ten_times_waits_for_an_operator(hive_server, app, service):
     def mail():
         service.calls["mail"] += 1
         if service.is_down:
@@ -374,6 +375,7 @@ def test_a_step_that_has_timed_out_ten_times_waits_for_an_operator(app, service)
         parking_of(run.task_id)
         eventually(lambda: get_client().get_task(run.task_id).reason == "suspended", "the run is suspended")
         assert service.calls["mail"] == 10
+        assert "1 (needs an operator)" in hivectl(hive_server, "task", "failures")
         service.is_down = False
         get_client().retry_task(run.task_id)
         run.result(SECONDS)
@@ -411,6 +413,14 @@ def test_a_child_fails_after_the_attempts_that_it_declares(app, service, by_name
     with app, pytest.raises(TaskFailedError, match="503"):
         order.submit(by_name).result(SECONDS)
     assert service.calls == {"mail": 12, "refund": 1}
+
+
+def test_a_child_fails_after_the_attempts_that_its_queue_sets(app, service):
+    get_client().set_queue("mails", max_attempts=10)
+    order = parent_of(app, service, queue="mails")
+    with app, pytest.raises(TaskFailedError, match="503"):
+        order.submit().result(SECONDS)
+    assert service.calls == {"mail": 10, "refund": 1}
 
 
 @pytest.mark.parametrize(("options", "message"), [({}, "would park"), ({"max_attempts": 10}, "503")])

@@ -10,6 +10,7 @@
 #include "base/normal_word.hpp"
 #include "base/text.hpp"
 #include "base/utf8.hpp"
+#include "core/records/journal_reader.hpp"
 
 namespace hive::hivectl {
 namespace {
@@ -112,10 +113,13 @@ int retry_group(session& context, client& connection, const v1::ListTasksRequest
   return status == 0 && has_parked ? start_retry(context, connection, of_parked_runs(filter)) : status;
 }
 
-/// "12", or "12 (3 retrying, 8 recovered)".
-std::string group_count_text(const v1::ErrorGroup& group) {
+/// "12", "12 (3 retrying, 8 recovered)" or "12 (needs an operator)".
+std::string group_count_text(client& connection, const v1::ErrorGroup& group) {
   std::string count = std::to_string(group.count());
   if (group.retrying() + group.recovered() == 0) return count;
+  // The node keeps the runs that need an operator in groups of their own.
+  const auto newest = connection.get_task(task_id{group.task_id()}, {false, false});
+  if (newest && core::needs_operator(newest->status())) return count + " (needs an operator)";
   return count + " (" + std::to_string(group.retrying()) + " retrying, " + std::to_string(group.recovered()) +
          " recovered)";
 }
@@ -233,8 +237,9 @@ int show_failures(session& context, const failures_options& options) {
   }
   table rows{{"GROUP", "COUNT", "TYPE", "FIRST", "LAST", "NEWEST", "ERROR"}, {}};
   for (const v1::ErrorGroup& group : found->error_groups())
-    rows.rows.push_back({group.id(), group_count_text(group), group.type(), short_time(group.first_unix_ms()),
-                         short_time(group.last_unix_ms()), to_string(task_id{group.task_id()}), error_text(group)});
+    rows.rows.push_back({group.id(), group_count_text(*connection, group), group.type(),
+                         short_time(group.first_unix_ms()), short_time(group.last_unix_ms()),
+                         to_string(task_id{group.task_id()}), error_text(group)});
   context.out.print(rows);
   if (found->are_error_groups_partial())
     std::cerr << (options.with_retried ? "only the newest 100,000 tasks are counted in full\n"

@@ -9,6 +9,7 @@ import { count, plural, short, words } from "../parts/text";
 import { Ago } from "../parts/time";
 import { MissingUntilUpgrade } from "../parts/upgrade";
 import { stateOfGroup } from "./lost_work";
+import { needsOperator } from "./parking";
 import { retryFilter } from "./retries";
 import { RunRetriesButton } from "./run_now";
 
@@ -17,9 +18,6 @@ type Filter = Record<string, string>;
 function Group({ group, fields }: { group: ErrorGroup; fields: Filter }) {
   const { retrying = 0, recovered = 0 } = group;
   const failed = group.count - retrying - recovered;
-  const outcomes = Object.entries({ failed, "being retried": retrying, "completed after a retry": recovered }).filter(
-    ([, tasks]) => tasks > 0,
-  );
   const all: Filter = { ...fields, error_group: group.id };
   // A purge must not take the tasks that have completed since.
   const { with_retried, ...onlyFailed } = all;
@@ -29,8 +27,13 @@ function Group({ group, fields }: { group: ErrorGroup; fields: Filter }) {
   ).data;
   const canRunRetries = Boolean(inBackoff?.tasks.length || inBackoff?.next_page_token);
   const parked = { ...all, is_parked: "true" };
-  const hasParked = useQuery<TaskList>(retrying > 0 ? `/tasks${queryOf({ ...parked, limit: 1 })}` : null).data?.tasks
-    .length;
+  const parkedRun = useQuery<TaskList>(retrying > 0 ? `/tasks${queryOf({ ...parked, limit: 1 })}` : null).data
+    ?.tasks[0];
+  // The node keeps the runs that need an operator in groups of their own.
+  const unfinished = parkedRun && needsOperator(parkedRun) ? "waiting for an operator" : "being retried";
+  const outcomes = Object.entries({ failed, [unfinished]: retrying, "completed after a retry": recovered }).filter(
+    ([, tasks]) => tasks > 0,
+  );
   return (
     <li>
       <b>{short(group.count)}</b>
@@ -52,7 +55,7 @@ function Group({ group, fields }: { group: ErrorGroup; fields: Filter }) {
           </a>
           <TaskLink id={group.task_id}>Newest</TaskLink>
           {canRunRetries && <RunRetriesButton filter={all} />}
-          {Boolean(hasParked) && (
+          {parkedRun && (
             <DialogButton label="Retry parked runs now" operation="StartBulkChange">
               {(close) => (
                 <BulkWork action="retry" filter={parked} what="the parked runs with this error" onClose={close} />

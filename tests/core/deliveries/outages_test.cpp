@@ -216,6 +216,29 @@ TEST_CASE_METHOD(outage_fixture, "runs behind one outage are one group, and thei
   CHECK(bytes() < early + 100);  // only numbers get longer
 }
 
+TEST_CASE_METHOD(outage_fixture, "runs that need an operator are a group of their own") {
+  const auto trying = run();
+  fail_mail(trying, true);
+  run_until_stalled();
+  run_until_stalled();
+  CHECK(parked_counts() == std::vector<std::uint64_t>{2, 1});
+}
+
+TEST_CASE_METHOD(outage_fixture, "the log of a workflow or a persistent child keeps its start and its end") {
+  std::uint64_t id = run();
+  if (GENERATE(false, true)) id = call_and_wait(id);
+  for (int i = 0; i < 100; ++i) {
+    v1::TaskReport line;
+    line.mutable_log()->set_data("try " + std::to_string(i) + std::string(30'000, ' '));
+    sent(id, line);
+  }
+  const std::string log = log_of(id);
+  CHECK(task(id).log_truncated());
+  CHECK(log.size() / 30'000 == 35);
+  for (const char* const part : {"try 0 ", "try 17 ", "...try 83 ", "try 99 "})
+    CHECK(log.find(part) != std::string::npos);
+}
+
 TEST_CASE_METHOD(outage_fixture, "a persistent ask waits for an interrupted entity, in order with sends") {
   const auto entity = interrupted_entity();
   const auto id = run();
@@ -248,7 +271,7 @@ TEST_CASE_METHOD(outage_fixture, "an ask that times out says whether its request
   CHECK_FALSE(task(id).journal().has_parking());
 }
 
-TEST_CASE_METHOD(outage_fixture, "an entry keeps the arguments of its first record, for pages with values") {
+TEST_CASE_METHOD(outage_fixture, "an entry has the arguments of its latest try, for pages with values") {
   const auto id = run();
   v1::TaskReport made = failed_try(id, "mail");
   for (const std::string& wrong : {std::string{"[1"}, json_of_size(1025)}) {
@@ -257,12 +280,13 @@ TEST_CASE_METHOD(outage_fixture, "an entry keeps the arguments of its first reco
   }
   made.mutable_record()->set_arguments(json_of_size(1024));
   CHECK(recorded(id, made).arguments().empty());
-  made = step_report(id, step_named("mail"));
+  made = failed_try(id, "mail", 2);
   made.mutable_record()->set_arguments("[2]");
   sent(id, made);
-  CHECK(task(id).journal().bytes() == 4 + 1 + 1024);
+  sent(id, step_report(id, step_named("mail")));
+  CHECK(task(id).journal().bytes() == 4 + 1 + 3);
   suspend(id, {});
-  CHECK(take().at(0).journal().entries(0).arguments() == json_of_size(1024));
+  CHECK(take().at(0).journal().entries(0).arguments() == "[2]");
   v1::GetJournalRequest request;
   request.set_task_id(id);
   request.set_without_values(true);
