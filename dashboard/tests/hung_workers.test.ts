@@ -20,3 +20,15 @@ test("the workers' page names hung handlers and a blocked worker", async () => {
   expect(await findBarriers(page)).toEqual([]);
   expect(faults).toEqual([]);
 });
+
+test("the overview at a follower names a blocked worker", async () => {
+  const [browser, system] = await Promise.all([launch(), System.start(3)]);
+  onTestFinished(async () => void (await Promise.all([browser.close(), system.stop()])));
+  const node = system.nodes[((await system.leader()) + 1) % 3];
+  const session = await node.api<{ session_id: string }>("POST", "/sessions", { name: "w", slots: 1 });
+  await node.api("POST", `/sessions/${session.session_id}/heartbeat`, { is_blocked: true });
+
+  const { page } = await open(browser, node.http);
+  const item = page.getByLabel("Needs attention").locator("li", { hasText: "is blocked" });
+  expect(await item.getByRole("link").textContent()).toBe("w");
+});

@@ -189,6 +189,15 @@ def test_a_new_leader_learns_of_a_hung_attempt_without_the_worker() -> None:
         assert [one["task_id"] for one in claimed] == [waiting]
 
 
+def test_the_status_at_a_follower_has_the_leaders_notice() -> None:
+    with Cluster() as cluster:
+        leader = cluster.leader()
+        worker = HandWorker(next(node for node in cluster.nodes if node is not leader))
+        worker.hang()
+        worker.create()
+        eventually(lambda: "Tasks are waiting for a hung" in hivectl(worker.node, "status"), "the notice shows")
+
+
 @pytest.mark.parametrize(
     ("body", "field"),
     [({"hung": [{}] * 4097}, "hung"), ({"hung": [{"slot": 1}]}, "hung[0].slot"), ({"is_blocked": 1}, "is_blocked")],

@@ -111,13 +111,26 @@ void print_notices(session& context, const v1::StatusResponse& status) {
   }
 }
 
+/// Adds the leader's notices about workers, which report only to it.
+void add_worker_notices(session& context, client& follower, v1::StatusResponse& status) {
+  const auto cluster = follower.cluster_status();
+  if (!cluster || cluster->leader_endpoint().empty()) return;
+  const auto leader = context.connect_to(cluster->leader_endpoint(), std::chrono::seconds{2});
+  const auto told = leader ? (*leader)->status() : leader.failure();
+  if (!told) return;
+  for (const v1::OperatorNotice& notice : told->notices()) {
+    if (notice.kind() == "worker") *status.add_notices() = notice;
+  }
+}
+
 int show_status(session& context) {
   const auto connection = context.any_connection();
   if (!connection) return context.failed_status;
-  const auto status = connection->status();
+  auto status = connection->status();
   if (!status) return fail(context, status.failure());
   // Only the node that gives tasks out knows who holds what.
   const bool is_follower = status->role() != "leader" && status->role() != "standalone";
+  if (is_follower) add_worker_notices(context, *connection, *status);
   if (!context.out.is_table()) {
     auto value = schema::to_json(*status);
     for (const char* live : {"slots_total", "slots_used", "slots_hung", "hung_handlers", "workers_blocked"}) {

@@ -10,6 +10,7 @@ import type {
   GetTypeStatsResponse,
   ListHoldsResponse,
   ListPlansResponse,
+  ListWorkersResponse,
   TypeStats,
 } from "../api/schema_types";
 import type { Hold, Plan, Status, Task } from "../api/types";
@@ -89,6 +90,21 @@ const noticeItems = ({ notices = [] }: Status): Item[] =>
     tone: first.is_urgent ? "failed" : "waiting",
     text: <a href="cluster">{plural(notices.length, "notice")} for an operator</a>,
   }));
+
+/** For a follower, whose notices leave out the workers. The list of workers comes from the leader. */
+const hungWorkerItems = (workers: ListWorkersResponse["workers"]): Item[] =>
+  workers
+    .filter((one) => one.is_blocked || one.hung?.length)
+    .map((one) => ({
+      key: `hung ${one.id}`,
+      kind: "Workers",
+      tone: one.is_blocked ? "waiting" : "failed",
+      text: (
+        <>
+          <a href={`workers?open=${one.id}`}>{one.spec.name}</a> {one.is_blocked ? "is blocked" : "has hung slots"}.
+        </>
+      ),
+    }));
 
 const webhookItems = (status: Status): Item[] =>
   (status.webhooks ?? [])
@@ -277,6 +293,8 @@ export function Attention({ status, stats }: { status: Status; stats: Query<GetT
   const hasMoreParked = Boolean(parked.data?.next);
   const demand = useQuery<GetDemandResponse>("/demand?with_unmatched=true");
   const holds = useQuery<ListHoldsResponse>(`/holds?limit=${shownMax + 1}`);
+  const isFollower = Boolean(cluster.value?.leader_id) && cluster.value?.leader_id !== cluster.value?.node_id;
+  const workers = useQuery<ListWorkersResponse>(isFollower ? "/workers?limit=1000" : null).data?.workers ?? [];
   const failures = useRead("failures", readFailures);
   const hasMorePlans = failures.data?.hasMore ?? false;
   const flagged = flaggedTypes(stats.data?.types ?? []);
@@ -287,6 +305,7 @@ export function Attention({ status, stats }: { status: Status; stats: Query<GetT
   const items = [
     ...nodeItems(status),
     ...noticeItems(status),
+    ...limited(hungWorkerItems(workers), "workers", "All workers"),
     ...limited(parkedRuns, "tasks?is_parked=true", `All ${plural(status.parked_tasks, "parked run")}`, hasMoreParked),
     ...limited(
       otherTypes.map((one) => typeItem(one, errors)),
