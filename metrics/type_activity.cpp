@@ -243,6 +243,7 @@ void type_activity::note_idleness(const attempt_history& history, const version_
   if (next == nullptr && stats.stopped_ms() == 0) return;
   const std::int64_t begin = history.extend_back(begin_of_period(idle_since, period_ms), idle_since, 0, can_be_judged);
   *stats.mutable_previous() = sample_of(history, begin, idle_since).figures;
+  stats.mutable_previous()->set_begin_unix_ms(std::max(begin, first_unix_ms_));
   *stats.mutable_current() = sample_of(history, next != nullptr ? next->unix_ms : idle_since, now_unix_ms + 1).figures;
   stats.set_since_version(next != nullptr ? next->version : "");
 }

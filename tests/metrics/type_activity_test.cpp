@@ -171,6 +171,7 @@ TEST_CASE_METHOD(type_history_fixture, "with few run times, an attempt without a
 TEST_CASE_METHOD(type_history_fixture, "a steady type that stops is marked, and its rate becomes the baseline") {
   const auto [count, every_ms, noticed_ms] = GENERATE(table<int, std::int64_t, std::int64_t>(
       {{150, 2'000, 2 * minute}, {9'000, 10'000, 2 * minute}, {400, 5 * minute, 15 * minute}}));
+  const std::int64_t started = now;
   run(count, 10, every_ms);
   now += noticed_ms - 30'000;
   CHECK(stats().stopped_ms() == 0);
@@ -178,6 +179,7 @@ TEST_CASE_METHOD(type_history_fixture, "a steady type that stops is marked, and 
   CHECK(stats().stopped_ms() >= noticed_ms);
   CHECK(stats().current().started() == 0);
   CHECK(stats().previous().started() >= 5);
+  CHECK(stats().previous().begin_unix_ms() >= started);
   now += 12 * hour;
   CHECK((stats().stopped_ms() != 0) == (count * every_ms > 24 * hour));
   run(1, 10);
