@@ -7,7 +7,6 @@
 #include "base/argument_limits.hpp"
 #include "base/edition.hpp"
 #include "base/syntax_scope.hpp"
-#include "core/queries/queries.hpp"
 #include "core/queries/task_intake.hpp"
 #include "core/state/rules_level.hpp"
 
@@ -21,14 +20,6 @@ result<void> prepare_child_task(const service_context& context, v1::TaskSpec& sp
   const auto snapshot = context.has_queue_defaults ? context.store->read() : nullptr;
   const auto prepared = core::prepare_task(spec, context.limits, snapshot.get(), path);
   return prepared ? result<void>{} : prepared.failure();
-}
-
-/// Whether the program or its queue sets `max_attempts`. A prepared spec no longer tells.
-bool has_chosen_attempts(const service_context& context, const v1::TaskSpec& asked) {
-  v1::TaskSpec of_queue;
-  of_queue.set_queue(asked.queue());
-  if (context.has_queue_defaults) core::take_queue_defaults(*context.store->read(), {}, of_queue);
-  return asked.retry().max_attempts() != 0 || of_queue.retry().max_attempts() != 0;
 }
 
 result<void> prepare_child_plan(const service_context& context, v1::JournalRecord::Call& call, v1::CreatePlan& create) {
@@ -55,9 +46,12 @@ result<void> prepare_child_plan(const service_context& context, v1::JournalRecor
 void prepare_child(const service_context& context, v1::Command& command) {
   v1::JournalRecord::Call& call = *command.mutable_report()->mutable_record()->mutable_call();
   if (!call.definition().empty()) return;  // the rules read it, in the same command
-  if (call.is_persistent() && has_chosen_attempts(context, call.task())) call.clear_is_persistent();
+  const bool has_own_attempts = call.task().retry().max_attempts() != 0;
   const result<void> prepared = call.has_plan() ? prepare_child_plan(context, call, *command.mutable_child_plan())
                                                 : prepare_child_task(context, *call.mutable_task(), "call.task.");
+  // A queue's `max_attempts` clears both marks of a default.
+  const v1::RetryPolicy& retry = call.task().retry();
+  if (has_own_attempts || (!retry.has_default_attempts() && retry.fallback_attempts() == 0)) call.clear_is_persistent();
   if (prepared) return;
   command.clear_child_plan();
   call.clear_task();

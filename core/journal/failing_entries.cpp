@@ -11,7 +11,7 @@ namespace hive::core {
 
 void note_failed_try(const open_journal& journal, const v1::JournalEntry& entry) {
   constexpr std::size_t text_bytes_max = 256;
-  const stored_text message{entry.message(), entry.has_message_wording() ? &entry.message_wording() : nullptr};
+  const stored_text message = message_of(entry);
   v1::PastAttempt& failed = *journal.status.mutable_failed_try();
   failed.set_attempt(journal.status.attempt());
   failed.set_ended_unix_ms(journal.on.now);

@@ -88,9 +88,13 @@ void set_message(const context& on, v1::JournalEntry& entry, const stored_text& 
   if (kept.code()) *entry.mutable_message_wording() = kept.mark();
 }
 
+stored_text message_of(const v1::JournalEntry& entry) {
+  return {entry.message(), entry.has_message_wording() ? &entry.message_wording() : nullptr};
+}
+
 stored_text failure_of_entry(const v1::JournalEntry& entry) {
   // Hive's own wording must not become part of a user's text.
-  const stored_text message{entry.message(), entry.has_message_wording() ? &entry.message_wording() : nullptr};
+  const stored_text message = message_of(entry);
   const stored_text named = user_text(describe_key(entry.key())).followed_by(": ", user_text(message.user_part()));
   return message.code() ? message.followed_by("; ", named) : named;
 }

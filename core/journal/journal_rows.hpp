@@ -38,6 +38,7 @@ std::optional<error> check_journal_room(const v1::TaskStatus& status, std::uint3
 /// An open entry that has not been written yet.
 v1::JournalEntry new_entry(const context& on, const v1::JournalKey& name);
 void set_message(const context& on, v1::JournalEntry& entry, const stored_text& text);
+stored_text message_of(const v1::JournalEntry& entry);
 
 /// The entry's name with its error message.
 stored_text failure_of_entry(const v1::JournalEntry& entry);
