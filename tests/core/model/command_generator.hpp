@@ -24,7 +24,7 @@ class command_generator {
   v1::Command next();
   /// Mostly commands about durable functions, and otherwise next(). Needs rules level 20.
   v1::Command next_with_journals();
-  /// The same, with functions that meet bugs and keep their limits. Needs rules level 21.
+  /// The same, with functions that meet bugs and outages, and keep their limits. Needs rules level 23.
   v1::Command next_with_workflows();
   /// The same, with signals that start tasks, requests, published state, streams and cached journals.
   v1::Command next_with_messages();
@@ -32,6 +32,7 @@ class command_generator {
  private:
   v1::Command next_of_plan();
   v1::Command next_of_workflows();
+  void make_persistent(v1::Command& command);
   v1::Command next_of_messages();
   std::optional<v1::Command> next_of_resources();
   void ask_for_resources(v1::TaskSpec& spec);

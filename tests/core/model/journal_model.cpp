@@ -126,7 +126,7 @@ bool task_model::reject_signal(std::uint64_t id, const v1::TaskReport& report) {
   signal->is_untaken = false;
   signal->is_rejected = true;
   answer_sender(*signal, v1::RequestReply::OUTCOME_REJECTED);
-  task.run.level = 21;
+  task.run.require_level(21);
   return true;
 }
 
@@ -144,8 +144,9 @@ void task_model::record(std::uint64_t id, const v1::Command& command) {
   if (!entry.is_open()) return;
   const bool is_new_kind = record.has_open() || record.has_withdraw() || record.has_send() || record.is_shielded();
   if (is_new_kind && (!is_known || record.has_step() || record.has_withdraw() || record.has_send()))
-    task.run.level = 21;
-  if (record.has_reply()) task.run.level = 21;
+    task.run.require_level(21);
+  if (record.has_reply()) task.run.require_level(21);
+  if (record.step().is_persistent()) task.run.require_level(22);
   if (record.has_step()) return record_try(id, record);
   if (record.has_withdraw()) return withdraw(id, key);
   if (record.has_send()) entry.about_call = model_key_of(record.send().call());
@@ -178,10 +179,15 @@ void task_model::record_try(std::uint64_t id, const v1::JournalRecord& record) {
   entry.error_fields = step.error_fields();
   v1::RetryPolicy policy = task.spec.retry();
   policy.MergeFrom(step.retry());
-  if (!has_failed || !step.is_retryable() || entry.tries >= attempts_of(policy)) return close(id, key, step.outcome());
+  const bool is_limited = !step.is_persistent() || step.retry().max_attempts() != 0;
+  if (!has_failed || !step.is_retryable() || (is_limited && entry.tries >= attempts_of(policy)))
+    return close(id, key, step.outcome());
   if (task.journal.cancels(entry, record.seen_number())) return close(id, key, journal_entry::OUTCOME_CANCELED);
   entry.due = now_ + (step.retry_after_ms() > 0 ? step.retry_after_ms() : backoff_of(policy, entry.tries));
   arm(entry.due, core::timer_kind::journal_due, id);
+  entry.is_persistent = step.is_persistent();
+  if (entry.is_persistent) task.journal.parked_tries = entry.tries;
+  if (!task.journal.has_failing_entry()) task.journal.parked_tries = 0;
 }
 
 void task_model::withdraw(std::uint64_t id, const model_entry_key& key) {
@@ -210,6 +216,8 @@ void task_model::start_child(std::uint64_t id, const v1::Command& command) {
   const auto inherit = [&](v1::TaskSpec& spec) {
     if (spec.priority() == 0 && !call.has_priority()) spec.set_priority(tasks_.at(id).spec.priority());
   };
+  const bool is_persistent = call.is_persistent() && !call.is_detached() && !call.has_plan();
+  if (is_persistent) tasks_.at(id).run.require_level(22);
   expectation created = refuse(errc::invalid_argument);  // a child cannot have an idempotency key
   const auto is_kept = [&](const v1::TaskSpec& spec) { return !call.is_detached() && needs_kept_units(id, spec); };
   if (is_kept(call.task()) || std::ranges::any_of(command.child_plan().steps(), is_kept, &v1::PlannedStep::task))
@@ -228,7 +236,7 @@ void task_model::start_child(std::uint64_t id, const v1::Command& command) {
   entry.child = created.id;
   entry.is_detached = call.is_detached();
   entry.has_live_child = true;
-  tasks_.at(created.id).parent = {id, key, call.is_detached(), entry.is_shielded};
+  tasks_.at(created.id).parent = {id, key, call.is_detached(), entry.is_shielded, is_persistent};
 }
 
 void task_model::leave_worker(std::uint64_t id, const v1::TaskReport& report) {
@@ -249,7 +257,7 @@ void task_model::leave_worker(std::uint64_t id, const v1::TaskReport& report) {
     const std::uint32_t position = std::min(report.suspended().position(), journal.last_number);
     journal.suspended_position = std::max(journal.suspended_position.value_or(0), position);
   }
-  if (!report.suspended().shielded_signals().empty()) task.run.level = 21;
+  if (!report.suspended().shielded_signals().empty()) task.run.require_level(21);
   journal.needs_all = report.suspended().needs_all();
   bool is_any_ready = false;
   for (const journal_key& key : report.suspended().awaited()) {
@@ -290,6 +298,7 @@ void task_model::close(std::uint64_t id, const model_entry_key& key, v1::Journal
   entry.outcome = outcome;
   entry.is_withdrawing = false;
   entry.number = ++journal.last_number;
+  if (!journal.has_failing_entry()) journal.parked_tries = 0;
   if (outcome == journal_entry::OUTCOME_CANCELED && journal.is_cancel_pending()) {
     journal.stop.value().first_number = entry.number;
     spread_cancel(id);

@@ -52,6 +52,7 @@ struct model_entry {
   bool is_rejected = false;
   bool is_shielded = false;
   bool is_withdrawing = false;
+  bool is_persistent = false;  // it has failed, and is tried without a limit
   std::string digest;
   std::uint32_t position = 0;
   std::optional<model_entry_key> about_call;
@@ -85,13 +86,19 @@ struct model_journal {
   std::optional<model_stop> stop;
   std::set<model_entry_key> missing;  // while suspended: the awaited entries that are not ready
   bool needs_all = false;
-  std::uint32_t bugs = 0;           // in a row; the task is parked unless this is 0
+  std::uint32_t bugs = 0;           // in a row
+  std::uint32_t parked_tries = 0;   // of the persistent entry that has parked the task; 0 while it has bugs
   std::uint32_t worked_after = 0;   // the highest number that the function had seen when it did new work
   std::uint32_t failed_number = 0;  // of the entry that ended the task
   std::optional<std::uint32_t> suspended_position;
   std::uint32_t published_position = 0;
   std::map<std::string, model_signal_key> signal_keys;
 
+  [[nodiscard]] bool is_parked() const { return bugs != 0 || parked_tries != 0; }
+  [[nodiscard]] bool has_failing_entry() const {
+    return std::ranges::any_of(entries,
+                               [](const auto& one) { return one.second.is_open() && one.second.is_persistent; });
+  }
   [[nodiscard]] bool is_cancel_pending() const { return stop && stop->first_number == 0; }
   /// Whether the cancel closes this entry, which the function asked for when it had seen this number.
   [[nodiscard]] bool cancels(const model_entry& entry, std::uint32_t seen) const {
@@ -151,6 +158,8 @@ struct model_parent {
   model_entry_key call;
   bool is_detached = false;
   bool is_shielded = false;
+  bool is_persistent = false;
+  std::uint32_t cut_off_attempts = 0;  // that have failed without an error
 };
 
 }  // namespace hive::test

@@ -13,6 +13,7 @@
 #include "core/tables/keys.hpp"
 #include "core/tables/memory_tables.hpp"
 #include "core/tables/undo_log.hpp"
+#include "core/tasks/parked_index.hpp"
 #include "tests/core/machine/forwarding_tables.hpp"
 #include "tests/core/model/command_generator.hpp"
 #include "tests/core/model/message_checks.hpp"
@@ -135,7 +136,8 @@ std::string compare_journal(const table_reader& tables, std::uint64_t id, const 
     if (fields_of(entry) != entry_fields{one.outcome, one.number, one.tries, one.due, one.child, one.value})
       return differs(describe_key(entry.key()) + ", which should have the number " + std::to_string(one.number));
     if (entry.digest() != one.digest || entry.position() != one.position || entry.is_shielded() != one.is_shielded ||
-        entry.is_withdrawing() != one.is_withdrawing || entry.is_rejected() != one.is_rejected)
+        entry.is_withdrawing() != one.is_withdrawing || entry.is_rejected() != one.is_rejected ||
+        entry.is_persistent() != one.is_persistent)
       return differs("the digest, position or flags of " + describe_key(entry.key()));
     if (entry.is_request() != one.origin.is_request || entry.origin().has_start() != one.origin.has_start ||
         entry.origin().is_initial() != one.origin.is_initial || entry.error_fields() != one.error_fields)
@@ -167,7 +169,8 @@ class sequence {
         limits_(limits_for(is_chunked_, seed)),
         model_(limits_),
         machine_(limits_),
-        messages_(tables_, model_, reached) {}
+        messages_(tables_, model_, reached),
+        reached_(reached) {}
 
   /// Empty if all went well, else what went wrong, with the log.
   std::string run() {
@@ -325,8 +328,14 @@ class sequence {
       }
       if (has_new_keys(status) != task.run.has_new_keys || status.run().version() != task.run.version)
         fail("task " + std::to_string(id) + " has the wrong keys or version: " + status.ShortDebugString());
-      if (status.has_kept_units() != task.has_kept_units || status.journal().parking().count() != task.journal.bugs)
-        fail("task " + std::to_string(id) + " has the wrong kept units or bugs: " + status.ShortDebugString());
+      if (status.has_kept_units() != task.has_kept_units ||
+          status.journal().parking().count() != task.journal.bugs + task.journal.parked_tries ||
+          is_parked_for(status, parking_status::CAUSE_STEP) != (task.journal.parked_tries != 0))
+        fail("task " + std::to_string(id) + " has the wrong kept units or parking: " + status.ShortDebugString());
+      for (const auto& [name, entry] : task.journal.entries) {
+        if (about_ == subject::workflows && task.journal.parked_tries != 0 && entry.is_open() && entry.is_persistent)
+          ++reached_[kind_of(name) == v1::JournalKey::KIND_CALL ? "failing child" : "failing step"];
+      }
       if (const std::string wrong = compare_journal(tables_, id, status, task.journal); !wrong.empty())
         fail("task " + std::to_string(id) + " differs in " + wrong + "; its status is " + status.ShortDebugString());
       return true;
@@ -394,6 +403,7 @@ class sequence {
   machine machine_;
   memory_tables tables_;
   message_checks messages_;
+  case_counts& reached_;
   std::vector<v1::Command> log_;
   std::string problem_;
   std::map<std::uint64_t, worker_capacity> capacities_;  // after the last command
@@ -436,7 +446,10 @@ TEST_CASE("random commands do what the model says, part 3 of 4") { run_sequences
 TEST_CASE("random commands do what the model says, part 4 of 4") { run_sequences(3); }
 TEST_CASE("random commands about durable functions do what the model says") { run_sequences(4, subject::journals); }
 TEST_CASE("random commands about parking and kept limits do what the model says") {
-  run_sequences(5, subject::workflows);
+  case_counts reached = run_sequences(5, subject::workflows);
+  if (setting("HIVE_PROPERTY_SEQUENCES", 0) != 0) return;
+  CHECK(reached["failing step"] > 0);
+  CHECK(reached["failing child"] > 0);
 }
 TEST_CASE("random commands about messages and streams do what the model says") {
   const case_counts reached = run_sequences(6, subject::messages);

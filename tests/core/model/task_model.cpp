@@ -74,6 +74,7 @@ void task_model::set_final(std::uint64_t id, v1::TaskState state, v1::Reason rea
   task.finished = now_;
   task.has_kept_units = false;
   task.journal.bugs = 0;
+  task.journal.parked_tries = 0;
   task.is_cancel_requested = false;
   if (reason != v1::REASON_RETURNED_TOO_OFTEN) task.returns = 0;
   if (task.plan == 0) arm(now_ + retention_of(task), core::timer_kind::retention, id);
@@ -105,7 +106,7 @@ std::int64_t task_model::backoff_of(const v1::RetryPolicy& policy, std::uint32_t
   return std::min(delay, delay_max);
 }
 
-void task_model::fail_attempt(std::uint64_t id, v1::Reason reason, bool is_retryable) {
+void task_model::fail_attempt(std::uint64_t id, v1::Reason reason, bool is_retryable, bool is_error) {
   auto& task = tasks_.at(id);
   ++task.failures;
   task.workers_lost = 0;
@@ -113,7 +114,9 @@ void task_model::fail_attempt(std::uint64_t id, v1::Reason reason, bool is_retry
   if (task.is_cancel_requested) return finish(id, v1::TASK_STATE_CANCELED, task.cancel_reason);
   if (task.journal.stop && reason == v1::REASON_HANDLER_ERROR) return finish_undo(id);
   const auto& retry = task.spec.retry();
-  if (!is_retryable || task.failures >= attempts_of(retry)) return finish(id, v1::TASK_STATE_FAILED, reason);
+  if (task.parent.is_persistent && !is_error) ++task.parent.cut_off_attempts;
+  const std::uint32_t used = task.parent.is_persistent ? task.parent.cut_off_attempts : task.failures;
+  if (!is_retryable || used >= attempts_of(retry)) return finish(id, v1::TASK_STATE_FAILED, reason);
   keep_units(id, v1::REASON_RETRY_BACKOFF);
   task.journal.failed_number = 0;
   task.journal.is_waking = false;
@@ -123,6 +126,7 @@ void task_model::fail_attempt(std::uint64_t id, v1::Reason reason, bool is_retry
   task.due = now_ + backoff_of(retry, task.failures);
   arm(task.due, core::timer_kind::ready, id);
   task.worker = 0;
+  if (task.failures >= attempts_of(retry)) park_caller(id);
   if (task.plan != 0) admit(id);
 }
 
@@ -258,7 +262,7 @@ expectation task_model::cancel_for(std::uint64_t id, v1::Reason reason, std::int
 expectation task_model::retry_task(std::uint64_t id) {
   auto* task = visible_task(id);
   if (task == nullptr) return refuse(errc::not_found);
-  if (task->journal.bugs != 0) return retry_parked(id);
+  if (task->journal.is_parked()) return retry_parked(id);
   if (task->state != v1::TASK_STATE_FAILED && task->state != v1::TASK_STATE_CANCELED) {
     return refuse(errc::failed_precondition);
   }
@@ -292,17 +296,24 @@ expectation task_model::move_task(const v1::MoveTask& command) {
   const auto id = command.task_id();
   auto* task = visible_task(id);
   if (task == nullptr) return refuse(errc::not_found);
-  const bool ends_pause = task->journal.bugs != 0 && command.has_delay_ms() && command.delay_ms() == 0;
+  const bool ends_pause = task->journal.is_parked() && command.has_delay_ms() && command.delay_ms() == 0;
   const bool ends_backoff = rules_level_ >= 22 && task->plan != 0 && task->reason == v1::REASON_RETRY_BACKOFF &&
                             command.has_delay_ms() && command.delay_ms() == 0;
   if ((ends_pause || ends_backoff) && command.queue().empty() && !command.has_priority()) return retry_parked(id);
   if (task->is_parent || is_held(task->state) || is_final(task->state)) return refuse(errc::failed_precondition);
   if (command.has_delay_ms() && task->plan != 0 && !ends_pause) return refuse(errc::failed_precondition);
-  const bool is_only_to_now = command.queue().empty() && !command.has_priority() && command.delay_ms() == 0;
+  const bool is_only_delay = command.queue().empty() && !command.has_priority();
   const auto delayed_until = task->spec.delay_ms() > 0 ? task->created + task->spec.delay_ms() : 0;
-  if (rules_level_ >= 23 && is_only_to_now && task->reason == v1::REASON_SUSPENDED &&
-      std::max(task->spec.not_before_unix_ms(), delayed_until) <= now_ && retry_parked(id).is_replay)
-    return accept(id, true);
+  if (rules_level_ >= 23 && is_only_delay && task->reason == v1::REASON_SUSPENDED &&
+      std::max(task->spec.not_before_unix_ms(), delayed_until) <= now_) {
+    const auto sleeps_longer = [&](const model_entry_key& key) {
+      return kind_of(key) == v1::JournalKey::KIND_SLEEP &&
+             task->journal.entries.at(key).due >= now_ + command.delay_ms();
+    };
+    if (command.delay_ms() == 0 ? !hurry_steps(id) : std::ranges::all_of(task->journal.missing, sleeps_longer))
+      return accept(id, true);
+    if (command.delay_ms() == 0) hurry_children(id);
+  }
   if (!command.queue().empty()) task->spec.set_queue(command.queue() == "default" ? "" : command.queue());
   if (command.has_priority()) task->spec.set_priority(command.priority());
   if (!command.has_delay_ms()) return accept(id);

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <set>
@@ -29,6 +30,8 @@ struct model_run {
   std::string version;
   bool is_held = false;  // by a worker, after the last command
   bool keeps_limits = false;
+
+  void require_level(std::uint32_t needed) { level = std::max(level, needed); }
 };
 
 struct model_task {
@@ -195,7 +198,7 @@ class task_model {
   expectation cancel_for(std::uint64_t id, v1::Reason reason, std::int64_t grace_ms, bool may_undo);
   [[nodiscard]] std::uint32_t attempts_of(const v1::RetryPolicy& policy) const;
   [[nodiscard]] std::int64_t backoff_of(const v1::RetryPolicy& policy, std::uint32_t failures) const;
-  void fail_attempt(std::uint64_t id, v1::Reason reason, bool is_retryable);
+  void fail_attempt(std::uint64_t id, v1::Reason reason, bool is_retryable, bool is_error = false);
   void take_away(std::uint64_t id, bool is_lost, bool was_alone = false);
   void limit_grace(std::uint64_t id, std::int64_t grace_ms);
   void request_cancel(std::uint64_t id, v1::Reason reason, std::int64_t grace_ms);
@@ -286,6 +289,9 @@ class task_model {
   bool park(std::uint64_t id, const v1::TaskReport& report);
   bool reject_signal(std::uint64_t id, const v1::TaskReport& report);
   expectation retry_parked(std::uint64_t id);
+  void park_caller(std::uint64_t child);
+  bool hurry_steps(std::uint64_t id);
+  bool hurry_children(std::uint64_t id);
   [[nodiscard]] bool bounds_concurrency(const v1::LimitUse& use) const;
   static void choose_keeping(model_task& task, const v1::WorkerSpec& worker);
   /// Call before a task leaves its attempt without ending.

@@ -93,7 +93,9 @@ expectation task_model::end_by_worker(std::uint64_t id, const v1::TaskReport& re
   } else if (report.failed().is_time_over() && has_run) {
     fail_attempt(id, v1::REASON_RUN_TIMEOUT, true);
   } else {
-    fail_attempt(id, v1::REASON_HANDLER_ERROR, report.failed().is_retryable() || report.parked().is_retryable());
+    const bool is_error = (task.has_exception || !report.failed().result().empty()) && !report.failed().is_time_over();
+    fail_attempt(id, v1::REASON_HANDLER_ERROR, report.failed().is_retryable() || report.parked().is_retryable(),
+                 is_error);
   }
   if (report.has_failed() && task.state == v1::TASK_STATE_FAILED) reject_signal(id, report);
   return accept(id);

@@ -1,5 +1,6 @@
 // The part of task_model about parking, and about the units that workflows keep.
 #include <algorithm>
+#include <vector>
 
 #include "tests/core/model/model_answers.hpp"
 
@@ -35,32 +36,61 @@ bool task_model::park(std::uint64_t id, const v1::TaskReport& report) {
   task.reason = v1::REASON_PARKED;
   task.worker = 0;
   task.journal.is_active = true;
+  task.journal.parked_tries = 0;
   task.due = now_ + std::min<std::int64_t>(600'000, 1000LL << std::min(task.journal.bugs++, 10U));
   arm(task.due, core::timer_kind::ready, id);
   if (task.plan != 0) admit(id);
   return true;
 }
 
+void task_model::park_caller(std::uint64_t child) {
+  const model_task& failing = tasks_.at(child);
+  model_task* const caller = visible_task(failing.parent.task);
+  if (caller == nullptr || !caller->journal.is_active) return;
+  const auto call = caller->journal.entries.find(failing.parent.call);
+  if (call == caller->journal.entries.end() || call->second.child != child || !call->second.is_open()) return;
+  call->second.is_persistent = true;
+  call->second.tries = failing.failures;
+  if (caller->journal.bugs == 0) caller->journal.parked_tries = failing.failures;
+}
+
+bool task_model::hurry_steps(std::uint64_t id) {
+  model_task& task = tasks_.at(id);
+  if (rules_level_ < 22 || task.reason != v1::REASON_SUSPENDED) return false;
+  std::set<std::pair<std::int64_t, model_entry_key>> due;
+  for (const auto& [key, entry] : task.journal.entries) {
+    if (entry.is_open() && entry.due != 0) due.emplace(entry.due, key);
+  }
+  while (due.size() > limits_.sweep_steps_max) due.erase(std::prev(due.end()));
+  std::erase_if(due, [](const auto& one) { return kind_of(one.second) != v1::JournalKey::KIND_STEP; });
+  for (const auto& [time, key] : due) {
+    task.journal.entries.at(key).due = 0;
+    arrive(id, key);
+  }
+  return !due.empty();
+}
+
+bool task_model::hurry_children(std::uint64_t id) {
+  if (!tasks_.at(id).journal.has_failing_entry()) return false;
+  std::vector<std::uint64_t> children = children_of(id);
+  std::erase_if(children, [this](std::uint64_t child) {
+    return !tasks_.at(child).parent.is_persistent || tasks_.at(child).reason != v1::REASON_RETRY_BACKOFF;
+  });
+  for (const std::uint64_t child : children) make_ready(child, v1::REASON_RETRIED_BY_CLIENT);
+  return !children.empty();
+}
+
 expectation task_model::retry_parked(std::uint64_t id) {
   model_task& task = tasks_.at(id);
-  if (rules_level_ >= 22 && task.reason == v1::REASON_SUSPENDED) {
-    std::set<std::pair<std::int64_t, model_entry_key>> due;
-    for (const auto& [key, entry] : task.journal.entries) {
-      if (entry.is_open() && entry.due != 0) due.emplace(entry.due, key);
-    }
-    while (due.size() > limits_.sweep_steps_max) due.erase(std::prev(due.end()));
-    std::erase_if(due, [](const auto& one) { return kind_of(one.second) != v1::JournalKey::KIND_STEP; });
-    for (const auto& [time, key] : due) {
-      task.journal.entries.at(key).due = 0;
-      arrive(id, key);
-    }
-    return accept(id, due.empty());
+  const bool is_pausing = task.state == v1::TASK_STATE_SCHEDULED && task.reason != v1::REASON_WAITS_TO_RUN_ALONE;
+  if (is_pausing) {
+    task.spec.clear_not_before_unix_ms();
+    task.spec.clear_delay_ms();
+    make_ready(id, v1::REASON_RETRIED_BY_CLIENT);
   }
-  if (task.state != v1::TASK_STATE_SCHEDULED || task.reason == v1::REASON_WAITS_TO_RUN_ALONE) return accept(id, true);
-  task.spec.clear_not_before_unix_ms();
-  task.spec.clear_delay_ms();
-  make_ready(id, v1::REASON_RETRIED_BY_CLIENT);
-  return accept(id);
+  const bool has_steps = hurry_steps(id);
+  const bool has_children = hurry_children(id);
+  return accept(id, !is_pausing && !has_steps && !has_children);
 }
 
 bool task_model::bounds_concurrency(const v1::LimitUse& use) const {
