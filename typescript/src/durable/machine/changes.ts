@@ -151,7 +151,7 @@ export class Changes {
     const { policy, skippedUndo } = this;
     if (skippedUndo) {
       const problem = `an earlier attempt has run the undo ${Key.of(skippedUndo)}, but this one goes on without it`;
-      return misuse(`${problem}; restore the code, or cancel the run`);
+      return misuse(`${problem}; restore the code, which a cancel needs too`);
     }
     const message = `the code has changed: it ${act}, but has not asked for ${this.passedBy().join(", ")}`;
     const guard = this.#skippedGuard(this.matcher.unasked, position);

@@ -9,6 +9,8 @@ export const ADVICE =
   "if the code has not changed, sort sets, read clocks inside steps, and do not change arguments inside steps";
 const GUARD_ADVICE = "to add a call before a recorded one of the same name, rename it or guard it with ctx.changed";
 const ACCEPT_ADVICE = 'to accept the difference, use onChange: "fail" until these runs have ended';
+const OPEN_ADVICE =
+  "the step has not ended, and may have had its effect under the same key, so keep its recorded arguments until then";
 const PROMPT_ADVICE = "restore the prompt, or ask again under another name behind ctx.changed";
 const ANSWER_ADVICE =
   "its sender may have that answer, so keep the earlier code for this run, or guard the change with ctx.changed";
@@ -216,7 +218,8 @@ export class Matcher {
 /** What to say of a call whose entry has another digest. */
 function mismatchOf(call: Call, recorded: Entry, policy: Policy): Finding {
   const entry = describe(call, recorded.key.count);
-  const advice = policy.bugs.includes("arguments") ? `${ADVICE}; ${ACCEPT_ADVICE}` : ADVICE;
+  let advice = policy.bugs.includes("arguments") ? `${ADVICE}; ${ACCEPT_ADVICE}` : ADVICE;
+  if (call.key.kind === "step" && !recorded.number) advice = `${ADVICE}; ${OPEN_ADVICE}`;
   const change = difference(recorded, call.spec.arguments?.());
   if (!call.spec.isAnswer) {
     const message = `${entry} was recorded with other arguments${change}; ${advice}`;

@@ -181,7 +181,7 @@ class Changes:
         for key, entry in self._unasked.items():
             if "undo" in entry.fields and not (self._ignores_copies and entry.fields.get("is_copied")):
                 problem = f"an earlier attempt has run the undo {key}, but this one goes on without it"
-                return self._owner.policy.finding(USAGE, f"{problem}; restore the code, or cancel the run")
+                return self._owner.policy.finding(USAGE, f"{problem}; restore the code, which a cancel needs too")
         return None
 
     def before_end(self, act: str) -> Finding | None:

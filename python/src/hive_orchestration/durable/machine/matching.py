@@ -14,6 +14,9 @@ from .policy import HasPolicy
 
 _MISMATCH = f"was recorded with other arguments; {UNCHANGED_ADVICE}"
 _RENAME_ADVICE = "give the new call another name, or guard it with ctx.changed"
+_OPEN_ADVICE = (
+    "the step has not ended, and may have had its effect under the same key, so keep its recorded arguments until then"
+)
 _STRICT_ADVICE = 'with on_change="strict", the default of @workflow, the run would stop here'
 
 
@@ -193,7 +196,9 @@ class Matcher:
             return
         self._told.add((key.kind, key.name, kind))
         is_bug = kind in self._owner.policy.bugs
-        if is_bug and kind == ARGUMENTS:
+        if kind == ARGUMENTS and key.kind == STEP and not self.unasked[key].number:
+            message += f"; {_OPEN_ADVICE}"
+        elif is_bug and kind == ARGUMENTS:
             message += '; to accept the difference, use on_change="fail" until these runs have ended'
             message += "; a field's changed default, a default_factory and a new keyword count as differences too"
         elif not is_bug and kind == SWAPPED:
