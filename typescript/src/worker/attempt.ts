@@ -240,6 +240,13 @@ export class Attempt implements Link, Listed {
     return this.isDurable ? most === 1 : this.assignment.attempt % most === 0; // a suspension also takes a number
   }
 
+  taskKey(): string {
+    const { step_key_prefix, task_id } = this.assignment;
+    if (this.policy.hasEdition2028) return step_key_prefix || `${task_id}/0`;
+    this.#warnOnce(`${this.task.type} reads ctx.stepKey outside a step, where it is empty before edition 2028`);
+    return "";
+  }
+
   /** The node has confirmed the start, from which the run timeout counts. */
   noteConfirmed(): void {
     this.arrivedAt = performance.now();

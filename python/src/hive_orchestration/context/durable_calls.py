@@ -17,7 +17,7 @@ class _StepKey:
     """Not a property, so that a subclass can still have an attribute of this name."""
 
     def __get__(self, context: DurableCalls | None, owner: object = None) -> str:
-        return "" if context is None else context._hive_calls().step_key()
+        return "" if context is None else context._hive_step_key()
 
 
 class _ShouldRestart:
@@ -35,7 +35,7 @@ class DurableCalls:
 
     step_key = _StepKey()
     """Inside a step: an idempotency key that is the same for all its tries. Elsewhere, a workflow raises
-    FailedPreconditionError, and a plain task gets an empty string."""
+    FailedPreconditionError. A plain task gets one key for all its attempts, or before edition 2028 an empty string."""
 
     should_restart = _ShouldRestart()
     """True once the function has received 1,000 results or 8 MiB of them, so that :meth:`restart` would make its
@@ -43,6 +43,9 @@ class DurableCalls:
 
     def _hive_calls(self) -> ContextCalls:
         raise NotImplementedError
+
+    def _hive_step_key(self) -> str:
+        return self._hive_calls().step_key()
 
     def step(self, name: str, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
         """Calls ``function`` unless its result is recorded, and returns once the result is durable.

@@ -71,7 +71,7 @@ def is_in_function_code() -> bool:
     """Whether the caller is the code of a workflow or task, outside its steps."""
     context = current_context()
     try:
-        return not context.step_key and bool(context.task_id)
+        return not context._hive_calls().step_key() and bool(context.task_id)
     except FailedPreconditionError:  # only in a workflow, outside its steps
         return True
 

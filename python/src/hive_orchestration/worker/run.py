@@ -32,6 +32,7 @@ from ..durable.rules import Rules
 from ..errors import InvalidArgumentError
 from ..files.attempt import AttemptFiles
 from ..messages.entries import has_history
+from ..messages.node_warnings import warn_once
 from ..reports.encoding import Report, log_pieces, name_of, to_json
 from ..reports.failures import as_message, failure_report, printable, sendable, traceback_of
 from ..values.references import naming_files
@@ -388,6 +389,15 @@ class Run(Context):
         if self.stop_reason:
             replayer.stop()
         return calls
+
+    def _hive_step_key(self) -> str:
+        options = self.function.durable
+        if (self._durable is not None or options.is_workflow) and (key := super()._hive_step_key()):
+            return key
+        if options.edition >= 2028:
+            return str(self._assignment.get("step_key_prefix") or f"{self.task_id}/0")
+        warn_once(f"{self.task_type} reads ctx.step_key outside a step, where it is empty before edition 2028")
+        return ""
 
     def _hive_handler(self, step: Any, *, is_async: bool) -> AbstractContextManager[None]:
         if self._host.handlers is None:

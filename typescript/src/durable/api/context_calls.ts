@@ -68,6 +68,8 @@ export interface CallSource {
   readonly payload: RunInput;
   /** The step whose body runs here. */
   readonly stepTry: StepTry | undefined;
+  /** What `ctx.stepKey` gives a plain task outside its steps. */
+  taskKey(): string;
 }
 
 interface SignalOptions {
@@ -171,15 +173,15 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
   }
 
   /**
-   * Inside a step: an idempotency key that is the same for all its tries. Elsewhere it throws in a workflow, and is
-   * empty in a plain task.
+   * Inside a step: an idempotency key that is the same for all its tries. Elsewhere it throws in a workflow. A
+   * plain task gets one key for all its attempts, or before edition 2028 an empty string.
    */
   get stepKey(): string {
     const { activity, policy, stepTry } = this.#source;
     const reader = currentScope()?.step;
     if (reader && activity.isFollowed && activity.owner.isDurable) this.#source.replayer.steps.checkKeyRead(reader);
     const key = stepTry?.stepKey;
-    if (key || !policy.isWorkflow) return key ?? "";
+    if (key || !policy.isWorkflow) return key ?? this.#source.taskKey();
     const advice = "read it inside the step's function, as in ctx.step(name, () => pay(ctx.stepKey))";
     throw new HiveError("failed_precondition", `ctx.stepKey has no value outside a step; ${advice}`);
   }
