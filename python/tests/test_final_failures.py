@@ -11,7 +11,8 @@ from waiting_for import SECONDS, eventually
 
 from hive_orchestration import Context, PlanBuilder, TaskError, Worker, get_client, get_task, task
 from hive_orchestration.worker import final_failures
-from hive_orchestration.worker.run import Host, Run
+from hive_orchestration.worker.host import Host
+from hive_orchestration.worker.run import Run
 
 pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
 

@@ -28,8 +28,9 @@ from hive_orchestration.messages.states import states_of, status_of
 from hive_orchestration.transport.event_stream import EventParser
 from hive_orchestration.transport.retries import Nodes, NotReachedError, Tries
 from hive_orchestration.transport.settings import read_settings
+from hive_orchestration.worker.host import Host
 from hive_orchestration.worker.outbox import Outbox
-from hive_orchestration.worker.run import Host, Run
+from hive_orchestration.worker.run import Run
 
 ANSWER = {
     "id": "task-0000000000001",

@@ -38,10 +38,11 @@ from .channel import Channel
 from .exiting import THREADS_SECONDS, finish_process, flush_streams
 from .handlers import Handler, Handlers
 from .hooks import Hooks
+from .host import Host
 from .inherited import InheritedFiles
 from .monitor_process import NAMED_MAX
 from .options import WorkerOptions
-from .run import Host, Run
+from .run import Run
 from .thread_jobs import ThreadJobs
 
 READY, BROKEN, LOG, PROGRESS, END, JOURNAL, LEASES, LEAVING, WAITING, STEP = range(10)

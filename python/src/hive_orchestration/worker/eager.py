@@ -35,7 +35,8 @@ from .eager_checks import check_fields, follows_node, holder_for
 from .eager_keys import EagerLink, MailboxLink, Resume, SentMessage
 from .eager_lines import Line, Waiting, serial_key_of
 from .eager_store import EagerStore
-from .run import CANCELED, DEFAULT_ATTEMPTS, Host, Run
+from .host import Host
+from .run import CANCELED, DEFAULT_ATTEMPTS, Run
 
 _log = logging.getLogger("hive_orchestration")
 

@@ -30,13 +30,14 @@ from .capture import start_capture, stop_capture
 from .final_failures import FinalFailures
 from .handlers import Handlers
 from .hooks import Hooks
+from .host import Host
 from .modules import ModuleCheck
 from .monitor import Monitor, Supervisor
 from .monitor_process import BLOCKED_REASON, STEP_FAILURE
 from .options import WorkerOptions
 from .outbox import Queued
 from .processes import Processes
-from .run import CANCELED, SHUT_DOWN, TIMED_OUT, Host, Run
+from .run import CANCELED, SHUT_DOWN, TIMED_OUT, Run
 from .schedules.keeper import keeper_of
 from .sender import Sender
 from .session import Registration, Session

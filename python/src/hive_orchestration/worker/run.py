@@ -12,7 +12,7 @@ import threading
 import time
 from collections.abc import Coroutine
 from contextlib import AbstractContextManager, AsyncExitStack, ExitStack, nullcontext, suppress
-from typing import TYPE_CHECKING, Any, Callable, Dict, List, Mapping, NamedTuple, Optional, Sequence, Tuple
+from typing import TYPE_CHECKING, Any, Callable, Dict, List, Mapping, Optional, Tuple
 
 from ..base.interpreter import unhandled_error_of
 from ..client.nested_waits import Waits
@@ -23,7 +23,7 @@ from ..durable.checks.stalls import stalls
 from ..durable.drivers.function_end import fate_after, final_ending, with_last_note
 from ..durable.drivers.replayer import Replayer
 from ..durable.event_loop.activity import Activity, is_standard_loop, watch
-from ..durable.links.link import Link, NodeLink, Services
+from ..durable.links.link import Link, NodeLink
 from ..durable.machine.policy import Policy
 from ..durable.machine.protocol import OWN_END
 from ..durable.outcomes import Approval
@@ -39,16 +39,15 @@ from ..values.references import naming_files
 from . import sentry
 from .empty_results import missing_bytes, with_empty_bytes
 from .entity import KeptEntity
-from .handlers import Handler, Handlers
-from .hooks import Around, enter_hooks, enter_hooks_async
-from .options import WorkerOptions
+from .handlers import Handler
+from .hooks import enter_hooks, enter_hooks_async
+from .host import Host, Tell
 from .path_arguments import check_paths
 from .remote_failures import pack_failure
 
 if TYPE_CHECKING:
     from ..authoring.tasks import TaskFunction
     from ..durable.api.context_calls import ContextCalls
-    from ..transport.settings import Settings
 
 _log = logging.getLogger("hive_orchestration.worker")
 
@@ -63,30 +62,6 @@ _UNCHANGED = nullcontext()
 CANCELED = "canceled"  # by the node, for any reason
 TIMED_OUT = "timed out"  # by the worker's own clock
 SHUT_DOWN = "shut down"  # the worker stops
-
-ReadInputs = Callable[["Run"], List[Mapping[str, Any]]]
-"""Fetches what a step needs from the node."""
-
-Tell = Callable[["Run", str, bytes], None]
-"""Takes a report on its way: the run, what kind of report, and its JSON."""
-
-
-class Host(NamedTuple):
-    """What the runs of one worker or child process share. The defaults are for a run without a node."""
-
-    tell: Tell = lambda *_: None
-    read_inputs: ReadInputs = lambda _: []
-    around: Sequence[Around] = ()
-    services: Optional[Services] = None
-    settings: Optional[Settings] = None
-    """How the worker reaches its node, for files."""
-    functions: Mapping[str, TaskFunction[Any, Any, Any]] = {}
-    """All functions of the worker, by type."""
-    uses_sentry: bool = True
-    has_program_hooks: bool = False
-    """Whether the program has added to ``around``. What its hooks give a function ends with the attempt."""
-    handlers: Optional[Handlers] = None
-    options: Optional[WorkerOptions] = None
 
 
 class Run(Context):

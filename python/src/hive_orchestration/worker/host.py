@@ -1,0 +1,39 @@
+"""What a worker offers to its attempts."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Callable, NamedTuple
+
+if TYPE_CHECKING:
+    from ..authoring.tasks import TaskFunction
+    from ..durable.links.link import Services
+    from ..transport.settings import Settings
+    from .handlers import Handlers
+    from .hooks import Around
+    from .options import WorkerOptions
+    from .run import Run
+
+ReadInputs = Callable[["Run"], list[Mapping[str, Any]]]
+"""Fetches what a step needs from the node."""
+
+Tell = Callable[["Run", str, bytes], None]
+"""Takes a report on its way: the run, what kind of report, and its JSON."""
+
+
+class Host(NamedTuple):
+    """What the runs of one worker or child process share. The defaults are for a run without a node."""
+
+    tell: Tell = lambda *_: None
+    read_inputs: ReadInputs = lambda _: []
+    around: Sequence[Around] = ()
+    services: Services | None = None
+    settings: Settings | None = None
+    """How the worker reaches its node, for files."""
+    functions: Mapping[str, TaskFunction[Any, Any, Any]] = {}
+    """All functions of the worker, by type."""
+    uses_sentry: bool = True
+    has_program_hooks: bool = False
+    """Whether the program has added to ``around``. What its hooks give a function ends with the attempt."""
+    handlers: Handlers | None = None
+    options: WorkerOptions | None = None
