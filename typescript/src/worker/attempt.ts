@@ -324,7 +324,8 @@ export class Attempt implements Link, Listed {
       }
     } catch (error) {
       const isEnded = this.#replayer?.functionEnd.passesCancel(error) || this.#machine?.ending;
-      report = isEnded ? this.#ended() : this.#failed(error);
+      const cause = error instanceof UnfitPayload ? await this.#misfitError(error) : error;
+      report = isEnded ? this.#ended() : this.#failed(cause);
     }
     if (this.#activity && !this.isDurable) this.services.functionTypes.notePlain(this.task.type);
     this.#activity?.end(Boolean(report.suspended));
@@ -562,6 +563,19 @@ export class Attempt implements Link, Listed {
   #parseInput(schema: Schema, stored: unknown): Promise<unknown> {
     if (!hasEdition(this.task) || !isWorkflow(this.task)) return validate(schema, stored, "payload");
     return this.replayer.seen.parse(schema, stored, { id: "input", field: "payload" });
+  }
+
+  /**
+   * The error to report for a payload that does not fit. A persistent child waits for fixed code, or its parent would
+   * undo its work. Only the node knows whether this is one; in doubt, a retry does no harm.
+   */
+  async #misfitError(error: UnfitPayload): Promise<Error> {
+    const { hasNode, hasEdition2028, isStructured } = this.policy;
+    if (!hasNode || !hasEdition2028 || isStructured) return error;
+    const path = `/tasks/${this.assignment.task_id}`;
+    const task = await this.services.connection.json<Api.Task>("GET", path).catch(() => undefined);
+    if (task && !task.status.parent?.is_persistent) return error;
+    return new TaskError(`the deployed code does not take this call: ${error.message}`);
   }
 
   #ended(): Body {

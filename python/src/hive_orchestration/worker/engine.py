@@ -424,7 +424,7 @@ class Engine:
             if "unreadable" in assignment:
                 self._ended(run, run.refused(f"the task's data cannot be read: {assignment['unreadable']}"))
             elif conflict := self._modules.find_conflict(assignment["spec"]):
-                self._ended(run, run.crashed(conflict))
+                self._ended(run, run.misplaced(conflict))
             elif run.has_grant and (refusal := self._gpus.find_refusal(assignment)):
                 self._ended(run, Report("returned", {"why": refusal}))
             elif assignment.get("must_confirm_start"):

@@ -1,12 +1,21 @@
-"""Notices a call that was meant for a function of the same name in another module."""
+"""Notices a call that was meant for other code: a function of the same name in another module, or other parameters."""
 
 from __future__ import annotations
 
 import logging
 from collections.abc import Mapping
-from typing import Any
+from contextlib import closing, suppress
+from typing import TYPE_CHECKING, Any
 
 from ..authoring.tasks import TaskFunction
+from ..context import TaskError
+from ..errors import HiveError
+from ..messages.exchange import get, once
+from ..transport.blocking import BlockingConnections
+from ..transport.retries import Nodes
+
+if TYPE_CHECKING:
+    from .run import Run
 
 _log = logging.getLogger("hive_orchestration.worker")
 
@@ -42,3 +51,14 @@ class ModuleCheck:
             self._warned.add((task_type, called))
             _log.warning("%s, and runs it; %s; with check_modules=True, such an attempt fails", conflict, advice)
         return ""
+
+
+def misfit_error(run: Run, failure: BaseException) -> BaseException:
+    """The error to report for a payload that does not fit. A persistent child waits for fixed code, or its parent would
+    undo its work. Only the node knows whether this is one; in doubt, a retry does no harm."""
+    if run.settings is None or run.function.durable.edition < 2028 or run.function.durable.structured:
+        return failure
+    with suppress(HiveError), closing(BlockingConnections(run.settings, Nodes(run.settings.urls))) as node:
+        if not node.run(once(get(f"/tasks/{run.task_id}", {})))["status"].get("parent", {}).get("is_persistent"):
+            return failure
+    return TaskError(f"the deployed code does not take this call: {failure}")

@@ -42,6 +42,7 @@ from .entity import KeptEntity
 from .handlers import Handler
 from .hooks import enter_hooks, enter_hooks_async
 from .host import Host, Tell
+from .modules import misfit_error
 from .path_arguments import check_paths
 from .remote_failures import pack_failure
 
@@ -71,6 +72,7 @@ class Run(Context):
         "_activity",
         "_cache_warning",
         "_files",
+        "_has_misfit",
         "_host",
         "_link",
         "_log_bytes",
@@ -126,6 +128,7 @@ class Run(Context):
         """An item for each of its waits for other tasks."""
         self._waits: Optional[Waits] = None
         self._cache_warning = ""
+        self._has_misfit = False  # the payload does not fit the function
         self._activity: Optional[Activity] = None
         self._tell: Optional[Tell] = host.tell
         self._host = host
@@ -173,7 +176,7 @@ class Run(Context):
                     value = self._begin()
             report = self._finish(value, None) if self.function.may_use_journal else self._completed(value)
         except BaseException as failure:  # also SystemExit: it is the task's end, not the worker's
-            report = self._finish(None, failure)
+            report = self._finish(None, misfit_error(self, failure) if self._has_misfit else failure)
         if self._has_files(report):
             report = self._with_files(report)
         report = self._with_cache_notes(report)
@@ -199,7 +202,8 @@ class Run(Context):
                     value = await self._begin()
             report = await self._finish_async(value, None) if self.function.may_use_journal else self._completed(value)
         except BaseException as failure:
-            report = await self._finish_async(None, failure)
+            error = await asyncio.to_thread(misfit_error, self, failure) if self._has_misfit else failure
+            report = await self._finish_async(None, error)
         finally:
             self.task = None
             if self._activity is not None:
@@ -449,7 +453,11 @@ class Run(Context):
             with self._naming_files():
                 arguments = function.signature.call_arguments(self, self.payload, inputs, is_workflow=is_workflow)
         else:
-            arguments = function.signature.call_arguments(self, self.payload, {}, is_workflow=is_workflow)
+            try:
+                arguments = function.signature.call_arguments(self, self.payload, {}, is_workflow=is_workflow)
+            except InvalidArgumentError:
+                self._has_misfit = True
+                raise
         # Only a plan with the edition withholds variables.
         if "cache" in spec and (function.durable.has_edition or self._assignment.get("withheld_variables")):
             self._cache_warning = check_paths({"ctx.item": self.item, **arguments}, spec)
@@ -602,6 +610,12 @@ class Run(Context):
     def refused(self, message: str) -> Report:
         """The report of a failure that another attempt would repeat."""
         return self._failed({"message": sendable(message), "is_retryable": False})
+
+    def misplaced(self, message: str) -> Report:
+        """The report of a task that was meant for another function. With an error, it is no crash, and so uses up none
+        of a persistent child's attempts."""
+        error = {"error": {"type": "ModuleConflict"}} if self.function.durable.edition >= 2028 else {}
+        return self._failed({"message": message, "is_retryable": True, **error})
 
     def failed(self, failure: BaseException) -> Report:
         """The report of an end by ``failure``; its traceback goes into the task's log. Does not raise."""
