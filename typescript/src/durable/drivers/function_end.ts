@@ -149,7 +149,9 @@ export class FunctionEnd {
 
   /** The report that takes the place of the function's result. Undefined if the attempt was only stopped. */
   get imposedReport(): Body | undefined {
-    const { ending } = this.machine;
+    const { ending, policy } = this.machine;
+    const cut = !ending && policy.hasEdition && !policy.hasEdition2028 && this.machine.cutCleanup();
+    if (cut) this.link.warn(cut);
     return ending === "stopped" ? undefined : (ending ?? this.machine.failedCleanup);
   }
 

@@ -394,11 +394,12 @@ export class Machine extends MachineState {
   }
 
   /**
-   * In an app, the failure to report in place of `canceled` if the cancel has refused work that may have been cleanup.
+   * In an app, the failure to report in place of `canceled` if the cancel has dropped work that may have been cleanup.
    * The node then lists the run among its failures.
    */
   get failedCleanup(): Body | undefined {
-    const message = this.policy.hasEdition && this.#refusals.skippedCleanup;
+    const { hasEdition, hasEdition2028 } = this.policy;
+    const message = (hasEdition && this.#refusals.skippedCleanup) || (hasEdition2028 && this.cutCleanup());
     return message ? { failed: { ...finalFailure(message), error: { type: "SkippedCleanup" } } } : undefined;
   }
 

@@ -1,6 +1,6 @@
 // The parts of a machine, and the questions that the driver and the extensions may ask of it.
 import { Queue } from "../../base/queue.js";
-import type { Entry, Key } from "../entries.js";
+import { type Entry, Key } from "../entries.js";
 import type { Call, CallSpec, Wait } from "./calls.js";
 import { Changes } from "./changes.js";
 import type { Closing } from "./closing.js";
@@ -57,6 +57,25 @@ export abstract class MachineState {
   protected abstract found(finding: Finding): void;
 
   // The journal. A replay may see more of it, so a decision that rests on it must be recorded.
+
+  /**
+   * Names work that the cancel has ended, and that may have been cleanup: it came right after a failure, or came later
+   * and was being retried. Work in an undo block that began after the failure does not count.
+   */
+  cutCleanup(): string | undefined {
+    const entries = this.journal.closedEntries();
+    const undone = entries.reduce((last, { undo }) => Math.max(last, undo?.after_number ?? 0), 0);
+    const failures = entries.filter(({ outcome, number = 0 }) => outcome === "failed" && number > undone);
+    for (const cut of entries) {
+      const { key, outcome, position = 0, tries } = cut;
+      if (outcome !== "canceled" || !["step", "call", "ask"].includes(key.kind)) continue;
+      const failed = failures.findLast(({ number = 0 }) => number === position || (number < position && tries));
+      if (!failed) continue;
+      const problem = `the cancel has ended the ${key.kind} ${Key.of(cut)}, which began after ${Key.of(failed)}`;
+      return `${problem} had failed; cleanup needs ctx.undo or ctx.shield`;
+    }
+    return undefined;
+  }
 
   readonly closedEntries = (): Entry[] => this.journal.closedEntries();
   readonly closedEntry = (key: Key): Entry | undefined => this.journal.closed.get(key.id);

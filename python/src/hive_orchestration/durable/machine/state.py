@@ -6,11 +6,11 @@ from collections import deque
 from collections.abc import Collection, Mapping
 from typing import Any, Callable
 
-from ...messages.entries import Entry, Key
+from ...messages.entries import ASK, CALL, CANCELED, FAILED, STEP, Entry, Key
 from .calls import Call
 from .changes import Changes
 from .closing import Closing
-from .findings import Finding
+from .findings import Finding, described
 from .journal_copy import JournalCopy
 from .matching import Matcher
 from .policy import Policy
@@ -163,6 +163,19 @@ class MachineState:
     def has_met_final_cancel(self) -> bool:
         """Whether the function has received a cancel after which only shielded calls start."""
         return self._progress.has_met_cancel and self.policy.is_structured
+
+    def cut_cleanup(self) -> str:
+        """Names work that the cancel has ended, and that may have been cleanup: it came right after a failure, or came
+        later and was being retried. Work in an undo block that began after the failure does not count."""
+        entries = self.closed.values()
+        undone = max((one.fields["undo"].get("after_number", 0) for one in entries if "undo" in one.fields), default=0)
+        failures = [one for one in entries if one.outcome == FAILED and one.number > undone]
+        for cut in (one for one in entries if one.outcome == CANCELED and one.key.kind in (STEP, CALL, ASK)):
+            for failed in reversed(failures):
+                if failed.number == cut.position or (failed.number < cut.position and cut.fields.get("tries")):
+                    problem = f"the cancel has ended {described(cut.key)}, which began after {failed.key} had failed"
+                    return f"{problem}; cleanup needs ctx.undo or ctx.shield"
+        return ""
 
     @property
     def last_withdrawn(self) -> Entry | None:
