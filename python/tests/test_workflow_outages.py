@@ -3,7 +3,7 @@
 import asyncio
 import threading
 from collections import Counter
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from types import SimpleNamespace
 
 import pytest
@@ -575,3 +575,98 @@ def test_edition_2027_marks_each_error_that_ends_a_persistent_step_as_final(hive
         run = order.submit()
         get_client().get_task(run.task_id, wait=SECONDS)
     assert {one.name: one.get("error_fields") for one in run.journal()} == {"pay": None, "refund": {"is_final": True}}
+
+
+@pytest.mark.parametrize("edition", [2027, 2028])
+def test_a_plain_task_has_one_key_for_all_its_attempts(hive_server, caplog, edition):
+    app, keys = Hive(f"keys{edition}", edition=edition), []
+
+    @app.task(**FAST)
+    def pay(ctx: Context, who: str):
+        keys.append((who, ctx.step_key))
+        if ctx.attempt == 1:
+            raise ConnectionError("503")
+
+    @app.workflow
+    def payroll(ctx: Context):
+        ctx.all([ctx.start(pay, who) for who in "abc"])
+
+    with app:
+        payroll.submit().result(SECONDS)
+    distinct = {key for _, key in keys}
+    assert (len(keys), len(set(keys)), len(distinct - {""})) == (6, 3, 3 if edition == 2028 else 0)
+    assert ("where it is empty before edition 2028" in caplog.text) == (edition == 2027)
+
+
+@pytest.mark.parametrize("change", ["parameter", "async parameter", "module"])
+def test_a_child_that_the_deployed_code_cannot_start_parks_its_parent(hive_server, service, change):
+    def mail(to: str):
+        return to
+
+    def renamed(address: str):
+        return address
+
+    async def renamed_async(address: str):
+        return address
+
+    def moved(to: str):
+        return to
+
+    parent, right, wrong = (Hive("shop", edition=2028) for _ in range(3))
+    mail.__module__ = renamed.__module__ = renamed_async.__module__ = "shop"
+    moved.__module__ = "orders"
+    deployed = {"parameter": renamed, "async parameter": renamed_async, "module": moved}[change]
+    mail.__name__ = deployed.__name__ = "mail"
+    child, other = right.task(**FAST)(mail), wrong.task(deployed)
+
+    @parent.workflow
+    def order(ctx: Context):
+        with ctx.undo("refund", service.refund):
+            return ctx.call(child, "ada")
+
+    with parent:
+        with wrong:
+            run = order.submit()
+            parking_of(run.task_id)
+            if change != "module":  # a task that nobody awaits still fails at once
+                alone = get_client().get_task(get_client().create_task(other.task_type, {"to": "x"}), wait=SECONDS)
+                assert (alone.state, alone.attempt) == ("failed", 1)
+        with right:
+            assert (run.result(SECONDS), service.calls["refund"]) == ("ada", 0)
+
+
+@pytest.mark.parametrize("form", ["saga", "fallback", "plain"])
+def test_a_cancel_names_the_retried_work_that_followed_a_failure(app, service, form):
+    @app.workflow(**FAST)
+    def order(ctx: Context):
+        if form != "plain":
+            with suppress(StepFailed):
+                ctx.step("ship", decline)
+        ctx.step("release", int)
+        with ctx.undo("void", int) if form == "fallback" else nullcontext():
+            ctx.step("refund", service.call)
+
+    with app:
+        run = order.submit()
+        parking_of(run.task_id)
+        run.cancel()
+        task = get_client().get_task(run.task_id, wait=SECONDS)
+    is_named = "the cancel has ended the step refund, which began after ship had failed" in task.message
+    assert (task.state, is_named) == ("canceled", form == "saga")
+
+
+def test_nobody_is_advised_to_accept_new_arguments_for_an_unfinished_step(app, service):
+    price = [900]
+
+    @app.workflow(**FAST)
+    def order(ctx: Context):
+        ctx.step("charge", service.call, price[0])
+
+    with app:
+        run = order.submit()
+        parking_of(run.task_id)
+    price[0] = 1000
+    with app:
+        eventually(lambda: "other arguments" in parking_of(run.task_id)["message"], "the change is found")
+        message = parking_of(run.task_id)["message"]
+    assert ("keep its recorded arguments" in message, "to accept" in message) == (True, False)
