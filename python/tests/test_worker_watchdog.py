@@ -11,6 +11,7 @@ from contextlib import suppress
 from queue import SimpleQueue
 
 import pytest
+from durable_scene import expire_step_timeout
 from fake_node import FakeNode
 from scripted_node import Script, assignment
 from waiting_for import SECONDS, eventually, is_alive
@@ -20,6 +21,7 @@ from hive_orchestration import (
     FailedPreconditionError,
     Hive,
     StepFailed,
+    TaskError,
     Worker,
     current_context,
     get_client,
@@ -388,12 +390,12 @@ def test_a_step_that_blocks_the_loop_uses_up_its_own_attempts(released) -> None:
 
 
 def test_a_worker_that_is_embedded_keeps_a_workflow_whose_undo_must_wait_for_a_hung_step(released, caplog) -> None:
-    shop = Shop(released)
+    shop, refunds = Shop(released), []
 
     @shop.app.workflow
     def order(ctx: Context) -> None:
-        with ctx.undo("refund", int):
-            ctx.step("charge", shop.block, step_timeout=1)
+        with ctx.undo("refund", lambda: refunds.append(released.is_set())):
+            ctx.step("charge", shop.block, step_timeout=1, max_attempts=1)
 
     shop.app.start()
     handle = order.submit()
@@ -402,7 +404,45 @@ def test_a_worker_that_is_embedded_keeps_a_workflow_whose_undo_must_wait_for_a_h
     released.set()
     with pytest.raises(FailedPreconditionError):
         shop.app.wait(SECONDS)
-    assert handle.status() == "completed"
+    with shop.app:
+        eventually(handle.is_done, "the workflow has ended")
+    assert (handle.status(), refunds) == ("failed", [True])
+
+
+@pytest.mark.parametrize("kind", ["plain", "async"])
+@pytest.mark.parametrize("is_declined", [False, True])
+def test_a_hung_try_in_an_undo_block_holds_up_only_the_undo(released, kind, is_declined) -> None:
+    app, tries, refunds = Hive("shop", edition=2028, slots=4, kill_grace=0.05), [], []
+
+    def charge() -> None:
+        tries.append(current_context().step_key)
+        if len(tries) == 1:
+            expire_step_timeout()
+            released.wait()
+        elif is_declined:
+            raise TaskError("declined", is_retryable=False)
+
+    def refund() -> None:
+        refunds.append(released.is_set())
+
+    def plain(ctx: Context) -> None:
+        with ctx.undo("refund", refund):
+            ctx.step("charge", charge, step_timeout=3600)
+
+    async def awaiting(ctx: Context) -> None:
+        async with ctx.undo("refund", refund):
+            await ctx.step("charge", charge, step_timeout=3600)
+
+    order = app.workflow(backoff=0.001)(plain if kind == "plain" else awaiting)
+    with app:
+        handle = order.submit()
+        if is_declined:
+            eventually(lambda: len(tries) == 2, "it is tried again")
+            released.wait(0.3)  # gives a wrong undo the time to run
+            released.set()
+        eventually(handle.is_done, "the workflow has ended")
+    assert (handle.status(), refunds) == (("failed", [True]) if is_declined else ("completed", []))
+    assert tries == [tries[0]] * 2
 
 
 def test_process_mode_replaces_the_child_of_a_step_that_was_given_up(released) -> None:

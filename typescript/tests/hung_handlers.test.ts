@@ -284,7 +284,7 @@ for (const way of ["charges", "chargesNatively"]) {
       await sleep(500);
     };
     const worker = launch({ url: await proxy(url, see), slots: 1 });
-    expect([await worker.exit, worker.said]).toEqual([75, ["charge"]]);
+    expect([await worker.exit, worker.said]).toEqual([75, way === "charges" ? ["charge", "charge"] : ["charge"]]);
     expect((await run.get()).status).toMatchObject({ ...RETURNED, workers_lost: 0 });
   });
 }
@@ -343,10 +343,11 @@ longTest("a blocked process ends only when a node can take its results", async (
   expect([await run.result(), next.said]).toEqual(["StepTimeout", []]);
 });
 
-longTest("a hung step of an undo block ends only as many workers as it has attempts", async () => {
+longTest("a hung step of an undo block is retried, and its last try ends the worker", async () => {
   const { launch, submit } = await stage();
   const run = await submit("charge", "waits", {}, "order");
-  for (let i = 0; i < 2; i++) expect(await launch({ slots: 1 }).exit).toBe(75);
+  const first = launch({ slots: 1 });
+  expect([await first.exit, first.said]).toEqual([75, ["charge", "charge"]]);
   const last = launch({ slots: 1 });
   await expect(run.result()).rejects.toThrow("StepTimeout");
   await expect.poll(() => last.said).toEqual(["refund"]);

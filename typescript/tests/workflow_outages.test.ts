@@ -1,12 +1,12 @@
 // Under edition 2028, a workflow outlasts an outage.
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Handle, StepFailed, TaskError, TaskFailedError, type WorkflowContext } from "hive-orchestration";
-import { expect } from "vitest";
+import { expect, onTestFinished, vi } from "vitest";
 import { longTest, test } from "./run_length.js";
 import { bugOf, gate, newApp, reaches, sharedNode } from "./scene.js";
 
 const FAST = { backoff: "1ms", backoffMax: "1ms" } as const;
-const { client } = await sharedNode();
+const { server, client } = await sharedNode();
 
 class Unreachable extends Error {}
 
@@ -334,4 +334,100 @@ test("a direct call says that the run would park", async () => {
   const { calls, order } = stage();
   await expect(order().invoke()).rejects.toThrow(/the step mail has failed 10 times, so the run would park.*503/);
   expect(calls).toEqual({ mail: 10 });
+});
+
+test.each([2027, 2028] as const)("a plain task has one key for all its attempts: %s", async (edition) => {
+  const warnings: string[] = [];
+  const app = newApp({ edition, url: server.url, logger: { warn: (text) => warnings.push(text) } });
+  const keys: string[][] = [];
+  const pay = app.task("pay", FAST, (who: string, ctx) => {
+    keys.push([who, ctx.stepKey]);
+    if (ctx.attempt === 1) throw new Unreachable("503");
+  });
+  const payroll = app.workflow("payroll", (_, ctx) => ctx.all(["a", "b", "c"].map((who) => ctx.call(pay, who))));
+  await app.start();
+  await payroll.run();
+  const distinct = new Set(keys.map(([, key]) => key).filter(Boolean));
+  expect([keys.length, new Set(keys.map(String)).size, distinct.size]).toEqual([6, 3, edition === 2028 ? 3 : 0]);
+  expect(warnings.join().includes("where it is empty before edition 2028")).toBe(edition === 2027);
+});
+
+test("a child that the deployed code cannot start parks its parent", async () => {
+  const { app } = stage();
+  let isRight = false;
+  const validate = (value: unknown) => (isRight ? { value } : { issues: [{ message: "no address" }] });
+  const input = { "~standard": { version: 1, vendor: "tests", validate } } as const;
+  const mail = app.task("mail", { ...FAST, input }, () => "sent");
+  const order = app.workflow("order", (_, ctx) => ctx.call(mail.type, {}, FAST));
+  await app.start();
+  const run = await order.submit();
+  expect(await bugOf(run)).toContain("the deployed code does not take this call");
+  const { status } = await (await client.submit(mail.type, {})).ended();
+  expect([status.state, status.attempt]).toEqual(["failed", 1]);
+  isRight = true;
+  expect(await run.result()).toBe("sent");
+});
+
+test.each(["saga", "fallback", "plain"])("a cancel names the retried work that followed a failure: %s", async (form) => {
+  const { app, step } = stage();
+  const order = app.workflow("order", FAST, async (_, ctx) => {
+    if (form !== "plain") await ctx.step("ship", decline).catch(() => {});
+    await ctx.step("release", () => {});
+    const refund = () => step(ctx, "refund");
+    await (form === "fallback" ? ctx.undo("void", () => {}, refund) : refund());
+  });
+  await app.start();
+  const run = await order.submit();
+  await bugOf(run);
+  await run.cancel();
+  const { status } = await run.ended();
+  const isNamed = JSON.stringify(status).includes("the cancel has ended the step refund, which began after ship had");
+  expect([status.state, isNamed]).toEqual(["canceled", form === "saga"]);
+});
+
+longTest.each([false, true])("a hung try in an undo block holds up only the undo: %s", async (isDeclined) => {
+  const { setTimeout: setRealTimeout } = globalThis;
+  const skipLateMinute = (callback: () => void, ms: number, ...args: []) =>
+    setRealTimeout(callback, ms === 55_000 ? 0 : ms, ...args);
+  vi.stubGlobal("setTimeout", skipLateMinute);
+  onTestFinished(() => void vi.unstubAllGlobals());
+  const app = newApp({ edition: 2028 });
+  const hung = gate();
+  const events: string[] = [];
+  const charge = async () => {
+    if (events.push("try") === 1) await hung.opened.then(() => events.push("late"));
+    else if (isDeclined) decline();
+  };
+  const order = app.workflow("order", FAST, (_, ctx) =>
+    ctx.undo(
+      "refund",
+      () => events.push("refund"),
+      () => ctx.step("charge", charge, { timeout: "10ms" }),
+    ),
+  );
+  await app.start();
+  const run = await order.submit();
+  if (isDeclined) {
+    await expect.poll(() => run.logs(), { timeout: 60_000 }).toContain("declined");
+    await sleep(300); // gives a wrong undo the time to run
+    hung.open();
+  }
+  const end = isDeclined ? ["failed", "try try late refund"] : ["completed", "try try"];
+  expect([(await run.ended()).status.state, events.join(" ")]).toEqual(end);
+  hung.open();
+});
+
+test("nobody is advised to accept new arguments for an unfinished step", async () => {
+  const { app } = stage();
+  let price = 900;
+  const charge = (cents: number) => Promise.reject(new Unreachable(`503 for ${cents}`));
+  const order = app.workflow("order", FAST, (_, ctx) => ctx.step("charge", charge, { args: [price] }));
+  await app.start();
+  const run = await order.submit();
+  await bugOf(run);
+  await app.stop();
+  price = 1000;
+  await app.start();
+  await expect.poll(() => bugOf(run)).toContain("keep its recorded arguments");
+  expect(await bugOf(run)).not.toContain("to accept");
 });

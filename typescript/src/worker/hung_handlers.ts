@@ -29,7 +29,7 @@ interface Hung {
   link: Link;
   step?: StepTry;
   /** Whether a drain leaves its attempt behind. */
-  isGivenUp: boolean;
+  isGivenUp(): boolean;
   keepsSlot: boolean;
   since: number;
 }
@@ -63,17 +63,17 @@ export class HungHandlers {
 
   /** How many held attempts a drain does not wait for. */
   get givenUp(): number {
-    return this.#attemptsWith((one) => one.isGivenUp).size;
+    return this.#attemptsWith((one) => one.isGivenUp()).size;
   }
 
   /** How many of those keep their slots. */
   get givenUpWithSlots(): number {
-    return this.#attemptsWith((one) => one.isGivenUp && one.keepsSlot).size;
+    return this.#attemptsWith((one) => one.isGivenUp() && one.keepsSlot).size;
   }
 
   /** Whether the node still counts one of those as running, so that it would continue on another worker. */
   get hasOpenAttempts(): boolean {
-    return this.#attemptsWith((one) => one.isGivenUp && one.step !== undefined).size > 0;
+    return this.#attemptsWith((one) => one.isGivenUp() && one.step !== undefined).size > 0;
   }
 
   /** `canFreeSlot`: the node can stop counting the attempt, or else it would send no task for that slot. */
@@ -82,7 +82,7 @@ export class HungHandlers {
     for (const [key, { link, keepsSlot }] of this.#all) if (link === attempt && keepsSlot) this.#all.delete(key);
     const keepsSlot = !this.worker.abandonsHung || !canFreeSlot || this.count >= this.#bound;
     if (!keepsSlot) this.slots.vacate(attempt);
-    this.#add(attempt, { link: attempt, isGivenUp: true, keepsSlot });
+    this.#add(attempt, { link: attempt, isGivenUp: () => true, keepsSlot });
   }
 
   /** Adds a slot while the attempt waits for this try. The report of the log line tells the node. */
@@ -96,13 +96,14 @@ export class HungHandlers {
     if (this.#late.delete(step)) this.#countLate();
     if (isAwaited && this.#all.has(link as Attempt)) return;
     // Unless the try ends with the process, its undo could overtake it on another worker.
-    this.#add(step, { link, step, isGivenUp: isAwaited && this.worker.ownsProcess, keepsSlot: isAwaited });
+    const isGivenUp = () => this.worker.ownsProcess && (isAwaited || step.holdsUpUndo);
+    this.#add(step, { link, step, isGivenUp, keepsSlot: isAwaited });
   }
 
   /** Records the tries that a drain leaves behind as timed out. Uncounted, one could end every worker in turn. */
   async recordGivenUp(): Promise<void> {
     const answers = Array.from(this.worker.abandonsHung ? this.#all.values() : [], ({ link, step, isGivenUp }) => {
-      const record = isGivenUp && step?.timeoutRecord();
+      const record = isGivenUp() && step?.timeoutRecord();
       return record && new Promise((resolve) => link.ask({ record }, resolve));
     });
     await Promise.all(answers);
@@ -122,7 +123,7 @@ export class HungHandlers {
     const earlier = this.#stalled;
     this.#stalled = new Set();
     if (!abandonsHung || this.count === 0 || this.#since > silentSince) return;
-    const hung = new Set(Array.from(this.#all.values(), (one) => (one.keepsSlot || one.isGivenUp) && one.link));
+    const hung = new Set(Array.from(this.#all.values(), (one) => (one.keepsSlot || one.isGivenUp()) && one.link));
     for (const one of held) {
       if (one.phase !== "running" || hung.has(one) || this.#lastSign(one, now) > silentSince) continue;
       this.#stalled.add(one);
@@ -141,7 +142,7 @@ export class HungHandlers {
     if (!abandonsHung) return undefined;
     const reason = this.#reasonToGo(now);
     if (!reason) return this.#setPaused();
-    const heldUp = this.#attemptsWith((one) => one.keepsSlot || one.isGivenUp);
+    const heldUp = this.#attemptsWith((one) => one.keepsSlot || one.isGivenUp());
     const others = [...held].filter((one) => one.phase === "running" && !heldUp.has(one));
     const isLong = (one: Attempt) => (ownsProcess ? this.#lastSign(one, now) : now) > one.beganAt + drainTimeoutMs;
     if (others.some(isLong)) return this.#setPaused();

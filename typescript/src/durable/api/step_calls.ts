@@ -19,8 +19,8 @@ import { shownArguments } from "./shown_arguments.js";
 export interface DurableStepOptions extends RetryOptions {
   /**
    * Limits each try. It aborts the step's `ctx.abortSignal`, and the try fails with the error type `StepTimeout`. A
-   * body that goes on for a minute more (5 s before edition 2028) is abandoned, except in an undo block, where its
-   * retry and the undo wait for it.
+   * body that goes on for a minute more (5 s before edition 2028) is abandoned. In an undo block, the undo still
+   * waits for it, and before edition 2028 so does its retry.
    */
   timeout?: Duration;
   /**

@@ -167,6 +167,8 @@ export interface StepTry {
   /** The step's name in messages. */
   readonly name: string;
   readonly stepKey: string;
+  /** Whether it runs on beyond its record, so that its attempt starts no undo. */
+  readonly holdsUpUndo: boolean;
   readonly call: Call;
   /** Whether the body has not ended yet. */
   readonly isRunning: boolean;

@@ -41,7 +41,7 @@ export interface StepBody {
   isPersistent: boolean;
   /** Whether it parks its run and goes on, once it has used up the tries in `retry`. */
   keepsTrying(): boolean;
-  /** It is in the block of an undo, which must not overtake it, so it is never abandoned. */
+  /** It is in the block of an undo, which must not overtake it. */
   isUndoable: boolean;
   /** The timeout of each try, or 0 for none. */
   timeoutMs: number;
@@ -76,6 +76,7 @@ class Step implements StepTry {
   /** How long the body may ignore its signal. */
   patienceMs = ABANDON_MS;
   #isOver = false;
+  #isStray = false;
   #hasWarned = false;
   #abort: AbortController | undefined;
   #onAbandon = () => {};
@@ -90,6 +91,10 @@ class Step implements StepTry {
   ) {
     this.name = String(call.key);
     this.hangsAt = performance.now() + (body.timeoutMs || Number.POSITIVE_INFINITY) + ABANDON_MS;
+  }
+
+  get holdsUpUndo(): boolean {
+    return this.#isStray && this.steps.machine.awaitsStray;
   }
 
   timeoutRecord(): Api.JournalRecord | undefined {
@@ -189,6 +194,7 @@ class Step implements StepTry {
     holdScopes();
     return new Promise((resolve) => {
       const end = (outcome: Outcome) => {
+        if (this.#isStray) this.steps.noteStray(this.call, false);
         this.isRunning = false;
         this.#isOver = true;
         clearTimeout(this.#abandonTimer);
@@ -197,9 +203,12 @@ class Step implements StepTry {
         resolve(outcome);
       };
       this.#onAbandon = () => {
-        tries?.noteHung(link, this, isUndoable);
+        this.#isStray = isUndoable && link.policy.hasEdition2028 && this.reason instanceof StepTimeout;
+        if (this.#isStray) this.steps.noteStray(this.call, true);
+        const isRetried = this.#isStray && this.number !== this.retryFields({}).retry?.max_attempts;
+        tries?.noteHung(link, this, isUndoable && !isRetried);
         const problem = `the step ${this.name} has ignored ctx.abortSignal for ${this.patienceMs / 1000} s`;
-        if (isUndoable) return this.steps.link.log(`${problem}; its retry and the undo wait for it`);
+        if (isUndoable && !this.#isStray) return this.steps.link.log(`${problem}; its retry and the undo wait for it`);
         this.#isOver = true;
         resolve(undefined);
       };
@@ -235,6 +244,10 @@ export class Steps {
 
   get machine(): Machine {
     return this.replayer.machine;
+  }
+
+  noteStray(call: Call, isRunning: boolean): void {
+    this.replayer.tell((machine) => machine.noteStray(call, { isRunning }));
   }
 
   /** Keeps the body of a step that may have to run, with the async context of its caller. */

@@ -259,6 +259,16 @@ export class Machine extends MachineState {
     this.actions.push(WAKE);
   }
 
+  /**
+   * A try in an undo block runs on beyond its record, or has ended at last. Meanwhile the step is retried, but no undo
+   * starts, and the function is not suspended, because only this worker learns of that end.
+   */
+  noteStray(call: Call, { isRunning }: { isRunning: boolean }): void {
+    if (isRunning) this.work.strays.push(call);
+    else this.work.strays.splice(this.work.strays.indexOf(call), 1);
+    this.actions.push(WAKE);
+  }
+
   /** The record with which a running try would end at that time. Changes nothing. */
   previewStepEnd(call: Call, end: StepEnd, now: number): Api.JournalRecord | undefined {
     return this.work.previewTry(call, end, now);
@@ -357,7 +367,7 @@ export class Machine extends MachineState {
     if (this.closing && this.#phase >= Phase.CLOSING) return this.#close(this.closing, now, host);
     const pause = this.#startWork(now, host) ?? this.#pauseEntity(host);
     if (pause) return pause;
-    if (this.work.isBusy || this.waits.roots.size === 0) return this.#waitInPlace(now);
+    if (this.work.isBusy || this.work.awaitsStray || this.waits.roots.size === 0) return this.#waitInPlace(now);
     let retries = this.work.retries().map(({ call }) => call.key);
     if (this.policy.hasEdition2028 && retries.some(this.isParked)) {
       const watched = [...this.waits.roots].flatMap(this.unfinishedCalls); // any sibling's failure may end the step
@@ -515,7 +525,8 @@ export class Machine extends MachineState {
     if (this.journal.hasParked && this.policy.hasEdition2028) {
       for (const call of host.doomed()) this.work.giveUp(call, this.progress.origin);
     }
-    const due = this.work.due(now);
+    let due = this.work.due(now);
+    if (this.work.awaitsStray) due = due.filter(({ call }) => call.undoAfter === undefined);
     const mustFinish = this.#phase >= Phase.CLOSING || this.journal.isCancelPending;
     if (due.length === 0 || mustFinish || !host.isDraining()) return due;
     const brief = due.filter((job) => !job.runsCode || this.work.hasUsedOnlyTry(job));
@@ -574,7 +585,8 @@ export class Machine extends MachineState {
 
   /** Waits without suspending, because work is under way, or the function awaits something outside its journal. */
   #waitInPlace(now: number): Idle {
-    const waitsBesideStep = this.work.isRunning && this.matcher.hasWaits && this.#phase < Phase.CLOSING;
+    const isRunning = this.work.isRunning || this.work.awaitsStray;
+    const waitsBesideStep = isRunning && this.matcher.hasWaits && this.#phase < Phase.CLOSING;
     const ms = this.#isWithholding ? Number.POSITIVE_INFINITY : this.work.nextRetryAt - now;
     return this.#idle(ms, waitsBesideStep && [...this.waits.roots].some(needsNews));
   }
@@ -626,7 +638,7 @@ export class Machine extends MachineState {
     const { waits, work, journal } = this;
     const point = this.#pausePoint;
     if (!point || waits.roots.size > 1 || !waits.roots.has(point.wait)) return undefined;
-    if (this.#phase !== Phase.RUNNING || journal.hasCancel) return undefined;
+    if (this.#phase !== Phase.RUNNING || journal.hasCancel || work.awaitsStray) return undefined;
     if (work.isRunning || work.queue.size > 0 || this.hasUnasked || this.#blocks.missing) return undefined;
     const suspension = this.#suspensionAt(point);
     if (!suspension || !host.canKeep()) return undefined;
@@ -732,7 +744,7 @@ export class Machine extends MachineState {
     if (hasDuties) this.records.catchUp();
     const pause = this.#startWork(now, host);
     if (pause) return pause;
-    if (this.work.isBusy) {
+    if (this.work.isBusy || (this.work.awaitsStray && this.work.queue.size > 0)) {
       // The steps of a function that is retried cannot change its end.
       const isSettled = !hasDuties && this.#phase === Phase.CLOSING && closing.exit.fate === "retried";
       return isSettled ? { type: "settled" } : this.#waitInPlace(now);

@@ -56,6 +56,11 @@ export abstract class MachineState {
 
   protected abstract found(finding: Finding): void;
 
+  /** See {@link Work.awaitsStray}. */
+  get awaitsStray(): boolean {
+    return this.work.awaitsStray;
+  }
+
   // The journal. A replay may see more of it, so a decision that rests on it must be recorded.
 
   /**

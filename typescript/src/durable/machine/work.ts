@@ -56,6 +56,8 @@ export class Job {
 export class Work {
   /** Whether a step's body has run, and so may have used its key. */
   hasRun = false;
+  /** The step of each try in an undo block that was recorded as timed out, but still runs. */
+  readonly strays: Call[] = [];
   #hasStarted = false;
   #opensSteps: boolean;
   readonly #queue = new Set<Job>();
@@ -93,6 +95,11 @@ export class Work {
   /** Whether a step is running, or a record is unanswered. */
   get isBusy(): boolean {
     return this.records.unanswered > 0 || this.isRunning;
+  }
+
+  /** Whether a stray try could overtake an undo. Once a later try has completed, it can only repeat that effect. */
+  get awaitsStray(): boolean {
+    return this.strays.some(({ key }) => this.journal.closed.get(key.id)?.outcome !== "completed");
   }
 
   /** Whether work is under way whose record resets the task's count of failures. */

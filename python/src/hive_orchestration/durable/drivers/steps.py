@@ -139,7 +139,7 @@ class Step:
 
     _stage = _Stage.RUNNING
     _reasons: frozenset[_Stop] = frozenset()  # empty unless it was asked to stop
-    _is_async = _has_own_thread = _is_beside_function = _was_interrupted = False
+    _is_async = _has_own_thread = _is_beside_function = _was_interrupted = _is_stray = False
     _due_at = 0.0
     _task: asyncio.Future[Any] | None = None
     _stop: Context | None = None
@@ -238,12 +238,16 @@ class Step:
     @property
     def is_awaited(self) -> bool:
         """Whether its run waits for it even if it hangs, and so keeps its slot."""
+        machine = self.replayer.machine
+        if self._is_stray and machine.awaits_stray(self.call):
+            return machine.has_closed(self.key) or self.replayer.link.is_draining()  # no further try can start
         return (self._step.options.is_undoable or self._is_canceled) and not self._has_ended
 
     @property
     def strands_function(self) -> bool:
         """Whether it was abandoned on its function's own thread, and the attempt has no other step left."""
-        return _Stop.ABANDONED in self._reasons and not (self._is_beside_function or self.replayer.running)
+        is_held = self._is_beside_function or self.replayer.running or self.replayer.machine.awaits_stray()
+        return _Stop.ABANDONED in self._reasons and not is_held
 
     def _expect_end(self, seconds: float) -> None:
         """The try is asked to stop in so many seconds."""
@@ -305,21 +309,25 @@ class Step:
 
     def abandon(self, seconds: float = _ABANDON_SECONDS, *, is_attempt_over: bool = False) -> None:
         """Ends a try that has hung for ``seconds``, without its body. While its attempt goes on, an undoable try only
-        warns. Takes the lock."""
+        warns, unless it has timed out under edition 2028. Then only the undo waits for it. Takes the lock."""
         self.is_late = False
         if self._has_ended:
             return
-        if self._step.options.is_undoable and not is_attempt_over:
+        is_awaited = self._step.options.is_undoable and not is_attempt_over
+        if is_awaited and not (self.replayer.policy.has_edition_2028 and _Stop.TIMED_OUT in self._reasons):
             problem = f"the step {self.key} has not stopped, and the run waits for it, so that no undo overtakes it"
             self.replayer.warn_once(f"{problem}; give its blocking calls timeouts of their own")
             return
-        with self.replayer.lock:
+        with self.replayer as machine:
+            if is_awaited and not (self._has_ended or self._is_stray):
+                self._is_stray = True
+                machine.note_stray(self.call, is_running=True)
             if 0 < self._due_at < time.monotonic():  # a blocked event loop runs no alarm
                 self._ask_to_stop(_Stop.TIMED_OUT)
             self._ask_to_stop(_Stop.ABANDONED)
         cause = "cancel" if self.call.is_withdrawn or self._is_canceled else "timeout"
         message = f"the step {self.key} has ignored its {cause} for {seconds:g} s, and its result is dropped"
-        self._end(_STOPPED, blocks=False, warning=message)
+        self._end(_STOPPED, blocks=False, warning=message, runs_on=True)
 
     def _enter(self) -> None:
         in_step.set(self)
@@ -504,13 +512,17 @@ class Step:
         is_used_up = options.keeps_trying and self._number >= options.retry["max_attempts"]
         return is_used_up and (replayer.policy.has_edition_2028 or replayer.machine.is_parked(self.key))
 
-    def _end(self, end: Mapping[str, Any], *, blocks: bool, warning: str = "") -> Chore:
-        """Ends the try, only once. With ``blocks``, the caller sends its record."""
+    def _end(self, end: Mapping[str, Any], *, blocks: bool, warning: str = "", runs_on: bool = False) -> Chore:
+        """Ends the try, only once. With ``blocks``, the caller sends its record. ``runs_on``: its body has not ended."""
         replayer, step = self.replayer, self._step
         states = states_of(step.mutable) if step.mutable else None
         with replayer.lock:
             if states:
                 step.changed_arguments.note_end(step.mutable, states)
+            if self._is_stray and not runs_on:
+                self._is_stray = False
+                replayer.machine.note_stray(self.call, is_running=False)
+                replayer.perform()
             if self._has_ended:  # it was abandoned, or has ended just before that
                 return None
             self._stage, self.is_late = _Stage.ENDED, False

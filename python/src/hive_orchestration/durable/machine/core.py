@@ -265,6 +265,12 @@ class Machine(MachineState):
             self._work.drop_try(call)
             self.actions.append(WAKE)
 
+    def note_stray(self, call: Call, *, is_running: bool) -> None:
+        """A try in an undo block runs on beyond its record, or has ended at last. Meanwhile the step is retried, but no
+        undo starts, and the function is not suspended, because only this worker learns of that end."""
+        self._work.add_stray(call) if is_running else self._work.strays.remove(call)
+        self.actions.append(WAKE)
+
     def answered(self, send: Send, item: Mapping[str, Any], now: float) -> None:
         """Takes the node's answer to a record: ``journal``, or ``status`` and ``advice`` if it was refused."""
         self.active_at = now
@@ -367,7 +373,7 @@ class Machine(MachineState):
         self._start_work(agenda, now, host)
         if self._pause is not None and (keep := self._suspend_at(self._pause, now, host)):
             return keep
-        if self._work.is_busy:
+        if self._work.is_busy or (self._work.strays and self.phase <= Phase.CLOSING and self.awaits_stray()):
             return self._wait_in_place(now)
         if self.phase > Phase.CLOSING:
             return self._finish()
@@ -529,6 +535,8 @@ class Machine(MachineState):
     def _due_jobs(self, agenda: Agenda | None, now: float, host: Host) -> list[Job]:
         """The jobs to start now. A worker that wants to stop leaves new steps to the next attempt."""
         due = self._work.due(agenda, now)
+        if self._work.strays and self.phase <= Phase.CLOSING and self.awaits_stray():
+            due = [job for job in due if job.call.undo_after is None]
         if not host.is_draining() or self.phase > Phase.CLOSING or self._journal.is_cancel_pending:
             return due
         brief = [job for job in due if job.call.key.kind != STEP or job.call.is_marker or job.call.is_withdrawn]
@@ -582,7 +590,7 @@ class Machine(MachineState):
         work, roots = self._work, self._waits.roots
         if self._published.is_used and roots:
             self._send_published()
-        polls = bool(self._matcher.has_waits and work.running) and any(map(_needs_news, roots))
+        polls = bool(self._matcher.has_waits and (work.running or work.strays)) and any(map(_needs_news, roots))
         if not (polls or work.queue) or self.ending is not None:
             return _UNTIL_WOKEN
         return Idle(self.seconds_to_retry(now), polls)
@@ -639,7 +647,7 @@ class Machine(MachineState):
     def _waits_only_for(self, wait: Wait) -> bool:
         if self.phase is not Phase.RUNNING or wait not in self._waits.roots or len(self._waits.roots) > 1:
             return False
-        has_work = self._work.running or self._work.queue or self._blocks.missing()
+        has_work = self._work.running or self._work.queue or self._blocks.missing() or self.awaits_stray()
         return not (has_work or self._matcher.unasked or self._matcher.is_threaded or self._journal.has_cancel)
 
     def _records_of_reply(self, pause: Pause) -> list[Send]:

@@ -62,7 +62,7 @@ class MachineState:
         self.unasked: Mapping[Key, Entry] = matcher.unasked
         # Each of these questions concerns only one part, which describes it.
         self.has_closed, self.passed_by = journal.has_closed, self._changes.passed_by
-        self.is_parked = journal.is_parked
+        self.is_parked, self.awaits_stray = journal.is_parked, work.awaits_stray
         self.is_watched, self.is_unawaited, self.is_barred = waits.is_watched, waits.is_unawaited, waits.is_barred
         self.is_repeated, self.should_restart = matcher.is_repeated, progress.should_restart
         self.untaken_signals, self.room_to_publish = self._signals.untaken, self._published.room_for

@@ -62,6 +62,8 @@ class Work:
     ):
         self.queue: dict[Key, Job] = {}
         self.running: dict[Call, Job] = {}
+        self.strays: list[Call] = []
+        """The step of each try in an undo block that was recorded as timed out, but still runs."""
         self.new_markers: list[Job] = []
         """The queued or unanswered markers that may be false."""
         self._has_started = False
@@ -85,6 +87,12 @@ class Work:
         if not self._owner.policy.has_node or self._journal.has_cancel:
             return False
         return (self.is_busy and self._has_started) or not all(map(self._is_obsolete, self.queue.values()))
+
+    def awaits_stray(self, step: Call | None = None) -> bool:
+        """Whether a stray try, of ``step`` or of any, could overtake an undo. Once a later try has completed, it can
+        only repeat that effect."""
+        ends = (self._journal.closed.get(call.key) for call in self.strays if step in (None, call))
+        return any(entry is None or entry.outcome != COMPLETED for entry in ends)
 
     # ---- the queue
 
@@ -245,6 +253,11 @@ class Work:
         """Sends the outcome of a try that has ended."""
         job = self.running.pop(call)
         self._send(job, self._end_of_try(job, outcome, now), None, details)
+
+    def add_stray(self, call: Call) -> None:
+        """Notes that the running try will outlive its record. It may keep its thread, so any agenda starts the next."""
+        self.strays.append(call)
+        self.running[call].agenda = None
 
     def drop_try(self, call: Call) -> None:
         """Forgets a try that has ended, without a record, so that the next attempt repeats it."""
