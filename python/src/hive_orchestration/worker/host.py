@@ -12,12 +12,11 @@ if TYPE_CHECKING:
     from .handlers import Handlers
     from .hooks import Around
     from .options import WorkerOptions
-    from .run import Run
 
-ReadInputs = Callable[["Run"], list[Mapping[str, Any]]]
-"""Fetches what a step needs from the node."""
+ReadInputs = Callable[[Any], list[Mapping[str, Any]]]
+"""Fetches what the run of a step needs from the node."""
 
-Tell = Callable[["Run", str, bytes], None]
+Tell = Callable[[Any, str, bytes], None]
 """Takes a report on its way: the run, what kind of report, and its JSON."""
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Mapping
 from contextlib import closing, suppress
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ..authoring.tasks import TaskFunction
 from ..context import TaskError
@@ -13,9 +13,6 @@ from ..errors import HiveError
 from ..messages.exchange import get, once
 from ..transport.blocking import BlockingConnections
 from ..transport.retries import Nodes
-
-if TYPE_CHECKING:
-    from .run import Run
 
 _log = logging.getLogger("hive_orchestration.worker")
 
@@ -53,7 +50,7 @@ class ModuleCheck:
         return ""
 
 
-def misfit_error(run: Run, failure: BaseException) -> BaseException:
+def misfit_error(run: Any, failure: BaseException) -> BaseException:
     """The error to report for a payload that does not fit. A persistent child waits for fixed code, or its parent would
     undo its work. Only the node knows whether this is one; in doubt, a retry does no harm."""
     if run.settings is None or run.function.durable.edition < 2028 or run.function.durable.structured:

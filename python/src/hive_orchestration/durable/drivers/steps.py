@@ -513,7 +513,7 @@ class Step:
         return is_used_up and (replayer.policy.has_edition_2028 or replayer.machine.is_parked(self.key))
 
     def _end(self, end: Mapping[str, Any], *, blocks: bool, warning: str = "", runs_on: bool = False) -> Chore:
-        """Ends the try, only once. With ``blocks``, the caller sends its record. ``runs_on``: its body has not ended."""
+        """Ends the try, only once. With ``blocks``, the caller sends its record. ``runs_on``: its body goes on."""
         replayer, step = self.replayer, self._step
         states = states_of(step.mutable) if step.mutable else None
         with replayer.lock:
