@@ -368,7 +368,7 @@ test("a child that the deployed code cannot start parks its parent", async () =>
   expect(await run.result()).toBe("sent");
 });
 
-test.each(["saga", "fallback", "plain"])("a cancel names the retried work that followed a failure: %s", async (form) => {
+test.each(["saga", "fallback", "plain"])("a cancel names retried work that followed a failure: %s", async (form) => {
   const { app, step } = stage();
   const order = app.workflow("order", FAST, async (_, ctx) => {
     if (form !== "plain") await ctx.step("ship", decline).catch(() => {});
