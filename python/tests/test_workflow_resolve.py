@@ -58,7 +58,7 @@ def test_a_single_try_whose_process_died_after_its_effect_is_not_repeated(scene)
 
     scene.work()
     run = order.submit()
-    with pytest.raises(TaskFailedError, match="OutcomeUnknown"):
+    with pytest.raises(TaskFailedError, match=r"OutcomeUnknown.*hivectl task resolve --result"):
         run.result(SECONDS)
     assert run.resolve("pay", result=Receipt(900)).step == "pay"
     assert (run.result(SECONDS), scene.notes()) == (900, ["pay"])
@@ -136,7 +136,7 @@ def test_a_result_of_another_type_parks_the_run_until_it_is_resolved_again(scene
     assert scene.notes() == [repr(right)]
 
 
-def test_a_bug_after_a_result_without_a_type_can_be_resolved_again(scene):
+def test_a_bug_after_a_result_without_a_type_advises_to_resolve_again(scene):
     @scene.workflow(edition=2028, **FAST)
     def order(ctx: Context):
         yield ctx.step("reserve", scene.note, "reserve")
@@ -146,7 +146,7 @@ def test_a_bug_after_a_result_without_a_type_can_be_resolved_again(scene):
     run = order.submit()
     wait_for_pause(scene, run.task_id, "503")
     run.resolve("pay", result={"cent": 9})
-    wait_for_pause(scene, run.task_id, "KeyError")
+    assert ADVICE in wait_for_pause(scene, run.task_id, "KeyError")
     run.resolve("pay", result={"cents": 9})
     assert (run.result(SECONDS), scene.notes()) == (9, ["reserve", *["try"] * 10])
 

@@ -41,7 +41,7 @@ longTest("a single try whose process died after its effect is not repeated", asy
   const run = await client.submit("till.order");
   await once(startWorker(), "exit");
   startWorker();
-  await expect(run.result()).rejects.toThrow("OutcomeUnknown");
+  await expect(run.result()).rejects.toThrow(/OutcomeUnknown.*hivectl task resolve --result/);
   expect(await run.resolve("pay", { result: "receipt 1" })).toMatchObject({ step: "pay" });
   expect(await run.result()).toBe("shipped with receipt 1");
 });
@@ -97,7 +97,7 @@ test("a result that the code cannot use parks the run until it is resolved again
   const run = await order.submit();
   await pausesWith(run, "503");
   await run.resolve("pay", { result: "r1" });
-  await pausesWith(run, "TypeError");
+  await pausesWith(run, "to correct the result of the step pay, run hivectl task resolve --result again");
   await run.resolve("pay#1", { result: { id: "r1" } });
   expect([await run.result(), service.tries]).toEqual(["R1", 10]);
 });

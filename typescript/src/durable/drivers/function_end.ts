@@ -4,6 +4,7 @@ import { TaskStoppedError } from "../../base/errors.js";
 import { type Failure, failureOf } from "../../reports/failures.js";
 import type { Body } from "../../reports/reporter.js";
 import { isBug, isFinalFailure, isMistake } from "../checks/bugs.js";
+import { Key } from "../entries.js";
 import type { Link } from "../links/link.js";
 import type { Machine } from "../machine/core.js";
 import type { Exit, Fate } from "../machine/protocol.js";
@@ -21,11 +22,23 @@ function isFinal(link: Link, machine: Machine, error: unknown): boolean {
   return link.hasBegunUndo || machine.forbidsRetry || isFinalFailure(error, link.task.config.retryIf);
 }
 
+/**
+ * A remark for the message of a bug, if the function has last received a result that an operator has given. A step's
+ * type is unknown at run time, so only the code that uses the result can show that it does not fit.
+ */
+function resolveAdvice(machine: Machine | undefined): string {
+  const last = machine?.closedEntries().find(({ number }) => number === machine.seenNumber);
+  if (!last?.is_resolved || last.outcome !== "completed" || last.undo) return "";
+  return `; to correct the result of the step ${Key.of(last)}, run hivectl task resolve --result again`;
+}
+
 /** The last report of a function that has thrown `error`. Only one that has used its journal has a machine. */
 export function failureReport(link: Link, machine: Machine | undefined, error: unknown, failed: Failure): Body {
   const signal = link.policy.hasLevel ? misfitSignal(error) : undefined;
   const note = signal && { rejected_signal: signal.toJSON() };
-  if (parks(link, error)) return { parked: failed, journal: note };
+  if (parks(link, error)) {
+    return { parked: { ...failed, message: failed.message + resolveAdvice(machine) }, journal: note };
+  }
   if (!machine) return { failed };
   if (isFinal(link, machine, error)) failed.is_retryable = false;
   return { failed, journal: { ...note, failed_number: failedNumber(error, true) || undefined } };

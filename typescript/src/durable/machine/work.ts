@@ -20,7 +20,7 @@ const OUTCOME_UNKNOWN: StepEnd = {
   error: { type: "OutcomeUnknown" },
   message:
     "OutcomeUnknown: an earlier attempt began this step, which has only one try, and did not record its end; " +
-    "check whether it had its effect before you retry the task",
+    "if it had its effect, record that with hivectl task resolve --result, and retry the task only if it had none",
 };
 
 /** One record about a call, or the tries of a step. */

@@ -13,6 +13,7 @@ from ..machine.calls import Call
 from ..machine.findings import USAGE
 from ..machine.protocol import OWN_END, Fate
 from ..machine.waits import Agenda
+from ..results.resolved import advice_after_bug
 from ..results.values import failed_number, members_of, misfit_signal, nearest_failed_number, withdrawal
 from .replayer import Replayer
 from .restarts import NEEDS_SHIELD
@@ -149,7 +150,11 @@ def with_last_note(replayer: Replayer, report: Report, own_failure: BaseExceptio
     number, rejected = 0, None
     if own_failure is not None:
         rejected = misfit_signal(own_failure)
-        if report.kind != "parked":
+        if report.kind == "parked":
+            report = report.replace(
+                body={**report.body, "message": report.body["message"] + advice_after_bug(replayer)}
+            )
+        else:
             is_nearest = replayer.policy.is_structured  # a manual retry then repeats only the last failed entry
             number = nearest_failed_number(own_failure) if is_nearest else failed_number(own_failure, with_causes=True)
     replayer.stop()  # for threads and tasks that the function has left behind

@@ -30,8 +30,8 @@ _WITHDRAW: Mapping[str, Any] = {"withdraw": {}}
 _OUTCOME_UNKNOWN: Mapping[str, Any] = {
     "error": {"type": "OutcomeUnknown"},
     "message": (
-        "OutcomeUnknown: an earlier attempt began this step, which has only one try, and did not record its end; check"
-        " whether it had its effect before you retry the task"
+        "OutcomeUnknown: an earlier attempt began this step, which has only one try, and did not record its end; if it"
+        " had its effect, record that with hivectl task resolve --result, and retry the task only if it had none"
     ),
 }
 

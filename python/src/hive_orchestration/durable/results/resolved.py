@@ -29,6 +29,13 @@ def resolved_outcome(
     return outcome(entry)
 
 
+def advice_after_bug(replayer: Replayer) -> str:
+    """A remark for the message of a bug, if the function has last received a resolved result. Otherwise empty."""
+    with replayer as machine:
+        last = next((entry for entry in machine.closed.values() if entry.number == machine.seen_number), None)
+    return _advice(last) if last is not None and _has_resolved_result(last) else ""
+
+
 def _has_resolved_result(entry: Entry) -> bool:
     """An undo does not count, because nobody gets its value."""
     return bool(entry.fields.get("is_resolved")) and entry.outcome == COMPLETED and "undo" not in entry.fields
