@@ -2,6 +2,8 @@
 
 import asyncio
 from collections import Counter
+from contextlib import nullcontext
+from uuid import uuid4
 
 import pytest
 
@@ -186,7 +188,7 @@ def test_a_bug_or_an_endless_wait_on_a_failure_path_is_found(app):
     found = findings(order, {"asks": False}, check=lambda: None)
     assert found == [f"{case}: the run cannot go on: KeyError: 'typo'" for case in faults_of("charge")[1:3]]
     assert "cannot go on: the function waits for the signal" in findings(order, {"asks": True}, check=lambda: None)[0]
-    assert len(cases(order, {"asks": True}, check=lambda: None, signals={"help": iter([1])})) == 5
+    assert len(cases(order, {"asks": True}, check=lambda: None, signals={"help": iter([1])})) == 6
 
 
 def test_approvals_and_signals_reach_every_run_and_a_shield_is_not_canceled(app):
@@ -199,8 +201,52 @@ def test_approvals_and_signals_reach_every_run_and_a_shield_is_not_canceled(app)
         return address
 
     runs = drill(order, check=lambda: None, signals={"address": ["home"]}, approvals={"release": [True]})
-    assert [run.case for run in runs] == ["no fault", "the run is canceled at release", *faults_of("ship")[:3]]
-    assert runs[2].result == "home"
+    cancels = ["the run is canceled at the signal address", "the run is canceled at release"]
+    assert [run.case for run in runs] == ["no fault", *cancels, *faults_of("ship")[:3]]
+    assert [run.result for run in runs[:4]] == ["home", None, None, "home"]
+
+
+@pytest.mark.parametrize("is_shielded", [False, True])
+def test_a_cancel_comes_at_a_supplied_signal_outside_a_shield(app, is_shielded):
+    @app.workflow
+    def order(ctx: Context) -> None:
+        ctx.signal("paid")
+        with ctx.undo("refund", release, "money"):
+            ctx.step("charge", take, "money")
+            ctx.sleep("cool off", "1d")
+        with ctx.shield() if is_shielded else nullcontext():
+            ctx.signal("paid")
+
+    def check(run) -> bool:
+        return held["money"] == (run.state == "completed")
+
+    options = {"check": check, "signals": {"paid": [1, 2, 3]}}
+    if is_shielded:
+        assert "the run is canceled at the signal paid#2" in cases(order, **options)
+    else:
+        assert findings(order, **options) == ["the run is canceled at the signal paid#2: check failed"]
+
+
+@pytest.mark.parametrize("bug", ["", "effect", "key"])
+def test_a_repeat_follows_a_replay(app, bug):
+    @app.workflow
+    async def order(ctx: Context) -> None:
+        async def wait() -> None:
+            await ctx.approval("release", prompt="Ship it?")
+            await ctx.sleep("cool off", "1d")
+
+        key = str(uuid4() if bug == "key" else await ctx.uuid("key"))
+        add("mails" if bug == "effect" else "nothing", bug == "effect")
+        await ctx.all([ctx.step("charge", lambda: take(key)), wait()])
+
+    options = {
+        "check": lambda: held["mails"] <= 1 and len(+held) <= 1 + held["mails"],
+        "approvals": {"release": [True]},
+    }
+    if bug:
+        assert findings(order, **options) == ["charge runs twice: check failed"]
+    else:
+        assert "charge runs twice" in cases(order, **options)
 
 
 def test_a_cancel_ends_the_waits_of_other_branches(app):

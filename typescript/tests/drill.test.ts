@@ -1,3 +1,4 @@
+import { randomUUID } from "node:crypto";
 import { setImmediate } from "node:timers/promises";
 import { StepFailed, TaskError, type TaskRef, type WorkflowContext } from "hive-orchestration";
 import { type DrillOptions, type DrillRun, drill } from "hive-orchestration/testing";
@@ -144,7 +145,7 @@ describe.each([2027, 2028] as const)("a drill under edition %i", (edition) => {
     const lines = faultsOf("charge").map((one) => `${one}: the run cannot go on: TypeError: typo`);
     expect(await findings(order, { check: pass }, false)).toEqual(lines.slice(1, 3));
     expect((await findings(order, { check: pass }, true))[0]).toMatch(/cannot go on: .* waits for the signal help/);
-    expect(await cases(order, { check: pass, signals: { help: [1] } }, true)).toHaveLength(5);
+    expect(await cases(order, { check: pass, signals: { help: [1] } }, true)).toHaveLength(6);
   });
 
   test("gives every run its approvals and signals, and does not cancel a shield", async () => {
@@ -156,9 +157,45 @@ describe.each([2027, 2028] as const)("a drill under edition %i", (edition) => {
     });
     const given = { signals: { address: ["home"] }, approvals: { release: [true] } };
     const runs = await drill(order, undefined, { check: pass, ...given });
-    const expected = ["no fault", "the run is canceled at release", ...faultsOf("ship").slice(0, 3)];
-    expect(runs.map((run) => run.case)).toEqual(expected);
-    expect(runs[2]?.result).toBe("home");
+    const cancels = ["the run is canceled at the signal address", "the run is canceled at release"];
+    expect(runs.map((run) => run.case)).toEqual(["no fault", ...cancels, ...faultsOf("ship").slice(0, 3)]);
+    expect(runs.slice(0, 4).map((run) => run.result)).toEqual(["home", undefined, undefined, "home"]);
+  });
+
+  test("cancels at a supplied signal outside a shield", async () => {
+    const order = shop().workflow("order", async (isShielded: boolean, ctx) => {
+      const block = async () => {
+        await ctx.step("charge", () => take("money"));
+        await ctx.sleep("cool off", "1d");
+      };
+      await ctx.signal("paid");
+      await ctx.undo("refund", () => release("money"), block);
+      await (isShielded ? ctx.shield(() => ctx.signal("paid")) : ctx.signal("paid"));
+    });
+    const check = ({ state }: DrillRun) => count("money") === Number(state === "completed");
+    const options = { check, signals: { paid: [1, 2, 3] } };
+    expect(await cases(order, options, true)).toContain("the run is canceled at the signal paid#2");
+    expect(await findings(order, options, false)).toEqual(["the run is canceled at the signal paid#2: check failed"]);
+  });
+
+  test("repeats a step after a replay, beside a child and a sleep that go on", async () => {
+    const app = shop();
+    const pack = app.workflow("pack", async (_, ctx) => {
+      await ctx.sleep("nap", "1h");
+      await ctx.step("pack", () => add("parcels"), { maxAttempts: 1 });
+    });
+    const order = app.workflow("order", async (bug: string, ctx) => {
+      const key = bug === "key" ? randomUUID() : await ctx.uuid("key");
+      if (bug === "effect") add("mails");
+      await ctx.approval("release", { prompt: "Ship it?" });
+      await ctx.all([ctx.step("charge", () => take(key)), ctx.sleep("cool off", "1d"), ctx.call(pack)]);
+    });
+    const hasOneOfEach = () => held.size === 2 + count("mails") && [...held.values()].every((one) => one === 1);
+    const options = { check: hasOneOfEach, approvals: { release: [true] }, only: "charge runs twice" };
+    expect(await cases(order, options, "")).toEqual(["charge runs twice"]);
+    for (const bug of ["key", "effect"]) {
+      expect(await findings(order, options, bug)).toEqual(["charge runs twice: check failed"]);
+    }
   });
 
   test("ends the waits of other branches with a cancel", async () => {

@@ -1,4 +1,4 @@
-// An attempt whose journal is in memory. It waits in place, so the handler is never replayed.
+// An attempt whose journal is in memory. It waits in place, so only a drill replays the handler.
 import type { DirectOptions } from "../authoring/direct.js";
 import { HiveError } from "../base/errors.js";
 import { isWorkflow, type TaskRef } from "../base/target.js";
@@ -18,16 +18,14 @@ import { Attempt } from "./attempt.js";
 import { Audience } from "./direct_audience.js";
 import { type ChildChecks, followsNode } from "./direct_checks.js";
 import type { Clock } from "./direct_clock.js";
-import { type Child, type Host, MemoryJournal, type Outcome, wouldPark } from "./direct_journal.js";
+import { type Child, type Host, type JournalFaults, MemoryJournal, type Outcome, wouldPark } from "./direct_journal.js";
 import { assignmentOf, servicesOf } from "./dry_run.js";
 
 /** The node's default. */
 const NODE_ATTEMPTS = 3;
 
 /** How a drill interferes with one run of a direct call. */
-export interface Faults extends TryWatch {
-  /** Whether the run's cancel takes the place of the outcome with which this entry is about to close. */
-  cancelsAt(key: Key, entry: Entry): boolean;
+export interface Faults extends TryWatch, JournalFaults {
   /** The function to run as the next child of this name, and the faults of that child. */
   ofChild(name: string, task: TaskRef): [TaskRef, Faults];
   /** The called function has come to an end, and no run is stuck or parked. */
@@ -81,8 +79,10 @@ export class DirectAttempt extends Attempt implements Host {
   readonly #given: Given;
   readonly #audience: Audience;
   readonly #childTasks = new Map<string | undefined, TaskRef>();
+  readonly #replayed: DirectAttempt | undefined;
 
-  constructor(family: Family, task: TaskRef, id: string, generation: number, given: Given) {
+  /** `replayed`: the suspended attempt whose journal this one takes over. Its timers last until this one ends. */
+  constructor(family: Family, task: TaskRef, id: string, generation: number, given: Given, replayed?: DirectAttempt) {
     const { attempt = 1, item, itemIndex = 0, itemCount = item === undefined ? 0 : itemIndex + 1 } = given;
     const page = { generation, step_key_prefix: `${id}/${generation}`, is_structured: task.config.structured };
     const entries: Entry[] = [];
@@ -93,12 +93,19 @@ export class DirectAttempt extends Attempt implements Host {
       item,
       item_index: itemIndex,
       item_count: itemCount,
-      journal: { ...page, entries } as Api.JournalPage,
+      journal: {
+        ...page,
+        get entries() {
+          return replayed?.memory.page() ?? entries;
+        },
+      } as Api.JournalPage,
     });
     const services = servicesOf(task, "local", () => Client.connectionOf(clientOf(task)));
     if (given.faults) Object.assign(services, { tries: given.faults });
     super("", assignment, task, services, new DirectReporter(services.outbox, given));
-    this.memory = new MemoryJournal(this, entries);
+    this.memory = replayed?.memory ?? new MemoryJournal(this, entries);
+    this.memory.host = this;
+    this.#replayed = replayed;
     this.#family = family;
     this.#given = given;
     this.#audience = new Audience(given, page.step_key_prefix);
@@ -107,9 +114,11 @@ export class DirectAttempt extends Attempt implements Host {
   /** Returns the last report, and what the handler has thrown. */
   async run(): Promise<{ report: Body; thrown?: { error: unknown } }> {
     this.#family.join(this);
+    if (this.#replayed) this.#family.clock.noteWaiting(this.#replayed);
     this.begin();
     const report = await this.execute();
-    this.#leave();
+    if (report.suspended && !this.stopReason) this.end();
+    else this.#leave();
     return { report, thrown: this.thrown };
   }
 
@@ -125,6 +134,7 @@ export class DirectAttempt extends Attempt implements Host {
     this.end();
     this.memory.stopChildren();
     this.#family.leave(this);
+    if (this.#replayed) this.#replayed.#leave();
   }
 
   override get isLast(): boolean {
@@ -194,8 +204,17 @@ export class DirectAttempt extends Attempt implements Host {
   }
 
   waitInPlace(keys: readonly Key[]): void {
-    this.awaited = keys;
-    this.#family.clock.noteWaiting(this);
+    const { memory, replayer } = this;
+    const isExposed = [...replayer.machine.awaited].some((wait) => !wait.isShielded);
+    if (memory.hasLostStep) {
+      memory.hasLostStep = false;
+      replayer.tell((machine) => machine.end({ suspended: {} }));
+    } else if (memory.releaseSignals(keys, isExposed)) {
+      this.wake();
+    } else {
+      this.awaited = keys;
+      this.#family.clock.noteWaiting(this);
+    }
   }
 
   // Host
@@ -204,8 +223,8 @@ export class DirectAttempt extends Attempt implements Host {
     return this.spec.retry?.max_attempts || this.spec.retry?.fallback_attempts || NODE_ATTEMPTS;
   }
 
-  get isDrilled(): boolean {
-    return this.#given.faults !== undefined;
+  get faults(): Faults | undefined {
+    return this.#given.faults;
   }
 
   get now(): Date {
@@ -235,10 +254,6 @@ export class DirectAttempt extends Attempt implements Host {
 
   takeApproval(name: string): object | undefined {
     return this.#family.takeApproval(name);
-  }
-
-  cancelsAt(key: Key, entry: Entry): boolean {
-    return this.#given.faults?.cancelsAt(key, entry) ?? false;
   }
 
   noteRetry(): void {

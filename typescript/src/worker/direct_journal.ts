@@ -8,6 +8,8 @@ import type * as Api from "../generated/api.js";
 /** The tries of a step that a node would retry for ever. */
 const PERSISTENT_TRIES_MAX = 10;
 const PERSISTENT_TRIES_MAX_OF_2027 = 100;
+/** A function that cannot be suspended in this time repeats a lost step in place, as it would on a node. */
+const LOST_STEP_PAUSE_MS = 10_000;
 
 /** The fields that close an entry. */
 export type Outcome = Partial<Entry>;
@@ -32,21 +34,28 @@ export interface Child {
   stop(): void;
 }
 
+/** How a drill interferes with a journal. */
+export interface JournalFaults {
+  /** Whether this step's result is lost, so that the step runs again after a replay. */
+  losesResult(key: Key): boolean;
+  /** Whether this signal must not arrive before the function waits for it, because the cancel may take its place. */
+  withholds(key: Key): boolean;
+  /** Whether the run's cancel takes the place of the outcome with which this entry is about to close. */
+  cancelsAt(key: Key, entry: Entry): boolean;
+}
+
 /** What a journal needs of its direct call. */
 export interface Host {
   readonly maxAttempts: number;
   readonly policy: { readonly hasEdition2028: boolean };
   readonly now: Date;
-  /** A drill lets children run to their end, because one that is stopped here would skip its undos. */
-  readonly isDrilled: boolean;
   /** Resolves with the outcome of the sender's entry. */
   deliver(delivery: Delivery, isRequest: boolean): Promise<Outcome>;
   startTimer(wait: NonNullable<Api.JournalRecord["wait"]>, fire: () => void): void;
   /** Returns the child, or why a node would refuse it. Throws if the child needs a node. */
   startChild(name: string, call: NonNullable<Api.JournalRecord["call"]>): Child | string;
   takeApproval(name: string): object | undefined;
-  /** Whether a drill cancels the run, instead of letting this entry close as it is. */
-  cancelsAt(key: Key, entry: Entry): boolean;
+  readonly faults: JournalFaults | undefined;
   noteRetry(): void;
   /** An entry was closed by something other than the function's own record. */
   wake(): void;
@@ -66,6 +75,9 @@ export function wouldPark(problem: string, message = ""): HiveError {
 }
 
 export class MemoryJournal {
+  /** Whether a drill has lost a step's result since the last replay. */
+  hasLostStep = false;
+  readonly #withheld: Key[] = [];
   readonly #messages = new Map<string, Message>();
   readonly #entries = new Map<string, Entry>();
   readonly #children = new Map<string, { child: Child; isDetached: boolean }>();
@@ -73,24 +85,41 @@ export class MemoryJournal {
 
   /** Appends the entries to `closed` as they close. */
   constructor(
-    readonly host: Host,
+    public host: Host,
     readonly closed: Entry[],
   ) {}
 
   addSignal(message: Message): void {
-    const { name, value, isRequest } = message;
+    const { name } = message;
     const count = (this.#signalCounts.get(name) ?? 0) + 1;
     this.#signalCounts.set(name, count);
     const key = new Key("signal", name, count);
     this.#messages.set(key.id, message);
-    this.#close(key, { outcome: "completed", value, is_request: isRequest });
+    if (this.#withheld[0]?.name === name || this.host.faults?.withholds(key)) this.#withheld.push(key);
+    else this.#closeSignal(key, { mayCancel: true });
+  }
+
+  /**
+   * Lets the withheld signals arrive if the function waits for the first, or only for other signals. Returns
+   * whether they have. `isExposed`: code outside a shield is waiting.
+   */
+  releaseSignals(awaited: readonly Key[], isExposed: boolean): boolean {
+    const [first] = this.#withheld;
+    const isAwaited = awaited.some(({ id }) => id === first?.id);
+    if (!first || !(isAwaited || awaited.every(({ kind }) => kind === "signal" ))) return false;
+    for (const key of this.#withheld.splice(0)) this.#closeSignal(key, { mayCancel: isAwaited && isExposed });
+    return true;
+  }
+
+  /** The entries for a replay. */
+  page(): Entry[] {
+    return [...this.closed, ...[...this.#entries.values()].filter(({ number }) => !number)];
   }
 
   /** The signals that a restart carries over. */
   untakenSignals(taken: readonly Api.JournalKey[]): Message[] {
     const counts = new Map(taken.map(({ name, count }) => [name, count]));
-    return this.closed.flatMap((entry) => {
-      const { kind, name, ordinal, id } = Key.of(entry);
+    return [...this.closed.map(Key.of), ...this.#withheld].flatMap(({ kind, name, ordinal, id }) => {
       const isUntaken = kind === "signal" && ordinal > (counts.get(name) ?? 0);
       return isUntaken ? [this.#messages.get(id) as Message] : [];
     });
@@ -107,19 +136,20 @@ export class MemoryJournal {
     const key = record.key && Key.of(record as Entry);
     if (key && !this.#isClosed(key)) {
       const { digest, position, is_marker, is_memo, is_shielded } = record;
-      const open = { key: record.key, number: 0, tries: record.step?.try_number };
+      const open = { key: record.key, number: 0, tries: record.step?.try_number, prompt: record.wait?.prompt };
       this.#entries.set(key.id, { ...open, digest, position, is_marker, is_memo, is_shielded } as Entry);
       const outcome = this.#apply(key, record);
       if (outcome) this.#close(key, outcome);
     }
     const closed = record.is_quiet ? [] : this.closed.slice(record.known_number);
     const numbers = { known_number: this.closed.length, last_number: this.closed.length };
-    return { entry: key && this.#entries.get(key.id), closed, ...numbers } as Api.JournalAnswer;
+    const now_at = this.host.now.toISOString();
+    return { entry: key && this.#entries.get(key.id), closed, now_at, ...numbers } as Api.JournalAnswer;
   }
 
-  /** Stops the children that do not outlive the function. */
+  /** Stops the children that do not outlive the function. In a drill, they run on, so that they skip no undo. */
   stopChildren(): void {
-    if (this.host.isDrilled) return;
+    if (this.host.faults) return;
     for (const { child, isDetached } of this.#children.values()) if (!isDetached) child.stop();
   }
 
@@ -127,13 +157,17 @@ export class MemoryJournal {
   #apply(key: Key, { step, wait, call, send, reply, withdraw, deliver }: Api.JournalRecord): Outcome | undefined {
     const { host } = this;
     if (withdraw) {
-      if (host.isDrilled && this.#children.has(key.id)) return undefined;
+      if (host.faults && this.#children.has(key.id)) return undefined;
       this.#children.get(key.id)?.child.stop();
       return { outcome: "withdrawn" };
     }
     if (send) return this.#send(send);
     if (reply) return this.#reply(reply);
-    if (step) {
+    if (step?.outcome === "completed" && host.faults?.losesResult(key)) {
+      const due_at = new Date(host.now.getTime() + LOST_STEP_PAUSE_MS).toISOString();
+      Object.assign(this.#entries.get(key.id) ?? {}, { tries: (step.try_number ?? 1) - 1, due_at });
+      this.hasLostStep = true;
+    } else if (step) {
       if (!step.is_retryable || !this.#hasTriesLeft(key, step)) return step as Outcome;
       host.noteRetry();
     } else if (deliver) {
@@ -184,10 +218,15 @@ export class MemoryJournal {
     return Boolean(this.#entries.get(key.id)?.number);
   }
 
-  #close(key: Key, outcome: Outcome): void {
+  #closeSignal(key: Key, options: { mayCancel: boolean }): void {
+    const { value, isRequest } = this.#messages.get(key.id) as Message;
+    this.#close(key, { outcome: "completed", value, is_request: isRequest }, options);
+  }
+
+  #close(key: Key, outcome: Outcome, { mayCancel } = { mayCancel: true }): void {
     const end = { key: key.toJSON(), number: this.closed.length + 1, closed_at: this.host.now.toISOString() };
     const open = this.#entries.get(key.id);
-    const isCanceled = this.host.cancelsAt(key, { ...open, ...outcome } as Entry);
+    const isCanceled = mayCancel && this.host.faults?.cancelsAt(key, { ...open, ...outcome } as Entry);
     const entry = { ...open, ...(isCanceled ? { outcome: "canceled" } : outcome), ...end };
     this.#entries.set(key.id, entry as Entry);
     this.closed.push(entry as Entry);

@@ -69,12 +69,17 @@ export class Run implements Child {
     const labels = { ...given.spec.context_labels, ...given.spec.labels };
     let spec: Api.TaskSpec = { ...given.spec, labels, outputs: undefined };
     for (let generation = 0; ; generation++) {
-      const attempt = new DirectAttempt(family, task, this.id, generation, { ...given, spec });
+      let attempt = new DirectAttempt(family, task, this.id, generation, { ...given, spec });
       this.#attempt = attempt;
       for (const signal of signals) attempt.memory.addSignal(signal);
       const running = attempt.run();
       if (generation > 0) family.countSkip();
-      const { report, thrown } = await running;
+      let { report, thrown } = await running;
+      while (report.suspended && !attempt.stopReason) {
+        attempt = new DirectAttempt(family, task, this.id, generation, { ...given, spec }, attempt);
+        this.#attempt = attempt;
+        ({ report, thrown } = await attempt.run());
+      }
       const { restarted, parked } = report;
       this.thrown = thrown;
       const hasDefaults = !(spec.retry?.max_attempts || task.options.maxAttempts || task.config.structured);

@@ -23,6 +23,11 @@ const BEFORE: Fault = (name) => `${name} fails before its effect`;
 const AFTER: Fault = (name) => `${name} fails after its effect`;
 const CANCEL: Fault = (name) => `the run is canceled at ${name}`;
 
+/** The name of an entry in the case that cancels the run there. A step may have the name of a signal. */
+function pointOf(key: Key): string {
+  return key.kind === "signal" ? `the signal ${key}` : String(key);
+}
+
 /** How one run of a drill has ended. */
 export interface DrillRun<Result = unknown> {
   /** Its faults, such as `charge runs twice`, or `no fault`. */
@@ -114,12 +119,12 @@ class Trial<Result> {
     return this.offered.has(fault(name)) && this.#left.delete(fault(name));
   }
 
-  /** Calls the body of a step or task, with its fault. */
+  /** Calls the body of a step or task, and fails before or after it if that is due. */
   async #strike(name: string, body: () => unknown): Promise<unknown> {
     this.#fail(name, BEFORE);
     const value = await body();
     this.#fail(name, AFTER);
-    return this.#take(name, TWICE) ? body() : value;
+    return value;
   }
 
   #fail(name: string, fault: Fault): void {
@@ -130,6 +135,7 @@ class Trial<Result> {
   /** The faults of the drilled run, or of the child whose steps get this prefix. */
   #faultsOf(task: TaskRef, prefix: string): Faults {
     const childCounts = new Map<string, number>();
+    const mayCancel = !prefix && Boolean(task.config.structured);
     return {
       abandonsCanceled: false,
       noteLate: () => {},
@@ -143,7 +149,9 @@ class Trial<Result> {
         if (call.undoAfter === undefined) this.#offer(prefix + name, BEFORE, AFTER); // an undo is retried for ever
         return this.#strike(prefix + name, body);
       },
-      cancelsAt: (key, entry) => !prefix && Boolean(task.config.structured) && this.#cancelsAt(key, entry),
+      losesResult: (key) => this.#take(`${prefix}${key}`, TWICE),
+      withholds: (key) => mayCancel && this.#left.has(CANCEL(pointOf(key))),
+      cancelsAt: (key, entry) => mayCancel && this.#cancelsAt(key, entry),
       ofChild: (name, child) => {
         const count = (childCounts.get(name) ?? 0) + 1;
         childCounts.set(name, count);
@@ -155,8 +163,8 @@ class Trial<Result> {
 
   /** The cancel arrives just before an entry's outcome, so that a step has had its effect. */
   #cancelsAt(key: Key, { outcome, is_shielded }: Entry): boolean {
-    const name = String(key);
-    const isPoint = ["sleep", "approval", "timeout"].includes(key.kind) || this.offered.has(AFTER(name));
+    const name = pointOf(key);
+    const isPoint = ["sleep", "approval", "timeout", "signal"].includes(key.kind) || this.offered.has(AFTER(name));
     if (!isPoint || is_shielded || outcome === "withdrawn") return false;
     this.#offer(name, CANCEL);
     const isDue = this.#take(name, CANCEL);
@@ -168,7 +176,11 @@ class Trial<Result> {
   #drilled(child: TaskRef, name: string): TaskRef {
     if (isWorkflow(child) || !hasEdition(child)) return child;
     this.#offer(name, TWICE, BEFORE, AFTER);
-    return { ...child, handler: (input, ctx) => this.#strike(name, () => child.handler?.(input, ctx)) };
+    const handler: TaskRef["handler"] = async (input, ctx) => {
+      const value = await this.#strike(name, () => child.handler?.(input, ctx));
+      return this.#take(name, TWICE) ? child.handler?.(input, ctx) : value;
+    };
+    return { ...child, handler };
   }
 }
 

@@ -19,11 +19,12 @@ from ..base.running_loop import running_loop, separate_loop
 from ..context import TaskError
 from ..durable.api.step_options import misfit_of
 from ..durable.checks.bugs import is_bug, text_of
+from ..durable.links.link import Item
 from ..durable.links.local import WouldParkError
 from ..durable.machine.calls import Call
 from ..errors import InvalidArgumentError
 from ..messages.answers import Task
-from ..messages.entries import APPROVAL, CANCELED, COMPLETED, FAILED, SLEEP, TIMEOUT, WITHDRAWN, Key
+from ..messages.entries import APPROVAL, CANCELED, COMPLETED, FAILED, SIGNAL, SLEEP, TIMEOUT, WITHDRAWN, Key
 from ..messages.specs import Spec
 from .eager import (
     _as_stored,
@@ -47,6 +48,8 @@ _AFTER = "{} fails after its effect"
 _CANCEL = "the run is canceled at {}"
 _THEN = ", then "
 _LISTED_MAX = 40
+# A function that cannot be suspended in these ten seconds repeats its step in place, as it would on a node.
+_LOST_AT, _REPEATED_AT = "2000-01-01T00:00:00Z", "2000-01-01T00:00:10Z"
 
 
 @dataclass(frozen=True)
@@ -191,13 +194,13 @@ class _Trial:
             self._left.discard(text)
         return is_due
 
-    def strike(self, name: str, body: Callable[[], Any]) -> Any:
-        """Calls the body of a step or task, with its fault."""
+    def strike(self, name: str, body: Callable[[], Any], *, repeats: bool) -> Any:
+        """Calls the body of a step or task, with its fault. ``repeats``: no replay comes before a second call."""
         self._fail(name, _BEFORE)
         if inspect.isawaitable(value := body()):
-            return self._strike_async(name, body, value)
+            return self._strike_async(name, body, value, repeats=repeats)
         self._fail(name, _AFTER)
-        return body() if self.take(name, _TWICE) else value
+        return body() if repeats and self.take(name, _TWICE) else value
 
     def judge(self, check: Callable[..., object], earlier: DrillRun | None, *, is_chosen: bool) -> None:
         """Sets :attr:`problem`. ``earlier``: the same run without its last fault. ``is_chosen``: by ``only``."""
@@ -223,10 +226,10 @@ class _Trial:
             except BaseException as failure:  # pytest.fail raises no Exception
                 self.problem, self.error = f"check failed: {text_of(failure).splitlines()[0]}", failure
 
-    async def _strike_async(self, name: str, body: Callable[[], Any], first: Awaitable[Any]) -> Any:
+    async def _strike_async(self, name: str, body: Callable[[], Any], first: Awaitable[Any], *, repeats: bool) -> Any:
         value = await first
         self._fail(name, _AFTER)
-        return await body() if self.take(name, _TWICE) else value
+        return await body() if repeats and self.take(name, _TWICE) else value
 
     def _fail(self, name: str, fault: str) -> None:
         # A retryable error would only delay the step, or park the run until the fault is over.
@@ -243,14 +246,17 @@ class _DrillLink(EagerLink):
         self.is_canceled = False
         self._trial, self._name, self._durable = trial, name, function.durable
         self._prefix = f"{name}/" if name else ""
+        self._has_lost_step = False
+        self._withheld: list[tuple[Key, dict[str, Any]]] = []  # the signal that gets the cancel, and those after it
         super().__init__(**given, max_attempts=_attempts_max(spec), run_in_place=self._drill_child)
 
     def around_task(self, run: Run, body: Callable[[], Any], /) -> Any:
         self._trial.attempts.append(run)
+        self._attempt = run
         if self._durable.is_workflow or not self._durable.has_edition:  # it may have steps, which a repeat would skip
             return body()
         self._trial.offer(self._name, _TWICE, _BEFORE, _AFTER)
-        return self._trial.strike(self._name, body)
+        return self._trial.strike(self._name, body, repeats=True)
 
     def around_try(self, call: Call, body: Callable[[], Any]) -> Any:
         """Calls the body of a step. An undo is retried until it succeeds, so it does not fail."""
@@ -259,18 +265,51 @@ class _DrillLink(EagerLink):
             self._trial.offer(name, _TWICE)
         if call.undo_after is None:
             self._trial.offer(name, _BEFORE, _AFTER)
-        return self._trial.strike(name, body)
+        return self._trial.strike(name, body, repeats=False)
 
     def skip_time(self, awaited: Sequence[Key]) -> Mapping[str, Any] | None:
-        """After a cancel, ends the waits of the other branches instead."""
+        """First replays the function for a lost step, or ends the wait for a withheld signal. After a cancel, it ends
+        the waits of the other branches instead."""
         with self._lock:
+            if self._has_lost_step:
+                self._has_lost_step, self.needs_replay = False, True
+                self._suspend()
+                return {}
+            if self._withheld and (self._withheld[0][0] in awaited or self._timers.keys().isdisjoint(awaited)):
+                return self._release_signals(awaited)
             for key in awaited if self.is_canceled else ():
                 if key in self._entries and not self._entries[key].keys() & {"number", "is_shielded"}:
                     return {"last_number": super()._close(key, outcome=CANCELED)["number"]}
         return super().skip_time(awaited)
 
+    def _release_signals(self, awaited: Sequence[Key]) -> Mapping[str, Any]:
+        """The cancel takes the place of the first one, if code outside a shield waits for it."""
+        withheld, self._withheld = self._withheld, []
+        first, calls = withheld[0][0], self._attempt._durable
+        if first in awaited and calls is not None and first not in calls.replayer.machine.shielded_signals():
+            self.is_canceled, withheld[0] = True, (first, {"outcome": CANCELED})
+        for key, fields in withheld:
+            super()._close(key, **fields)
+        return {"last_number": len(self._closed)}
+
+    def _take(self, report: bytes) -> Item:
+        item = super()._take(report)
+        return {"journal": {**item["journal"], "now_at": _LOST_AT}} if item else item
+
+    def _apply_step(self, key: Key, step: Mapping[str, Any] | None) -> Mapping[str, Any]:
+        """Loses the result of a step that is to run twice. The step stays open until the function is replayed."""
+        if not (step and step["outcome"] == COMPLETED and self._trial.take(self._prefix + str(key), _TWICE)):
+            return super()._apply_step(key, step)
+        self._has_lost_step = True
+        return {"key": key.json(), "tries": step["try_number"] - 1, "due_at": _REPEATED_AT}
+
     def _close(self, key: Key, **fields: Any) -> dict[str, Any]:
         """Lets the cancel arrive just before an entry's outcome, so that a step has had its effect."""
+        if key.kind == SIGNAL and self._durable.structured and not self._name:
+            self._trial.offer(name := f"the signal {key}", _CANCEL)
+            if self._trial.take(name, _CANCEL) or any(one.name == key.name for one, _ in self._withheld):
+                self._withheld.append((key, fields))
+                return {}
         opened = self._entries.get(key, {})
         if "undo" in opened and fields.get("is_retryable") and self._durable.edition < 2028:  # no WouldParkError
             self._trial.note_stuck(f"the undo {key} keeps failing: {fields['message']}")

@@ -363,6 +363,9 @@ def _attempts_until_rest(
             link.restart()
             spec.update({"payload": None, **report["restarted"]})
             continue
+        if link.needs_replay:
+            link.needs_replay = False
+            continue
         failures += 1
         if failures == attempts_max or not report.get("failed", {}).get("is_retryable"):
             break

@@ -47,6 +47,9 @@ class SentMessage:
 class EagerLink(LocalLink):
     """The journal of an eager task. Its messages and children belong to the cause of the current attempt."""
 
+    needs_replay = False
+    """Whether a drill has suspended the attempt, so that the next one follows at once."""
+
     def begin_attempt(self, suspend: Callable[[], None]) -> None:
         """Call in the function's context, which the reports of an async one lack. ``suspend`` ends the attempt."""
         self._cause = _cause.get()

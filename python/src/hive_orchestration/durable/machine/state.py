@@ -111,6 +111,10 @@ class MachineState:
         """Whether a signal has not fitted its type in this attempt."""
         return self._signals.has_had_misfit
 
+    def shielded_signals(self) -> list[Key]:
+        """The signals for which only shielded code waits."""
+        return self._waits.shielded_signals()
+
     def was_watched(self, call: Call) -> bool:
         """Whether the function has ever waited for this unfinished call."""
         return call in self._waits.ever_watched
