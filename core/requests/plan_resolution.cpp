@@ -3,9 +3,11 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
+#include "base/json_scanner.hpp"
 #include "core/files/file_uses.hpp"
 #include "core/journal/journal.hpp"
 #include "core/plans/plan_changes.hpp"
@@ -64,13 +66,28 @@ bool may_have_passed_on(const context& on, const plan_record& plan, std::uint32_
          plan.status.sweep() != v1::PlanStatus::SWEEP_UNSPECIFIED || read_dependents(on, plan, {index}, 0, dependents);
 }
 
+/// The result of a command that has printed this JSON value, or the text of this JSON string.
+std::string as_process_result(std::string_view json) {
+  json.remove_prefix(skip_json_space(json, 0));
+  const std::string printed =
+      json.starts_with('"') ? json_string_value(json.substr(0, json.rfind('"') + 1)) : std::string{json};
+  std::string result = R"({"exit_code":0,"signal":null,"stderr":"","stdout":)";
+  append_json_string(printed, result);
+  return result + R"(,"truncated":false,"stdout_truncated":false,"stdout_bytes":)" + std::to_string(printed.size()) +
+         R"(,"stderr_bytes":0,"duration_ms":0})";
+}
+
 void complete_failed_step(context& on, plan_record& plan, v1::TaskStatus& step, const v1::ResolveStepRequest& command) {
   const task_id id = step_task(plan, step.step_index());
   emit_task(on, event_name::task_resolved, id, step, {.message = user_text("step " + command.step() + " completed")});
   count_final_step(on, plan, step, /*is_revived=*/true);
   keep_last_attempt(on, step);
   transition(on, id, step, v1::TASK_STATE_BLOCKED, v1::REASON_UPDATED_BY_CLIENT);  // this reason spares its journal
-  put_result(on, id, step, command.result(), "application/json");
+  if (require_spec_without_payload(on, id).type() == "process") {
+    put_result(on, id, step, as_process_result(command.result()), "application/vnd.hive.process-result+json");
+  } else {
+    put_result(on, id, step, command.result(), "application/json");
+  }
   put_result_files(on, id, step, {});
   const stored_text by = on.by.empty() ? stored_text{} : hive_text(on, "resolved by " + std::string{on.by}, "resolved");
   end_step(on, plan, step.step_index(), step, {v1::TASK_STATE_COMPLETED, v1::REASON_RESOLVED, by});
@@ -116,7 +133,7 @@ v1::Outcome resolve_plan_step(context& on, const v1::TaskStatus& parent, const v
   const std::string obstacle = has_ended ? continue_ended_plan(on, *plan) : "";
   v1::Outcome outcome = accept(id, load_status(on, id).value());
   if (!obstacle.empty()) outcome.set_warning("the plan has not continued: " + obstacle);
-  outcome.mutable_journal()->mutable_entry()->mutable_key()->set_name(name);
+  *outcome.mutable_journal()->mutable_entry()->mutable_key() = make_journal_key(v1::JournalKey::KIND_STEP, name, 1);
   return outcome;
 }
 

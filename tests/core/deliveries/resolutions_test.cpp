@@ -26,6 +26,7 @@ struct resolution_fixture : deliveries_fixture {
     v1::WorkerSpec spec = worker.spec();
     spec.set_journal_level(23);
     spec.set_supports_files(true);
+    for (const char* type : {"*", "process"}) spec.add_task_types(type);
     worker = join(spec).worker();
   }
 
@@ -354,6 +355,23 @@ TEST_CASE_METHOD(resolution_fixture, "a plan goes on with the result of a resolv
   complete("s1");
   CHECK(run_all() == step_names{"s2"});
   CHECK(plan_state() == v1::PLAN_STATE_COMPLETED);
+}
+
+TEST_CASE_METHOD(resolution_fixture, "the result of a resolved command is its output") {
+  const bool is_text = GENERATE(false, true);
+  v1::PlanDocument made = document(chain(2));
+  made.mutable_steps(0)->mutable_task()->set_type("process");
+  made.mutable_steps(0)->mutable_task()->set_payload(R"({"argv":["false"]})");
+  made.mutable_steps(1)->set_has_templates(true);
+  made.mutable_steps(1)->mutable_task()->set_payload(is_text ? R"(["${{ steps.s0.output }}"])"
+                                                             : R"(["${{ steps.s0.json.id }}"])");
+  create(made);
+  lease();
+  fail("s0");
+  const v1::Outcome outcome = applied(resolve_command(plan, "s0", is_text ? R"( "r17" )" : R"({"id": "r17"})"));
+  CHECK(counted_name(outcome.journal().entry().key()) == "s0");
+  REQUIRE(lease() == step_names{"s1"});
+  CHECK(assignments.at("s1").spec().payload() == R"(["r17"])");
 }
 
 TEST_CASE_METHOD(resolution_fixture, "resolving one step of a plan does not repeat another") {
