@@ -58,17 +58,25 @@ class _BackgroundLog:
 
     def put(self, call: Callable[[], object]) -> None:
         """Has ``call`` made behind the earlier messages, unless too many of those wait."""
-        with self._lock, suppress(RuntimeError):  # no thread can start
-            if not self._calls:
+        with self._lock:
+            if is_first := not self._calls:
                 self._began_at = time.monotonic()
-                threading.Thread(target=self._work, name="hive-log", daemon=True).start()
             if len(self._calls) < _WAITING_MAX:
                 self._calls.append(functools.partial(contextvars.copy_context().run, call))
+        if not is_first:
+            return
+        try:
+            threading.Thread(target=self._work, name="hive-log", daemon=True).start()
+        except RuntimeError:  # no thread can start, so this one writes
+            own = self._covered & {threading.get_ident()}
+            self._covered -= own
+            self._work()
+            self._covered |= own
 
     def flush(self) -> None:
-        """Waits briefly for the messages to be written."""
+        """Waits briefly for the messages to be written, also by a slow handler, such as one that sends mail."""
         ends_at = time.monotonic() + _FLUSH_SECONDS
-        while self._calls and not self.is_stalled and time.monotonic() < ends_at:
+        while self._calls and time.monotonic() < min(ends_at, self._began_at + _FLUSH_SECONDS):
             time.sleep(_POLL_SECONDS)
 
     def _is_enabled(self, logger: logging.Logger, level: int) -> bool:
@@ -84,16 +92,14 @@ class _BackgroundLog:
         return False
 
     def _work(self) -> None:
-        with self._lock:
-            call = self._calls[0]
         while True:
             with suppress(Exception):  # a filter or a handler of the program may raise
-                call()
+                self._calls[0]()
             with self._lock:
                 self._calls.popleft()
                 if not self._calls:
                     return
-                call, self._began_at = self._calls[0], time.monotonic()
+                self._began_at = time.monotonic()
 
 
 background_log = _BackgroundLog()
