@@ -336,6 +336,7 @@ def test_a_hung_handler_ends_its_process_only_after_the_tasks_that_show_life(hiv
             worker.await_start("shop.wait", "polls"),
             worker.await_start("shop.sleep", "sleeps_async"),
             worker.await_start("shop.run_code", "sleeps", "time.sleep(600)"),
+            worker.await_start("shop.run_code", "waits_for_a_time", "threading.Event().wait(600)"),
             worker.await_start("shop.run_code", "has_child", "subprocess.run(['sleep', '600'])"),
             worker.await_start("shop.run_code", "has_timeout", "threading.Event().wait()", run_timeout=600),
         ]

@@ -57,9 +57,11 @@ class SignsOfLife:
 
 def _position_of_thread(handler: Handler) -> object:
     folder = f"/proc/self/task/{handler.native_id}"
+    place, arguments = read(f"{folder}/wchan"), read(f"{folder}/syscall").split()[1:5]
     # Before Python 3.11, time.sleep is a select without files.
-    is_in_select = sys.version_info < (3, 11) and read(f"{folder}/syscall").split()[1:5] == ["0x0"] * 4
-    if is_in_select or "nanosleep" in read(f"{folder}/wchan") or read(f"{folder}/children"):
+    sleeps = "nanosleep" in place or (sys.version_info < (3, 11) and arguments == ["0x0"] * 4)
+    has_timeout = "futex" in place and arguments[3:] not in ([], ["0x0"])  # as in ctx.canceled.wait(600)
+    if sleeps or has_timeout or read(f"{folder}/children"):
         return object()
     frame = sys._current_frames().get(handler.thread_id)  # the only sign on a system without /proc
     wakes = read(f"{folder}/status").partition("\nvoluntary_ctxt_switches:")[2]
