@@ -1,5 +1,9 @@
 #include "core/tasks/stopping.hpp"
 
+#include <algorithm>
+
+#include "core/tasks/waiting_undo.hpp"
+
 namespace hive::core {
 
 void revoke(context& on, task_id id, const v1::TaskStatus& status, v1::Reason reason) {
@@ -8,7 +12,11 @@ void revoke(context& on, task_id id, const v1::TaskStatus& status, v1::Reason re
 }
 
 void limit_grace(context& on, task_id id, v1::TaskStatus& status, std::int64_t grace_ms) {
-  const std::int64_t due = due_after(on.now, grace_ms > 0 ? grace_ms : on.state.limits.cancel_grace_ms);
+  if (grace_ms <= 0) {
+    const std::int64_t least_ms = find_run_with_undo(on, status).is_set() ? grace_before_undo_ms : 0;
+    grace_ms = std::max(on.state.limits.cancel_grace_ms, least_ms);
+  }
+  const std::int64_t due = due_after(on.now, grace_ms);
   if (is_stopping(status) && status.due_unix_ms() <= due) return;
   status.set_due_unix_ms(due);
   arm_timer(on, due, timer_kind::cancel_grace, id.value);

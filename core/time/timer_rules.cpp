@@ -40,8 +40,10 @@
 #include "core/sub_plans/sub_plans.hpp"
 #include "core/tasks/key_terms.hpp"
 #include "core/tasks/label_index.hpp"
+#include "core/tasks/lost_work.hpp"
 #include "core/tasks/streams.hpp"
 #include "core/tasks/task_creation.hpp"
+#include "core/tasks/waiting_undo.hpp"
 #include "core/tokens/token_rules.hpp"
 #include "core/workers/worker_rules.hpp"
 
@@ -89,15 +91,29 @@ void on_total_timeout(context& on, task_id id, v1::TaskStatus& status) {
   end_out_of_time(on, id, status, /*is_revoked=*/true);
 }
 
+/// Lists the run among the failures, because its undo can no longer wait for `child`, which may still have its effect.
+void note_unknown_outcome(context& on, task_id run, task_id child) {
+  v1::TaskStatus status = load_status(on, run).value();
+  const std::string text = "the outcome of " + to_string(child) +
+                           " is unknown: it did not stop in time, so an undo may have run before its effect";
+  note_lost_work(on, run, status, v1::REASON_CLEANUP_FAILED, hive_text(on, text, "unknown_outcome"));
+  store_status(on, run, status);
+}
+
 void on_cancel_grace(context& on, task_id id, v1::TaskStatus& status) {
   if (!is_stopping(status) || status.due_unix_ms() > on.now) return;
-  if (is_timed_out(status)) return end_timed_out(on, id, status, /*is_grace_over=*/true);
-  // The worker has been told already; once more does no harm, and may be the first it hears of it.
-  finish_task(on, id, status,
-              {v1::TASK_STATE_CANCELED, status.cancel_reason(),
-               hive_text(on, reworded("the worker did not confirm the cancellation within the grace period",
-                                      "its worker did not confirm in time")),
-               /*is_revoked=*/true});
+  const task_id run = find_run_with_undo(on, status);
+  if (is_timed_out(status)) {
+    end_timed_out(on, id, status, /*is_grace_over=*/true);
+  } else {
+    // The worker has been told already; once more does no harm, and may be the first it hears of it.
+    finish_task(on, id, status,
+                {v1::TASK_STATE_CANCELED, status.cancel_reason(),
+                 hive_text(on, reworded("the worker did not confirm the cancellation within the grace period",
+                                        "its worker did not confirm in time")),
+                 /*is_revoked=*/true});
+  }
+  if (run.is_set() && is_final(status.state())) note_unknown_outcome(on, run, id);
 }
 
 void on_retention(context& on, task_id id, v1::TaskStatus& status) {
