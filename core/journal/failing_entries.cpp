@@ -1,10 +1,12 @@
 #include "core/journal/failing_entries.hpp"
 
 #include <algorithm>
+#include <string>
 #include <string_view>
 #include <utility>
 
 #include "core/listing/error_groups.hpp"
+#include "core/listing/error_origin.hpp"
 #include "core/tasks/parked_index.hpp"
 
 namespace hive::core {
@@ -18,7 +20,13 @@ void note_failed_try(const open_journal& journal, const v1::JournalEntry& entry)
   failed.set_reason(v1::REASON_HANDLER_ERROR);
   set_text(failed, message.cut(text_bytes_max));
   failed.set_worker_version(journal.status.worker_version());
-  views::error_grouping{journal.on.tables}.mark_failed_try(journal.status, message, entry.error().traceback());
+  // A message can name the run's own data, which would split one outage into many groups. So can a step's name, which
+  // therefore counts only if the exception's origin does not tell the step.
+  const std::string& traceback = entry.error().traceback();
+  const std::string work =
+      entry.error().type() + " " + (views::error_origin(traceback).empty() ? entry.key().name() : "");
+  views::error_grouping{journal.on.tables}.mark_failed_try(
+      journal.status, journal.on.has(feature::persistent_work) ? user_text(work) : message, traceback);
 }
 
 void park_for_entry(const open_journal& journal, const v1::JournalEntry& entry) {

@@ -195,7 +195,10 @@ std::string error_grouping::group_of(const v1::TaskStatus& status, bool with_ret
 void error_grouping::mark_past_attempt(v1::TaskStatus& status) {
   if (status.past_attempts().empty() || !has_feature(tables_, feature::attempt_filters)) return;
   v1::PastAttempt& past = *status.mutable_past_attempts()->rbegin();
-  past.set_error_group(hash_failure(status, past.reason(), reason_text_of(status), latest_traceback(status)));
+  // As for a step's try, the message of a child that keeps trying does not count.
+  const bool is_outage = is_persistent_child(status) && status.error().attempt() == status.attempt();
+  const stored_text text = is_outage ? user_text(status.error().type()) : reason_text_of(status);
+  past.set_error_group(hash_failure(status, past.reason(), text, latest_traceback(status)));
   note_first_failure(status, past);
 }
 
