@@ -216,6 +216,66 @@ TEST_CASE_METHOD(outage_fixture, "runs behind one outage are one group, and thei
   CHECK(bytes() < early + 100);  // only numbers get longer
 }
 
+TEST_CASE_METHOD(outage_fixture, "steps that keep trying are grouped by their code and error, and not by message") {
+  const auto fail = [&](const std::string& step, const std::string& type, const std::string& function = "") {
+    const auto id = run();
+    v1::TaskReport made = failed_try(id, step, 1);
+    v1::JournalRecord::Step& failed = *made.mutable_record()->mutable_step();
+    failed.set_is_persistent(true);
+    failed.set_message("cannot deliver to " + std::string(id % 100, 'a') + "@example.org");
+    failed.mutable_error()->set_type(type);
+    if (!function.empty()) failed.mutable_error()->set_traceback("  File \"shop.py\", line 7, in " + function);
+    recorded(id, made);
+  };
+  for (const char* const step : {"mail-ann", "mail-bob", "mail-cyd", "mail-dan"}) fail(step, "OSError", "mail");
+  for (int i = 0; i < 3; ++i) fail("pay", "OSError");
+  for (int i = 0; i < 2; ++i) fail("ship", "OSError");
+  fail("pay", "KeyError");
+  CHECK(parked_counts() == std::vector<std::uint64_t>{4, 3, 2, 1});
+}
+
+TEST_CASE_METHOD(outage_fixture, "children that keep trying, and their parents, are grouped without their messages") {
+  const auto first = run();
+  const auto second = run();
+  std::vector<std::uint64_t> children;
+  for (const auto id : {first, second}) {
+    v1::TaskReport failure = refusal();
+    failure.mutable_failed()->set_message(id == first ? "no route to ann" : "no route to bob");
+    fail_child(children.emplace_back(call_and_wait(id)), 3, failure);
+  }
+  CHECK(parked_counts() == std::vector<std::uint64_t>{2});
+  CHECK(task(children[0]).past_attempts(0).error_group() == task(children[1]).past_attempts(0).error_group());
+}
+
+TEST_CASE_METHOD(outage_fixture, "a run with an undo block waits a minute for a canceled child, and then says so") {
+  const auto id = run();
+  const auto enter_block = [&] {
+    v1::TaskReport memo = record_of(id, step_named("ctx.undo:refund"));
+    memo.mutable_record()->mutable_step()->set_outcome(v1::JournalEntry::OUTCOME_COMPLETED);
+    memo.mutable_record()->set_is_marker(true);
+    memo.mutable_record()->set_is_memo(true);
+    recorded(id, memo);
+  };
+  const bool has_block = GENERATE(false, true);
+  if (has_block) enter_block();
+  const auto child = call_and_wait(id);
+  cancel_task(id);
+  pass(0);
+  REQUIRE(task(child).cancel_requested());
+  pass(59'000);
+  CHECK(task(child).cancel_requested() == has_block);
+  SECTION("the child stops") {
+    if (has_block) confirm(child);
+    CHECK(failures().empty());
+  }
+  SECTION("the child runs on") {
+    pass(1000);
+    CHECK(failures().size() == (has_block ? 1 : 0));
+    CHECK((explanation(id).find("the outcome of " + named(child) + " is unknown") != std::string::npos) == has_block);
+  }
+  CHECK(task(child).state() == v1::TASK_STATE_CANCELED);
+}
+
 TEST_CASE_METHOD(outage_fixture, "runs that need an operator are a group of their own") {
   const auto trying = run();
   fail_mail(trying, true);
