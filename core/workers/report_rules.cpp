@@ -35,6 +35,7 @@ constexpr std::uint32_t progress_ppm_max = 1'000'000;
 constexpr std::int64_t hold_by_worker_ms_max = 3'600'000;
 constexpr std::uint64_t log_offset_max = std::uint64_t{1} << 62;
 constexpr std::int64_t retry_after_ms_max = 30LL * 24 * 3'600'000;
+constexpr std::uint32_t unstarted_returns_max = 3;  // in a row, because a timeout can be shorter than any delivery
 constexpr std::size_t error_type_bytes_max = 256;
 constexpr std::size_t traceback_bytes_max = 8 << 10;
 
@@ -203,6 +204,10 @@ void end_lease(context& on, task_id id, v1::TaskStatus& status, const v1::TaskRe
     return;
   }
   if (report.has_parked()) return end_parked(on, id, status, report);
+  const bool is_untouched = report.returned().is_untouched() && status.state() == v1::TASK_STATE_LEASED;
+  if (is_untouched && status.timeout_reason() == v1::REASON_RUN_TIMEOUT && status.returns() < unstarted_returns_max &&
+      on.has(feature::isolated_blockers))
+    return return_task(on, id, status, user_text(report.returned().why()), /*is_pausing=*/true);
   // A result that comes after the timeout does not count: the handler may have cut its work short.
   if (is_timed_out(status)) return end_timed_out(on, id, status, /*is_grace_over=*/false);
   if (report.has_completed() && !is_cancel_final(status)) {
@@ -223,7 +228,7 @@ void end_lease(context& on, task_id id, v1::TaskStatus& status, const v1::TaskRe
     return;
   }
   // Held only in a worker's line: others may have a slot for it now.
-  if (report.returned().is_untouched() && status.state() == v1::TASK_STATE_LEASED) {
+  if (is_untouched) {
     if (!status.journal().is_waking()) refund_rate(on, status);  // a waking has not paid
     requeue_task(on, id, status, v1::REASON_LEASE_RETURNED, user_text(report.returned().why()));
     return;

@@ -5,6 +5,20 @@
 #include "http_api/workers/remote_worker.hpp"
 
 namespace hive::gateway {
+namespace {
+
+void add_untouched(v1::ReportTasksRequest& request, const std::pair<std::uint64_t, std::uint32_t>& id,
+                   const char* why) {
+  v1::TaskReport& returned = *request.add_reports();
+  returned.set_task_id(id.first);
+  returned.set_attempt(id.second);
+  returned.mutable_returned()->set_why(why);
+  returned.mutable_returned()->set_is_untouched(true);
+}
+
+constexpr const char* never_received = "the worker did not receive it in time";
+
+}  // namespace
 
 using std::chrono::milliseconds;
 using std::chrono::steady_clock;
@@ -34,24 +48,25 @@ void remote_worker::cancel(const key& id, bool is_ended) {
   }
   held_.erase(found);
   v1::ReportTasksRequest request;
-  auto& ended = *request.add_reports();
-  ended.set_task_id(id.first);
-  ended.set_attempt(id.second);
-  ended.mutable_canceled();
+  add_untouched(request, id, never_received);
   report(std::move(request), 0, [](const auto&, const auto&) {});
 }
 
-/// The worker never got a task that it does not list, or has stopped it.
+/// The worker never got a task that it does not list, or has stopped it. The node knows which, because only the latter
+/// has started.
 void remote_worker::compare(const held_list& held) {
   std::set<key> named;
   for (const auto& one : held) named.emplace(one.task_id(), one.attempt());
+  v1::ReportTasksRequest unread;
   for (auto at = held_.begin(); at != held_.end();) {
     held_task& task = at->second;
     const bool is_named = named.contains(at->first) || !task.delivery.expired();
     const bool is_missing = std::exchange(task.is_delivered, is_named) && !is_named;
     if (is_missing) fresh_.push_back(at->first);
+    if (is_missing && task.is_canceled && task.assignment.has_spec()) add_untouched(unread, at->first, never_received);
     at = is_missing && (task.is_canceled || !task.assignment.has_spec()) ? held_.erase(at) : std::next(at);
   }
+  if (unread.reports_size() != 0) report(std::move(unread), 0, [](const auto&, const auto&) {});
 }
 
 work remote_worker::take_tasks(std::size_t tasks_max) {
@@ -159,11 +174,7 @@ void remote_worker::return_unsent() {
   v1::ReportTasksRequest request;
   std::erase_if(held_, [&request](const auto& one) {
     if (one.second.is_delivered || one.second.was_sent) return false;
-    v1::TaskReport& returned = *request.add_reports();
-    returned.set_task_id(one.first.first);
-    returned.set_attempt(one.first.second);
-    returned.mutable_returned()->set_why("the worker is blocked");
-    returned.mutable_returned()->set_is_untouched(true);
+    add_untouched(request, one.first, "the worker is blocked");
     return true;
   });
   if (request.reports_size() != 0) report(std::move(request), 0, [](const auto&, const auto&) {});

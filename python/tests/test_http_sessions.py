@@ -77,6 +77,18 @@ def test_a_task_that_ends_after_a_heartbeat_left_it_out_is_not_delivered_again(s
     assert [one["task_id"] for one in post(server, session + "/claim")["tasks"]] == [second]
 
 
+@pytest.mark.parametrize("was_sent", [False, True])
+def test_a_task_that_times_out_before_its_worker_has_read_it_loses_no_attempt(was_sent):
+    with Server(["--set", "workers.grace_ms=120000", "--set", "tasks.cancel_grace_ms=120000"]) as server:
+        session = "/sessions/" + post(server, "/sessions", {"name": "blocked", "task_types": ["short"]})["session_id"]
+        task = server.client.create_task("short", max_attempts=1, run_timeout="1s")
+        if was_sent:
+            (unread,) = attempts(post(server, session + "/claim")["tasks"])
+            eventually(lambda: attempts(post(server, session + "/heartbeat")["cancel"]) == [unread], "it is told")
+            post(server, session + "/heartbeat", {"running": []})
+        eventually(lambda: server.client.get_task(task).attempt > 1, "the task has another attempt")
+
+
 def test_a_task_that_is_canceled_before_it_is_claimed_is_never_delivered(server):
     session, first, second = busy_worker(server, "canceled")
     post(server, session + "/reports", {"reports": [{**first, "completed": {}}]})

@@ -96,6 +96,32 @@ TEST_CASE("a task that is given back again and again fails in the end") {
   CHECK(hive.status(task).returns() == 0);
 }
 
+TEST_CASE("an attempt that has timed out before it started is not counted, but only three times in a row") {
+  machine_fixture hive;
+  const std::uint32_t level = GENERATE(22U, 23U);
+  hive.raise_rules(level);
+  const auto worker = hive.registered();
+  v1::TaskSpec spec = hive.spec();
+  spec.mutable_timeouts()->set_run_ms(1000);
+  spec.mutable_retry()->set_max_attempts(1);
+  const auto task = hive.created(spec);
+  const bool has_started = GENERATE(false, true);
+  std::uint32_t attempts = 0;
+  while (hive.leased(worker) == ids{task} && ++attempts < 10) {
+    if (has_started) hive.start(worker, task);
+    hive.now += 1000;
+    hive.tick();
+    auto said = hive.report(task, attempts);
+    said.mutable_returned()->set_is_untouched(true);
+    REQUIRE(is_ok(hive.say(worker, said).status()));
+    hive.now += 10'000;
+    hive.tick();
+  }
+  CHECK(attempts == (level == 23 && !has_started ? 4 : 1));
+  CHECK(hive.status(task).state() == v1::TASK_STATE_FAILED);
+  CHECK(hive.status(task).reason() == v1::REASON_RUN_TIMEOUT);
+}
+
 TEST_CASE("a failed attempt ends a row of returns") {
   machine_fixture hive;
   const auto worker = hive.registered();

@@ -60,6 +60,11 @@ expectation task_model::end_by_worker(std::uint64_t id, const v1::TaskReport& re
   task.has_exception = report.failed().has_error() || report.parked().has_error();
   if (end_undoing(id, report)) return accept(id);
   const bool is_timed_out = task.reason == v1::REASON_TIMED_OUT;
+  if (is_timed_out && task.timeout == v1::REASON_RUN_TIMEOUT && report.returned().is_untouched() &&
+      task.state == v1::TASK_STATE_LEASED && task.returns < 3 && rules_level_ >= 23) {
+    return_task(id, true);
+    return accept(id);
+  }
   if (is_timed_out && (report.has_canceled() || report.has_returned() || report.has_completed())) {
     end_timed_out(id, task.timeout);
     return accept(id);
