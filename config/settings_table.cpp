@@ -354,7 +354,7 @@ std::vector<setting> work_sections(node_config& config) {
       {"tasks", "payload_bytes_max", &tasks.payload_bytes_max, "Maximum size of a task's payload, and of its result.",
        1 * kib, 8 * mib},
       {"tasks", "log_bytes_max", &tasks.log_bytes_max,
-       "Maximum size of a task's log. Further output is dropped, and the log is marked as truncated.", 0, 256 * mib},
+       "Maximum size of a task's log. A longer log loses its end or middle, and is marked as truncated.", 0, 256 * mib},
       {"tasks", "retention_ms", &tasks.retention_ms,
        "How long to keep finished tasks and plans, and the records of departed workers.", second_ms, 10 * year_ms},
       {"tasks", "cancel_grace_ms", &tasks.cancel_grace_ms,

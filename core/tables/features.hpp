@@ -34,7 +34,7 @@ enum class feature : std::uint32_t {
   error_origins = 22,         // an error group depends on where the exception was raised
   event_number_skips = 21,    // a restore skips the event numbers that may have been used
   exact_outputs = 21,         // an output that is stored as base64 is decoded, and one that cannot be read is not null
-  failed_loads = 23,          // a task that a failed call has ended keeps its first signals
+  failed_loads = 23,          // a key's next entity takes over the signals of a run that has failed to load
   failure_recovery = 21,      // a task whose rule throws ends with an internal error
   family_throttling = 21,     // nested work is counted, and waits while too much of it is pending
   folder_parts = 21,          // a gathered folder that exceeds the limits of one tree is stored in parts

@@ -1860,7 +1860,7 @@ export interface components {
             has_result: boolean;
             /**
              * Format: uint64
-             * @description The size of the stored log.
+             * @description The offset at which the stored log ends.
              */
             log_bytes: number;
             /** @description True if the task wrote more output than the node keeps. */
@@ -7698,7 +7698,7 @@ export interface components {
             undo?: components["schemas"]["JournalUndo"];
             /** @description With `is_marker`: the step holds values for replays, and no call asks for it. */
             is_memo?: boolean;
-            /** @description A step's arguments, for people: JSON, at most 1 KiB. The entry keeps those of its first record. */
+            /** @description A step's arguments, for people: JSON, at most 1 KiB. The entry keeps the last ones that were sent. */
             arguments?: string;
         };
         /** @description Ends an attempt until entries have closed. The task is blocked meanwhile, and holds no worker. */
