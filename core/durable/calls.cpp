@@ -148,6 +148,7 @@ void park_caller(context& on, task_id child, const v1::TaskStatus& failing) {
     note_failed_try(journal, entry);
     park_for_entry(journal, entry);
   }
+  if (is_suspended(*status)) wake(journal);  // only its worker knows whether a failed sibling ends the child
   store_status(on, parent, *status);
 }
 

@@ -208,7 +208,7 @@ def test_a_failed_sibling_ends_parked_work_also_in_a_replay(app, service, kind, 
         expire_step_timeout()
         current_context().raise_if_canceled()
 
-    @app.task(**FAST)
+    @app.task(backoff=0.1, backoff_max=0.1)  # leaves the only slot to the payment
     def mail():
         service.call()
 
@@ -227,8 +227,6 @@ def test_a_failed_sibling_ends_parked_work_also_in_a_replay(app, service, kind, 
             "send": lambda: ctx.start(ctx.send, wallet, "withdraw", 30),
         }[form]()
         payment = ctx.start(pay)
-        if form == "child":  # the node wakes a function for a group of children only at its end
-            yield ctx.first([payment])
         try:
             yield ctx.all([payment, work])
         except TaskFailedError as error:

@@ -138,7 +138,7 @@ test.each(["stalled step", "child", "ask", "send"] as const)("a failed sibling e
   const { app, service, wallet: walletOf } = stage();
   const wallet = walletOf();
   const errors: string[] = [];
-  const mail = app.task("mail", FAST, () => Promise.reject(new Unreachable("503")));
+  const mail = app.task("mail", { backoff: "100ms", backoffMax: "100ms" }, () => Promise.reject(new Unreachable("503")));
   const pay = app.workflow("pay", (_, ctx) => ctx.signal("answer").then(decline));
   const flow = app.workflow("order", FAST, async (_, ctx) => {
     const hang = () => sleep(60_000, undefined, { signal: ctx.abortSignal });
@@ -150,7 +150,6 @@ test.each(["stalled step", "child", "ask", "send"] as const)("a failed sibling e
     }[form]();
     const payment = ctx.start(pay);
     ctx.publish("payment", await payment.id());
-    if (form === "child") await ctx.first([payment]); // the node wakes a function for such a group only at its end
     for (const wait of [ctx.all([payment, work]), work]) await wait.catch(({ message }) => errors.push(message));
     await ctx.signal("go");
   });
