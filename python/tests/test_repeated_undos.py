@@ -66,5 +66,7 @@ def test_a_retry_repeats_only_the_inner_undo(scene, edition, end):
 @only_async
 def test_a_run_does_not_go_on_without_what_its_outer_undo_has_undone(scene):
     handle = fail_and_retry(scene, trip_of(scene, catches=[NoFlightError]), "failed")
-    assert "has run the undo undo car" in scene.wait_parked(handle)
+    message = scene.wait_parked(handle)
+    assert "has run the undo undo car" in message
+    assert "restore the code, which a cancel needs too" in message
     assert scene.notes()[5:] == ["undo hotel"]

@@ -183,7 +183,7 @@ describe.each([false, true])("on one slot, with replayAlways %s", (replayAlways)
     await reaches(run, "suspended");
     block = () => {};
     await run.signal("go");
-    expect(await bugOf(run)).toContain("an earlier attempt has run the undo refund");
+    expect(await bugOf(run)).toMatch(/has run the undo refund.*restore the code, which a cancel needs too/);
     await run.cancel({ now: true });
   });
 
