@@ -180,20 +180,30 @@ def test_a_failure_ends_the_steps_of_nested_groups(app, service, form):
     assert service.calls == {"mail": 10, "refund": 1}
 
 
-def test_a_step_that_a_failed_group_has_left_behind_keeps_trying(app, service):
+@pytest.mark.parametrize("form", ["call", "losing call", "losing task"])
+@pytest.mark.parametrize("is_group_open", [False, True])
+def test_a_step_that_a_member_has_left_behind_keeps_trying(app, service, form, is_group_open):
     @app.workflow(**FAST)
     async def order(ctx: Context):
+        async def mail():
+            return await ctx.step("mail", service.call)
+
         async def begin():
-            return left.append(ctx.step("mail", service.call))
+            left.append(ctx.step("mail", service.call))
 
         left = []
+        if form != "call":
+            left.append(asyncio.ensure_future(mail()) if form == "losing task" else ctx.step("mail", service.call))
+        member = ctx.first([left[0], ctx.step("quick", int)]) if left else begin()
+        group = ctx.all([member, ctx.step("pay", decline), *([ctx.signal("go")] if is_group_open else [])])
         with suppress(StepFailed):
-            await ctx.all([begin(), ctx.step("pay", decline)])
+            await group
         return await left[0]
 
     with app:
         run = order.submit()
         eventually(lambda: service.calls["mail"] > 12, "it keeps trying")
+        run.signal("go", 1)
         service.is_down = False
         assert run.result(SECONDS) == "mail"
 
@@ -631,6 +641,24 @@ def test_a_child_that_the_deployed_code_cannot_start_parks_its_parent(hive_serve
                 assert (alone.state, alone.attempt) == ("failed", 1)
         with right:
             assert (run.result(SECONDS), service.calls["refund"]) == ("ada", 0)
+
+
+def test_edition_2027_warns_of_a_canceled_step_that_followed_a_failure(hive_server, service):
+    app = Hive("shop", edition=2027)
+
+    @app.workflow(backoff=3600, backoff_max=3600)
+    def order(ctx: Context):
+        with suppress(StepFailed):
+            ctx.step("ship", decline)
+        ctx.step("refund", service.call)
+
+    with app:
+        run = order.submit()
+        eventually(lambda: get_client().get_task(run.task_id).reason == "suspended", "the step waits for its retry")
+        run.cancel()
+        task = get_client().get_task(run.task_id, wait=SECONDS)
+    assert (task.state, "the cancel has ended" in task.message) == ("canceled", False)
+    assert "the cancel has ended the step refund" in get_client().get_task_logs(run.task_id)
 
 
 @pytest.mark.parametrize("form", ["saga", "fallback", "plain"])

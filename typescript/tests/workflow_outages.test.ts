@@ -131,7 +131,32 @@ test.each(Object.keys(NESTINGS))("a failure ends the steps of %s, but no others"
   const run = await flow.submit();
   await expect.poll(() => calls.after).toBeGreaterThan(11);
   expect(await run.published("error")).toContain("declined");
+  if (form === "async functions") expect(await run.logs()).toContain("the step mail does not outlast an outage");
   expect([await recover(run), calls.mail]).toEqual([["before", "beside", "after"], 10]);
+});
+
+const NEIGHBORS: Record<string, (ctx: WorkflowContext, other: Mail, pay: Mail) => unknown[]> = {
+  "after a failed member": (_, other, pay) => [(async () => await pay())(), void other()],
+  "after a call": (ctx, other, pay) => [(async () => await ctx.signal("go"))(), pay(), void other()],
+  "right before a chain": (ctx, other, pay) => [void other(), ctx.signal("go").then(String), pay()],
+  "as a race's loser": (ctx, other, pay) => [ctx.first([other(), ctx.step("quick", () => 1)]), pay()],
+};
+
+test.each(Object.keys(NEIGHBORS))("a failed group spares a step that was made %s", async (form) => {
+  const { app, calls, service, step } = stage();
+  const flow = app.workflow("order", FAST, async (_, ctx) => {
+    const others: unknown[] = [];
+    const other = () => others[others.push(step(ctx, "other")) - 1] as Promise<unknown>;
+    const members = NEIGHBORS[form]?.(ctx, other, () => ctx.step("pay", decline)).filter(Boolean) ?? [];
+    return Promise.all([ctx.all([...members, ctx.signal("go")]).catch(() => "failed"), ...others]);
+  });
+  await app.start();
+  const run = await flow.submit();
+  await expect.poll(() => calls.other).toBeGreaterThan(12);
+  await run.signal("go");
+  await run.signal("go");
+  service.isDown = false;
+  expect(await run.result()).toEqual(["failed", "other"]);
 });
 
 test.each(["stalled step", "child", "ask", "send"] as const)("a failed sibling ends a parked %s", async (form) => {
@@ -365,6 +390,20 @@ test("a child that the deployed code cannot start parks its parent", async () =>
   expect([status.state, status.attempt]).toEqual(["failed", 1]);
   isRight = true;
   expect(await run.result()).toBe("sent");
+});
+
+test("edition 2027 warns of a canceled step that followed a failure", async () => {
+  const { app, step } = stage(2027);
+  const order = app.workflow("order", { backoff: "1h", backoffMax: "1h" }, (_, ctx) =>
+    ctx.step("ship", decline).catch(() => step(ctx, "refund")),
+  );
+  await app.start();
+  const run = await order.submit();
+  await reaches(run, "suspended");
+  await run.cancel();
+  const { status } = await run.ended();
+  expect([status.state, JSON.stringify(status).includes("the cancel has ended")]).toEqual(["canceled", false]);
+  expect(await run.logs()).toContain("the cancel has ended the step refund");
 });
 
 test.each(["saga", "fallback", "plain"])("a cancel names retried work that followed a failure: %s", async (form) => {

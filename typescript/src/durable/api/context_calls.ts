@@ -93,7 +93,7 @@ export type Winner<List extends readonly unknown[]> = {
   };
 }[number];
 
-type OnEnd = (failure: Thrown | undefined) => void;
+type OnEnd = (member: unknown, failure: Thrown | undefined) => void;
 
 /** Like one member of `Promise.allSettled`, but a restart passes through. */
 async function endOf(promise: unknown, onEnd?: OnEnd): Promise<PromiseSettledResult<unknown>> {
@@ -105,7 +105,7 @@ async function endOf(promise: unknown, onEnd?: OnEnd): Promise<PromiseSettledRes
     failure = { error: reason };
     return { status: "rejected", reason };
   } finally {
-    onEnd?.(failure);
+    onEnd?.(promise, failure);
   }
 }
 
@@ -514,8 +514,8 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
     const { hasEdition2028, allowsCalls } = this.#source.policy;
     const siblings = hasEdition2028 && !returnExceptions ? new Siblings(promises) : undefined;
     if (allowsCalls) siblings?.open(this.#source.replayer);
-    const noteResult = (failure: Thrown | undefined) => {
-      if (failure) siblings?.noteRejection(failure.error);
+    const noteResult: OnEnd = (member, failure) => {
+      siblings?.noteEnd(member, failure);
       if (this.#source.activity.owner.isDurable) this.#source.replayer.races.noteCollected();
     };
     if (calls.length < promises.length) {

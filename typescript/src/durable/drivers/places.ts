@@ -110,8 +110,9 @@ export function currentScope(): Scope | undefined {
   return storage.getStore();
 }
 
-/** A time that advances with each promise of a function. Without a working hook it stays 0. */
+/** A time that advances with each promise of a function, and with each reading. Without a working hook it stays 0. */
 export function promiseClock(): number {
+  void Promise.resolve();
   return lastId;
 }
 

@@ -8,8 +8,8 @@ import weakref
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
-from ...base.awaiters import Join, awaited_by, parts_of
-from ...base.interpreter import allow_dropping
+from ...base.awaiters import Join, children_of
+from ...base.interpreter import allow_dropping, waited_by, waiter_of
 from ...messages.entries import ASK, FAILED, TIMED_OUT, TIMEOUT
 from ..drivers.places import scope_here
 from ..drivers.replayer import Replayer
@@ -19,8 +19,8 @@ from ..machine.calls import Call, Group
 from ..outcomes import Suspended
 from .handles import Handle
 
-_enclosing: contextvars.ContextVar[tuple[Siblings, ...]] = contextvars.ContextVar("hive_siblings", default=())
-"""In the coroutines of ``ctx.all``: each such group around the running code."""
+_enclosing: contextvars.ContextVar[tuple[list[Call], ...]] = contextvars.ContextVar("hive_siblings", default=())
+"""In the coroutines of ``ctx.all``: the calls of each such member around the running code."""
 required_signals: weakref.WeakSet[Call] = weakref.WeakSet()
 """The waits for signals that raise at their timeout."""
 
@@ -30,13 +30,15 @@ class Siblings:
 
     def __init__(self, replayer: Replayer, members: Sequence[Any], *, starts_tasks: bool) -> None:
         """With ``starts_tasks``, coroutines become futures."""
-        self.calls: list[Call] = []
-        """The calls that its coroutines, and the tasks that they start, have made."""
-        token = _enclosing.set((*_enclosing.get(), self))
-        try:
-            self.members = list(map(future_of, members) if starts_tasks else members)
-        finally:
-            _enclosing.reset(token)
+        self.members: list[Any] = []
+        self._calls: list[list[Call]] = []  # of each member's coroutine, and of the tasks that it starts
+        for member in members:
+            self._calls.append([])
+            token = _enclosing.set((*_enclosing.get(), self._calls[-1]))
+            try:
+                self.members.append(future_of(member) if starts_tasks else member)
+            finally:
+                _enclosing.reset(token)
         with replayer.lock:
             replayer.groups.add(self)
 
@@ -46,14 +48,16 @@ class Siblings:
 
     def doomed(self) -> list[Call]:
         """The calls for which the group only waits to raise another's error. Cleanup in a shield does not count."""
-        calls = (*self.calls, *_awaited_calls(self.members)) if self.has_failed() else ()
-        return [call for call in calls if not call.is_cleanup]
+        if not self.has_failed():
+            return []
+        made = [call for one, calls in zip(self.members, self._calls) if calls and not has_ended(one) for call in calls]
+        return [call for call in (*made, *_awaited_calls(self.members)) if not call.is_cleanup]
 
 
 def note_call(call: Call, replayer: Replayer) -> None:
-    """Adds a new call to the groups around the calling code, and notes whether it is cleanup."""
-    for siblings in _enclosing.get():
-        siblings.calls.append(call)
+    """Adds a new call to the members around the calling code, and notes whether it is cleanup."""
+    for calls in _enclosing.get():
+        calls.append(call)
     if call.shield:
         scope = scope_here(replayer.context)
         entity_shields = 1 if scope is not None and scope.message else 0  # every handler runs in one
@@ -74,14 +78,18 @@ def _has_failed(member: object) -> bool:
 
 def _awaited_calls(members: Iterable[Any]) -> Iterator[Call]:
     """The calls that the members await now, also through tasks and joins that were made before the group."""
-    left = [part for member in members for part in parts_of(member)]
-    seen = set()
+    left, seen = list(members), set()
     while left:
-        if isinstance(part := left.pop(), Handle):
-            yield from part.wait.calls()
-        elif isinstance(part, asyncio.Task) and part not in seen:
+        part = left.pop()
+        if isinstance(part, Handle):
+            left.append(part.wait)
+        elif isinstance(part, Call):
+            yield part
+        elif isinstance(part, Group) and not part.number:
+            left += part.members
+        elif isinstance(part, asyncio.Future) and not (has_ended(part) or part in seen):
             seen.add(part)
-            left += awaited_by(part)
+            left += (waiter_of(part), *waited_by(part)) if isinstance(part, asyncio.Task) else children_of(part)
 
 
 def future_of(member: Any) -> asyncio.Future[Any]:
@@ -106,8 +114,6 @@ def gathered(
         for future in futures if siblings else ():
             future.add_done_callback(ended.append)
         results: list[Any] = await asyncio.gather(*futures, return_exceptions=True)
-        if siblings:
-            siblings.members = []  # a call that a member has left behind no longer holds it up
         result_of = dict(zip(futures, results))
         failed = [result_of[one] for one in ended or futures if one.cancelled() or one.exception() is not None]
         urgent = [one for one, future in zip(results, futures) if _unwinds(future)]
