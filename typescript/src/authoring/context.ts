@@ -264,7 +264,10 @@ export interface WorkflowContext extends Context<DurationText, never> {
 }
 
 /** The context of an app's task. Only a workflow can make journal calls, such as `step`. */
-export type TaskContext = Omit<Context, Exclude<keyof ContextCalls, "publish"> | "batch" | "serve" | "shouldRestart">;
+export type TaskContext = Omit<
+  Context,
+  Exclude<keyof ContextCalls, "publish" | "stepKey"> | "batch" | "serve" | "shouldRestart"
+>;
 
 checkMethods("ctx", Context, {
   batch: promises("name", BATCH_OPTIONS),
