@@ -205,6 +205,7 @@ describe("a part of an entity's state from before ctx.serve", () => {
     ["a changed key", (old) => old.users.count, 0],
     ["a read after a step", (old, ctx) => ctx.step("look up", () => {}).then(() => old.list.slice()), []],
     ["an object that the handler has frozen", (old) => Object.freeze(old.users).count, 0],
+    ["a write to a sealed object", (old) => Object.assign(Object.seal(old.users), { count: 0 }).count, 0],
   ])("gets one warning under edition 2027, and reads as before: %s", async (_, read, value) => {
     const [old, seen] = [initial(), [] as unknown[]];
     const note: Read = async (...args) => seen.push(await read(...args));

@@ -62,14 +62,15 @@ function trapInherited(part: object, onKey: (key: PropertyKey) => unknown): void
 function trapOwn(part: object, key: string, spring: () => void): void {
   const own = Reflect.getOwnPropertyDescriptor(part, key);
   if (own && !own.writable) return;
-  const old = Reflect.get(part, key); // the trap stays if the handler freezes the object
+  let kept = Reflect.get(part, key); // the trap stays if the handler seals or freezes the object
   const get = () => {
     spring();
-    return old;
+    return kept;
   };
   const set = (value: unknown) => {
     removeTraps();
-    Reflect.set(part, key, value);
+    if (Reflect.getOwnPropertyDescriptor(part, key)?.set === set) kept = value;
+    else Reflect.set(part, key, value);
   };
   Reflect.defineProperty(part, key, { get, set, configurable: own?.configurable ?? true });
   if (own) removals.push(() => Object.hasOwn(part, key) && Reflect.defineProperty(part, key, own));
