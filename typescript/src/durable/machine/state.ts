@@ -77,7 +77,7 @@ export abstract class MachineState {
       const failed = failures.findLast(({ number = 0 }) => number === position || (number < position && tries));
       if (!failed) continue;
       const problem = `the cancel has ended the ${key.kind} ${Key.of(cut)}, which began after ${Key.of(failed)}`;
-      return `${problem} had failed; cleanup needs ctx.undo or ctx.shield`;
+      return `${problem} had failed; if that was cleanup, do it by hand, because it needs ctx.undo or ctx.shield`;
     }
     return undefined;
   }

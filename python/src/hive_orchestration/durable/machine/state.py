@@ -178,7 +178,7 @@ class MachineState:
             for failed in reversed(failures):
                 if failed.number == cut.position or (failed.number < cut.position and cut.fields.get("tries")):
                     problem = f"the cancel has ended {described(cut.key)}, which began after {failed.key} had failed"
-                    return f"{problem}; cleanup needs ctx.undo or ctx.shield"
+                    return f"{problem}; if that was cleanup, do it by hand, because it needs ctx.undo or ctx.shield"
         return ""
 
     @property
