@@ -57,10 +57,10 @@ def bank_of(scene):
     return bank
 
 
-def account_of(scene, *handlers, has_edition=True, **options):
+def account_of(scene, *handlers, has_edition=True, edition=2027, **options):
     """The handle of an entity. Each call is a new version of its code."""
     form = as_async if scene.mode == "async" else as_plain
-    decorator = Hive("bank", edition=2027).workflow(prefix=False, max_attempts=2, backoff="5ms", backoff_max="50ms")
+    decorator = Hive("bank", edition=edition).workflow(prefix=False, max_attempts=2, backoff="5ms", backoff_max="50ms")
 
     @(decorator if has_edition else scene.workflow)
     @form
@@ -121,6 +121,20 @@ def test_a_request_that_fails_after_it_has_sent_a_message_is_listed(scene):
         ada.request("wire", 5, timeout=SECONDS)
     (group,) = scene.client.list_failure_groups()
     assert "request wire (the state is restored, but send:deposit was delivered" in group.message
+
+
+def test_the_sender_and_the_operator_learn_of_a_request_with_an_unknown_outcome(scene):
+    def wire(ctx, state, cents):
+        yield ctx.step("pay", bank_of(scene) if cents else lambda _: decline(), cents, max_attempts=1)
+
+    ada = account_of(scene, wire, edition=2028)
+    scene.work()
+    with pytest.raises(RequestRejectedError, match=r"declined$"):
+        ada.request("wire", 0, timeout=SECONDS)
+    with pytest.raises(RequestRejectedError, match="pay#2 may have had its effect"):
+        ada.request("wire", 5, timeout=SECONDS)
+    (group,) = scene.client.list_failure_groups()
+    assert "may have had its effect" in group.message
 
 
 def test_a_value_that_the_annotation_refuses_waits_for_newer_code(scene):

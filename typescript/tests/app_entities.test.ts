@@ -59,6 +59,16 @@ test("outside an app, a signal that has failed is dropped and listed", async () 
   expect(await client.listFailureGroups({ type: "plain" })).toMatchObject([dropped]);
 });
 
+test("the sender and the operator learn of a request with an unknown outcome", async () => {
+  const app = newApp({ edition: 2028 });
+  const account = accountOf(app, (ctx, cents) => ctx.step("pay", cents ? newBank().book : decline, { maxAttempts: 1 }));
+  await app.start();
+  const run = await account.signal("balance");
+  await expect(account.request("deposit", 0)).rejects.toThrow(/declined$/);
+  await expect(account.request("deposit", 5)).rejects.toThrow("pay#2 may have had its effect");
+  expect(await failuresOf(run)).toEqual([expect.stringContaining("may have had its effect")]);
+});
+
 test("an entity that is canceled before its first state refuses messages, and keeps its signals for a retry", async () => {
   const app = newApp();
   const account = accountOf(app, () => {});

@@ -218,8 +218,10 @@ class Entity {
       runtime.cancel(branch);
       const message = (error instanceof Error && error.message) || failureOf(error).message;
       if (!request.expectsReply) ctx.log(`hive: the signal ${request.name} has failed: ${message}`, "stderr");
-      await this.#settle(request, undefined, { rejection: message, remark: halfDone(error, branch, runtime) });
-      return { answer: request.reject(message) };
+      const remark = halfDone(error, branch, runtime);
+      await this.#settle(request, undefined, { rejection: message, remark });
+      const hasRemark = remark && runtime.machine.policy.hasEdition2028;
+      return { answer: request.reject(hasRemark ? `${message} (${remark})` : message) };
     }
     await this.#settle(request, text);
     return { answer: request.reply(reply) };

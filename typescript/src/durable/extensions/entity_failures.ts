@@ -41,9 +41,18 @@ export function keepSignal(signal: string, error: Error, runtime: Runtime, dropC
   throw error;
 }
 
-/** A remark for the operator if a failed call has cut a handler short after a `ctx.send`, and nothing has undone it. */
+/**
+ * A remark if a failed call has cut a handler short, and no undo has run: either that call is a step with an unknown
+ * outcome, or a `ctx.send` came before it.
+ */
 export function halfDone(error: unknown, { calls }: Branch, runtime: Runtime): string {
-  if (!runtime.failedCall(error) || calls.some(({ undoAfter }) => undoAfter !== undefined)) return "";
+  const failed = runtime.failedCall(error);
+  if (!failed || calls.some(({ undoAfter }) => undoAfter !== undefined)) return "";
+  // Only an error that is final or listed in `raises` has fields.
+  const isUnknown = failed.key.kind === "step" && failed.entry?.error && !failed.entry.error_fields;
+  if (isUnknown && runtime.machine.policy.hasEdition2028) {
+    return `the state is restored, but ${failed.key} may have had its effect`;
+  }
   const sent = calls.find(({ key, entry }) => key.name.startsWith("send:") && entry?.outcome === "completed");
   return sent ? `the state is restored, but ${sent.key} was delivered; put it into ctx.undo` : "";
 }

@@ -285,7 +285,7 @@ class _Entity:
                     raise kept_signal(self._runtime, request, text_of(failure)) from failure
                 self._ctx.log(f"hive: the signal {entry_of(request).key} is kept for a retry of the task", "stderr")
                 raise
-            return (yield from self._undo(request, scope, text_of(failure), half_done(failure, scope)))
+            return (yield from self._undo(request, scope, text_of(failure), half_done(failure, scope, self._runtime)))
         except asyncio.CancelledError as cancel:
             in_scope.set(outer)
             if not self._runtime.owns_cancel(scope):
@@ -383,7 +383,8 @@ class _Entity:
             self._ctx.log(
                 f"hive: the signal {entry_of(request).key} is rejected, and changes no state: {message}", "stderr"
             )
-        return request.reject(message)
+        has_remark = remark and self._runtime.machine.policy.has_edition_2028
+        return request.reject(f"{message} ({remark})" if has_remark else message)
 
     def _codec_of(self, name: str, handler: Handler) -> Codec | None:
         """Checks a handler, and returns the codec for the annotation of its value."""

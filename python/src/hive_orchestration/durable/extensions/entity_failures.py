@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from ...context import TaskError, TaskStoppedError
 from ...errors import InvalidArgumentError
-from ...messages.entries import COMPLETED
+from ...messages.entries import COMPLETED, STEP
 from ...values.value_types import is_refused_assignment
 from ..extension import Foreseen, Request, Runtime, Scope, entry_of, failed_number, members_of
 
@@ -55,10 +55,19 @@ def kept_signal(
     )
 
 
-def half_done(failure: BaseException, scope: Scope) -> str:
-    """A remark for the operator if a failed call has cut a handler short after ``ctx.send``, and no undo has run."""
-    if not failed_number(failure, with_causes=False) or any(call.undo_after is not None for call in scope.calls):
+def half_done(failure: BaseException, scope: Scope, runtime: Runtime) -> str:
+    """A remark if a failed call has cut a handler short, and no undo has run: either that call is a step with an
+    unknown outcome, or a ``ctx.send`` came before it."""
+    number = failed_number(failure, with_causes=False)
+    if not number or any(call.undo_after is not None for call in scope.calls):
         return ""
+    failed = next((entry for entry in runtime.closed_entries() if entry.number == number), None)
+    # Only an error that is final or listed in `raises` has fields.
+    is_unknown = (
+        failed and failed.key.kind == STEP and failed.fields.get("error") and not failed.fields.get("error_fields")
+    )
+    if failed and is_unknown and runtime.machine.policy.has_edition_2028:
+        return f"the state is restored, but {failed.key} may have had its effect"
     completed = (call.key for call in scope.calls if call.entry is not None and call.entry.outcome == COMPLETED)
     sent = next((key for key in completed if key.name.startswith("send:")), None)
     return f"the state is restored, but {sent} was delivered; put it into ctx.undo" if sent else ""
