@@ -51,11 +51,15 @@ struct outage_fixture : deliveries_fixture {
     made.mutable_failed()->mutable_error()->set_type("ConnectionError");
     return made;
   }
-  /// Leaves the child in the backoff after its last failure.
+  /// Leaves the child in the backoff after its last failure. A parent that a failure has woken waits for it again.
   void fail_child(std::uint64_t child, int times, const v1::TaskReport& how = refusal()) {
     for (int i = 0; i < times; ++i) {
       if (task(child).state() == v1::TASK_STATE_SCHEDULED) next_attempt();
       sent(child, how);
+      const v1::ParentLink parent = task(child).parent();
+      if (task(child).state() != v1::TASK_STATE_SCHEDULED || !is_queued(parent.task_id())) continue;
+      take();
+      suspend(parent.task_id(), {call_named(parent.name())});
     }
   }
   std::vector<v1::TaskAssignment> next_attempt() {
@@ -149,6 +153,7 @@ TEST_CASE_METHOD(outage_fixture, "a persistent child keeps trying, and parks its
   CHECK(next_attempt().at(0).attempts_left() == 2);
   fail_child(child, 4);
   CHECK(task(id).journal().parking().count() == 6);
+  CHECK(task(id).journal().wakings() == 4);
   CHECK(count_events(id, "task.parked") == 1);
   CHECK_THAT(explanation(id), Catch::Contains("call child: 503"));
   CHECK_THAT(explanation(child), Catch::Contains("6 failures so far"));
