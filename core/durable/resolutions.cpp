@@ -90,9 +90,13 @@ void replace_outcome(const open_journal& journal, const v1::JournalEntry& before
 std::string continue_ended_run(const open_journal& journal) {
   const retry_scope scope = retry_scope::of(journal.on.tables, journal.id.value, journal.status);
   const std::string retry = "hivectl task retry " + to_string(journal.id);
-  auto other = scope.find_removed([](const auto& one) { return one.outcome() == v1::JournalEntry::OUTCOME_FAILED; });
+  auto other = scope.find_removed(is_in_doubt);
   for (const v1::JournalEntry& stalled : read_stalled_steps(journal, 1)) other = stalled;
-  if (other) return describe_key(other->key()) + " has failed too; settle that, or run it again with " + retry;
+  if (other) {
+    const bool is_stopped = is_closed(*other) && other->outcome() != v1::JournalEntry::OUTCOME_FAILED;
+    return describe_key(other->key()) + (is_stopped ? " was stopped, and may have had its effect" : " has failed too") +
+           "; settle that, or run it again with " + retry;
+  }
   if (journal.status.state() == v1::TASK_STATE_CANCELED && !scope.stop) return "it was canceled; use " + retry;
   v1::RetryTask command;
   command.set_task_id(journal.id.value);

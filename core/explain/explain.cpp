@@ -412,7 +412,7 @@ void explain_final(const subject& on) {
   const bool is_in_doubt =
       offer_resolutions(on.tables, on.id, on.status, on.answer) || may_repeat_effect(on.tables, on.id, on.status);
   const std::string caution = "Check whether the failed work had its effect. If it had none,";
-  const std::string advice = advise_on_retry(on.tables, on.id, on.status);
+  const std::string advice = advise_on_retry(on.tables, on.id, on.status, is_in_doubt);
   if (!advice.empty()) on.add(advice);
   if (is_item(on.status)) {
     on.add("This is an array item: retrying the array runs its failed and canceled items again.");

@@ -1,6 +1,7 @@
 #include "core/explain/explain_journal.hpp"
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -19,6 +20,7 @@ namespace hive::core {
 namespace {
 
 constexpr std::size_t awaited_named_max = 10;
+constexpr std::uint32_t plan_steps_read_max = 10'000;
 
 /// A name as one word of a shell command: a positional argument, or the value of an option.
 std::string as_shell_word(const std::string& name, bool is_positional = true) {
@@ -206,12 +208,55 @@ bool offer_for_journal(const table_reader& tables, task_id id, const v1::TaskSta
                                           " --result JSON."
                                     : offer_result(name, command));
     is_repeated = is_repeated || !is_completed;
-    if (is_completed || check_resolvable(tables, id, status, step, /*fails=*/true)) continue;
+    if (step.is_resolved() || check_resolvable(tables, id, status, step, /*fails=*/true)) continue;
     const bool rejects = has_entity_state(tables, id) && !step.has_undo();
     answer.add_details((rejects ? "To reject its message, run " : "To give it up, run ") + command +
                        " --fail MESSAGE.");
   }
   return is_repeated;
+}
+
+/// Prefers the own steps of a failed workflow, because resolving it as a whole skips the rest of it.
+bool offer_for_plan(const table_reader& tables, task_id id, v1::ExplainTaskResponse& answer) {
+  const std::uint32_t failed = views::read_plan_status(tables, id.value).value_or(v1::PlanStatus{}).steps_failed();
+  const auto plan = views::read_plan(tables, id.value);
+  if (!plan || failed == 0) return false;
+  std::uint32_t offered = 0;
+  for (std::uint32_t i = 0; i < std::min(plan->step_count(), plan_steps_read_max) && offered < awaited_named_max; ++i) {
+    const task_id run{plan->first_step_task_id() + i};
+    const auto step = views::read_status(tables, run.value);
+    if (step && step->state() == v1::TASK_STATE_FAILED && step->has_journal() &&
+        offer_for_journal(tables, run, *step, answer))
+      ++offered;
+  }
+  if (offered != 0) answer.add_details("After you have resolved a step inside a workflow, retry the plan.");
+  if (offered < failed) answer.add_details(offer_result("a failed step", resolve_command(id, "NAME")));
+  return true;
+}
+
+/// Names the first failed child that has steps of its own, because only it can resolve them.
+void point_to_failed_child(const table_reader& tables, task_id id, const v1::TaskStatus& status,
+                           v1::ExplainTaskResponse& answer) {
+  const auto call = retry_scope::of(tables, id.value, status).find_removed([&](const v1::JournalEntry& one) {
+    const auto child = one.child_task_id() != 0 ? views::read_status(tables, one.child_task_id()) : std::nullopt;
+    return child && child->state() == v1::TASK_STATE_FAILED && (child->has_journal() || child->is_plan_parent());
+  });
+  if (!call) return;
+  answer.add_details("The child of " + describe_key(call->key()) +
+                     " has failed. Settle that first: see hivectl task explain " +
+                     to_string(task_id{call->child_task_id()}) + ".");
+}
+
+/// The first step in doubt, wherever it is in the journal. An entity's belong to messages that it has finished.
+std::optional<v1::JournalEntry> find_step_in_doubt(const retry_scope& scope, task_id id) {
+  std::optional<v1::JournalEntry> found;
+  if (has_entity_state(scope.tables, id)) return found;
+  scan_closed(scope.tables, scope.journal, 0, [&](const closed_entry& one) {
+    if (one.key.kind() != v1::JournalKey::KIND_STEP || one.outcome == v1::JournalEntry::OUTCOME_COMPLETED) return true;
+    if (auto step = require_entry(scope.tables, scope.journal, one.key); is_in_doubt(step)) found = std::move(step);
+    return !found;
+  });
+  return found;
 }
 
 }  // namespace
@@ -221,21 +266,18 @@ bool offer_resolutions(const table_reader& tables, task_id id, const v1::TaskSta
   if (!has_feature(tables, feature::resolved_steps)) return false;
   if (status.has_journal() && offer_for_journal(tables, id, status, answer)) return true;
   if (status.state() != v1::TASK_STATE_FAILED) return false;
-  if (status.is_plan_parent()) {
-    if (views::read_plan_status(tables, id.value).value_or(v1::PlanStatus{}).steps_failed() == 0) return false;
-    answer.add_details(offer_result("a failed step", resolve_command(id, "NAME")));
-    return true;
-  }
+  if (status.is_plan_parent()) return offer_for_plan(tables, id, answer);
+  if (status.has_children()) point_to_failed_child(tables, id, status, answer);
   const auto step = views::read_step(tables, status.plan_id(), status.step_index());
   if (!step || views::is_item(status) || check_resolvable(*step, status)) return false;
-  answer.add_details(offer_result("this step", resolve_command(task_id{status.plan_id()}, step->name())));
+  answer.add_details(offer_result("this step", resolve_command(task_id{status.plan_id()}, step->name())) +
+                     (status.has_journal() ? " That skips the rest of this workflow." : ""));
   return true;
 }
 
 bool may_repeat_effect(const table_reader& tables, task_id id, const v1::TaskStatus& status) {
   if (status.reason() == v1::REASON_POISON || status.reason() == v1::REASON_RUN_TIMEOUT) return true;
-  const auto has_failed = [](const v1::JournalEntry& one) { return one.outcome() == v1::JournalEntry::OUTCOME_FAILED; };
-  return status.has_journal() && retry_scope::of(tables, id.value, status).find_removed(has_failed);
+  return status.has_journal() && retry_scope::of(tables, id.value, status).find_removed(is_in_doubt);
 }
 
 void explain_journal(const table_reader& tables, task_id id, const v1::TaskStatus& status, std::int64_t now_unix_ms,
@@ -281,7 +323,7 @@ void explain_journal(const table_reader& tables, task_id id, const v1::TaskStatu
   }
 }
 
-std::string advise_on_retry(const table_reader& tables, task_id id, const v1::TaskStatus& status) {
+std::string advise_on_retry(const table_reader& tables, task_id id, const v1::TaskStatus& status, bool repeats_work) {
   if (!status.has_journal()) return {};
   if (const task_id other{read_replacement(tables, id.value, status)}; other.is_set())
     return "It cannot be retried, because " + to_string(other) + " has taken over its work.";
@@ -296,8 +338,17 @@ std::string advise_on_retry(const table_reader& tables, task_id id, const v1::Ta
   if (scope.is_structured && status.has_children() && !may_have_undone(status.journal()) &&
       scope.find_removed(has_child_undone))
     return "A child may have undone its steps, so a retry cannot continue it. Use hivectl task rerun instead.";
-  if (!may_have_undone(status.journal())) return {};
-  return "It may have undone its steps, so a retry cannot continue it. Use hivectl task rerun instead.";
+  const auto step = find_step_in_doubt(scope, id);
+  const std::string name = step ? describe_key(step->key()) : "";
+  const std::string caution = step ? " A rerun repeats " + name + ", so check first whether that had its effect." : "";
+  if (may_have_undone(status.journal()))
+    return "It may have undone its steps, so a retry cannot continue it. Use hivectl task rerun instead." + caution;
+  const bool can_rerun = status.plan_id() == 0 && !views::is_item(status);
+  if (!step || repeats_work || !can_rerun || status.reason() != v1::REASON_HANDLER_ERROR) return {};
+  return "A retry does not repeat " + name +
+         ", because later work has followed it. If the run has failed because of that step, use hivectl task rerun "
+         "instead." +
+         caution;
 }
 
 }  // namespace hive::core

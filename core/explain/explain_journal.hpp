@@ -18,10 +18,11 @@ void explain_journal(const table_reader& tables, task_id id, const v1::TaskStatu
 bool offer_resolutions(const table_reader& tables, task_id id, const v1::TaskStatus& status,
                        v1::ExplainTaskResponse& answer);
 
-/// Whether a retry of this ended task would repeat an attempt that was cut off, or a failed entry of its journal.
+/// Whether a retry of this ended task would repeat an attempt that was cut off, or an entry that is in doubt.
 bool may_repeat_effect(const table_reader& tables, task_id id, const v1::TaskStatus& status);
 
-/// For a failed or canceled function that a retry would not simply run again. Otherwise empty.
-std::string advise_on_retry(const table_reader& tables, task_id id, const v1::TaskStatus& status);
+/// For a failed or canceled function that a retry would not simply run again. Otherwise empty. `repeats_work`: a retry
+/// would repeat work that may have had its effect.
+std::string advise_on_retry(const table_reader& tables, task_id id, const v1::TaskStatus& status, bool repeats_work);
 
 }  // namespace hive::core

@@ -66,7 +66,7 @@ void explain_failing_work(task_id id, const v1::TaskStatus& status, v1::ExplainT
   if (!status.has_lost_work()) return;
   const v1::LostWork& lost = status.lost_work();
   answer.add_details(
-      (lost.reason() == v1::REASON_CLEANUP_FAILED ? "Its cleanup failed at " : "It dropped a signal at ") +
+      (lost.reason() == v1::REASON_CLEANUP_FAILED ? "Its cleanup failed at " : "It dropped a message at ") +
       format_time(lost.time_unix_ms()) + ": " + lost.message());
 }
 

@@ -12,13 +12,16 @@ namespace {
 
 error cannot_resolve(std::string why) { return {errc::failed_precondition, std::move(why), {}}; }
 
-bool is_unsettled(const v1::JournalEntry& step) {
-  return !is_closed(step) || step.is_resolved() || step.outcome() == v1::JournalEntry::OUTCOME_FAILED;
+bool is_stopped(v1::JournalEntry::Outcome outcome) {
+  return outcome == v1::JournalEntry::OUTCOME_WITHDRAWN || outcome == v1::JournalEntry::OUTCOME_CANCELED;
 }
+
+bool is_unsettled(const v1::JournalEntry& step) { return !is_closed(step) || step.is_resolved() || is_in_doubt(step); }
 
 /// Whether a replay with another outcome of this step would contradict the rest of the journal.
 bool has_built_on(const retry_scope& scope, const v1::TaskStatus& status, const v1::JournalEntry& step) {
   if (is_closed(step) && !scope.reaches(step)) return true;
+  if (is_stopped(step.outcome()) && !views::is_final_state(status.state())) return true;
   if (scope.stop) return !scope.stop->has_cleanup_left || (!step.is_shielded() && scope.stop->first_number != 0);
   if (views::is_final_state(status.state()))
     return may_have_undone(status.journal()) && !(scope.is_structured && step.has_undo());
@@ -26,14 +29,20 @@ bool has_built_on(const retry_scope& scope, const v1::TaskStatus& status, const 
   // Only the retry of an ended run removes the entries that the function has stopped since.
   bool has_stopped_work = false;
   scan_closed(scope.tables, scope.journal, step.number(), [&](const closed_entry& later) {
-    has_stopped_work =
-        later.outcome == v1::JournalEntry::OUTCOME_WITHDRAWN || later.outcome == v1::JournalEntry::OUTCOME_CANCELED;
+    has_stopped_work = is_stopped(later.outcome);
     return !has_stopped_work;
   });
   return has_stopped_work;
 }
 
 }  // namespace
+
+bool is_in_doubt(const v1::JournalEntry& entry) {
+  if (!is_stopped(entry.outcome())) return entry.outcome() == v1::JournalEntry::OUTCOME_FAILED;
+  // One command both opens and closes a step that was stopped before its start.
+  const bool has_begun = entry.tries() != 0 || entry.opened_unix_ms() < entry.closed_unix_ms();
+  return has_begun && entry.key().kind() == v1::JournalKey::KIND_STEP && !entry.has_message_wording();
+}
 
 std::vector<v1::JournalEntry> read_unsettled_steps(const table_reader& tables, task_id id, const v1::TaskStatus& status,
                                                    std::string_view name, std::size_t count_max) {
@@ -67,8 +76,12 @@ std::optional<error> check_resolvable(const table_reader& tables, task_id id, co
   if (step.has_about_call() || step.has_message_wording())
     return cannot_resolve(name + " stands for a signal or a child, which cannot be resolved");
   // A worker begins a due try without asking the node. It begins none of a stalled step.
-  if ((state == v1::TASK_STATE_LEASED || state == v1::TASK_STATE_RUNNING) && !is_stalled_step(step))
-    return cannot_resolve("a worker has the task, so a try of " + name + " may be running: wait until it has ended");
+  if ((state == v1::TASK_STATE_LEASED || state == v1::TASK_STATE_RUNNING) && !is_stalled_step(step)) {
+    return cannot_resolve("a worker has the task, so a try of " + name +
+                          " may be running: wait until it has ended, or stop further tries with hivectl hold create "
+                          "--type TYPE and hivectl worker drain " +
+                          to_string(worker_id{status.worker_id()}));
+  }
   if (!is_unsettled(step) || (!is_closed(step) && step.tries() == 0 && !has_ended && !status.journal().has_parking()))
     return cannot_resolve(name + " has not failed");
   if (has_built_on(retry_scope::of(tables, id.value, status), status, step))

@@ -12,8 +12,12 @@
 /// Which steps an operator can resolve. docs/internals/journals.md describes the cases.
 namespace hive::core {
 
-/// The steps of a journal that are open, have failed or were resolved, apart from those that no retry reaches. With a
-/// `name`, only those of that name.
+/// Whether this closed entry may have had an effect that it does not show: it has failed, or is a step that was
+/// withdrawn or canceled after it had begun.
+bool is_in_doubt(const v1::JournalEntry& entry);
+
+/// The steps of a journal that are open, in doubt or resolved, apart from those that no retry reaches. With a `name`,
+/// only those of that name.
 std::vector<v1::JournalEntry> read_unsettled_steps(const table_reader& tables, task_id id, const v1::TaskStatus& status,
                                                    std::string_view name, std::size_t count_max);
 

@@ -129,10 +129,12 @@ v1::Outcome resolve_plan_step(context& on, const v1::TaskStatus& parent, const v
   if (const auto replaced = check_journal_retry(on, id, parent)) return refuse(*replaced);
   if (const auto refused = check_later_steps(on, *plan, index, name)) return refuse(*refused);
 
+  std::string warning = step.has_journal() ? "step " + name + " is a workflow, and the rest of it is skipped" : "";
   complete_failed_step(on, *plan, step, command);
   const std::string obstacle = has_ended ? continue_ended_plan(on, *plan) : "";
   v1::Outcome outcome = accept(id, load_status(on, id).value());
-  if (!obstacle.empty()) outcome.set_warning("the plan has not continued: " + obstacle);
+  if (!obstacle.empty()) warning += (warning.empty() ? "" : "; ") + ("the plan has not continued: " + obstacle);
+  outcome.set_warning(warning);
   *outcome.mutable_journal()->mutable_entry()->mutable_key() = make_journal_key(v1::JournalKey::KIND_STEP, name, 1);
   return outcome;
 }

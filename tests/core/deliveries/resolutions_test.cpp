@@ -65,6 +65,17 @@ struct resolution_fixture : deliveries_fixture {
     made.mutable_record()->mutable_undo();
     return recorded(id, made).number();
   }
+  void begin_step(std::uint64_t id, const std::string& step) {
+    v1::TaskReport made = record_of(id, step_named(step));
+    made.mutable_record()->mutable_open();
+    sent(id, made);
+    pass(1);
+  }
+  void withdraw_step(std::uint64_t id, const std::string& step) {
+    v1::TaskReport made = record_of(id, step_named(step));
+    made.mutable_record()->mutable_withdraw();
+    sent(id, made);
+  }
   /// The function does not catch the failure of the entry with this number.
   void raise_from(std::uint64_t id, std::uint32_t number) {
     v1::TaskReport made;
@@ -117,7 +128,8 @@ TEST_CASE_METHOD(resolution_fixture, "a parked step is completed or failed, but 
   const bool is_stalled = GENERATE(false, true);
   const auto id = run();
   keep_trying(id, "mail", is_stalled ? 10 : 1, is_stalled);
-  if (!is_stalled) CHECK_THAT(refused(id, "mail"), Contains("may be running"));
+  if (!is_stalled)
+    CHECK_THAT(refused(id, "mail"), Contains("may be running") && Contains("hivectl worker drain worker-"));
   open_wait(id, sleep_named("nap"), day_ms);
   suspend(id, {step_named("mail"), sleep_named("nap")}, /*needs_all=*/true);
   CHECK_THAT(explanation(id), Contains(command_for(id, "mail#1 --result JSON")) &&
@@ -168,6 +180,64 @@ TEST_CASE_METHOD(resolution_fixture, "resolving one failed step does not repeat 
   CHECK(is_queued(id));
 }
 
+TEST_CASE_METHOD(resolution_fixture, "a step that was withdrawn after its start must be settled too") {
+  const auto id = run();
+  begin_step(id, "pay");
+  const std::uint32_t number = end_beside(id, "tip", entry_failed);
+  withdraw_step(id, "pay");
+  withdraw_step(id, "unstarted");
+  SECTION("but not while the function goes on") {
+    suspend(id, {signal_named("go")});
+    CHECK_THAT(refused(id, "pay"), Contains("depends on"));
+  }
+  SECTION("once the run has failed") {
+    raise_from(id, number);
+    CHECK_THAT(explanation(id), Contains(command_for(id, "pay#1 --result JSON")) && !Contains("unstarted"));
+    CHECK_THAT(resolve(id, "tip"), Contains("step pay was stopped, and may have had its effect"));
+    CHECK(resolve(id, "pay", "8").empty());
+    CHECK(texts(id) == entry_texts{"step tip=7", "step pay=8"});
+    CHECK(is_queued(id));
+  }
+}
+
+TEST_CASE_METHOD(resolution_fixture, "a step that was canceled after its start is resolved for a retry") {
+  const auto id = run();
+  begin_step(id, "pay");
+  cancel_task(id);
+  end_beside(id, "pay", v1::JournalEntry::OUTCOME_CANCELED);
+  confirm(id);
+  CHECK_THAT(explanation(id), Contains(command_for(id, "pay#1 --result JSON")) && !Contains("Retry it"));
+  CHECK_THAT(resolve(id, "pay"), Contains("it was canceled"));
+  REQUIRE(is_ok(retry_task(id).status()));
+  CHECK(texts(id) == entry_texts{"step pay=7"});
+}
+
+TEST_CASE_METHOD(resolution_fixture, "the advice to rerun names a step that may have had its effect") {
+  const auto id = run();
+  const std::uint32_t number = fail_step(id, "pay").number();
+  do_step(id, "alert");
+  SECTION("if its error has ended the run") { raise_from(id, number); }
+  SECTION("if the function has raised its own") { raise_from(id, 0); }
+  CHECK_THAT(explanation(id), Contains("A rerun repeats step pay, so check first") && !Contains("Retry it"));
+}
+
+TEST_CASE_METHOD(resolution_fixture, "a step that is given up is not offered to be given up again") {
+  const auto id = run();
+  keep_trying(id, "mail");
+  suspend(id, {step_named("mail")});
+  give_up_on(id, "mail");
+  CHECK_THAT(explanation(id), Contains("mail#1 --result") && !Contains("--fail"));
+}
+
+TEST_CASE_METHOD(resolution_fixture, "a failed parent points to its failed child workflow") {
+  const auto id = run();
+  const auto child = call(id, of_type("child")).child_task_id();
+  take();
+  raise_from(child, fail_step(child, "pay").number());
+  raise_from(id, 1);
+  CHECK_THAT(explanation(id), Contains("Settle that first: see hivectl task explain " + named(child)));
+}
+
 TEST_CASE_METHOD(resolution_fixture, "resolving a step does not take back a cancel") {
   const auto id = run();
   keep_trying(id, "mail");
@@ -209,9 +279,7 @@ TEST_CASE_METHOD(resolution_fixture, "a step is not resolved once the function h
     suspend(id, {signal_named("go")});
   }
   SECTION("by stopping a sibling") {
-    v1::TaskReport made = record_of(id, step_named("tip"));
-    made.mutable_record()->mutable_withdraw();
-    sent(id, made);
+    withdraw_step(id, "tip");
     suspend(id, {signal_named("go")});
   }
   CHECK_THAT(refused(id, "pay"), Contains("depends on"));
@@ -459,9 +527,16 @@ TEST_CASE_METHOD(resolution_fixture, "a workflow in a failed plan keeps its reso
   lease();
   const auto id = ids.at("s0");
   raise_from(id, fail_step(id, "pay").number());
-  CHECK_THAT(resolve(id, "pay"), Contains("retry the plan"));
-  REQUIRE(is_ok(retry().status()));
-  CHECK(take().at(0).journal().entries(0).value() == "7");
+  CHECK_THAT(explanation(plan), Contains(command_for(id, "pay#1 --result JSON")) && !Contains("--step NAME"));
+  SECTION("if its own step is resolved") {
+    CHECK_THAT(resolve(id, "pay"), Contains("retry the plan"));
+    REQUIRE(is_ok(retry().status()));
+    CHECK(take().at(0).journal().entries(0).value() == "7");
+  }
+  SECTION("but is skipped if it is resolved as a whole") {
+    CHECK(resolve(plan, "s0") == "step s0 is a workflow, and the rest of it is skipped");
+    CHECK(lease() == step_names{"s1"});
+  }
 }
 
 }  // namespace hive::core
