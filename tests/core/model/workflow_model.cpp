@@ -52,6 +52,7 @@ void task_model::park_caller(std::uint64_t child) {
   call->second.is_persistent = true;
   call->second.tries = failing.failures;
   if (caller->journal.bugs == 0) caller->journal.parked_tries = failing.failures;
+  if (caller->reason == v1::REASON_SUSPENDED) wake(failing.parent.task);
 }
 
 bool task_model::hurry_steps(std::uint64_t id) {
