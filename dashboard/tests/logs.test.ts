@@ -147,7 +147,7 @@ test("of a large log the end comes first, the rest on request, and only a window
   const id = await writeRows(kept + 1);
   const { page, faults } = await show(id);
   await inView(page, ".line", row(kept));
-  await page.getByText("The node dropped the rest of the output").waitFor();
+  await page.getByText("The node dropped a part of the output").waitFor();
   await page.getByLabel("Search the log").fill(row(5_000));
   await page.getByText("No matches").waitFor();
   await page.getByRole("button", { name: "Load the whole log" }).click();

@@ -100,7 +100,11 @@ def call_failing_child(parents, children, **spec):
 
 def test_runs_behind_one_outage_are_one_failure_and_are_retried_together(node, api):
     parents, children = Session(api, "order", journal_level=23), Session(api, "charge", journal_level=23)
-    calls = [call_failing_child(parents, children, retry={"fallback_attempts": 1}) for _ in range(3)]
+    calls = []
+    for _ in range(3):
+        calls.append(call_failing_child(parents, children, retry={"fallback_attempts": 1}))
+        assert parents.claim()["task_id"] == calls[-1][0]  # it is woken, in case a sibling has failed
+        parents.report(suspended={"awaited": [entry_key("call", "charge")]})
     (line,) = hivectl(node, "task", "failures").splitlines()[1:]
     assert "3 (3 retrying" in line
     assert line.endswith("503")
