@@ -1,6 +1,7 @@
 #include "core/requests/unique_claims.hpp"
 
 #include "core/admission/array_record.hpp"
+#include "core/admission/request_advice.hpp"
 #include "core/journal/journal.hpp"
 #include "core/listing/scope_view.hpp"
 #include "core/plans/plan_line.hpp"
