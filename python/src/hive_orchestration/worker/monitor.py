@@ -191,7 +191,7 @@ class Monitor:
     def hand_over(self, reports: list[bytes], blocker: str) -> None:
         """Ends the pulse. The monitor keeps the session until this process has died, and then sends the reports and
         deregisters. ``blocker``: as for :meth:`Registration.end`."""
-        self._settings["parting"] = reports, blocker
+        self._settings["parting"] = reports, str(blocker)  # marshal refuses a subclass of str
         self.publish()
         self._closed.set()
 
