@@ -174,7 +174,8 @@ scenarios:
     steps:
       - submit: {as: workflow, actions: [{step: {name: work, timeout_ms: 1500, max_attempts: 1, actions: *blocking}}]}
       - expect: {exit_status: 75}
-      - check: {notes: [began], workers: []}
+      - expect: {workers: []}
+      - check: {notes: [began]}
 
   - name: before edition 2028, a hung task is named, and keeps its slot
     needs: [hung_handlers]
