@@ -289,23 +289,40 @@ for (const way of ["charges", "chargesNatively"]) {
   });
 }
 
+const namedWaiters = ({ log }: { log: string }) => log.match(/(?<=may be waiting for a hung handler task=)\S+/g) ?? [];
+
 longTest(
-  "tasks that wait for a hung handler's lock run again in a fresh process, but one that is alive finishes",
+  "a silent task beside a hung handler runs once, and a waiter that is canceled lets the process go",
   async () => {
-    const { launch, submit, hang, hung, open } = await stage();
-    const worker = launch({ slots: 3, drainTimeout: "1s" });
-    await hang(worker, "hung", "locks");
+    const { url, launch, submit, hang, hung, open } = await stage();
+    const worker = launch({ slots: 2, drainTimeout: "1s" });
+    const holder = await hang(worker, "hung", "locks");
     await expect.poll(hung).toHaveLength(1);
-    const [waiter, alive] = [await submit("waiter", "locks"), await submit("alive", "sleeps")];
-    const warnings = () => worker.log.match(/(?<=may be waiting for a hung handler task=)\S+/g);
-    await expect.poll(warnings, { timeout: 120_000 }).toEqual([waiter.id]);
-    open("alive");
-    expect([await alive.result(), await worker.exit]).toEqual([1, 75]);
-    expect(worker.log).toContain("hung=1: one has not ended in time");
-    expect((await waiter.get()).status).toMatchObject({ ...RETURNED, failures: 0 });
+    const [waiter, silent] = [await submit("waiter", "locks"), await submit("silent", "sleeps")];
+    await submit("behind");
+    await expect.poll(() => namedWaiters(worker), { timeout: 120_000 }).toEqual([waiter.id, silent.id]);
+    expect(worker.log).toMatch(new RegExp(`hung_tasks=${holder.id}: .*give it a timeout, cancel it, or restart`));
+    const status = async () => (await fetch(`${url}/api/v1/status`)).text();
+    await expect.poll(status).toContain("Tasks are waiting for a hung or blocked worker");
+    open("silent");
+    expect(await silent.result()).toBe(1);
+    await expect.poll(() => worker.said).toEqual(["hung", "waiter", "silent", "behind"]);
+    await waiter.cancel();
+    expect([await worker.exit, namedWaiters(worker).length]).toEqual([75, 2]);
+    expect(worker.log).toContain("hung=2: one has not ended in time");
   },
   180_000,
 );
+
+longTest("a waiter with a timeout becomes hung itself, and the process goes", async () => {
+  const { launch, submit, hang, hung } = await stage();
+  const worker = launch({ slots: 4, drainTimeout: "1ms" });
+  for (const name of "abc") await hang(worker, name, "locks");
+  await expect.poll(hung).toHaveLength(3);
+  const waiter = await submit("waiter", "locks", { runTimeout: "5s", maxAttempts: 1 });
+  expect([await worker.exit, namedWaiters(worker)]).toEqual([75, []]);
+  expect(worker.log).toContain(`a handler is hung task=${waiter.id}`);
+});
 
 longTest("abandoned tries of steps count toward the bound", async () => {
   const { launch, submit } = await stage();

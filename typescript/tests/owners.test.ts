@@ -3,10 +3,10 @@ import { AsyncResource } from "node:async_hooks";
 import { stat } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
-import { Life, Owners } from "../src/worker/owners.js";
+import { Owners } from "../src/worker/owners.js";
 
 /** Runs `code` for an owner, and returns the verdict on the place where it calls `look`. */
-function verdictOn(code: (look: () => void) => Promise<unknown>, life = new Life()): Promise<string> {
+function verdictOn(code: (look: () => void) => Promise<unknown>): Promise<string> {
   let verdict = "nobody";
   const owners = new Owners((owner, isPresumed) => {
     verdict = owner ? (isPresumed ? "presumed" : "own") : "nobody";
@@ -15,7 +15,7 @@ function verdictOn(code: (look: () => void) => Promise<unknown>, life = new Life
   owners.turnOn();
   return new Promise((resolve) => {
     void (async () => {
-      owners.enter({ owner: { life } });
+      owners.enter({ owner: {} });
       await code(() => resolve(verdict));
     })();
     owners.leave();
@@ -41,15 +41,4 @@ const CASES: [string, string, (look: () => void) => Promise<unknown>][] = [
 
 test.each(CASES)("the code of %s is %s", async (_, verdict, code) => {
   expect(await verdictOn(code)).toBe(verdict);
-});
-
-test("a timer is a sign of life until it fires or is cleared, unless it is unreferenced", async () => {
-  const life = new Life();
-  const timers: NodeJS.Timeout[] = [];
-  await verdictOn(async (look) => {
-    timers.push(setTimeout(look, 3_600_000), setTimeout(look, 3_600_000).unref());
-    look();
-  }, life);
-  const seen = timers.map((timer) => [life.isWaiting, clearTimeout(timer)][0]);
-  expect(seen).toEqual([true, false]);
 });

@@ -349,6 +349,8 @@ CHILD = task(TASK_TYPE)(HANDLER)
 def new_worker(settings: dict[str, Any]) -> Worker:
     cgroup = settings.pop("cgroup", "none")
     is_workflow = settings.pop("is_workflow", False)
+    if "drain_timeout_ms" in settings:
+        settings["drain_timeout"] = settings.pop("drain_timeout_ms") / 1000
     if MODE == "processes":
         settings |= {"processes": settings.pop("slots"), "cgroup": cgroup}
     if "edition" in settings:

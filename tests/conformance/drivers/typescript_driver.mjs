@@ -50,14 +50,15 @@ function scenario({ folder, actions, code, state = [] }, ctx) {
 }
 
 const [command, settings = "{}"] = process.argv.slice(2);
-const { slots, resources, version, is_workflow, journal_cache_bytes, edition } = JSON.parse(settings);
+const { slots, resources, version, is_workflow, journal_cache_bytes, edition, drain_timeout_ms } = JSON.parse(settings);
 const tasks = [
   (is_workflow ? workflow : task)(TASK_TYPE, scenario),
   task(`${TASK_TYPE}.fail`, { onChange: "fail" }, scenario),
   workflow(`${TASK_TYPE}.workflow`, scenario),
   workflow(`${TASK_TYPE}.entity`, scenario),
 ];
-const options = { tasks, slots, resources, version, journalCacheBytes: journal_cache_bytes };
+const drainTimeout = drain_timeout_ms && `${drain_timeout_ms}ms`;
+const options = { tasks, slots, resources, version, drainTimeout, journalCacheBytes: journal_cache_bytes };
 const newWorker = () => (edition ? new Hive("conformance", { edition, ...options }) : new Worker(options));
 if (command === "describe") console.log(JSON.stringify({ task_type: TASK_TYPE, features: FEATURES }));
 else if (command === "rehearse") console.log(JSON.stringify((await newWorker().rehearse()).runs.map((r) => r.taskId)));

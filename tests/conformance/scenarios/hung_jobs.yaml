@@ -103,6 +103,30 @@ scenarios:
       - worker: start
       - expect: {state: completed, result: [[1]]}
 
+  - name: a silent task that outlasts the drain lifts the pause and runs once, and then the worker exits
+    needs: [hung_handlers]
+    setup: {node: *node, worker: {edition: 2028, slots: 4, drain_timeout_ms: 1}}
+    steps:
+      - submit: {actions: [{note: silent}, {wait: go}, {value: 1}]}
+      - expect: {notes: [silent]}
+      - submit: {task: a, actions: *marked}
+      - submit: {task: b, actions: *marked}
+      - submit: {task: c, actions: *marked}
+      - expect: {notes: [silent, hung, hung, hung]}
+      - request: [POST, "/tasks/${a}/cancel", {}]
+      - request: [POST, "/tasks/${b}/cancel", {}]
+      - request: [POST, "/tasks/${c}/cancel", {}]
+      - submit: {task: d, actions: *ignoring}
+      - expect: {notes: {contains: began}}
+      - request: [POST, "/tasks/${d}/cancel", {}]
+      - expect: {hung: [a, b, c, d]}
+      - *next_runs
+      - allow_ms: 1000
+      - check: {state: running, attempt: 1, workers: [active]}
+      - open: go
+      - expect: {exit_status: 75}
+      - check: {state: completed, attempt: 1, result: [1]}
+
   - name: a blocked event loop keeps no task that it has not started
     needs: [hung_handlers, branches]
     setup: {node: *node, worker: {slots: 4}}

@@ -10,7 +10,7 @@ import { currentScope, type StepTry } from "../durable/drivers/places.js";
 import type { Link } from "../durable/links/link.js";
 import { currentAttempt } from "./executing.js";
 import type { Listed } from "./held_list.js";
-import { Life, Owners } from "./owners.js";
+import { Owners } from "./owners.js";
 import type { Blocker, HandlerName, Sighting } from "./session_protocol.js";
 import type { Shared } from "./shared_memory.js";
 
@@ -19,7 +19,7 @@ const OWN_FRAMES = 2;
 const AWAITER_MARK = "hiveSuspectedAwaiter";
 
 type Attempt = Link & Listed & { readonly context: object };
-type Owner = { link: Link; step?: StepTry; life: Life };
+type Owner = { link: Link; step?: StepTry };
 
 export function handlerOf({ assignment: { task_id, attempt }, task }: Link, step?: StepTry): HandlerName {
   return { task_id, attempt, type: task.type, step: step?.name };
@@ -50,7 +50,6 @@ export class Blockers {
   readonly #typeIndexes: Map<string, number>;
   /** The function that awaits each try, and each handler by its `ctx`, which the attempts of a kept entity share. */
   readonly #awaiters = new WeakMap<object, () => unknown>();
-  readonly #lives = new WeakMap<object, Life>();
   readonly owners = new Owners<Owner>((owner, isPresumed) => this.#announce(owner, isPresumed));
   #announced: { owner?: Owner; at: number } = { at: 0 };
 
@@ -98,19 +97,13 @@ export class Blockers {
     }
   }
 
-  /** When an attempt last gave a sign of life. One that is not followed always does. */
-  aliveAt({ context }: Attempt, now: number): number {
-    const life = this.owners.isOn ? this.#lives.get(context) : undefined;
-    return !life || life.isWaiting ? now : life.ranAt;
-  }
-
   close(): void {
     this.owners.turnOff();
     if (this.key) Reflect.deleteProperty(this.#root, Symbol.for(this.key));
   }
 
   #await(link: Attempt, step: StepTry | undefined, code: () => unknown): Promise<unknown> {
-    const of = { owner: this.owners.isOn ? this.#newOwner(link, step) : undefined };
+    const of = { owner: this.owners.isOn ? { link, step } : undefined };
     const awaiter = async () => {
       this.owners.enter(of); // only now, because nobody awaits this function's own promise yet
       try {
@@ -125,14 +118,6 @@ export class Blockers {
     return result;
   }
 
-  #newOwner(link: Attempt, step?: StepTry): Owner {
-    const life = this.#lives.get(link.context) ?? new Life();
-    this.#lives.set(link.context, life);
-    life.ranAt = this.shared.turnedAt;
-    if (step && Number.isFinite(step.hangsAt)) life.addWait(() => step.timeoutRecord());
-    return { link, step, life };
-  }
-
   #announce(owner: Owner | undefined, isPresumed: boolean): void {
     const link = owner?.link.current as Attempt;
     const at = this.shared.turnedAt; // the session thread counts a block from there
@@ -140,7 +125,6 @@ export class Blockers {
     else if (owner === this.#announced.owner && at === this.#announced.at) this.shared.noteResumed(isPresumed);
     else {
       this.#announced = { owner, at };
-      owner.life.ranAt = at;
       this.shared.noteResumed(isPresumed, JSON.stringify(blockerOf(owner.step ? owner.link : link, owner.step, at)));
     }
   }

@@ -142,11 +142,8 @@ export class Engine implements Services {
       (attempt) => this.#run(attempt),
       () => this.#registration.holdsLeases && !this.#shared.isSeized,
     );
-    this.#hung = new HungHandlers(
-      this.#slots,
-      options,
-      (hung, isPaused) => this.#registration.wakeThread({ health: { hung, isPaused } }),
-      (attempt, now) => this.blockers.aliveAt(attempt, now),
+    this.#hung = new HungHandlers(this.#slots, options, (hung, isBlocked) =>
+      this.#registration.wakeThread({ health: { hung, isBlocked } }),
     );
     this.#shares = new HeldShares(options.spec.resources);
     this.registered = this.#opened.wait();
@@ -259,7 +256,7 @@ export class Engine implements Services {
     const { idleExitMs, lifetimeMs, drainTimeoutMs } = this.#options;
     this.#shared.noteTurn();
     if (now - this.#lookedAt > BLOCKED_MS / 2) this.#registration.wakeThread(); // it may have told the node of a block
-    this.#hung.findStalled(this.#held.values(), now, now - this.#lookedAt);
+    this.#hung.nameWaiters(this.#held.values(), now);
     this.#lookedAt = now;
     this.#warnOfLoss(this.#lostResults, "finished tasks");
     this.#lostResults = 0;

@@ -12,8 +12,7 @@ import type { Slots } from "./slots.js";
 const BOUND_MIN = 4;
 /** How long a hung handler may stay in the worker's own process, where other tasks may wait for its lock or pool. */
 const STAY_MS = 60_000;
-/** After a longer block of the event loop, silence counts anew, because no task could give a sign of life. */
-const STANDSTILL_MS = 5000;
+const NAMED_MAX = 20;
 const CAUSE = "because it cannot get rid of its hung handlers";
 
 interface WorkerFacts {
@@ -40,19 +39,16 @@ export class HungHandlers {
   readonly #all = new Map<Attempt | StepTry, Hung>();
   /** The tries that have timed out, but can still succeed. They do not count as hung yet. */
   readonly #late = new Map<Attempt | StepTry, Link>();
-  /** The attempts that have long been silent beside a hung handler, and may be waiting for it. */
-  #stalled = new Set<Attempt>();
-  /** Since when the worker has had a hung handler, and a working event loop. */
-  #since = 0;
+  /** The long attempts without a timeout that have been named, and whether they leave no slot free. */
+  readonly #waiters = new WeakSet<Attempt>();
+  #isFull = false;
   readonly #bound: number;
 
   constructor(
     private readonly slots: Slots,
     private readonly worker: WorkerFacts,
-    /** Gets all hung handlers after each change of them, or of the pause. */
-    private readonly onChange: (hung: Api.HungHandler[], isPaused: boolean) => void,
-    /** When an attempt without a run timeout last gave a sign of life. */
-    private readonly aliveAt: (attempt: Attempt, now: number) => number,
+    /** Gets all hung handlers after each change of them, or of whether they keep the worker from taking tasks. */
+    private readonly onChange: (hung: Api.HungHandler[], isBlocked: boolean) => void,
   ) {
     this.#bound = Math.max(slots.count, BOUND_MIN);
   }
@@ -115,37 +111,41 @@ export class HungHandlers {
     if (this.count > 0 && this.#all.delete(handler)) this.#tell();
   }
 
-  /** Call regularly. A drain does not wait for a stalled attempt, unless the worker is embedded. */
-  findStalled(held: Iterable<Attempt>, now: number, sinceLastCallMs: number): void {
-    if (sinceLastCallMs > STANDSTILL_MS) this.#since = now;
-    const { abandonsHung, drainTimeoutMs, connection } = this.worker;
-    const silentSince = now - Math.max(STAY_MS, drainTimeoutMs);
-    const earlier = this.#stalled;
-    this.#stalled = new Set();
-    if (!abandonsHung || this.count === 0 || this.#since > silentSince) return;
-    const hung = new Set(Array.from(this.#all.values(), (one) => (one.keepsSlot || one.isGivenUp()) && one.link));
-    for (const one of held) {
-      if (one.phase !== "running" || hung.has(one) || this.#lastSign(one, now) > silentSince) continue;
-      this.#stalled.add(one);
-      const name = describeHandler(handlerOf(one));
-      if (!earlier.has(one)) connection.logger.warn(`a task may be waiting for a hung handler ${name}`);
+  /**
+   * Call regularly. Logs each long attempt without a timeout once the hung handlers should be gone. It may be waiting
+   * for their lock or pool, but a healthy attempt looks the same, so it runs on.
+   */
+  nameWaiters(held: Iterable<Attempt>, now: number): void {
+    const isDue = this.worker.abandonsHung && (this.count >= this.#bound || this.#isOverstaying(now));
+    const late = new Set(this.#late.values());
+    const waiters = (isDue ? this.#othersOf(held) : []).filter(
+      (one) => this.#isLong(one, now) && !Number.isFinite(one.timeLeftMs) && !late.has(one),
+    );
+    for (const one of waiters.filter((one) => !this.#waiters.has(one))) {
+      this.#waiters.add(one);
+      const hung = [...new Set(Array.from(this.#all.values(), ({ link }) => link.assignment.task_id))];
+      this.worker.connection.logger.warn(
+        `a task may be waiting for a hung handler ${describeHandler(handlerOf(one))} ` +
+          `hung_tasks=${hung.slice(0, NAMED_MAX)}: it has no timeout, so the process cannot be replaced until it ` +
+          "ends; give it a timeout, cancel it, or restart the worker",
+      );
     }
+    const wasFull = this.#isFull;
+    this.#isFull = waiters.length > 0 && waiters.length + this.#keptSlots >= this.slots.count;
+    if (this.#isFull !== wasFull) this.#tell();
   }
 
   /**
    * Logs and returns the reason if the worker must now drain and end. A drain cannot be undone, so beside other
-   * attempts the worker only pauses, if the node allows that. Beside one that has been alive for longer than the drain
+   * attempts the worker only pauses, if the node allows that. Beside one that has run for longer than the drain
    * timeout, it works on, or one long job would leave all slots idle.
    */
   checkBound(held: Iterable<Attempt>, now: number, canPause: boolean): HiveError | undefined {
-    const { abandonsHung, ownsProcess, drainTimeoutMs } = this.worker;
-    if (!abandonsHung) return undefined;
+    if (!this.worker.abandonsHung) return undefined;
     const reason = this.#reasonToGo(now);
     if (!reason) return this.#setPaused();
-    const heldUp = this.#attemptsWith((one) => one.keepsSlot || one.isGivenUp());
-    const others = [...held].filter((one) => one.phase === "running" && !heldUp.has(one));
-    const isLong = (one: Attempt) => (ownsProcess ? this.#lastSign(one, now) : now) > one.beganAt + drainTimeoutMs;
-    if (others.some(isLong)) return this.#setPaused();
+    const others = this.#othersOf(held);
+    if (others.some((one) => this.#isLong(one, now))) return this.#setPaused();
     this.#setPaused(canPause && others.length > 0 ? reason : undefined);
     if (this.isPaused) return undefined;
     this.#warn("drains", reason);
@@ -154,14 +154,29 @@ export class HungHandlers {
   }
 
   #reasonToGo(now: number): string | undefined {
-    if (this.#attemptsWith((one) => one.keepsSlot, []).size >= this.slots.count) return "they keep all slots";
+    if (this.#keptSlots >= this.slots.count) return "they keep all slots";
     if (this.count >= this.#bound) return "they have reached their limit";
-    const [oldest] = this.#all.values();
-    return this.worker.ownsProcess && oldest && now - oldest.since >= STAY_MS ? "one has not ended in time" : undefined;
+    return this.worker.ownsProcess && this.#isOverstaying(now) ? "one has not ended in time" : undefined;
   }
 
-  #lastSign(attempt: Attempt, now: number): number {
-    return Number.isFinite(attempt.timeLeftMs) ? now : Math.max(attempt.beganAt, this.aliveAt(attempt, now));
+  get #keptSlots(): number {
+    return this.#attemptsWith((one) => one.keepsSlot).size;
+  }
+
+  #isOverstaying(now: number): boolean {
+    const [oldest] = this.#all.values();
+    return oldest !== undefined && now - oldest.since >= STAY_MS;
+  }
+
+  /** The running attempts that no hung handler holds up. */
+  #othersOf(held: Iterable<Attempt>): Attempt[] {
+    const heldUp = this.#attemptsWith((one) => one.keepsSlot || one.isGivenUp());
+    return [...held].filter((one) => one.phase === "running" && !heldUp.has(one));
+  }
+
+  /** One that was asked to stop does not count, because it soon ends or is hung. */
+  #isLong(attempt: Attempt, now: number): boolean {
+    return !attempt.stopReason && now - attempt.beganAt > this.worker.drainTimeoutMs;
   }
 
   #countLate(): void {
@@ -180,9 +195,8 @@ export class HungHandlers {
     connection.logger.warn(`the worker ${verb}, ${CAUSE} name=${spec.name} hung=${this.count}: ${reason}`);
   }
 
-  #attemptsWith(isWanted: (hung: Hung) => boolean, stalled: Iterable<Attempt> = this.#stalled): Set<Link> {
+  #attemptsWith(isWanted: (hung: Hung) => boolean): Set<Link> {
     const attempts = new Set<Link>();
-    for (const one of this.worker.ownsProcess ? stalled : []) if (one.phase === "running") attempts.add(one);
     for (const hung of this.worker.abandonsHung ? this.#all.values() : []) {
       if (isWanted(hung) && (hung.link as Attempt).phase === "running") attempts.add(hung.link);
     }
@@ -190,9 +204,7 @@ export class HungHandlers {
   }
 
   #add(key: Attempt | StepTry, hung: Omit<Hung, "since">): void {
-    const since = performance.now();
-    if (this.count === 0) this.#since = since;
-    this.#all.set(key, { ...hung, since });
+    this.#all.set(key, { ...hung, since: performance.now() });
     const name = describeHandler(handlerOf(hung.link, hung.step));
     this.worker.connection.logger.warn(`a handler is hung ${name}: it has ignored its timeout or cancel`);
     this.#tell();
@@ -206,7 +218,7 @@ export class HungHandlers {
         step: step?.name.toWellFormed(),
         keeps_slot: keepsSlot,
       })),
-      this.isPaused,
+      this.isPaused || this.#isFull,
     );
   }
 }

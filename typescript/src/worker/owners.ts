@@ -2,31 +2,7 @@
 // code has created it. Such code may still do another task's work, as the loop of a shared queue does. So the owner is
 // only presumed for code that descends from a callback, or from code that has left a promise that nobody awaits.
 import { AsyncResource, executionAsyncId, executionAsyncResource } from "node:async_hooks";
-import { isScheduled, type Resource } from "../base/interpreter.js";
 import { enableHook } from "../durable/drivers/places.js";
-
-const PRUNE_MIN = 8;
-
-/** The signs that an attempt is not stuck. */
-export class Life {
-  /** When its code last ran, by `performance.now()`. */
-  ranAt = 0;
-  #waits: (() => unknown)[] = [];
-  #prunesAt = PRUNE_MIN;
-
-  /** Adds a wait that ends by itself. */
-  addWait(isPending: () => unknown): void {
-    if (this.#waits.length >= this.#prunesAt) {
-      this.#waits = this.#waits.filter((one) => one());
-      this.#prunesAt = PRUNE_MIN + 2 * this.#waits.length;
-    }
-    this.#waits.push(isPending);
-  }
-
-  get isWaiting(): boolean {
-    return this.#waits.some((one) => one());
-  }
-}
 
 /** One uninterrupted run of an owner's code. */
 interface Slice<Owner> {
@@ -39,7 +15,7 @@ interface Slice<Owner> {
   readonly inherited?: Set<number>;
 }
 
-export class Owners<Owner extends { life: Life }> {
+export class Owners<Owner> {
   isOn = false;
   readonly #key = Symbol("hive.slice");
   #hook: { disable(): void } | undefined;
@@ -96,14 +72,11 @@ export class Owners<Owner extends { life: Life }> {
     this.#switchTo(from && { of: from.of, isFromCallback, inherited });
   }
 
-  #onInit(id: number, type: string, parent: number, resource: Resource): void {
+  #onInit(id: number, type: string, parent: number, resource: object): void {
     this.isOn ||= type === "PROMISE";
     const slice = this.#slice;
-    const life = slice?.of.owner?.life;
-    if (!life) return;
+    if (!slice?.of.owner) return;
     (resource as Record<symbol, unknown>)[this.#key] = slice;
-    if (type === "Timeout") life.addWait(() => isScheduled(resource) && resource.hasRef?.());
-    if (type === "PROCESSWRAP") life.addWait(() => resource.hasRef?.());
     if (type !== "PROMISE") return;
     if (parent === executionAsyncId()) {
       slice.loose ??= new Set();

@@ -85,5 +85,5 @@ export interface WorkerMessage {
   /** The number of a session that a node did not have when the worker asked. */
   unknownSession?: number;
   /** All hung handlers, and whether the worker takes no tasks because of them. */
-  health?: { hung: Api.HungHandler[]; isPaused: boolean };
+  health?: { hung: Api.HungHandler[]; isBlocked: boolean };
 }

@@ -83,7 +83,7 @@ function log(text: string): void {
 
 export class Watch {
   /** What the worker has last said of its hung handlers. */
-  health = { hung: [] as Api.HungHandler[], isPaused: false };
+  health = { hung: [] as Api.HungHandler[], isBlocked: false };
   isEndingProcess = false;
   readonly #watchdog = new Watchdog();
   readonly #logsAfterMs = new Map<string | undefined, number>();
@@ -158,10 +158,10 @@ export class Watch {
     if (!this.#takesNews) return {};
     const block = this.#block;
     const { task_id, attempt, step } = block?.hung?.blocker ?? {};
-    const { hung: listed, isPaused } = this.health;
+    const { hung: listed, isBlocked } = this.health;
     const isListed = listed.some((one) => one.task_id === task_id && one.attempt === attempt && one.step === step);
     const hung = task_id && !isListed ? [{ task_id, attempt, step, keeps_slot: true }, ...listed] : listed;
-    return { hung: hung.slice(0, RUNNING_MAX), is_blocked: block || isPaused ? true : undefined };
+    return { hung: hung.slice(0, RUNNING_MAX), is_blocked: block || isBlocked ? true : undefined };
   }
 
   async #judge(): Promise<void> {

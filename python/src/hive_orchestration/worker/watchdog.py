@@ -25,7 +25,6 @@ from .monitor_process import GRACE_SECONDS, NAMED_MAX, NAMING_SECONDS, state_of
 from .options import WorkerOptions
 from .run import Run
 from .session import Registration
-from .signs_of_life import SignsOfLife
 from .slots import Slots
 
 if TYPE_CHECKING:
@@ -36,8 +35,11 @@ _log = logging.getLogger("hive_orchestration.worker")
 LOOK_SECONDS = 0.25
 LOOP_BLOCKED = "the worker's event loop is blocked"
 STAY_SECONDS = 60.0
-"""How long a hung handler may stay in a process that the worker owns, and a task beside it may stand still."""
-_LIFE_SECONDS = 1.0
+"""How long a hung handler may stay in a process that the worker owns, unless other tasks keep running."""
+_WAITER_LINE = (
+    "a task may be waiting for a hung handler %s hung_tasks={}: it has no timeout, so the process cannot be replaced"
+    " until it ends; give it a timeout, cancel it, or restart the worker%s"
+)
 _HUNG_MIN = 4  # the bound of a worker with fewer slots
 _LISTED_MAX = 4096
 _BLOCKED_LOOKS = 4  # looks instead of seconds, because a pause of the whole process does not block the loop
@@ -94,8 +96,7 @@ class Watchdog:
         self._probe = _LoopProbe()
         self._hung: dict[Handler, bool] = {}  # whether each keeps a slot
         self._found_at: dict[Handler, float] = {}  # when each was found hung
-        self._life, self._life_at = SignsOfLife(), -math.inf
-        self._stalled: set[Run] = set()  # they may be waiting for a hung handler
+        self._waiters: set[Run] = set()  # the long tasks without a timeout that have been named
         self._late: set[Run] = set()  # the workflows that wait for a try to succeed after its timeout
         self._looked_at = self._blocked_at = self._spin_at = self._busy_at = self._news_at = time.monotonic()
         self._loop_blocked_at = -math.inf
@@ -126,9 +127,9 @@ class Watchdog:
         tasks = {one.run.task_id for one in blockers}
         self.blocker = tasks.pop() if self._is_loop_lost and is_certain and len(tasks) == 1 else ""
         listed = {(one.run, one.step_name): one.entry(keeps_slot=keeps) for one, keeps in self._hung.items()}
-        self._find_stalled(running, is_loop_blocked=blocked_seconds > 0)
         reason = self._reason_to_end(held) if self._options.abandons_hung else ""
-        is_blocked = self.is_paused or (self._needs_loop and blocked_seconds > 0)
+        is_full = self._name_waiters(running, is_loop_blocked=blocked_seconds > 0)
+        is_blocked = self.is_paused or is_full or (self._needs_loop and blocked_seconds > 0)
         self.news = {
             "hung": [*listed.values(), *self._slots.hung_in_children()][:_LISTED_MAX],
             "is_blocked": is_blocked,
@@ -141,7 +142,7 @@ class Watchdog:
         long as that step can run, or another worker's undo could overtake it."""
         if not self._options.abandons_hung or run.has_ended:
             return False
-        if (self._is_loop_lost and run.function.is_async) or (self.owns_process and run in self._stalled):
+        if self._is_loop_lost and run.function.is_async:
             return True
         hung = self._hung.copy().items()
         return any(one.run is run and (one.is_function or (keeps and self.owns_process)) for one, keeps in hung)
@@ -230,44 +231,51 @@ class Watchdog:
             return bool(now - run.stop_asked_at > GRACE_SECONDS)
         return bool(run.seconds_over > GRACE_SECONDS if ended is None else run.name in ended)
 
-    def _find_stalled(self, running: Collection[Handler], *, is_loop_blocked: bool) -> None:
-        """Finds the attempts that have shown no sign of life for long, while a handler has been hung."""
-        now = time.monotonic()
-        if not (self._hung and self._options.abandons_hung):
-            self._life, self._stalled = SignsOfLife(), set()
-        elif self._stalled or now - self._life_at >= _LIFE_SECONDS:
-            self._life_at, hung_runs = now, {one.run for one in self._hung}
-            others = [one for one in running if not (one.run in hung_runs or one.run.has_ended)]
-            self._life.look(others, is_loop_blocked=is_loop_blocked)
-            if (loop := self._slots.loop_if_any()) is not None and not is_loop_blocked:
-                _call_soon(loop, self._life.look_on_loop)
-            patience = max(STAY_SECONDS, self._options.drain_timeout)
-            stalled = {run for run, moved_at in self._life.moved_at.items() if now - moved_at > patience}
-            for one in {one.run: one for one in others if one.run in stalled and one.run not in self._stalled}.values():
-                _warn_with_stack("a task may be waiting for a hung handler %s%s", one, is_blocker=is_loop_blocked)
-            self._stalled = stalled
+    def _name_waiters(self, running: Collection[Handler], *, is_loop_blocked: bool) -> bool:
+        """Logs each long task without a timeout once the hung handlers should be gone. It may be waiting for their lock
+        or pool, but a healthy task looks the same, so it runs on. Returns whether such tasks leave no slot free."""
+        if not (self._options.abandons_hung and (self._is_loop_lost or self._is_overstaying or self._reason())):
+            return False
+        kept, began_before = self._kept(), time.monotonic() - self._options.drain_timeout
+        waiters = {
+            one.run: one
+            for one in sorted(running, key=lambda one: one.step_name)
+            if one.run.began_at < began_before and one.run.seconds_left is None and not one.run.stop_reason
+            if not (one.run.has_ended or one.run in kept or one.run in self._late or self.cannot_end(one.run))
+        }
+        hung_tasks = ",".join([*dict.fromkeys(one.run.task_id for one in self._hung)][:NAMED_MAX])
+        for run in waiters.keys() - self._waiters:
+            _warn_with_stack(_WAITER_LINE.format(hung_tasks), waiters[run], is_blocker=is_loop_blocked)
+        self._waiters = {run for run in (*self._waiters, *waiters) if not run.has_ended}
+        return bool(waiters) and len(waiters) + len(kept) >= self._options.slot_count
+
+    def _kept(self) -> set[Run]:
+        return {one.run for one, keeps in self._hung.items() if keeps}
+
+    @property
+    def _is_overstaying(self) -> bool:
+        return time.monotonic() - min(self._found_at.values(), default=math.inf) > STAY_SECONDS
+
+    def _reason(self) -> str:
+        """Why the worker should end once its other tasks allow that; empty if it need not."""
+        reasons = {
+            "one keeps using the CPU": self._is_spinning,
+            "they have reached their limit": len(self._hung) >= self._bound,
+            "one has not ended in time": self.owns_process and self._is_overstaying,
+        }
+        return next((text for text, applies in reasons.items() if applies), "")
 
     def _reason_to_end(self, held: Collection[Run]) -> str:
         if self._is_loop_lost:
             return "one blocks the event loop"
         self._measure_spinning()
-        kept = {one.run for one, keeps in self._hung.items() if keeps}
         beyond_bound = sum(not keeps for keeps in self._hung.values()) - self._bound
-        if len(kept) + max(beyond_bound, 0) >= self._options.slot_count:
+        if len(self._kept()) + max(beyond_bound, 0) >= self._options.slot_count:
             return "they keep all slots"
-        now, hung_runs = time.monotonic(), {one.run for one in self._hung}
-        reasons = {
-            "one keeps using the CPU": self._is_spinning,
-            "they have reached their limit": len(self._hung) >= self._bound,
-            "one has not ended in time": self.owns_process
-            and now - min(self._found_at.values(), default=now) > STAY_SECONDS,
-        }
-        reason = next((text for text, applies in reasons.items() if applies), "")
-        lost, moved_at = (hung_runs | self._stalled, self._life.moved_at) if self.owns_process else (hung_runs, {})
-        innocent = [run for run in held if run.began_at and not (run.has_ended or run.stop_reason or run in lost)]
+        now, hung_runs, reason = time.monotonic(), {one.run for one in self._hung}, self._reason()
+        innocent = [run for run in held if run.began_at and not (run.has_ended or run.stop_reason or run in hung_runs)]
         # A drain cannot be undone, and would leave the other slots idle until a long task has ended.
-        has_long_task = any(moved_at.get(run, now) - run.began_at > self._options.drain_timeout for run in innocent)
-        must_end = bool(reason) and not has_long_task
+        must_end = bool(reason) and not any(now - run.began_at > self._options.drain_timeout for run in innocent)
         was_paused, self.is_paused = self.is_paused, bool(must_end and innocent and now - self._news_at < _NEWS_SECONDS)
         if self.is_paused and not was_paused:
             template = "the worker pauses, because it cannot get rid of its hung handlers name=%s hung=%d: %s"
