@@ -18,8 +18,9 @@ from django_project import wait_for
 from shop import tasks
 
 import hive_orchestration as hive
-from hive_orchestration.django import HiveBackend, deferred, outbox, relaying
+from hive_orchestration.django import HiveBackend, deferred, outbox, relaying, submit_on_commit_of
 from hive_orchestration.django import tasks_api as api
+from hive_orchestration.messages.node_warnings import warn_once
 from hive_orchestration.outbox import Relay
 
 app = hive.Hive("store", edition=2027)
@@ -132,6 +133,20 @@ def test_a_task_in_two_transactions_needs_both_commits(node, outer, inner):
             kept = tasks.echo.enqueue()
         assert (relay(inner), status_of(kept)) == (0, "READY")
     assert (relay(), status_of(kept), status_of(dropped)) == (1, "READY", "missing")
+
+
+def test_two_transactions_are_refused_under_edition_2028_and_earlier_get_a_warning(node, caplog):
+    problem = "shop.tasks.echo is enqueued while transactions are open on both 'default' and 'other'"
+    warn_once.cache_clear()
+    with transaction.atomic(), transaction.atomic("other"):
+        kept = [tasks.echo.enqueue(), tasks.echo.enqueue()]
+    assert caplog.text.count(f"{problem}, so it is saved only after the commits") == 1
+    settings = override_settings(TASKS={"default": {"BACKEND": BACKEND, "OPTIONS": {"edition": 2028}}})
+    with settings, transaction.atomic(), transaction.atomic("other"):
+        with pytest.raises(hive.FailedPreconditionError, match=f"{problem}.*submit_on_commit_of"):
+            tasks.echo.enqueue()
+        submit_on_commit_of("default", tasks.echo)
+    assert (len(sent()), relay(), relay("other")) == (1, len(kept), 0)
 
 
 class OnlyDefault:

@@ -123,7 +123,7 @@ class HiveBackend(BaseTaskBackend):
         check_outer_transaction(spec["type"], self._edition, "aenqueue")
         if not (aliases := atomic_aliases()):
             return None
-        return self._announce(task, spec, defer(spec, aliases, self._function_of(task).submit_spec))
+        return self._announce(task, spec, defer(spec, aliases, self._function_of(task).submit_spec, self._edition))
 
     def _function_of(self, task: Task) -> TaskFunction[Any, Any, Any]:
         options: dict[str, Any] = {"max_attempts": 1, **_task_options(self.options)}

@@ -16,7 +16,9 @@ from typing import Any, NamedTuple
 
 from django.db import connections, transaction
 
+from ..errors import FailedPreconditionError
 from ..messages.exchange import encode
+from ..messages.node_warnings import warn_once
 from ..messages.specs import Spec
 from ..outbox import submitting
 from ..outbox.connections import Sql, execute
@@ -57,12 +59,22 @@ class _Countdown:
             self._deliver()
 
 
-def defer(spec: Spec, aliases: Sequence[str], send: Callable[[Spec], object]) -> str:
+def defer(spec: Spec, aliases: Sequence[str], send: Callable[[Spec], object], edition: int) -> str:
     """Creates the task if the open transactions of all ``aliases`` commit, and returns its key.
 
-    ``send`` takes it to the node if none of these databases has an outbox.
+    ``send`` takes it to the node if none of these databases has an outbox. No row can depend on two commits, so several
+    transactions raise FailedPreconditionError, or before edition 2028 cause a warning.
     """
     home, aliases = choose_outbox(aliases)
+    if len(aliases) > 1:
+        problem = f"{spec['type']} is enqueued while transactions are open on both {aliases[0]!r} and {aliases[1]!r}"
+        advice = "enqueue it inside only one of them, or call submit_on_commit_of from hive_orchestration.django"
+        if edition >= 2028:
+            raise FailedPreconditionError(f"{problem}, and cannot join both", next_step=advice)
+        warn_once(
+            f"{problem}, so it is saved only after the commits: a crash or a failing on_commit callback loses it, and"
+            f" savepoint_rollback does not drop it; {advice}"
+        )
     key = key_prefix(home) + secrets.token_hex(16)
     spec = snapshot({**spec, "idempotency_key": key})
 
