@@ -7,6 +7,8 @@ import signal
 import subprocess
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
+from types import SimpleNamespace
 
 import pytest
 from waiting_for import SECONDS, eventually, is_alive
@@ -24,6 +26,8 @@ from hive_orchestration import (
     task,
     wait_all,
 )
+from hive_orchestration.worker.channel import framed
+from hive_orchestration.worker.processes import _Process
 
 # Python 3.12 warns when a process with threads forks, and other tests leave threads behind.
 pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
@@ -244,3 +248,24 @@ def test_a_forked_child_does_not_keep_a_dead_worker_connected(hive_server):
             assert [name for name in files if name.startswith("socket:")] == []
         finally:
             os.kill(child, signal.SIGKILL)
+
+
+@pytest.mark.parametrize("end", [_Process.kill, lambda process: process.end(0.0)], ids=["kill", "end"])
+def test_a_child_that_stops_in_the_middle_of_its_list_of_hung_handlers_can_be_killed(end):
+    children = []
+
+    def fork(files):
+        os.write(files[1], framed(b"[[], []]")[:-1])
+        children.append(subprocess.Popen(["sleep", "600"], pass_fds=files, start_new_session=True))
+        return children[0].pid
+
+    process = _Process(SimpleNamespace(fork=fork, end=lambda _: None))
+    with ThreadPoolExecutor() as threads:
+        try:
+            listed = threads.submit(process.list_hung)
+            eventually(lambda: not process._stops.poll(0.0), "the parent waits for the rest")
+            threads.submit(end, process).result(SECONDS)
+            assert (listed.result(SECONDS), children[0].wait(SECONDS)) == ([], -signal.SIGKILL)
+        finally:
+            children[0].kill()
+    process.renew()

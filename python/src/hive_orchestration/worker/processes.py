@@ -68,7 +68,8 @@ class _Process:
             self.renew()
             raise
         self._lock = threading.Lock()  # guards _is_ended
-        self._notifying = threading.Lock()  # guards _stops
+        self._notifying = threading.Lock()  # guards the writes to _stops
+        self._listing = threading.Lock()  # guards the reads, which can wait for the child too
         self._is_ended = False
         self._hung: list[dict[str, Any]] = []
         self.is_ready = False
@@ -112,7 +113,7 @@ class _Process:
 
     def list_hung(self) -> list[dict[str, Any]]:
         """The hung handlers that the child has last listed. Logs the new ones."""
-        with self._lock:
+        with self._listing:
             try:
                 while self._stops.poll(0.0):
                     self._hung, new = json.loads(self._stops.recv_bytes())
@@ -151,9 +152,9 @@ class _Process:
         if await_group is not None:
             self.kill()
             await_group(self._pid)
-        if self._notifying.locked():
-            self.kill()  # or a notice that the child never reads would keep the lock
-        with self._notifying, self._lock:
+        if self._notifying.locked() or self._listing.locked():
+            self.kill()  # or a message that the child never reads or finishes would keep the lock
+        with self._notifying, self._listing, self._lock:
             self._is_ended = True
             self.renew()
         try:
