@@ -34,6 +34,7 @@ from ..worker.monitor_process.supervisor import descendants, die_with_parent, en
 _log = logging.getLogger("hive_orchestration.worker")
 
 _CODE_VARIABLE = "HIVE_FIRST_CODE"  # a descriptor of a file with the first process's version and checksums
+_TIMERS = ("ITIMER_REAL", "ITIMER_VIRTUAL", "ITIMER_PROF")  # by name, because Windows has none
 
 
 class FirstProcess:
@@ -70,8 +71,8 @@ class FirstProcess:
         limit = threading.Timer(EXIT_SECONDS, self._become_supervisor)  # an exit handler may wait for a hung thread
         limit.daemon = True
         limit.start()
-        for timer in (signal.ITIMER_REAL, signal.ITIMER_VIRTUAL, signal.ITIMER_PROF):
-            signal.setitimer(timer, 0)
+        for timer in _TIMERS:
+            signal.setitimer(getattr(signal, timer), 0)
         atexit._run_exitfuncs()
         flush_streams()
         end_orphans(self._children)
@@ -81,13 +82,13 @@ class FirstProcess:
         """Names what a child would not inherit; empty if there is nothing."""
         if framework.installed is not None:
             framework.installed.before_fork()
-        pid, timers = os.getpid(), (signal.ITIMER_REAL, signal.ITIMER_VIRTUAL, signal.ITIMER_PROF)
+        pid = os.getpid()
         if len(threads_of(pid)) > threading.active_count() == 1:  # a library such as OpenBLAS ends its own at a fork
             os.waitpid(os.fork() or os._exit(0), 0)
         found = {
             "a process": bool(descendants(pid, self._children)),
             "a thread": len(threads_of(pid)) > 1,
-            "a timer": any(signal.getitimer(one)[0] for one in timers),
+            "a timer": any(signal.getitimer(getattr(signal, one))[0] for one in _TIMERS),
             "a file lock": any(line.split()[1:5:3] == ["POSIX", str(pid)] for line in read("/proc/locks").splitlines()),
         }
         return next((name for name, is_there in found.items() if is_there), "")

@@ -145,14 +145,14 @@ class Monitor:
         resumed_at = max(self._resumed_at, *board.CLAIMED.unpack_from(self._board, board.CLAIMED_AT))
         return time.monotonic() - self._pulse_at > self._registration.grace or bool(resumed_at > since)
 
-    def add(self, native_id: int, thread_id: int, ends_at: float, hung_at: float, text: bytes) -> int:
+    def add(self, thread_id: int, ends_at: float, hung_at: float, text: bytes) -> int:
         """Writes a :data:`RECORD`, and returns its place."""
         try:
             offset = self._free.pop()
         except IndexError:
             offset = next(self._unused)
         if offset < board.BOARD_BYTES:
-            board.RECORD.pack_into(self._board, offset, native_id, thread_id, ends_at, hung_at, text)
+            board.RECORD.pack_into(self._board, offset, thread_id, thread_id, ends_at, hung_at, text)
         return offset
 
     def remove(self, offset: int) -> None:
@@ -163,7 +163,7 @@ class Monitor:
 
     def hold(self, name: str) -> None:
         """Lists a run until :meth:`release`, so that the monitor can keep it in a new session, or return it."""
-        self._held[name] = self.add(board.HELD, board.HELD, 0.0, 0.0, b"{%b}" % name.encode())
+        self._held[name] = self.add(board.HELD, 0.0, 0.0, b"{%b}" % name.encode())
 
     def claim(self, name: str) -> bool:
         """Whether the run may start. If so, the monitor will not return it."""

@@ -50,7 +50,7 @@ _CLAIM_PAUSE_SECONDS = 0.01
 class _Handler:
     """A record of the board."""
 
-    def __init__(self, _native_id: int, thread_id: int, ends_at: float, hung_at: float, text: bytes) -> None:
+    def __init__(self, thread_id: int, ends_at: float, hung_at: float, text: bytes) -> None:
         self.thread_id, self.ends_at, self.hung_at = thread_id, ends_at, hung_at
         lines = text.rstrip(b"\0").decode(errors="replace").split("\n", 3)
         run, self.function, task_type, step = [*lines, "", "", ""][:4]
@@ -86,7 +86,7 @@ class _StandIn:
             time.sleep(min(self._pulse[1], _TURN_SECONDS))
             if settings["parting"]:
                 continue
-            handlers = [_Handler(*record) for _, record in records_of(self._board) if record[0] != HELD]
+            handlers = [_Handler(*record[1:]) for _, record in records_of(self._board) if record[0] != HELD]
             hung = [one for one in handlers if settings["kill_signal"] and self._is_hung(one)]
             if self._is_drain_over() and self._state() not in "XZTt":
                 self._kill("which is blocked at the end of its drain", self._suspects(handlers)[0])
