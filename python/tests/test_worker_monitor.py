@@ -316,38 +316,66 @@ def test_the_command_starts_a_fresh_process_at_the_bound(hive_server, tmp_path) 
         assert worker.output().count("the worker has started name=named ") == 2
 
 
+def named_waiters(worker: Program) -> list[str]:
+    return sorted(re.findall(r"may be waiting for a hung handler task=(\S+)", worker.output()))
+
+
+def worker_notices() -> list[str]:
+    notices = get_client().blocking.send(get("/status")).json()["notices"]
+    return [one["text"] for one in notices if one["kind"] == "worker"]
+
+
 @pytest.mark.long
-def test_tasks_that_wait_for_a_hung_handler_end_in_a_fresh_process(hive_server, tmp_path) -> None:
-    with program(tmp_path, *COMMAND, "--drain-timeout=1ms", AT_IMPORT="watchdog.STAY_SECONDS = 3") as worker:
-        holder = worker.await_start("shop.hang_with_lock_and_pool", "holder")
-        tasks = [worker.await_start(f"shop.{name}", name, max_attempts=1) for name in ("needs_lock", "needs_pool")]
+def test_waiters_of_a_hung_handler_are_named_and_a_cancel_gets_the_process_replaced(hive_server, tmp_path) -> None:
+    words = *COMMAND, "--drain-timeout=1ms", "--slots=3"
+    with program(tmp_path, *words, AT_IMPORT="watchdog.STAY_SECONDS = 0") as worker:
+        first, holder = worker_pid(), worker.await_start("shop.hang_with_lock_and_pool", "holder")
+        waiters = [worker.await_start(f"shop.{name}", name) for name in ("needs_lock", "needs_pool")]
         get_client().cancel_task(holder, grace=0.001)
-        ended = [get_task(one, wait=START_SECONDS) for one in tasks]
-        assert [(one.state, one.attempt) for one in ended] == [("completed", 2)] * 2
+        waiters.append(worker.await_start("shop.needs_lock", "third"))
+        behind = create_task("shop.pid")
+        eventually(lambda: named_waiters(worker) == sorted(waiters), "each is named once")
+        assert re.search(f"hung_tasks={holder}: .*give it a timeout, cancel it, or restart", worker.output())
+        assert all(f"in {name}\n" in worker.output() for name in ("needs_lock", "needs_pool"))
+        assert "Tasks are waiting for a hung or blocked worker" in eventually(worker_notices, "there is a notice")[0]
+        for task_id in waiters:
+            get_client().cancel_task(task_id, grace=0.001)
+        eventually(lambda: not is_alive(first), "the process has ended", START_SECONDS)
+        assert get_task(behind, wait=START_SECONDS).state == "completed"
+        assert (named_waiters(worker), worker_notices()) == (sorted(waiters), [])
+
+
+@pytest.mark.long
+def test_a_waiter_with_a_timeout_gets_the_process_replaced_and_succeeds_in_the_next(hive_server, tmp_path) -> None:
+    with program(tmp_path, *COMMAND, "--drain-timeout=1ms", AT_IMPORT="watchdog.STAY_SECONDS = 0") as worker:
+        holder = worker.await_start("shop.hang_with_lock_and_pool", "holder")
+        waiter = worker.await_start("shop.needs_lock", "waiter", run_timeout=5, max_attempts=100, backoff=0.001)
+        get_client().cancel_task(holder, grace=0.001)
+        assert get_task(waiter, wait=START_SECONDS).state == "completed"
+        assert f"a handler is hung task={waiter}" in worker.output()
+        assert waiter not in named_waiters(worker)
+
+
+@pytest.mark.long
+def test_a_silent_task_beside_a_hung_handler_runs_once_and_then_the_process_ends(hive_server, tmp_path) -> None:
+    with program(tmp_path, *COMMAND, "--drain-timeout=1ms", AT_IMPORT="watchdog.STAY_SECONDS = 0") as worker:
+        first, silent = worker_pid(), worker.await_start("shop.run_code", "silent", "open('pipe').read()")
+        worker.hang("shop.hang", "hung")
+        eventually(lambda: named_waiters(worker) == [silent], "it is named")
+        assert (worker_pid(), is_blocked()) == (first, False)
+        worker.release_lock()
+        eventually(lambda: not is_alive(first), "the process has ended", START_SECONDS)
+        assert (get_task(silent).state, (tmp_path / "silent").read_text()) == ("completed", ".")
         assert "hung=1: one has not ended in time" in worker.output()
 
 
-@pytest.mark.long
-def test_a_hung_handler_ends_its_process_only_after_the_tasks_that_show_life(hive_server, tmp_path) -> None:
-    words = *COMMAND, "--drain-timeout=1ms", "--slots=8"
-    with program(tmp_path, *words, AT_IMPORT="watchdog.STAY_SECONDS = 3") as worker:
-        first = worker_pid()
-        healthy = [
-            worker.await_start("shop.wait", "polls"),
-            worker.await_start("shop.sleep", "sleeps_async"),
-            worker.await_start("shop.run_code", "sleeps", "time.sleep(600)"),
-            worker.await_start("shop.run_code", "waits_for_a_time", "threading.Event().wait(600)"),
-            worker.await_start("shop.run_code", "has_child", "subprocess.run(['sleep', '600'])"),
-            worker.await_start("shop.run_code", "has_timeout", "threading.Event().wait()", run_timeout=600),
-        ]
-        silent = worker.await_start("shop.run_code", "silent", "threading.Event().wait()")
-        worker.hang("shop.hang", "hung")
-        eventually(lambda: "may be waiting for a hung handler" in worker.output(), "a task is named", START_SECONDS)
-        assert worker_pid() == first
-        assert re.findall(r"may be waiting for a hung handler task=(\S+)", worker.output()) == [silent]
-        for task_id in healthy:
-            get_client().cancel_task(task_id, grace=0.001)
-        eventually(lambda: not is_alive(first), "the process has ended", START_SECONDS)
+@pytest.mark.skipif(sys.version_info >= (3, 15), reason="gevent is not installed for this Python")
+@pytest.mark.parametrize("edition", ["2027", pytest.param("2028", marks=pytest.mark.long)])
+def test_the_command_refuses_an_import_that_replaces_threads(hive_server, tmp_path, edition) -> None:
+    at_import = "from gevent import monkey; monkey.patch_all()"
+    with program(tmp_path, *COMMAND, AT_IMPORT=at_import, EDITION=edition) as worker:
+        assert worker.process.wait(START_SECONDS) == 1
+        assert "an import has replaced Python's threads" in worker.output()
 
 
 @pytest.mark.parametrize(

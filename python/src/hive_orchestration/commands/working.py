@@ -4,16 +4,19 @@ from __future__ import annotations
 
 import logging
 import os
+import threading
 from collections.abc import Callable, Mapping
 from typing import Any
 
 from ..development import ChangeWatcher
-from ..errors import HiveError, InvalidArgumentError
+from ..errors import FailedPreconditionError, HiveError, InvalidArgumentError
 from ..worker import LOG_FORMAT, Worker
 from ..worker.monitor import Supervisor
 from ..worker.monitor_process import HUNG_STATUS
 from .flags import worker_options
 from .fresh_processes import FirstProcess, check_code
+
+_THREAD_ID = threading.get_ident  # of the kind of threads that the package's locks and queues were made for
 
 
 def run_worker(find: Callable[[], Worker], chosen: Mapping[str, Any], *, is_command_line: bool) -> int:
@@ -39,6 +42,12 @@ def run_worker(find: Callable[[], Worker], chosen: Mapping[str, Any], *, is_comm
 
     def load() -> Worker:
         worker = find()
+        if threading.get_ident is not _THREAD_ID and not is_detecting:
+            raise FailedPreconditionError(
+                "an import has replaced Python's threads (monkey patching) after hive_orchestration was loaded, so the"
+                " worker would hang",
+                next_step="patch at the top of a script that then calls app.run(), or at the top of manage.py",
+            )
         logging.basicConfig(level=logging.INFO, format=LOG_FORMAT)  # does nothing if the module has configured logging
         if level:
             logging.root.setLevel(level.upper())
