@@ -33,3 +33,27 @@ def test_a_loser_may_store_its_batch_in_a_shared_list(scene, restarts):
         handle.signal(name, value)
     scene.work()
     assert handle.result(SECONDS) == [1, 3]
+
+
+@only_async
+@pytest.mark.parametrize("use", ["none", "read", "step"])
+def test_a_return_warns_of_a_signal_that_a_loser_has_taken_to_no_use(scene, use):
+    @scene.workflow(edition=True)
+    async def function(ctx):
+        async def wait_for_stop():
+            await ctx.signal("stop")
+            if use == "step":
+                await ctx.step("notify", int)
+
+        await ctx.step("begin", int)
+        loser = asyncio.create_task(wait_for_stop())
+        await ctx.first(loser, ctx.signal("paid"))
+        await ctx.signal("go")
+        return loser.result() if use == "read" else None
+
+    handle = function.submit()
+    for name in ["paid", "stop", "go"]:
+        handle.signal(name, True)
+    scene.work()
+    handle.result(SECONDS)
+    assert ("the signal stop may be lost" in scene.log(handle)) == (use == "none")

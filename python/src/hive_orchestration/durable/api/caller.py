@@ -242,6 +242,8 @@ class Caller:
             await driver.finish(end, is_canceled=is_canceled or machine.has_met_final_cancel)
         finally:
             self.close_drivers()
+        if failure is None and not machine.is_canceled:
+            driver.listeners.warn_of_unread()
         return end.outcome()
 
     def close_drivers(self) -> None:

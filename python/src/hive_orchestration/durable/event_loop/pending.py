@@ -53,6 +53,7 @@ class Listeners:
         self._wake = wake
         self._late: list[Pending] = []
         self._unread: dict[str, asyncio.Task[Any]] = {}  # by name: the loser of a race that has taken a signal
+        self._ignoring: set[asyncio.Task[Any] | None] = set()  # those that have awaited no call since
 
     def add(self, pending: Pending) -> None:
         """Watches the call of ``pending`` in the machine, because the function has begun to await it."""
@@ -65,6 +66,7 @@ class Listeners:
         if machine.phase >= Phase.CLOSING and pending.shield is None:
             self._late.append(pending)
         if self.branches.callers:
+            self._ignoring.discard(pending.listener)
             self._check_losers(pending)
         with replayer.lock:
             if replayer.restart is not None:
@@ -111,12 +113,21 @@ class Listeners:
         if task is None or entry is None or entry.key.kind != SIGNAL:
             return
         self._unread[entry.key.name] = task
+        self._ignoring.add(task)
         for method in ("result", "add_done_callback"):
             override(task, **{method: functools.partial(self._read_loser, task, method)})
 
     def _read_loser(self, task: asyncio.Task[Any], method: str, *args: Any, **options: Any) -> Any:
+        self._ignoring.discard(task)
         self._unread = {name: other for name, other in self._unread.items() if other is not task}
         return getattr(type(task), method)(task, *args, **options)
+
+    def warn_of_unread(self) -> None:
+        """Warns of the signals that a race's loser has taken to no visible use. Call when the function has returned."""
+        for name, task in self._unread.items():
+            if task in self._ignoring:
+                problem = f"the signal {name} may be lost: a task that has lost a race has taken it"
+                self.replayer.warn(f"{problem}; read its result(), or pass the wait itself to ctx.first")
 
     def is_only_wait(self) -> bool:
         """Whether the function awaits one journal call directly, and does nothing else."""
