@@ -1,5 +1,6 @@
 #include "core/durable/calls.hpp"
 
+#include <algorithm>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -82,6 +83,17 @@ std::optional<v1::JournalEntry> find_call(const open_journal& parent, task_id ch
   return call;
 }
 
+/// Whether a suspended function has yet to see a closed entry. Its own steps and markers do not count.
+bool has_unseen_entry(const open_journal& journal) {
+  bool is_found = false;
+  const std::uint32_t seen = std::max(journal.status.journal().first_new_number(), 1U) - 1;
+  scan_closed(journal.on.tables, journal.name(), seen, [&](const closed_entry& one) {
+    is_found = one.key.kind() != v1::JournalKey::KIND_STEP || one.outcome != v1::JournalEntry::OUTCOME_COMPLETED;
+    return !is_found;
+  });
+  return is_found;
+}
+
 }  // namespace
 
 v1::CallingWorker calling_worker_of(const context& on, const v1::Command& command) {
@@ -137,6 +149,7 @@ void park_caller(context& on, task_id child, const v1::TaskStatus& failing) {
   const auto before = find_call(journal, child, failing.parent());
   if (!before) return;
   v1::JournalEntry entry = *before;
+  if (!entry.is_persistent()) entry.set_attempt(status->attempt());  // every later attempt sees that it is parked
   entry.set_is_persistent(true);
   entry.set_tries(failing.failures());
   set_message(on, entry, reason_text_of(failing));
@@ -148,7 +161,8 @@ void park_caller(context& on, task_id child, const v1::TaskStatus& failing) {
     note_failed_try(journal, entry);
     park_for_entry(journal, entry);
   }
-  if (is_suspended(*status)) wake(journal);  // only its worker knows whether a failed sibling ends the child
+  // Only its worker knows whether a failed sibling ends the child. It need not look again until something has closed.
+  if (is_suspended(*status) && (entry.attempt() == status->attempt() || has_unseen_entry(journal))) wake(journal);
   store_status(on, parent, *status);
 }
 

@@ -153,7 +153,7 @@ TEST_CASE_METHOD(outage_fixture, "a persistent child keeps trying, and parks its
   CHECK(next_attempt().at(0).attempts_left() == 2);
   fail_child(child, 4);
   CHECK(task(id).journal().parking().count() == 6);
-  CHECK(task(id).journal().wakings() == 4);
+  CHECK(task(id).journal().wakings() == 1);
   CHECK(count_events(id, "task.parked") == 1);
   CHECK_THAT(explanation(id), Catch::Contains("call child: 503"));
   CHECK_THAT(explanation(child), Catch::Contains("6 failures so far"));
@@ -170,6 +170,17 @@ TEST_CASE_METHOD(outage_fixture, "a persistent child keeps trying, and parks its
   }
   CHECK(is_queued(id));
   CHECK_FALSE(task(id).journal().has_parking());
+}
+
+TEST_CASE_METHOD(outage_fixture, "a parked child wakes its parent again only if that has something new to see") {
+  const auto id = run();
+  const auto child = call_and_wait(id);
+  fail_child(child, 5);
+  REQUIRE(task(id).journal().wakings() == 1);
+  signal(id, "note");
+  REQUIRE(is_suspended(id));
+  fail_child(child, 1);
+  CHECK(task(id).journal().wakings() == 2);
 }
 
 TEST_CASE_METHOD(outage_fixture, "only the errors of a plain child that is not detached persist") {

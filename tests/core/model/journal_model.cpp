@@ -258,6 +258,7 @@ void task_model::leave_worker(std::uint64_t id, const v1::TaskReport& report) {
     journal.suspended_position = std::max(journal.suspended_position.value_or(0), position);
   }
   if (!report.suspended().shielded_signals().empty()) task.run.require_level(21);
+  journal.seen_number = std::min(report.suspended().seen_number(), journal.last_number);
   journal.needs_all = report.suspended().needs_all();
   bool is_any_ready = false;
   for (const journal_key& key : report.suspended().awaited()) {

@@ -53,6 +53,7 @@ struct model_entry {
   bool is_shielded = false;
   bool is_withdrawing = false;
   bool is_persistent = false;  // it has failed, and is tried without a limit
+  std::uint32_t parked_in_attempt = 0;
   std::string digest;
   std::uint32_t position = 0;
   std::optional<model_entry_key> about_call;
@@ -86,6 +87,7 @@ struct model_journal {
   std::optional<model_stop> stop;
   std::set<model_entry_key> missing;  // while suspended: the awaited entries that are not ready
   bool needs_all = false;
+  std::uint32_t seen_number = 0;    // at the latest suspension
   std::uint32_t bugs = 0;           // in a row
   std::uint32_t parked_tries = 0;   // of the persistent entry that has parked the task; 0 while it has bugs
   std::uint32_t worked_after = 0;   // the highest number that the function had seen when it did new work

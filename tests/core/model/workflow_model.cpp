@@ -49,10 +49,18 @@ void task_model::park_caller(std::uint64_t child) {
   if (caller == nullptr || !caller->journal.is_active) return;
   const auto call = caller->journal.entries.find(failing.parent.call);
   if (call == caller->journal.entries.end() || call->second.child != child || !call->second.is_open()) return;
+  if (!call->second.is_persistent) call->second.parked_in_attempt = caller->attempt;
   call->second.is_persistent = true;
   call->second.tries = failing.failures;
   if (caller->journal.bugs == 0) caller->journal.parked_tries = failing.failures;
-  if (caller->reason == v1::REASON_SUSPENDED) wake(failing.parent.task);
+  const auto is_news = [&](const auto& one) {
+    const bool is_own =
+        kind_of(one.first) == v1::JournalKey::KIND_STEP && one.second.outcome == v1::JournalEntry::OUTCOME_COMPLETED;
+    return one.second.number > caller->journal.seen_number && !is_own;
+  };
+  const bool must_look =
+      call->second.parked_in_attempt == caller->attempt || std::ranges::any_of(caller->journal.entries, is_news);
+  if (caller->reason == v1::REASON_SUSPENDED && must_look) wake(failing.parent.task);
 }
 
 bool task_model::hurry_steps(std::uint64_t id) {
