@@ -10,6 +10,7 @@
 #include "core/plans/plan_rules.hpp"
 #include "core/records/interrupted_holder.hpp"
 #include "core/records/record_reader.hpp"
+#include "core/records/resolvable_steps.hpp"
 #include "core/requests/item_retry.hpp"
 #include "core/requests/task_rules.hpp"
 #include "core/runs/version_counts.hpp"
@@ -271,11 +272,23 @@ void note_refusal(v1::BulkChange& change, task_id id, const stored_text& message
   for (auto& known : *change.mutable_refusals()) {
     if (message_of(known) == message) return known.set_count(known.count() + 1);
   }
-  if (change.refusals_size() == refusals_max) return;
+  if (change.refusals_size() >= refusals_max) return;
   v1::BulkChange::Refusal& refusal = *change.add_refusals();
   set_message(refusal, message);
   refusal.set_count(1);
   refusal.set_task_id(id.value);
+}
+
+/// A retry keeps one warning among its refusals, with the count 0.
+bool needs_warning(const v1::BulkChange& change) {
+  return change.action() == v1::BulkChange::ACTION_RETRY &&
+         std::ranges::count(change.refusals(), 0U, &v1::BulkChange::Refusal::count) == 0;
+}
+
+void note_warning(const context& on, v1::BulkChange& change, task_id id, const std::string& warning) {
+  v1::BulkChange::Refusal& noted = *change.add_refusals();
+  set_message(noted, hive_text(on, "in " + to_string(id) + " and perhaps in later tasks, " + warning, "repeats"));
+  noted.set_task_id(id.value);
 }
 
 void end_change(context& on, v1::BulkChange& change) {
@@ -309,12 +322,14 @@ void go_on(context& on, v1::BulkChange& change) {
     if (!status) continue;  // one of the others has taken it along
     const working_on next{on, asked.action() == v1::BulkChange::ACTION_CANCEL ? id : task_id{}};
     const std::uint32_t items = count_affected_items(on, asked, *status);
+    const std::string warning = needs_warning(change) ? warn_of_repeated_step(on.tables, id, *status) : "";
     const v1::Outcome outcome = change_or_try(on, asked, id, *status);
     // An item that the retry of its array is about to start.
     if (outcome.is_replay() && asked.action() == v1::BulkChange::ACTION_RETRY) continue;
     if (is_ok(outcome.status())) {
       change.set_changed(change.changed() + 1);
       change.set_changed_items(change.changed_items() + items);
+      if (!warning.empty()) note_warning(on, change, id, warning);
     } else {
       const v1::Status& why = outcome.status();
       note_refusal(change, id, hive_text(on, why.message(), refusal_code(on, asked, *status, why)));

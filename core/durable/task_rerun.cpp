@@ -13,6 +13,7 @@
 #include "core/journal/journal.hpp"
 #include "core/journal/journal_rows.hpp"
 #include "core/journal/retried_calls.hpp"
+#include "core/records/resolvable_steps.hpp"
 #include "core/records/retry_scope.hpp"
 #include "core/records/undo_rows.hpp"
 #include "core/requests/task_rules.hpp"
@@ -297,6 +298,7 @@ v1::Outcome apply_rerun_task(context& on, const v1::RerunTaskRequest& command) {
   if (const auto undone = check_nothing_undone(on, source, copy)) return refuse(*undone);
   outcome.set_warning(warn_of_rerun(on, command, *ended, copy));
   add_warning(outcome, warn_of_undone_work(on, source, *ended, copy, outcome));
+  add_warning(outcome, warn_of_repeated_step(on.tables, earlier, *ended, copy.before_number()));
   if (command.dry_run()) return outcome;
 
   v1::Outcome created = create_copy(on, command, copy);

@@ -1,11 +1,13 @@
 #include "core/records/resolvable_steps.hpp"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
 #include "core/records/interrupted_holder.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/retry_scope.hpp"
+#include "core/tables/features.hpp"
 
 namespace hive::core {
 namespace {
@@ -91,6 +93,34 @@ std::optional<error> check_resolvable(const table_reader& tables, task_id id, co
   const bool is_undecided = (!has_ended && (!is_closed(step) || step.is_resolved())) || has_entity_state(tables, id);
   if (is_undecided && !(is_closed(step) && step.has_undo())) return std::nullopt;
   return cannot_resolve(name + " is no longer being tried, so it can only get a result");
+}
+
+std::string warn_of_repeated_step(const table_reader& tables, task_id id, const v1::TaskStatus& status,
+                                  std::optional<std::uint32_t> rerun_from) {
+  const bool has_ended_badly = status.state() == v1::TASK_STATE_FAILED || status.state() == v1::TASK_STATE_CANCELED;
+  if (!has_ended_badly || !status.has_journal() || !has_feature(tables, feature::resolved_steps)) return {};
+  const retry_scope scope = retry_scope::of(tables, id.value, status);
+  std::optional<v1::JournalEntry> found;
+  const auto visit = [&](const v1::JournalKey& one) {
+    if (found || one.kind() != v1::JournalKey::KIND_STEP) return !found;
+    v1::JournalEntry step = require_entry(tables, scope.journal, one);
+    // The program lets a step with several tries repeat, and an operator knows the outcome of a resolved one.
+    const bool is_single = step.tries() <= (is_closed(step) ? 1U : 0U) && !step.is_resolved();
+    const bool is_unknown = !step.has_message_wording() && (!is_closed(step) || is_in_doubt(step));
+    if (is_single && is_unknown && (rerun_from || scope.removes(step))) found = std::move(step);
+    return !found;
+  };
+  const std::uint32_t kept = rerun_from ? std::max(*rerun_from, 1U) - 1 : scope.kept_number();
+  scan_closed(tables, scope.journal, kept, [&](const closed_entry& one) {
+    return one.outcome == v1::JournalEntry::OUTCOME_COMPLETED || visit(one.key);
+  });
+  scan_index(tables, scope.journal, journal_part::open, key{}.u8(v1::JournalKey::KIND_STEP),
+             [&](std::string_view at, std::string_view) { return visit(unpack_key(at)); });
+  if (!found) return {};
+  const bool is_resolvable = !check_resolvable(tables, id, status, *found, /*fails=*/false);
+  return std::string{rerun_from ? "the rerun" : "the retry"} + " repeats " + describe_key(found->key()) +
+         ", which may have had its effect already" +
+         (is_resolvable ? ": for a step that had, use hivectl task resolve instead" : "");
 }
 
 std::optional<error> check_resolvable(const v1::PlanStep& step, const v1::TaskStatus& status) {

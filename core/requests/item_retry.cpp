@@ -4,11 +4,13 @@
 #include <utility>
 #include <vector>
 
+#include "core/admission/request_advice.hpp"
 #include "core/arrays/arrays.hpp"
 #include "core/attempts/parking.hpp"
 #include "core/journal/journal.hpp"
 #include "core/plans/plan_changes.hpp"
 #include "core/plans/plan_rules.hpp"
+#include "core/records/resolvable_steps.hpp"
 #include "core/requests/task_rules.hpp"
 #include "core/state/plan_record.hpp"
 #include "core/tasks/array_task.hpp"
@@ -174,10 +176,15 @@ v1::Outcome apply_retry(context& on, const v1::RetryTask& command) {
   const task_id id{command.task_id()};
   auto status = on.has_level_20() ? load_visible_status(on, id) : std::nullopt;
   if (status && status->journal().has_parking()) return retry_parked(on, id, *status);
+  const std::string warning = status ? warn_of_repeated_step(on.tables, id, *status) : "";
+  const auto warned = [&](v1::Outcome outcome) {
+    if (is_ok(outcome.status())) add_warning(outcome, warning);
+    return outcome;
+  };
   if (!status || (!is_retryable_item(*status) && !has_completed_with_failures(on, *status)))
-    return apply_retry_task(on, command);
+    return warned(apply_retry_task(on, command));
   if (const auto refused = check_any_retry(on, id, *status)) return refuse(*refused);
-  if (is_item(*status)) return retry_item(on, id, *status);
+  if (is_item(*status)) return warned(retry_item(on, id, *status));
   if (const auto refused = readmit_array(on, id, *status)) return refuse(*refused);
   open_again(on, id, *status);
   return accept(id, *status);

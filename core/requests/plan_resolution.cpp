@@ -89,7 +89,9 @@ void complete_failed_step(context& on, plan_record& plan, v1::TaskStatus& step, 
     put_result(on, id, step, command.result(), "application/json");
   }
   put_result_files(on, id, step, {});
-  const stored_text by = on.by.empty() ? stored_text{} : hive_text(on, "resolved by " + std::string{on.by}, "resolved");
+  const std::string note = (on.by.empty() ? "resolved" : "resolved by " + std::string{on.by}) +
+                           (step.has_journal() ? ", which skipped the rest of this workflow" : "");
+  const stored_text by = on.by.empty() && !step.has_journal() ? stored_text{} : hive_text(on, note, "resolved");
   end_step(on, plan, step.step_index(), step, {v1::TASK_STATE_COMPLETED, v1::REASON_RESOLVED, by});
   note_path(plan, ended_from(step));
   store_plan(on, plan);
@@ -129,12 +131,10 @@ v1::Outcome resolve_plan_step(context& on, const v1::TaskStatus& parent, const v
   if (const auto replaced = check_journal_retry(on, id, parent)) return refuse(*replaced);
   if (const auto refused = check_later_steps(on, *plan, index, name)) return refuse(*refused);
 
-  std::string warning = step.has_journal() ? "step " + name + " is a workflow, and the rest of it is skipped" : "";
   complete_failed_step(on, *plan, step, command);
   const std::string obstacle = has_ended ? continue_ended_plan(on, *plan) : "";
   v1::Outcome outcome = accept(id, load_status(on, id).value());
-  if (!obstacle.empty()) warning += (warning.empty() ? "" : "; ") + ("the plan has not continued: " + obstacle);
-  outcome.set_warning(warning);
+  if (!obstacle.empty()) outcome.set_warning("the plan has not continued: " + obstacle);
   *outcome.mutable_journal()->mutable_entry()->mutable_key() = make_journal_key(v1::JournalKey::KIND_STEP, name, 1);
   return outcome;
 }

@@ -141,6 +141,20 @@ test("a failed step is resolved from the journal, which then says who did it", a
   expect(faults).toEqual([]);
 });
 
+test("a retry warns that it repeats a step whose only try has failed", async () => {
+  const { task_id: id } = await api<{ task_id: string }>("POST", "/tasks", { type: "wire" });
+  const record = { key: { kind: "step", name: "wire", count: 1 }, step: { outcome: "failed" } };
+  await runAttempt([{ record }, { failed: { message: "no response" }, journal: { failed_number: 1 } }], "wire");
+  const { page, faults } = await show("/tasks?type=wire");
+  await press(page, "Retry all…");
+  await page.getByRole("dialog").getByText("the retry repeats step wire").waitFor();
+  const single = await show(`/tasks/${id}`);
+  await press(single.page, "Retry");
+  await single.page.getByText("Warning: the retry repeats step wire").waitFor();
+  await runAttempt([{ completed: {} }], "wire");
+  expect([...faults, ...single.faults]).toEqual([]);
+});
+
 test("a plan's failed step is resolved from its page", async () => {
   const steps = [
     { name: "pay", task: { type: "charge", retry: { max_attempts: 1 } } },

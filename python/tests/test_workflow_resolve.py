@@ -6,6 +6,7 @@ from dataclasses import dataclass
 
 import pytest
 from durable_scene import editions, only_async, only_plain, scene  # noqa: F401
+from file_rig import Rig
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import (
@@ -63,6 +64,35 @@ def test_a_single_try_whose_process_died_after_its_effect_is_not_repeated(scene)
     assert run.resolve("pay", result=Receipt(900)).step == "pay"
     assert (run.result(SECONDS), scene.notes()) == (900, ["pay"])
     assert [entry.name for entry in run.journal() if entry.get("is_resolved")] == ["pay"]
+
+
+def test_every_way_to_repeat_a_single_try_warns(hive_server, tmp_path, caplog):
+    app, rig = Hive("shop", edition=2028), Rig([hive_server], tmp_path)
+    warning = "repeats step pay, which may have had its effect already: for a step that had, use hivectl task resolve"
+
+    def pay():
+        raise ConnectionError("the response was lost")
+
+    @app.workflow
+    def order(ctx: Context):
+        ctx.step("pay", pay, max_attempts=1)
+
+    def retry_in_bulk():
+        change = app.client.start_bulk_change("retry", task_type=order.task_type)
+        eventually(lambda: app.client.get_bulk_change(change["id"]).get("ended_at"), "the change has ended")
+
+    with app:
+        task_id = order.submit().task_id
+        commands = [("retry", task_id), ("retry", "--type", order.task_type), ("rerun", task_id, "--dry-run")]
+        for command in commands:
+            assert app.client.get_task(task_id, wait=SECONDS).state == "failed"
+            ended = rig.try_ctl("task", *command)
+            assert (ended.returncode, warning in ended.stderr) == (0, True)
+        for repeat in (lambda: app.client.retry_task(task_id), retry_in_bulk, lambda: app.client.rerun_task(task_id)):
+            assert app.client.get_task(task_id, wait=SECONDS).state == "failed"
+            caplog.clear()
+            repeat()
+            assert warning in caplog.text
 
 
 @only_async

@@ -46,6 +46,19 @@ longTest("a single try whose process died after its effect is not repeated", asy
   expect(await run.result()).toBe("shipped with receipt 1");
 });
 
+test("a retry and a rerun warn that they repeat a single try", async () => {
+  const warnings: string[] = [];
+  const app = newApp({ edition: 2028, url: server.url, logger: { warn: (text) => warnings.push(text) } });
+  const order = app.workflow("order", (_, ctx) => ctx.step("pay", outage().call, { maxAttempts: 1 }));
+  await app.start();
+  const run = await order.submit();
+  await run.ended();
+  await run.retry();
+  await run.ended();
+  await run.rerun();
+  for (const act of ["retry", "rerun"]) expect(warnings.join("\n")).toMatch(RegExp(`${act} repeats step pay.*resolve`));
+});
+
 test("a parked step that is given up runs the undo", async () => {
   const [app, service, refunds] = [newApp({ edition: 2028, slots: 1 }), outage(), [] as string[]];
   const order = app.workflow("order", FAST, (_, ctx) =>

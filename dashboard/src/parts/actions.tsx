@@ -74,7 +74,10 @@ export function Action({ label, operation, method = "POST", path, body, done, as
   if (!may(operation)) return null;
   const run = async () => {
     setBusy(true);
-    const isGood = await attempt(() => request(method, path, body ?? {}), done);
+    const isGood = await attempt(async () => {
+      const answer = await request<{ warning?: string } | undefined>(method, path, body ?? {});
+      if (answer?.warning) tell(`Warning: ${answer.warning}`, true);
+    }, done);
     setBusy(false);
     setAsking(false);
     if (isGood) onDone?.();

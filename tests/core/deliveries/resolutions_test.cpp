@@ -124,6 +124,38 @@ TEST_CASE_METHOD(resolution_fixture, "a resolved step continues its failed run, 
   CHECK_THAT(refused(id, "pay"), Contains("completed"));
 }
 
+TEST_CASE_METHOD(resolution_fixture, "a retry or rerun warns of a step whose only try may have had its effect") {
+  const std::string warning =
+      " repeats step pay, which may have had its effect already: for a step that had, use hivectl task resolve instead";
+  const auto preview_rerun = [&](std::uint64_t id) {
+    v1::Command command;
+    command.mutable_rerun_task()->set_task_id(id);
+    command.mutable_rerun_task()->set_dry_run(true);
+    return applied(command).warning();
+  };
+  SECTION("it has failed") {
+    const auto id = failed_order();
+    CHECK_THAT(preview_rerun(id), Contains("the rerun" + warning));
+    CHECK(retry_task(id).warning() == "the retry" + warning);
+  }
+  SECTION("it is still open, which a retry notices by itself") {
+    const auto id = run();
+    begin_step(id, "pay");
+    raise_from(id, 0);
+    CHECK(preview_rerun(id) == "the rerun" + warning);
+    CHECK(retry_task(id).warning().empty());
+  }
+  SECTION("not if it has had several tries") {
+    const auto id = run();
+    keep_trying(id, "pay");
+    v1::TaskReport last = failed_try(id, "pay", 2);
+    last.mutable_record()->mutable_step()->set_is_retryable(false);
+    raise_from(id, recorded(id, last).number());
+    CHECK(preview_rerun(id).empty());
+    CHECK(retry_task(id).warning().empty());
+  }
+}
+
 TEST_CASE_METHOD(resolution_fixture, "a parked step is completed or failed, but not while a try may run") {
   const bool is_stalled = GENERATE(false, true);
   const auto id = run();
@@ -534,7 +566,8 @@ TEST_CASE_METHOD(resolution_fixture, "a workflow in a failed plan keeps its reso
     CHECK(take().at(0).journal().entries(0).value() == "7");
   }
   SECTION("but is skipped if it is resolved as a whole") {
-    CHECK(resolve(plan, "s0") == "step s0 is a workflow, and the rest of it is skipped");
+    CHECK(resolve(plan, "s0").empty());
+    CHECK(task(id).reason_text() == "resolved by user ops, which skipped the rest of this workflow");
     CHECK(lease() == step_names{"s1"});
   }
 }

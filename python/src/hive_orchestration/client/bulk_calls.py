@@ -7,6 +7,7 @@ from typing import Any, Dict, Mapping, Optional, Sequence
 from ..messages.durations import Duration
 from ..messages.exchange import change, get, milliseconds, texts_of
 from ..messages.list_filters import Time, life_query
+from ..messages.node_warnings import warn_once
 from ..messages.records import Items, Record
 from ..messages.states import states_of
 from ..transport.calls import Calls
@@ -100,4 +101,7 @@ class BulkCalls(Calls):
 
 
 def _change_of(answer: Any) -> Record:
+    for refusal in answer["change"].get("refusals", ()):
+        if not refusal.get("count"):  # a warning
+            warn_once(f"bulk change {answer['change']['id']}: {refusal['message']}")
     return Record(answer["change"])
