@@ -7,6 +7,9 @@ from api_document import Connection
 from cluster import Cluster
 from file_rig import Rig
 from journal_session import Session, entry_key
+from waiting_for import SECONDS
+
+from hive_orchestration import Context, Hive, TaskFailedError
 
 WORKFLOWS = [{"type": "order", "is_structured": True, "keeps_limits": True}]
 
@@ -82,4 +85,37 @@ def test_a_retry_of_a_failed_cleanup_stays_canceled_when_the_leader_is_killed(tm
         entries = rig.json("task", "journal", run)["journal"]["entries"]
         outcomes = {entry["key"]["name"]: entry["outcome"] for entry in entries}
         assert outcomes == {"charge": "completed", "pack": "canceled", "refund": "completed", "ship": "canceled"}
+        rig.check_tables()
+
+
+@pytest.mark.long
+def test_steps_are_resolved_before_and_after_the_leader_is_killed(tmp_path):
+    with Cluster() as cluster:
+        leader = cluster.leader()
+        others = [node for node in cluster.nodes if node is not leader]
+        rig = Rig(others, tmp_path)
+        app = Hive("shop", edition=2028, url=[node.url for node in others])
+        paid = []
+
+        def pay(name):
+            paid.append(name)
+            raise ConnectionError("the response was lost")
+
+        @app.workflow
+        def order(ctx: Context, name: str):
+            return ctx.step("pay", pay, name, max_attempts=1), ctx.signal("ship")
+
+        with app:
+            runs = {name: order.submit(name) for name in ("before", "after")}
+            for run in runs.values():
+                with pytest.raises(TaskFailedError, match="the response was lost"):
+                    run.result(SECONDS)
+            rig.ctl("task", "resolve", runs["before"].task_id, "--step", "pay", "--result", '"receipt before"')
+            leader.kill()
+            rig.ctl("task", "resolve", runs["after"].task_id, "--step", "pay", "--result", '"receipt after"')
+            for name, run in runs.items():
+                run.signal("ship", "shipped")
+                assert run.result(SECONDS) == [f"receipt {name}", "shipped"]
+                assert [entry.name for entry in run.journal() if entry.get("is_resolved")] == ["pay"]
+        assert sorted(paid) == ["after", "before"]
         rig.check_tables()
