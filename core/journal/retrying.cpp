@@ -9,6 +9,7 @@
 #include "core/journal/failing_entries.hpp"
 #include "core/journal/journal_rows.hpp"
 #include "core/journal/retried_calls.hpp"
+#include "core/records/interrupted_holder.hpp"
 #include "core/records/retry_scope.hpp"
 #include "core/records/run_kinds.hpp"
 #include "core/records/undo_rows.hpp"
@@ -121,7 +122,11 @@ void forget_batch(const open_journal& journal, std::string_view cursor) {
 std::uint32_t count_repeated_cleanups(const open_journal& journal, const retry_scope& scope) {
   std::uint32_t failed = 0;
   std::uint32_t repeated = 0;
-  bool is_unfinished = read_ended_stop(journal.on.tables, journal.name()).has_value();
+  // Without a stop or an undo, a cancel has cut a hand-written compensation, with which the workflow now continues.
+  const bool was_cut = journal.on.has(feature::repeated_undos) && scope.is_structured &&
+                       scope.journal.generation == 0 && journal.summary().undo_entries() == 0 &&
+                       !has_entity_state(journal.on.tables, journal.id);
+  bool is_unfinished = was_cut || read_ended_stop(journal.on.tables, journal.name()).has_value();
   scan_index(journal.on.tables, journal.name(), journal_part::undo, {}, [&](std::string_view at, std::string_view) {
     const v1::JournalEntry undo = journal.require(unpack_key(at));
     is_unfinished = is_unfinished || !is_closed(undo);

@@ -79,6 +79,12 @@ void add_end_note(const context& on, v1::TaskStatus& status, const stored_text& 
   set_reason_text(status, joined.cut(on.state.limits.reason_text_bytes_max));
 }
 
+/// Whether the worker has reported that the cancel has ended a step that may have been a compensation. No retry repeats
+/// that step as cleanup, because it has no shield.
+bool has_cut_cleanup(const context& on, const v1::TaskStatus& status) {
+  return on.has(feature::repeated_undos) && status.error().type() == "CutCleanup";
+}
+
 /// Whether another attempt could get further with the cleanup of a workflow that has just ended.
 bool is_cleanup_left(const context& on, const v1::TaskStatus& status, const retry_scope& scope, bool has_met_cancel) {
   if (status.journal().open_shielded() != 0 && !find_shielded(on, scope.journal, status.attempt()).empty()) return true;
@@ -88,7 +94,7 @@ bool is_cleanup_left(const context& on, const v1::TaskStatus& status, const retr
   if (status.journal().undo_entries() != 0 && scope.find_removed(is_failed_undo)) return true;
   if (report->has_canceled() || report->has_completed() || report->has_restarted()) return false;
   // An error of the code itself can be fixed by a deployment.
-  if (has_met_cancel && report->journal().failed_number() == 0) return true;
+  if (has_met_cancel && report->journal().failed_number() == 0 && !has_cut_cleanup(on, status)) return true;
   return scope.find_removed(&v1::JournalEntry::is_shielded).has_value();
 }
 
@@ -129,8 +135,12 @@ void note_workflow_end(context& on, task_id id, v1::TaskStatus& status, const v1
   ended.has_cleanup_left = is_cut_short || is_cleanup_left(on, status, scope, stop.first_number() != 0);
   if (!ended.has_cleanup_left && !may_have_undone(status.journal())) return;
   on.tables.put(table::journal_index, index_prefix(scope.journal, journal_part::ended), ended.row());
-  if (ended.has_cleanup_left)
-    add_end_note(on, status, hive_text(on, "hivectl task retry repeats the cleanup", "cleanup_left"));
+  if (!ended.has_cleanup_left) return;
+  const bool is_code_at_fault = !is_cut_short && on.report != nullptr && on.report->has_failed() &&
+                                on.report->task_id() == id.value && on.report->journal().failed_number() == 0 &&
+                                !scope.find_removed(&v1::JournalEntry::is_shielded);
+  const std::string when = is_code_at_fault ? " once the code is fixed" : "";
+  add_end_note(on, status, hive_text(on, "hivectl task retry repeats the cleanup" + when, "cleanup_left"));
 }
 
 void note_failed_cleanup(context& on, task_id id, v1::TaskStatus& status, bool was_undoing) {
@@ -143,7 +153,8 @@ void note_failed_cleanup(context& on, task_id id, v1::TaskStatus& status, bool w
   } else if (was_undoing && may_have_undone(status.journal())) {
     is_left = is_left || on.report == nullptr || on.report->has_failed();
   }
-  if (is_left) note_lost_work(on, id, status, v1::REASON_CLEANUP_FAILED, reason_text_of(status));
+  if (is_left || has_cut_cleanup(on, status))
+    note_lost_work(on, id, status, v1::REASON_CLEANUP_FAILED, reason_text_of(status));
 }
 
 }  // namespace hive::core

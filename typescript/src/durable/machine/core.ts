@@ -409,8 +409,10 @@ export class Machine extends MachineState {
    */
   get failedCleanup(): Body | undefined {
     const { hasEdition, hasEdition2028 } = this.policy;
-    const message = (hasEdition && this.#refusals.skippedCleanup) || (hasEdition2028 && this.cutCleanup());
-    return message ? { failed: { ...finalFailure(message), error: { type: "SkippedCleanup" } } } : undefined;
+    const skipped = hasEdition && this.#refusals.skippedCleanup;
+    const message = skipped || (hasEdition2028 && this.cutCleanup());
+    const type = skipped ? "SkippedCleanup" : "CutCleanup"; // no retry can repeat the latter as cleanup
+    return message ? { failed: { ...finalFailure(message), error: { type } } } : undefined;
   }
 
   // Delivering. These methods return a verdict to end this rest, and undefined to go on.
