@@ -64,6 +64,13 @@ def parking_of(task_id):
     return eventually(lambda: get_client().get_task(task_id).parking, "the run is parked")
 
 
+def child_of(run):
+    def find():
+        return next((one.get("child_task_id") for one in run.journal() if one.name.endswith("mail")), None)
+
+    return eventually(find, "the child mail exists")
+
+
 def order_of(app, service, **options):
     @app.workflow(**FAST, **options)
     async def order(ctx: Context):
@@ -606,6 +613,43 @@ def test_a_plain_task_has_one_key_for_all_its_attempts(hive_server, caplog, edit
     assert ("where it is empty before edition 2028" in caplog.text) == (edition == 2027)
 
 
+@pytest.mark.parametrize(
+    ("change", "problem"),
+    [
+        ("none", ""),
+        ("parameter", "address"),
+        ("module", "the task was submitted as shop.mail, but this worker has orders.mail"),
+        ("removal", "the app no longer has shop.mail"),
+    ],
+)
+def test_a_rehearsal_reports_an_open_child_that_cannot_start(hive_server, change, problem):
+    def mail(to: str): ...
+
+    def renamed(address: str): ...
+
+    def order(ctx: Context):
+        ctx.all([ctx.start(child, "ada"), ctx.start("billing.charge", {})])  # another app's type is no finding
+
+    mail.__module__ = renamed.__module__ = "shop"
+    renamed.__name__ = "mail"
+    unstarted, old, new = (Hive("shop", edition=2028) for _ in range(3))
+    child = unstarted.task(mail)
+    parent = old.workflow(order)
+    with old:
+        run = parent.submit()
+        eventually(lambda: get_client().get_task(run.task_id).reason == "suspended", "the run waits for its children")
+    new.workflow(order)
+    if change == "module":
+        mail.__module__ = "orders"
+    if change != "removal":
+        new.task(renamed if change == "parameter" else mail)
+    found = [(one.task_id, one.outcome, *one.messages) for one in new.rehearse()]
+    assert [one[:2] for one in found] == ([(run.task_id, "bug")] if problem else [])
+    for _, _, message in found:
+        assert message.startswith(f"its child {child_of(run)} cannot start: ")
+        assert problem in message
+
+
 @pytest.mark.parametrize("change", ["parameter", "async parameter", "module"])
 def test_a_child_that_the_deployed_code_cannot_start_parks_its_parent(hive_server, service, change):
     def mail(to: str):
@@ -662,7 +706,7 @@ def test_edition_2027_warns_of_a_canceled_step_that_followed_a_failure(hive_serv
 
 
 @pytest.mark.parametrize("form", ["saga", "fallback", "plain"])
-def test_a_cancel_names_the_retried_work_that_followed_a_failure(app, service, form):
+def test_a_cancel_names_the_retried_work_that_followed_a_failure(hive_server, app, service, form):
     @app.workflow(**FAST)
     def order(ctx: Context):
         if form != "plain":
@@ -679,6 +723,14 @@ def test_a_cancel_names_the_retried_work_that_followed_a_failure(app, service, f
         task = get_client().get_task(run.task_id, wait=SECONDS)
     is_named = "the cancel has ended the step refund, which began after ship had failed" in task.message
     assert (task.state, is_named) == ("canceled", form == "saga")
+    if form == "saga":  # a retry continues the run, as after any cancel without cleanup
+        assert "repeats the cleanup" not in task.message
+        assert "cleanup_failed" in hivectl(hive_server, "task", "failures")
+        service.is_down = False
+        with app:
+            get_client().retry_task(run.task_id)
+            assert get_client().get_task(run.task_id, wait=SECONDS).state == "completed"
+        assert "cleanup_failed" not in hivectl(hive_server, "task", "failures")
 
 
 def test_nobody_is_advised_to_accept_new_arguments_for_an_unfinished_step(app, service):

@@ -1,6 +1,6 @@
 // Under edition 2028, a workflow outlasts an outage.
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Handle, StepFailed, TaskError, TaskFailedError, type WorkflowContext } from "hive-orchestration";
+import { type Handle, Hive, StepFailed, TaskError, TaskFailedError, type WorkflowContext } from "hive-orchestration";
 import { expect, onTestFinished, vi } from "vitest";
 import { longTest, test } from "./run_length.js";
 import { bugOf, gate, newApp, reaches, sharedNode } from "./scene.js";
@@ -12,6 +12,11 @@ class Unreachable extends Error {}
 
 function decline(): never {
   throw new TaskError("declined", { isRetryable: false });
+}
+
+function schemaThat(accepts: () => boolean) {
+  const validate = (value: unknown) => (accepts() ? { value } : { issues: [{ message: "no address" }] });
+  return { "~standard": { version: 1, vendor: "tests", validate } } as const;
 }
 
 /** An app, and a service that counts its calls by name, and fails them while it is down. */
@@ -379,9 +384,7 @@ test.each([2027, 2028] as const)("a plain task has one key for all its attempts:
 test("a child that the deployed code cannot start parks its parent", async () => {
   const { app } = stage();
   let isRight = false;
-  const validate = (value: unknown) => (isRight ? { value } : { issues: [{ message: "no address" }] });
-  const input = { "~standard": { version: 1, vendor: "tests", validate } } as const;
-  const mail = app.task("mail", { ...FAST, input }, () => "sent");
+  const mail = app.task("mail", { ...FAST, input: schemaThat(() => isRight) }, () => "sent");
   const order = app.workflow("order", (_, ctx) => ctx.call(mail.type, {}, FAST));
   await app.start();
   const run = await order.submit();
@@ -390,6 +393,29 @@ test("a child that the deployed code cannot start parks its parent", async () =>
   expect([status.state, status.attempt]).toEqual(["failed", 1]);
   isRight = true;
   expect(await run.result()).toBe("sent");
+});
+
+test.each([
+  ["none", ""],
+  ["input", "no address"],
+  ["removal", "the app no longer has rehearsed-removal.mail"],
+  ["declaration", ""],
+])("a rehearsal reports an open child that cannot start: %s", async (change, problem) => {
+  const deploy = () => {
+    const app = new Hive(`rehearsed-${change}`, { edition: 2028, url: server.url });
+    const types = [`rehearsed-${change}.mail`, "billing.charge"]; // another app's type is no finding
+    return { app, order: app.workflow("order", (_, ctx) => ctx.all(types.map((type) => ctx.call(type, {})))) };
+  };
+  const old = deploy();
+  await old.app.start();
+  onTestFinished(() => old.app.stop());
+  const run = await old.order.submit();
+  await reaches(run, "suspended");
+  const { app } = deploy();
+  if (change === "declaration") app.task("mail", {});
+  else if (change !== "removal") app.task("mail", { input: schemaThat(() => change === "none") }, () => "sent");
+  const found = (await app.rehearse()).runs.map(({ taskId, outcome, messages }) => [taskId, outcome, ...messages]);
+  expect(found).toEqual(problem ? [[run.id, "bug", expect.stringMatching(`cannot start: .*${problem}`)]] : []);
 });
 
 test("edition 2027 warns of a canceled step that followed a failure", async () => {
@@ -421,6 +447,7 @@ test.each(["saga", "fallback", "plain"])("a cancel names retried work that follo
   const { status } = await run.ended();
   const isNamed = JSON.stringify(status).includes("the cancel has ended the step refund, which began after ship had");
   expect([status.state, isNamed]).toEqual(["canceled", form === "saga"]);
+  expect(status.reason_text ?? "").not.toContain("repeats the cleanup");
 });
 
 longTest.each([false, true])("a hung try in an undo block holds up only the undo: %s", async (isDeclined) => {

@@ -52,6 +52,8 @@ export interface AppRules<Client = unknown> extends AppSender<Client>, SubmitHoo
   readonly name: string;
   /** Whether the function's type goes before its unique keys. */
   readonly prefixesKeys: boolean;
+  /** Whether a type has the app's prefix, although the app does not declare it. */
+  lacks(type: string): boolean;
 }
 
 /** The property in which an app's plan has its {@link AppSender}. */

@@ -76,6 +76,7 @@ export class Hive extends Worker {
   readonly #clientOptions: ClientOptions | undefined;
   readonly #sender: AppSender<Client>;
   readonly #submitHooks: SubmitHook[] = [];
+  readonly #types = new Set<string>();
   #client: Client | undefined;
 
   /**
@@ -196,11 +197,13 @@ export class Hive extends Worker {
     const type = prefix ? `${this.appName}.${name}` : name;
     const defaults = kind === "workflow" ? WORKFLOW_DEFAULTS : {};
     const chosen = { ...defaults, ...stated(config) } as TaskConfig;
+    this.#types.add(type);
     const task = new TaskFunction(type, chosen, handler as Handler<unknown, unknown>, {
       ...this.#sender,
       name,
       submitHooks: this.#submitHooks,
       prefixesKeys: prefix && kind === "task",
+      lacks: (other) => other.startsWith(`${this.appName}.`) && !this.#types.has(other),
     });
     if (handler !== undefined) this[ADD](task);
     return task;

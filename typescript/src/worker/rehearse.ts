@@ -3,6 +3,7 @@ import { optionsOf, STRICT } from "../base/arguments.js";
 import { type Duration, milliseconds } from "../base/duration.js";
 import { hasCode } from "../base/errors.js";
 import type { TaskRef } from "../base/target.js";
+import { decode, validate } from "../base/values.js";
 import { Client } from "../client/client.js";
 import type * as Api from "../generated/api.js";
 import { TaskError } from "../reports/failures.js";
@@ -79,16 +80,40 @@ async function readRun(client: Client, taskId: string) {
 
 interface Stage {
   client: Client;
+  tasks: readonly TaskRef[];
   around: Around | undefined;
   timeoutMs: number | undefined;
 }
 
-async function verdictOf({ client, around, timeoutMs }: Stage, task: TaskRef, taskId: string): Promise<Verdict> {
+/** Why an open child cannot start. Empty if it can, or if its code is elsewhere. */
+async function obstacleTo({ client, tasks }: Stage, { app }: TaskRef, childId: string): Promise<string> {
+  try {
+    const { spec, status } = await client.handle(childId).get();
+    if (!UNFINISHED.includes(status.state)) return "";
+    const { type = "" } = spec;
+    const task = tasks.find((one) => one.type === type);
+    if (!task) return (app?.edition ?? 0) >= 2028 && app?.lacks(type) ? `the app no longer has ${type}` : "";
+    // An item has an input of its own, and a run its own replay.
+    if (!task.config.input || status.is_array || status.journal) return "";
+    await validate(task.config.input, decode(spec.payload, spec.content_type), "payload");
+  } catch (error) {
+    if (hasCode(error, "invalid_argument")) return error.message;
+    if (!hasCode(error, "not_found")) throw error; // or it has ended and was purged
+  }
+  return "";
+}
+
+async function verdictOf(stage: Stage, task: TaskRef, taskId: string): Promise<Verdict> {
+  const { client, around, timeoutMs } = stage;
   try {
     const given = await readRun(client, taskId);
     if (!given) return "ended";
     const connection = Client.connectionOf(client);
     const { findings } = await new DryRun(task, given, { connection, around }).check(timeoutMs);
+    for (const { child_task_id: id, outcome, is_plan } of given.journal.entries) {
+      const obstacle = id && !outcome && !is_plan && (await obstacleTo(stage, task, id));
+      if (obstacle) findings.push({ message: `its child ${id} cannot start: ${obstacle}`, isBug: true });
+    }
     if (findings.length === 0) return "fits";
     const outcome = findings.some(({ isBug }) => isBug) ? "bug" : "warning";
     return { outcome, messages: findings.map(({ message }) => message) };
@@ -112,7 +137,8 @@ export async function rehearse(
   { client, tasks, around }: { client: Client; tasks: readonly TaskRef[]; around: Around | undefined },
   { version, timeout, withHooks, onProgress, signal }: RehearseOptions,
 ): Promise<Rehearsal> {
-  const stage = { client, around: withHooks ? around : undefined, timeoutMs: milliseconds(timeout, "timeout") };
+  const timeoutMs = milliseconds(timeout, "timeout");
+  const stage = { client, tasks, around: withHooks ? around : undefined, timeoutMs };
   const rehearsal: Rehearsal = { checked: 0, runs: [] };
   const runs = runsOf(client, tasks, version);
   const checkRuns = async () => {

@@ -349,7 +349,9 @@ class Worker:
         if milliseconds(timeout, "timeout") <= 0:
             raise InvalidArgumentError(f"must be more than 0, got {timeout!r}", field="timeout")
         with started(self._hooks if with_hooks else Hooks()):
-            return Rehearser(self._functions, self._options.settings(), seconds_of(timeout)).run(version, progress)
+            options = self._options
+            rehearser = Rehearser(self._functions, options.settings(), seconds_of(timeout), options.check_modules)
+            return rehearser.run(version, progress)
 
     def _check_functions(self) -> None:
         if not self._functions:

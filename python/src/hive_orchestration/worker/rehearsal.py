@@ -5,15 +5,16 @@ from __future__ import annotations
 import threading
 from collections.abc import Iterator, Mapping
 from concurrent import futures
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass
 from typing import Any, Callable
 
 from ..authoring.tasks import TaskFunction
 from ..base.loop_thread import LoopThread
 from ..client.journal_calls import journal_of
+from ..context import Context
 from ..durable.links.dry_run import DryRun, assignment_of, dry_run
-from ..durable.machine.findings import UNASKED, Finding
+from ..durable.machine.findings import UNASKED, USAGE, Finding
 from ..errors import DataLossError, FailedPreconditionError, InternalError, InvalidArgumentError, NotFoundError
 from ..messages.entries import has_history
 from ..messages.exchange import QueryValue, get, once
@@ -23,6 +24,7 @@ from ..transport.retries import Nodes
 from ..transport.settings import Settings
 from .empty_results import with_empty_bytes
 from .hooks import Hooks
+from .modules import ModuleCheck
 from .session import inputs_of
 
 BUG, WARNING, UNCHECKED = "bug", "warning", "unchecked"
@@ -64,12 +66,17 @@ class Rehearser:
     """One rehearsal. It only reads from the node."""
 
     def __init__(
-        self, functions: Mapping[str, TaskFunction[Any, Any, Any]], settings: Settings, timeout: float
+        self,
+        functions: Mapping[str, TaskFunction[Any, Any, Any]],
+        settings: Settings,
+        timeout: float,
+        checks_modules: bool,
     ) -> None:
         """``timeout``: the seconds that the replay of one run may take."""
         self._functions = functions
         self._settings = settings
         self._timeout = timeout
+        self._modules = ModuleCheck(functions, is_enforced=checks_modules)
         self._node = BlockingConnections(settings, Nodes(settings.urls))
 
     def run(self, version: str | None, progress: Progress | None) -> Rehearsal:
@@ -113,10 +120,11 @@ class Rehearser:
         try:
             if (assignment := self._read(task_id)) is None:
                 return None, ()
+            of_children = tuple(self._check_children(assignment))
         except (DataLossError, FailedPreconditionError, InternalError) as failure:
             return UNCHECKED, (str(failure),)
         try:
-            findings = _findings_of(self._replay(assignment))
+            findings = (*_findings_of(self._replay(assignment)), *of_children)
         except futures.TimeoutError:
             return UNCHECKED, (
                 f"the replay did not end within {self._timeout:g} s; code outside steps may be blocking",
@@ -124,6 +132,33 @@ class Rehearser:
         if not findings:
             return "", ()
         return BUG if any(one.is_bug for one in findings) else WARNING, tuple(one.message for one in findings)
+
+    def _check_children(self, assignment: Mapping[str, Any]) -> Iterator[Finding]:
+        """Finds the open children that this code cannot start. A replay of their parent does not reach them."""
+        parent = self._functions[assignment["spec"]["type"]]
+        for entry in assignment["journal"]["entries"]:
+            if entry.get("child_task_id") and not (entry.get("outcome") or entry.get("is_plan")):
+                with suppress(NotFoundError):  # it has ended and was purged
+                    child = self._get(f"/tasks/{entry['child_task_id']}", {"with_result": "false"})
+                    if child["status"]["state"] in _UNFINISHED and (obstacle := self._obstacle_to(child, parent)):
+                        yield Finding(f"its child {child['id']} cannot start: {obstacle}", is_bug=True, kind=USAGE)
+
+    def _obstacle_to(self, child: Mapping[str, Any], parent: TaskFunction[Any, Any, Any]) -> str:
+        """Why the child cannot start. Empty if it can, or if its code is elsewhere."""
+        spec, app = child["spec"], parent._app
+        if (function := self._functions.get(spec["type"])) is None:
+            is_own = app is not None and app.edition >= 2028 and spec["type"].startswith(f"{app.name}.")
+            return f"the app no longer has {spec['type']}" if is_own else ""
+        if conflict := self._modules.find_conflict(spec):
+            return conflict
+        if "items" in child or "journal" in child["status"]:  # an item adds an argument, and a run has its own replay
+            return ""
+        try:
+            context = Context({"spec": spec})
+            function.signature.call_arguments(context, context.payload, {})
+        except InvalidArgumentError as failure:
+            return str(failure)
+        return ""
 
     def _read(self, task_id: str) -> Mapping[str, Any] | None:
         """What a worker would get now. A restart between two reads would pair a journal with the wrong payload."""
