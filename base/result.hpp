@@ -33,16 +33,17 @@ class [[nodiscard]] result {
   [[nodiscard]] bool has_value() const { return content_ == content::value; }
   explicit operator bool() const { return has_value(); }
 
+  /// Throws call_error if there is no value, and so do `*` and `->`.
   [[nodiscard]] const T& value() const& {
-    assert(has_value());
+    expect_value();
     return value_;
   }
   [[nodiscard]] T& value() & {
-    assert(has_value());
+    expect_value();
     return value_;
   }
   [[nodiscard]] T&& value() && {
-    assert(has_value());
+    expect_value();
     return std::move(value_);
   }
   const T& operator*() const& { return value(); }
@@ -60,6 +61,11 @@ class [[nodiscard]] result {
  private:
   /// `nothing` outlasts an assignment only if T's move constructor throws.
   enum class content : std::uint8_t { nothing, value, failure };
+
+  void expect_value() const {
+    if (content_ == content::failure) throw_call_error(failure_);
+    assert(has_value());
+  }
 
   template <class Result>
   void construct_from(Result&& other) {

@@ -67,3 +67,10 @@ TEST_CASE("a result whose assignment throws destroys its old value once") {
   }
   CHECK(copies_left.use_count() == 1);
 }
+
+TEST_CASE("the value of a failure throws, with the failure's code and field") {
+  const hive::result<std::string> refused = hive::error{errc::invalid_argument, "too long", "spec.type"};
+  CHECK_THROWS_WITH(refused.value(), "invalid_argument: too long (field: spec.type)");
+  CHECK_THROWS_AS(*refused, hive::call_error);
+  CHECK_THROWS_AS(refused->size(), hive::call_error);
+}
