@@ -1,6 +1,5 @@
 # hive::client: the C++ SDK. The headers in this folder are what its users see; all else stands in folders of its own.
 file(GLOB client_sources CONFIGURE_DEPENDS */*.cpp)
-hive_batch(api durable files network)
-hive_batch(calls markers session)
 hive_library(client PRECOMPILED actors SOURCES ${client_sources}
   LINKS hive::base hive::operations hive::config hive::gate hive::proto PRIVATE_LINKS hive::messages)
+target_include_directories(hive_client PUBLIC $<BUILD_INTERFACE:${hive_public_include_folder}>)

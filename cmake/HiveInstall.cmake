@@ -29,6 +29,7 @@ install(CODE "set(headers \"${hive_public_headers}\")
 set(source \"${PROJECT_SOURCE_DIR}\")
 set(target \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/${hive_header_folder}\")" COMPONENT sdk)
 install(SCRIPT ${CMAKE_CURRENT_LIST_DIR}/InstallHeaders.cmake COMPONENT sdk)
+install(FILES ${hive_entry_headers} DESTINATION ${hive_header_folder} COMPONENT sdk)
 
 configure_package_config_file(${CMAKE_CURRENT_LIST_DIR}/hiveConfig.cmake.in ${PROJECT_BINARY_DIR}/hiveConfig.cmake
                               INSTALL_DESTINATION ${hive_package_folder})

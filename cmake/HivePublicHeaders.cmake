@@ -1,9 +1,8 @@
 # What users of the SDK include: <hive/client/client.hpp>, <hive/client/worker.hpp> and what these show. In the tree the same
 # names lead to the sources, for the examples, which are built here and against an installed hive.
-set(hive_public_headers
-    base/errc.hpp base/ids.hpp base/packed_plan.hpp base/result.hpp config/config.hpp
-    client/client.hpp client/compatibility.hpp client/durable.hpp client/event_bus.hpp client/files.hpp client/types.hpp
-    client/worker.hpp
+file(GLOB hive_public_headers CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR} client/*.hpp)
+list(APPEND hive_public_headers
+    base/errc.hpp base/error.hpp base/ids.hpp base/packed_plan.hpp base/result.hpp config/config.hpp
     # The SDK does not need these, but release 0.1.0 installed them.
     base/nearest_name.hpp base/utf8.hpp config/json_text.hpp config/logging.hpp config/repeated_line.hpp
     config/settings_loader.hpp config/settings_table.hpp)
@@ -14,4 +13,10 @@ set(hive_public_messages status access call common resource run task journal mes
 set(hive_public_include_folder ${PROJECT_BINARY_DIR}/public_include)
 foreach(header IN LISTS hive_public_headers)
   file(CONFIGURE OUTPUT ${hive_public_include_folder}/hive/${header} CONTENT "#include \"${header}\"\n")
+endforeach()
+# These are included without their folder, as <hive/hive.hpp>.
+set(hive_entry_headers)
+foreach(name IN ITEMS hive caf)
+  list(APPEND hive_entry_headers ${hive_public_include_folder}/hive/${name}.hpp)
+  file(CONFIGURE OUTPUT ${hive_public_include_folder}/hive/${name}.hpp CONTENT "#include <hive/client/${name}.hpp>\n")
 endforeach()

@@ -1,0 +1,4 @@
+#pragma once
+
+/// Typed tasks, plans and workflows. This header includes only the standard library.
+#include "client/declarations.hpp"
