@@ -1,0 +1,160 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include "client/declarations.hpp"
+#include "client/event.hpp"
+#include "client/handle.hpp"
+#include "client/values.hpp"
+
+/// The app: a program's connection to hive, through which it calls and serves tasks and workflows.
+namespace hive {
+
+/// The settings of an app. Connection settings that are empty here come from the environment (HIVE_ENDPOINT, ...), or
+/// else from the configuration file.
+struct app_options {
+  /// HOST:PORT, or several nodes of a cluster separated by commas.
+  std::string endpoint{};
+  /// A TOML file with a [client] section. Default: the file that HIVE_CONFIG names, or ./hive.toml if there is one.
+  std::string config_file{};
+  /// The files for mutual TLS: all three, or none.
+  std::string tls_certificate{};
+  std::string tls_key{};
+  std::string tls_authority{};
+  /// The name that the node's certificate must have. Default: the endpoint's host.
+  std::string tls_server_name{};
+  /// How long a call is retried while no node answers. Waits for results have no such limit. Default: 60 s.
+  std::optional<duration> call_timeout{};
+  /// The most completion callbacks and actor requests that may be open at once. More get resource_exhausted.
+  std::uint32_t requests_max = 100'000;
+
+  /// The worker's name, which must be unique in the cluster. Default: made from the app's name, host and process.
+  std::string worker_name{};
+  /// How many tasks the worker runs at a time, 1 to 4,096.
+  std::uint32_t slots = 1;
+  /// The worker takes tasks only from these queues. Default: from all.
+  std::vector<std::string> queues{};
+  /// The version of the worker's code. A workflow stays with workers of the version on which it began.
+  std::string version{};
+  /// The worker's labels, which task_options::worker_selector can ask for.
+  std::vector<std::pair<std::string, std::string>> labels{};
+  /// How long a stopping worker lets its running tasks finish.
+  duration drain_timeout{30'000};
+  /// For tests: suspends and replays each workflow after every entry of its journal.
+  bool replay_always = false;
+
+  /// Gets the library's log lines instead of stderr, while the app lives. `level` is "warn", for example. It is called
+  /// on the library's threads, and must neither block nor call hive. The log belongs to the process, not to one app.
+  std::function<void(std::string_view level, std::string_view message)> on_log{};
+};
+
+class app;
+
+namespace detail {
+
+/// The app's state, which stays valid after the app is destroyed. Calls through it then fail with `unavailable`.
+const std::shared_ptr<app_state>& state_of(const app& owner);
+
+}  // namespace detail
+
+/// Calls tasks and workflows, and serves them. Share one app among all threads: it is thread-safe, and calls that are
+/// made at the same time travel together. It connects in the background, and follows a cluster's leader.
+class app {
+ public:
+  /// `edition` fixes the meaning of defaults, and must be 2028. Throws call_error for another edition or a wrong
+  /// option; its `field` names which.
+  app(std::string name, int edition, app_options options = {});
+  /// Ends each open wait with `unavailable`, and returns when their callbacks have run. The tasks themselves go on.
+  /// If a callback destroys the app, the other callbacks run afterwards.
+  ~app();
+  app(const app&) = delete;
+  app& operator=(const app&) = delete;
+
+  // ---- calling ---------------------------------------------------------------------------------
+
+  /// Creates a task or workflow, and returns when it is durable. Throws bad_value if the input cannot be encoded, and
+  /// call_error if the task is refused or no node answers within app_options::call_timeout.
+  template <class Out, class In, bool IsWorkflow>
+  handle<Out> submit(const declaration<Out(In), IsWorkflow>& called, const std::type_identity_t<In>& input,
+                     const task_options& options = {}) {
+    return {state_, create(called, encode(input), options), called.type};
+  }
+  template <class Out, bool IsWorkflow>
+  handle<Out> submit(const declaration<Out(), IsWorkflow>& called, const task_options& options = {}) {
+    return {state_, create(called, detail::no_input, options), called.type};
+  }
+
+  /// Creates a task or workflow, and blocks for its result. Throws what submit() and handle::result() throw.
+  template <class Out, class In, bool IsWorkflow>
+  Out run(const declaration<Out(In), IsWorkflow>& called, const std::type_identity_t<In>& input,
+          const task_options& options = {}) {
+    return create_and_wait(called, encode(input), options).template decoded<Out>();
+  }
+  template <class Out, bool IsWorkflow>
+  Out run(const declaration<Out(), IsWorkflow>& called, const task_options& options = {}) {
+    return create_and_wait(called, detail::no_input, options).template decoded<Out>();
+  }
+
+  /// The handle of an existing task. Sends nothing, and throws call_error only if `id` is malformed. Waiting for a task
+  /// of another type fails with invalid_argument.
+  template <class Signature, bool IsWorkflow>
+  auto handle_of(const declaration<Signature, IsWorkflow>& called, std::string_view id) {
+    return handle<typename declaration<Signature, IsWorkflow>::output>{state_, parse_id(id), called.type};
+  }
+
+  // ---- serving ---------------------------------------------------------------------------------
+
+  /// Makes `handler` serve a task or workflow. Call it before start() or work().
+  template <class Signature, bool IsWorkflow, class Handler>
+  void on(const declaration<Signature, IsWorkflow>& served, Handler handler);
+
+  /// Starts the worker in the background. Touches no signal.
+  void start();
+  /// Runs the worker until SIGTERM or SIGINT, and returns the exit status for main().
+  int work();
+  /// Drains the worker, and waits for it to stop.
+  void stop();
+
+ private:
+  friend const std::shared_ptr<detail::app_state>& detail::state_of(const app& owner);
+
+  std::uint64_t create(const detail::declared& called, std::string payload, const task_options& options);
+  detail::ending create_and_wait(const detail::declared& called, std::string payload, const task_options& options);
+  static std::uint64_t parse_id(std::string_view id);
+
+  const std::shared_ptr<detail::app_state> state_;
+};
+
+/// What <hive/caf.hpp> is built on. These calls hold no thread while they wait. Their callbacks run one at a time on
+/// the app's callback thread, and must not block.
+namespace detail {
+
+/// Ends a request or subscription. No callback of it starts afterwards. Thread-safe, also after the app's end.
+using canceler = std::function<void()>;
+
+/// Creates a task and waits for it. Never blocks or throws. Calls `done` exactly once, unless the request is canceled
+/// first, which leaves the task running. A request that is refused at once calls `done` on the calling thread: for a
+/// wrong option, beyond app_options::requests_max or 256 MiB of unsent payloads, or after the app's end.
+canceler request(app_state& state, const declared& called, std::string payload, const task_options& options,
+                 std::function<void(ending)> done) noexcept;
+
+/// Says that an event and all before it have been handled, which makes room in the window. Thread-safe.
+using acknowledgment = std::function<void()>;
+
+/// Delivers events in order, without a gap or a duplicate, also across failovers. Blocks until a node has confirmed the
+/// subscription, so that no later event is missed, and throws call_error if none does. `on_end` is called at most once,
+/// after the last event: if the app is destroyed, or the events behind the cursor have been purged.
+canceler subscribe(app_state& state, const event_options& options, std::function<void(event, acknowledgment)> on_event,
+                   std::function<void(const error&)> on_end);
+
+}  // namespace detail
+
+}  // namespace hive

@@ -1,0 +1,15 @@
+#pragma once
+
+#include <string>
+
+#include "base/result.hpp"
+#include "client/declarations.hpp"
+#include "hive/v1/task.pb.h"
+
+namespace hive::detail {
+
+/// The task that a call is, as a Python app of edition 2028 makes it. Calls, children and the steps of plans share
+/// this. The spec has an idempotency key only if `options` has one. Fails with invalid_argument, naming the option.
+result<v1::TaskSpec> make_spec(const declared& called, std::string payload, const task_options& options = {});
+
+}  // namespace hive::detail

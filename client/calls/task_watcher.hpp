@@ -1,0 +1,88 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <string>
+#include <unordered_map>
+#include <utility>
+
+#include "client/calls/channel.hpp"
+#include "client/types.hpp"
+
+namespace hive {
+
+class subscriber;
+
+/// Waits for any number of tasks without polling, through outages of any length. Thread-safe.
+///
+/// Each wait belongs to a feed: a subscription to the events that end tasks. The first few waits get a feed for their
+/// task alone, so the node sends nothing about other tasks. Further waits share one feed for each task type.
+///
+/// A wait reads its task once the feed is confirmed, and again at each event about it. The first read sees an earlier
+/// end, because it is linearizable. The feed reports a later one, because it resumes at its cursor after a failover.
+class task_watcher : public std::enable_shared_from_this<task_watcher> {
+ public:
+  /// Gets the task with its result. It is called under the watcher's lock, so it must only pass its argument on.
+  using callback = std::function<void(result<v1::Task>)>;
+  using wait_number = std::uint64_t;
+
+  explicit task_watcher(std::shared_ptr<channel> connection);
+
+  /// Begins a wait, whose task may not exist yet. Calls `done` exactly once, unless the wait is abandoned.
+  wait_number open(callback done);
+  /// Ends the wait when this task is final. `type` is the type that the task must have; empty for any.
+  void follow(wait_number number, task_id id, std::string type);
+  /// Ends the wait as soon as this task has been read, in any state.
+  void read_once(wait_number number, task_id id, std::string type);
+  void fail(wait_number number, error why);
+  void abandon(wait_number number);
+  /// Fails all waits, and all later ones.
+  void close(const error& why);
+
+ private:
+  struct feed {
+    task_id only;  // not set: all tasks of `type`
+    std::string type;
+    std::shared_ptr<subscriber> events;
+    bool is_confirmed = false;
+    std::set<std::pair<task_id, wait_number>> waits;
+  };
+  using feed_ptr = std::shared_ptr<feed>;
+
+  struct wait {
+    callback done;
+    task_id id{};
+    std::string type{};
+    feed_ptr source{};  // null: it reads only once
+    bool is_reading = false;
+    bool must_read_again = false;
+  };
+
+  /// A local read is faster, but a new leader may answer it before it has caught up.
+  enum class reading : std::uint8_t { local, linearizable };
+
+  void subscribe(const feed_ptr& source);
+  void on_confirmed(const feed_ptr& source);
+  void on_event(const feed_ptr& source, task_id id);
+  void on_feed_lost(const feed_ptr& source, const error& why);
+  void read(wait_number number, reading how);
+  void on_read(wait_number number, reading how, result<v1::GetTaskItem> reply);
+  /// Removes the wait, and gives its callback the outcome, if there is one.
+  void finish(wait_number number, std::optional<result<v1::Task>> outcome);
+
+  const std::shared_ptr<channel> connection_;
+  const std::shared_ptr<channel> linearizable_;
+  std::mutex mutex_;
+  std::unordered_map<wait_number, wait> waits_;
+  std::map<std::string, feed_ptr> type_feeds_;
+  std::size_t task_feeds_ = 0;
+  wait_number last_number_ = 0;
+  std::optional<error> closed_;
+};
+
+}  // namespace hive
