@@ -5,6 +5,7 @@
 #include "base/schema_fields.hpp"
 #include "client/calls/newer_fields.hpp"
 #include "client/calls/request_caller.hpp"
+#include "client/network/threads.hpp"
 #include "client/types.hpp"
 
 namespace hive {
@@ -299,14 +300,16 @@ event_seq subscriber::cursor() const {
 
 void subscriber::deliver_to(std::function<void(const v1::Event&)> on_event, std::function<void(const error&)> on_end) {
   // Weak between events: the thread must not keep a forgotten subscription alive.
-  delivery_ = std::thread([weak = weak_from_this(), on_event = std::move(on_event), on_end = std::move(on_end)] {
+  delivery_ = start_thread([weak = weak_from_this(), on_event = std::move(on_event), on_end = std::move(on_end)] {
     while (auto self = weak.lock()) {
       auto event = self->next(delivery_slice);
       if (event) {
+        const program_signals for_callback;
         on_event(*event);
         continue;
       }
       if (event.failure().code == errc::deadline_exceeded) continue;
+      const program_signals for_callback;
       if (on_end && !self->is_stopped()) on_end(event.failure());
       return;
     }

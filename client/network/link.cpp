@@ -16,6 +16,7 @@
 #include <caf/node_id.hpp>
 
 #include "client/network/connect_socket.hpp"
+#include "client/network/threads.hpp"
 #include "config/logging.hpp"
 #include "wire/gate/access/greeting.hpp"
 #include "wire/messages/basp_workarounds.hpp"
@@ -126,7 +127,7 @@ link::link(std::shared_ptr<runtime> shared, options how)
       search_(how_.endpoints),
       requester_(
           runtime_, [](const caf::message&) {}, [this](const caf::actor_addr& source) { on_down(source); }),
-      thread_([this] { run(); }) {}
+      thread_(start_thread([this] { run(); })) {}  // the tunnel's and the resolver's threads inherit its mask
 
 link::~link() {
   {

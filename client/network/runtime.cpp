@@ -14,6 +14,7 @@
 #include <spdlog/logger.h>
 
 #include "base/hex_text.hpp"
+#include "client/network/threads.hpp"
 #include "config/logging.hpp"
 
 namespace hive {
@@ -67,6 +68,7 @@ runtime::~runtime() {
 
 caf::actor_system& runtime::system() {
   std::call_once(system_once_, [this] {
+    const blocked_signals inherited_by_caf_threads;
     config_ = std::make_unique<system_config>(2);
     system_ = std::make_unique<caf::actor_system>(*config_);
     harden(*system_);

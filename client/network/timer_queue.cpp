@@ -2,11 +2,14 @@
 
 #include <optional>
 
+#include "client/network/threads.hpp"
+
 namespace hive {
 
 thread_local int service_thread::depth_ = 0;
 
-timer_queue::timer_queue(patience with_callbacks) : thread_([this, with_callbacks] { run(with_callbacks); }) {}
+timer_queue::timer_queue(patience with_callbacks)
+    : thread_(start_thread([this, with_callbacks] { run(with_callbacks); })) {}
 
 void timer_queue::stop() {
   {

@@ -10,6 +10,7 @@
 #include "base/worker_features.hpp"
 #include "client/calls/text_rules.hpp"
 #include "client/network/process_settings.hpp"
+#include "client/network/threads.hpp"
 #include "client/session/worker_session.hpp"
 #include "client/types.hpp"
 
@@ -60,6 +61,7 @@ class signal_watch {
  private:
   static constexpr std::array<int, 3> signals{SIGTERM, SIGINT, SIGHUP};
   std::array<struct sigaction, 3> old_{};
+  const program_signals unblocked_;  // the program may have blocked them since, and no thread of ours takes them
 };
 
 /// What of the options the node reads as text.

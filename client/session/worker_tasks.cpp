@@ -9,6 +9,7 @@
 #include "client/calls/single_call.hpp"
 #include "client/durable/replayer.hpp"
 #include "client/markers/marker_resolver.hpp"
+#include "client/network/threads.hpp"
 #include "client/session/worker_session.hpp"
 #include "config/logging.hpp"
 
@@ -187,6 +188,7 @@ void worker_session::wake_thread(lock_type&) {
     work_.notify_one();
   } else if (threads_.size() < options_.slots + grants_max() && !is_short_of_threads_) {
     try {
+      const blocked_signals inherited;
       threads_.emplace_back([this] { run_tasks(); });
       is_waking_ = true;
     } catch (const std::system_error& failure) {
@@ -233,6 +235,7 @@ void worker_session::cancel(const v1::TaskAttempt& which, stop_cause why) {
 void worker_session::ask_to_stop(const running_task_ptr& task, stop_cause why) {
   if (!task->ask(why)) return;
   link_->shared().background().after(milliseconds{0}, [weak = weak_from_this(), task] {
+    const program_signals for_callbacks;
     task->stop.request_stop();
     const auto self = weak.lock();
     if (!self) return;
@@ -339,6 +342,7 @@ void worker_session::run_one(const running_task_ptr& task) {
   const auto started = steady_clock::now();
   task_outcome outcome = task_canceled{};
   if (is_run && await_resources(task)) {
+    const program_signals for_handler;
     outcome = call_handler(task);
   } else if (is_run && task->cause == stop_cause::none) {
     outcome = task_returned{"an attempt that did not stop still uses its resources", /*must_rest=*/true};
