@@ -6,6 +6,7 @@
 #include "client/calls/single_call.hpp"
 #include "client/calls/subscriber.hpp"
 #include "client/calls/text_rules.hpp"
+#include "client/network/forks.hpp"
 
 namespace hive {
 
@@ -50,7 +51,7 @@ std::future<result<event_seq>> publish_item(channel& owner, v1::PublishItem item
 }
 
 result<std::shared_ptr<subscriber>> open_subscriber(const std::shared_ptr<channel>& owner, subscribe_options options) {
-  auto made = std::make_shared<subscriber>(owner, std::move(options));
+  auto made = make_shared_in_parent<subscriber>(owner, std::move(options));
   auto promise = std::make_shared<std::promise<result<void>>>();
   auto ready = promise->get_future();
   made->start([promise](result<void> outcome) { promise->set_value(std::move(outcome)); });

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "client/calls/channel.hpp"
+#include "client/network/forks.hpp"
 
 namespace hive {
 
@@ -51,8 +52,8 @@ class batcher : public std::enable_shared_from_this<batcher<Policy>> {
   /// All or none: refused whole if too many wait already.
   void add(std::vector<entry> entries) {
     auto owner = owner_.lock();
-    if (!owner) {
-      for (auto& one : entries) one.done(closed());
+    if (!owner || is_forked_child()) {
+      for (auto& one : entries) one.done(owner ? forked_child_error() : closed());
       return;
     }
     {

@@ -11,6 +11,7 @@
 #include "client/calls/newer_fields.hpp"
 #include "client/calls/request_caller.hpp"
 #include "client/calls/task_busy.hpp"
+#include "client/network/forks.hpp"
 #include "client/types.hpp"
 
 namespace hive {
@@ -71,10 +72,11 @@ repeat repeat_of(const google::protobuf::Descriptor& request) {
 
 result<std::shared_ptr<channel>> channel::open(const config::client_config& settings,
                                                const std::shared_ptr<runtime>& shared, caf::strong_actor_ptr own_node) {
+  if (is_forked_child()) return forked_child_error();
   if (auto ok = check_settings(settings); !ok) return ok.failure();
   auto connection = hive::link::open(settings, shared, std::move(own_node));
   if (!connection) return connection.failure();
-  auto made = std::make_shared<channel>(*connection, settings);
+  auto made = make_shared_in_parent<channel>(*connection, settings);
   made->batchers_ = std::make_unique<call_batchers>(made);
   (*connection)->observe(made);
   return made;
@@ -110,6 +112,7 @@ void channel::start_request(std::unique_ptr<google::protobuf::Message> request, 
 }
 
 void channel::start(call request) {
+  if (is_forked_child()) return request.done(forked_child_error());
   request.needs_barrier =
       is_linearizable_ && schema::find_operation(request_type(request))->rules.kind() == v1::Operation::READ;
   auto one = std::make_shared<call>(std::move(request));

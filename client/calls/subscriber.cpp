@@ -5,6 +5,7 @@
 #include "base/schema_fields.hpp"
 #include "client/calls/newer_fields.hpp"
 #include "client/calls/request_caller.hpp"
+#include "client/network/forks.hpp"
 #include "client/network/threads.hpp"
 #include "client/types.hpp"
 
@@ -30,6 +31,7 @@ subscriber::subscriber(std::shared_ptr<channel> owner, subscribe_options options
 subscriber::~subscriber() { close(); }
 
 void subscriber::close() {
+  if (is_forked_child()) return;
   stop();
   std::thread delivery;
   {
@@ -44,6 +46,7 @@ void subscriber::close() {
 }
 
 void subscriber::start(outcome_callback on_first) {
+  if (is_forked_child()) return on_first(forked_child_error());
   {
     const std::lock_guard lock(mutex_);  // a wait's timeout can call stop() on another thread even now
     on_first_ = std::move(on_first);
@@ -232,6 +235,7 @@ void subscriber::end(const error& why) {
 }
 
 void subscriber::stop() {
+  if (is_forked_child()) return;
   std::uint64_t id = 0;
   caf::strong_actor_ptr bus;
   {
@@ -279,6 +283,7 @@ void subscriber::acknowledge() {
 }
 
 result<v1::Event> subscriber::next(milliseconds timeout) {
+  if (is_forked_child()) return forked_child_error();
   acknowledge();
   std::unique_lock lock(mutex_);
   changed_.wait_for(lock, timeout, [this] { return !events_.empty() || ended_.has_value(); });
@@ -294,6 +299,7 @@ result<v1::Event> subscriber::next(milliseconds timeout) {
 }
 
 event_seq subscriber::cursor() const {
+  if (is_forked_child()) return {taken_};
   std::lock_guard lock(mutex_);
   return {taken_};
 }

@@ -3,6 +3,8 @@
 #include <pthread.h>
 
 #include <atomic>
+#include <cstdio>
+#include <cstdlib>
 
 namespace hive {
 namespace {
@@ -22,6 +24,16 @@ error forked_child_error() {
           "hive cannot be used in this process, because it was forked after its parent had started to use hive. Fork "
           "before the first use, or call exec in the child.",
           {}};
+}
+
+void refuse_forked_child() {
+  if (is_forked_child()) throw call_error(forked_child_error());
+}
+
+void end_forked_child() {
+  if (!is_forked_child()) return;
+  std::fputs("hive: a process that a handler forked has left that handler; it must call _exit or exec\n", stderr);
+  std::_Exit(1);
 }
 
 }  // namespace hive

@@ -19,6 +19,13 @@ bool is_forked_child();
 /// The failure of every call in such a process.
 error forked_child_error();
 
+/// Throws that failure as a call_error in such a process.
+void refuse_forked_child();
+
+/// Ends such a process with status 1, and says why. Call it after a handler: a child that returns from one would
+/// otherwise report its parent's task over its parent's connection.
+void end_forked_child();
+
 /// Like std::make_shared, but a forked child never destroys the object.
 template <class T, class... Arguments>
 std::shared_ptr<T> make_shared_in_parent(Arguments&&... arguments) {

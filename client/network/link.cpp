@@ -16,6 +16,7 @@
 #include <caf/node_id.hpp>
 
 #include "client/network/connect_socket.hpp"
+#include "client/network/forks.hpp"
 #include "client/network/threads.hpp"
 #include "config/logging.hpp"
 #include "wire/gate/access/greeting.hpp"
@@ -149,6 +150,7 @@ void link::hang_up() {
 }
 
 void link::observe(std::weak_ptr<link_observer> observer) {
+  if (is_forked_child()) return;
   std::lock_guard lock(mutex_);
   if (observers_.size() == observers_.capacity())  // not each time: there may be thousands
     std::erase_if(observers_, [](const auto& one) { return one.expired(); });
@@ -156,11 +158,13 @@ void link::observe(std::weak_ptr<link_observer> observer) {
 }
 
 link_session_ptr link::current() const {
+  if (is_forked_child()) return nullptr;
   std::lock_guard lock(mutex_);
   return session_;
 }
 
 link::trouble link::last_trouble() const {
+  if (is_forked_child()) return {forked_child_error(), /*is_refused=*/true};
   std::lock_guard lock(mutex_);
   return trouble_;
 }

@@ -14,6 +14,7 @@
 #include <spdlog/logger.h>
 
 #include "base/hex_text.hpp"
+#include "client/network/forks.hpp"
 #include "client/network/threads.hpp"
 #include "config/logging.hpp"
 
@@ -59,7 +60,9 @@ runtime::runtime(host node)
     : host_(std::move(node)),
       host_unit_(std::make_unique<calling_thread>(host_.system)),
       timers_(std::make_unique<timer_queue>()),
-      incarnation_(random_number()) {}
+      incarnation_(random_number()) {
+  watch_forks();
+}
 
 runtime::~runtime() {
   background_.reset();

@@ -2,6 +2,7 @@
 
 #include <optional>
 
+#include "client/network/forks.hpp"
 #include "client/network/threads.hpp"
 
 namespace hive {
@@ -25,6 +26,7 @@ void timer_queue::stop() {
 }
 
 timer_queue::timer_id timer_queue::at(steady_time due, std::function<void()> callback) {
+  if (is_forked_child()) return 0;
   bool is_too_late = false;
   timer_id id = 0;
   {
@@ -40,6 +42,7 @@ timer_queue::timer_id timer_queue::at(steady_time due, std::function<void()> cal
 }
 
 void timer_queue::cancel(timer_id id) {
+  if (is_forked_child()) return;
   std::function<void()> dropped;  // destroyed after the lock: its captures may lead back here
   std::lock_guard lock(mutex_);
   auto found = times_.find(id);

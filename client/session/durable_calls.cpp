@@ -6,6 +6,7 @@
 #include "base/utf8.hpp"
 #include "client/calls/text_rules.hpp"
 #include "client/durable/replayer.hpp"
+#include "client/network/forks.hpp"
 #include "client/session/worker_session.hpp"
 
 namespace hive {
@@ -63,7 +64,10 @@ durable::answer durable::handle::answer() const {
   return found;
 }
 
-durable::replayer& task_context::journal() const { return session_.journal_of(task_); }
+durable::replayer& task_context::journal() const {
+  refuse_forked_child();
+  return session_.journal_of(task_);
+}
 
 std::string task_context::step(std::string_view name, const std::function<std::string()>& body,
                                const v1::RetryPolicy& retry) {

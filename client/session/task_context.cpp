@@ -1,6 +1,7 @@
 #include <utility>
 
 #include "client/durable/replayer.hpp"
+#include "client/network/forks.hpp"
 #include "client/session/worker_session.hpp"
 
 namespace hive {
@@ -74,10 +75,12 @@ void task_context::set_usage(std::uint64_t peak_memory_bytes, milliseconds cpu_t
 }
 
 void task_context::progress(double fraction, std::string message) {
+  refuse_forked_child();
   session_.report_progress(task_, fraction, std::move(message));
 }
 
 void task_context::log(v1::TaskLogChunk::Stream stream, std::string_view bytes) {
+  refuse_forked_child();
   if (const durable::replayer* used = task_->journal; used != nullptr && used->is_replaying()) return;
   session_.report_log(task_, stream, bytes);
 }

@@ -9,6 +9,7 @@
 
 #include "base/worker_features.hpp"
 #include "client/calls/text_rules.hpp"
+#include "client/network/forks.hpp"
 #include "client/network/process_settings.hpp"
 #include "client/network/threads.hpp"
 #include "client/session/worker_session.hpp"
@@ -116,11 +117,13 @@ worker& worker::on_any(task_handler handler) {
 }
 
 worker_session* worker::session() const {
+  if (is_forked_child()) return nullptr;
   const std::lock_guard lock(start_mutex_);
   return session_.get();
 }
 
 result<void> worker::start() {
+  if (is_forked_child()) return forked_child_error();
   const std::lock_guard lock(start_mutex_);
   if (session_) return error{errc::failed_precondition, "the worker has already been started", {}};
   if (options_.name.empty()) return error{errc::invalid_argument, "a worker needs a name", "name"};
@@ -149,7 +152,7 @@ result<void> worker::start() {
   (*calls)->connection().note_worker();
   worker_session::handler_table table;
   for (const auto& [type, handler] : handlers_) table[type] = handler;
-  session_ = std::make_shared<worker_session>(*calls, options_, std::move(table), any_handler_);
+  session_ = make_shared_in_parent<worker_session>(*calls, options_, std::move(table), any_handler_);
   session_->start();
   return {};
 }

@@ -9,6 +9,7 @@
 #include "client/calls/single_call.hpp"
 #include "client/durable/replayer.hpp"
 #include "client/markers/marker_resolver.hpp"
+#include "client/network/forks.hpp"
 #include "client/network/threads.hpp"
 #include "client/session/worker_session.hpp"
 #include "config/logging.hpp"
@@ -344,6 +345,7 @@ void worker_session::run_one(const running_task_ptr& task) {
   if (is_run && await_resources(task)) {
     const program_signals for_handler;
     outcome = call_handler(task);
+    end_forked_child();
   } else if (is_run && task->cause == stop_cause::none) {
     outcome = task_returned{"an attempt that did not stop still uses its resources", /*must_rest=*/true};
   }
