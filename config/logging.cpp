@@ -14,6 +14,7 @@
 
 #include "base/nearest_name.hpp"
 #include "config/json_text.hpp"
+#include "config/log_redirection.hpp"
 
 namespace hive::config {
 
@@ -93,16 +94,24 @@ struct logging_state {
   spdlog::level::level_enum level = spdlog::level::warn;
   std::map<std::string, spdlog::level::level_enum> component_levels;
   std::map<std::string, std::shared_ptr<spdlog::logger>> loggers;
+  spdlog::sink_ptr configured_sink = std::make_shared<spdlog::sinks::stderr_color_sink_mt>();
+  spdlog::sink_ptr redirected_sink;  // if set, it and its level replace the configured ones
+  spdlog::level::level_enum redirected_level = spdlog::level::warn;
 
   logging_state() {
-    auto standard_error = std::make_shared<spdlog::sinks::stderr_color_sink_mt>();
-    standard_error->set_formatter(formatter_of("text"));
-    sink->set_sinks({std::move(standard_error)});
+    configured_sink->set_formatter(formatter_of("text"));
+    apply();
+  }
+
+  void apply() const {
+    sink->set_sinks({redirected_sink ? redirected_sink : configured_sink});
+    for (const auto& [component, target] : loggers) adjust(component, *target);
   }
 
   void adjust(const std::string& component, spdlog::logger& target) const {
     const auto own = component_levels.find(component);
-    target.set_level(own == component_levels.end() ? level : own->second);
+    const auto configured_level = own == component_levels.end() ? level : own->second;
+    target.set_level(redirected_sink ? redirected_level : configured_level);
     target.flush_on(spdlog::level::trace);
   }
 };
@@ -178,12 +187,20 @@ result<void> configure_logging(const log_config& log) {
 
   logging_state& state = shared_state();
   const std::lock_guard guard(state.mutex);
-  state.sink->set_sinks({std::move(*sink)});
+  state.configured_sink = std::move(*sink);
   state.is_configured = true;
   state.level = level_of(log.level);
   state.component_levels = std::move(component_levels);
-  for (const auto& [component, target] : state.loggers) state.adjust(component, *target);
+  state.apply();
   return {};
+}
+
+void redirect_logging(spdlog::sink_ptr sink, spdlog::level::level_enum level) {
+  logging_state& state = shared_state();
+  const std::lock_guard guard(state.mutex);
+  state.redirected_sink.swap(sink);  // the previous one is destroyed after the lock, because its destructor may log
+  state.redirected_level = level;
+  state.apply();
 }
 
 bool is_logging_configured() {
