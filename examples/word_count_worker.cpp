@@ -27,10 +27,12 @@ hive::task_outcome count_words(hive::task_context& task) {
 // In a plan, a step can read the results of the steps that it needs.
 hive::task_outcome join_results(hive::task_context& task) {
   std::string all = "[";
-  for (const auto& input : task.inputs()) {
+  // read_inputs() also fetches the results that were too large to come with the task, which inputs() leaves out.
+  const auto read = task.read_inputs([&](const hive::v1::StepInput& input) {
     if (all.size() > 1) all += ", ";
-    all += input.result().payload();
-  }
+    all += input.result().payload().empty() ? "null" : input.result().payload();
+  });
+  if (!read) return read.failure();
   // A failure that will not go away is not tried again; exceptions and other failures are.
   if (all.size() == 1) return hive::task_failure{.message = "there is nothing to join", .is_retryable = false};
   return all + "]";
