@@ -1,5 +1,5 @@
 # What `cmake --install` puts where.
-#   component sdk:      libraries and headers of the client side, and the package for find_package(hive)
+#   component sdk:      libraries and headers of the client side, the package for find_package(hive), and hive.pc
 #   component programs: hived, hivectl, hive-worker, the sample configuration
 #   component wheel:    the programs inside the Python package hive_orchestration_server; only when named
 # Headers lie under include/hive, and only those that users are to include (cmake/HivePublicHeaders.cmake). Inside of them
@@ -11,7 +11,7 @@ set(hive_package_folder ${CMAKE_INSTALL_LIBDIR}/cmake/hive)
 set(hive_header_folder ${CMAKE_INSTALL_INCLUDEDIR}/hive)
 
 set(sdk_targets)
-foreach(name IN ITEMS proto operations base config gate messages client)
+foreach(name IN ITEMS proto base operations config gate messages client)
   if(TARGET hive_${name})
     list(APPEND sdk_targets hive_${name})
   endif()
@@ -36,6 +36,15 @@ configure_package_config_file(${CMAKE_CURRENT_LIST_DIR}/hiveConfig.cmake.in ${PR
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/hiveConfigVersion.cmake COMPATIBILITY AnyNewerVersion)
 install(FILES ${PROJECT_BINARY_DIR}/hiveConfig.cmake ${PROJECT_BINARY_DIR}/hiveConfigVersion.cmake cmake/FindCAF.cmake
         DESTINATION ${hive_package_folder} COMPONENT sdk)
+
+# The prefix is found from the file's own place, because `cmake --install --prefix` chooses it later.
+file(RELATIVE_PATH hive_pkg_config_to_prefix ${CMAKE_INSTALL_FULL_LIBDIR}/pkgconfig ${CMAKE_INSTALL_PREFIX})
+string(REGEX REPLACE "/$" "" hive_pkg_config_to_prefix ${hive_pkg_config_to_prefix})
+list(REVERSE sdk_targets)  # the linker needs each library before those that it uses
+list(TRANSFORM sdk_targets PREPEND -l OUTPUT_VARIABLE hive_pkg_config_libraries)
+list(JOIN hive_pkg_config_libraries " " hive_pkg_config_libraries)
+configure_file(${CMAKE_CURRENT_LIST_DIR}/hive.pc.in hive.pc @ONLY)
+install(FILES ${PROJECT_BINARY_DIR}/hive.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT sdk)
 
 foreach(program IN ITEMS hived hivectl hive-worker hive-bench)
   if(TARGET ${program})

@@ -1,20 +1,13 @@
 # cmake -DBUILD=... -DCONSUMERS=... -DCOMPILER=... -DSANITIZE=... -P install_package.cmake
+include(${CMAKE_CURRENT_LIST_DIR}/run.cmake)
 set(work ${BUILD}/install_package_test)
 set(prefix ${work}/prefix)
 file(REMOVE_RECURSE ${work})
 
-function(run)
-  execute_process(COMMAND ${ARGN} RESULT_VARIABLE status OUTPUT_VARIABLE output ERROR_VARIABLE output)
-  if(NOT status EQUAL 0)
-    string(REPLACE ";" " " command "${ARGN}")
-    message(FATAL_ERROR "${command}\n${output}")
-  endif()
-endfunction()
-
 run(${CMAKE_COMMAND} --install ${BUILD} --component sdk --prefix ${prefix})
 
 # An installed package must not point back into the source or build tree.
-file(GLOB_RECURSE package_files ${prefix}/*.cmake)
+file(GLOB_RECURSE package_files ${prefix}/*.cmake ${prefix}/*.pc)
 foreach(file IN LISTS package_files)
   file(READ ${file} text)
   string(REPLACE "${prefix}" "" text "${text}")
@@ -24,8 +17,10 @@ foreach(file IN LISTS package_files)
 endforeach()
 
 set(flags)
+set(sanitizers)
 if(SANITIZE)
-  set(flags "-DCMAKE_CXX_FLAGS=-fsanitize=address,undefined -fno-sanitize=null,vptr")
+  set(sanitizers "-fsanitize=address,undefined -fno-sanitize=null,vptr")
+  set(flags "-DCMAKE_CXX_FLAGS=${sanitizers}")
 endif()
 foreach(consumer IN LISTS CONSUMERS)
   get_filename_component(name ${consumer} NAME)
@@ -34,6 +29,14 @@ foreach(consumer IN LISTS CONSUMERS)
   run(${CMAKE_COMMAND} --build ${work}/${name})
 endforeach()
 run(${work}/consumer/consumer)
+
+# The same program without CMake.
+file(GLOB_RECURSE description ${prefix}/hive.pc)
+run(pkg-config --cflags --libs ${description})
+separate_arguments(arguments UNIX_COMMAND "${sanitizers} ${output}")
+run(${COMPILER} -std=c++20 ${CMAKE_CURRENT_LIST_DIR}/consumer/main.cpp ${arguments} -o ${work}/with-pkg-config)
+run(${work}/with-pkg-config)
+
 file(GLOB release_programs ${work}/consumer/release-*)
 if(NOT release_programs)
   message(FATAL_ERROR "no program of tests/releases was built")

@@ -2,7 +2,7 @@ cmake_minimum_required(VERSION 3.25)
 project(consumer LANGUAGES CXX)
 find_package(hive 0.1 REQUIRED)
 add_executable(consumer main.cpp)
-target_link_libraries(consumer PRIVATE hive::client hive::worker)
+target_link_libraries(consumer PRIVATE hive::client hive::worker CAF::core CAF::io)
 
 # The program of each release, which asks for the package by that release's number.
 # The source tree must stay off the include path, or its headers would hide the installed ones.
