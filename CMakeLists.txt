@@ -1,15 +1,23 @@
 cmake_minimum_required(VERSION 3.25)
 project(hive VERSION 1.4.0 LANGUAGES C CXX)  # change it with scripts/dev/releases/set-version
 
-list(APPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/cmake)
+list(PREPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/cmake)
 include(HiveSettings)
 include(HivePublicHeaders)
 include(HiveBatches)
 include(HiveTargets)
 include(HiveDependencies)
 include(HivePrecompiled)
-include(HiveQuickLink)
 
+# Under add_subdirectory or FetchContent, only the SDK is built, and nothing is installed or tested.
+if(NOT PROJECT_IS_TOP_LEVEL)
+  foreach(folder IN ITEMS proto base wire/schema config wire/gate wire/messages client)
+    add_subdirectory(${folder})
+  endforeach()
+  return()
+endif()
+
+include(HiveQuickLink)
 enable_testing()
 
 # In the order of the layering: each folder sees only those before it (docs/internals/architecture.md).

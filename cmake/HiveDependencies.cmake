@@ -8,6 +8,15 @@ macro(hive_find debian_packages name)
   endif()
 endmacro()
 
+function(hive_report_missing)
+  if(hive_missing)
+    message(FATAL_ERROR "These libraries are missing. Their Debian packages are in parentheses.\n${hive_missing}"
+                        "On Debian, run scripts/bootstrap in a checkout. Elsewhere, install them with your package "
+                        "manager. A built wheel or package needs none of this.")
+  endif()
+endfunction()
+
+# The SDK needs these. hiveConfig.cmake.in, hive.pc.in and libhive-dev in deploy/debian/control name its libraries too.
 find_package(Threads REQUIRED)
 hive_find(libssl-dev OpenSSL 3.0)
 hive_find(libprotobuf-dev Protobuf)
@@ -18,7 +27,18 @@ find_program(PYTHON3_PROGRAM python3)
 if(NOT PYTHON3_PROGRAM)
   string(APPEND hive_missing "  python3 (python3)\n")
 endif()
-hive_find("libcaf-dev 0.17" CAF)
+block(PROPAGATE hive_missing)
+  set(CMAKE_FIND_PACKAGE_TARGETS_GLOBAL ON)  # a parent project links its actors with CAF::core
+  hive_find("libcaf-dev 0.17" CAF)
+endblock()
+hive_find(libspdlog-dev spdlog)
+hive_find(libfmt-dev fmt)
+hive_find(libtomlplusplus-dev tomlplusplus)
+if(NOT PROJECT_IS_TOP_LEVEL)
+  hive_report_missing()
+  return()
+endif()
+
 hive_find("liblmdb-dev, liblmdb++-dev" LMDB)
 hive_find(libraft-dev Raft)
 hive_find(libcurl4-openssl-dev CURL 7.87)
@@ -27,9 +47,6 @@ hive_find(zlib1g-dev ZLIB)
 hive_find(libxxhash-dev xxHash)
 # Headers alone: Beast, for HTTP.
 hive_find(libboost-dev Boost 1.74)
-hive_find(libspdlog-dev spdlog)
-hive_find(libfmt-dev fmt)
-hive_find(libtomlplusplus-dev tomlplusplus)
 hive_find(libcli11-dev CLI11)
 hive_find(nlohmann-json3-dev nlohmann_json)
 hive_find(libcjose-dev cjose)
@@ -63,8 +80,4 @@ if(HIVE_JEMALLOC AND NOT HIVE_SANITIZE AND NOT HIVE_SANITIZE_THREADS)
                       "LINKER:--push-state,--no-as-needed,${JEMALLOC_LIBRARY},--pop-state")
 endif()
 
-if(hive_missing)
-  message(FATAL_ERROR "These libraries are missing. Their Debian packages are in parentheses.\n${hive_missing}"
-                      "On Debian, run scripts/bootstrap in a checkout. Elsewhere, install them with your package "
-                      "manager. A built wheel or package needs none of this.")
-endif()
+hive_report_missing()

@@ -73,7 +73,7 @@ else()
   set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -Xclang -include-pch -Xclang <PCH_FILE>)
 endif()
 
-if(HIVE_PRECOMPILE AND CMAKE_CXX_COMPILER_ID MATCHES "GNU|Clang")
+if(HIVE_PRECOMPILE AND PROJECT_IS_TOP_LEVEL AND CMAKE_CXX_COMPILER_ID MATCHES "GNU|Clang")
   hive_precompile_once(base ${hive_base_headers})
   hive_precompile_once(rules ${hive_rules_headers})
   hive_precompile_once(commands ${hive_base_headers} ${hive_command_headers})

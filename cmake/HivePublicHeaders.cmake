@@ -11,9 +11,20 @@ set(hive_public_messages status access call common resource run task journal mes
     plan_api cluster limit bulk schedule definition webhook)
 
 set(hive_public_include_folder ${PROJECT_BINARY_DIR}/public_include)
-foreach(header IN LISTS hive_public_headers)
-  file(CONFIGURE OUTPUT ${hive_public_include_folder}/hive/${header} CONTENT "#include \"${header}\"\n")
-endforeach()
+if(PROJECT_IS_TOP_LEVEL)
+  foreach(header IN LISTS hive_public_headers)
+    file(CONFIGURE OUTPUT ${hive_public_include_folder}/hive/${header} CONTENT "#include \"${header}\"\n")
+  endforeach()
+else()
+  # A parent project gets the headers as they are installed, so that neither side's can shadow the other's.
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${hive_public_headers})
+  block()
+    set(headers ${hive_public_headers})
+    set(source ${PROJECT_SOURCE_DIR})
+    set(target ${hive_public_include_folder}/hive)
+    include(InstallHeaders)
+  endblock()
+endif()
 # These are included without their folder, as <hive/hive.hpp>.
 set(hive_entry_headers)
 foreach(name IN ITEMS hive caf)

@@ -1,14 +1,29 @@
 # Build settings that hold for every target.
-if(NOT CMAKE_BUILD_TYPE)
-  set(CMAKE_BUILD_TYPE RelWithDebInfo CACHE STRING "" FORCE)
-endif()
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_POSITION_INDEPENDENT_CODE ON)
+
+# Members of a cluster must compute the same rows on every processor, so the others follow x86-64: char is signed, and
+# a * b + c is rounded twice.
+if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+  add_compile_options(-fsigned-char -ffp-contract=off)
+endif()
+
+# A parent project chooses the build type, the flags and the tools.
+if(NOT PROJECT_IS_TOP_LEVEL)
+  # We inherit the parent's include folders, which may have a base/error.hpp of their own.
+  include_directories(BEFORE ${PROJECT_SOURCE_DIR})
+  set(CMAKE_UNITY_BUILD OFF)  # it would merge our batches, whose file-local names clash
+  return()
+endif()
+
+if(NOT CMAKE_BUILD_TYPE)
+  set(CMAKE_BUILD_TYPE RelWithDebInfo CACHE STRING "" FORCE)
+endif()
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1")
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
-set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set_property(GLOBAL PROPERTY USE_FOLDERS ON)
 
 option(HIVE_SANITIZE "Build with AddressSanitizer and UndefinedBehaviorSanitizer" OFF)
@@ -34,12 +49,6 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   add_compile_options(-fno-semantic-interposition)
   # GCC stops inlining when a source has grown by 40%, which a batch of many files reaches too early.
   add_compile_options($<$<COMPILE_LANG_AND_ID:CXX,GNU>:--param=inline-unit-growth=80>)
-endif()
-
-# Members of a cluster must compute the same rows on every processor, so the others follow x86-64: char is signed, and
-# a * b + c is rounded twice.
-if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
-  add_compile_options(-fsigned-char -ffp-contract=off)
 endif()
 
 if(HIVE_SANITIZE)

@@ -7,6 +7,10 @@
 # hive_script_test(NAME ... COMMAND ...): like add_test, for a test that is not a Catch2 program. Reports its CPU time.
 
 function(hive_warnings target)
+  if(NOT PROJECT_IS_TOP_LEVEL)  # the parent's warnings, and its -Werror, are meant for its own code
+    target_compile_options(${target} PRIVATE -w)
+    return()
+  endif()
   target_compile_options(${target} PRIVATE -Wall -Wextra -Wpedantic -Wshadow -Wconversion)
   if(HIVE_WERROR)
     target_compile_options(${target} PRIVATE -Werror)
@@ -27,8 +31,10 @@ function(hive_library name)
   hive_sources(hive_${name} ${ARG_SOURCES})
   add_library(hive::${name} ALIAS hive_${name})
   set_target_properties(hive_${name} PROPERTIES EXPORT_NAME ${name})
-  target_include_directories(hive_${name} PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>
-                                                 $<INSTALL_INTERFACE:include>)
+  target_include_directories(hive_${name} PUBLIC $<INSTALL_INTERFACE:include>)
+  if(PROJECT_IS_TOP_LEVEL)  # a parent project sees only the public headers (HivePublicHeaders.cmake)
+    target_include_directories(hive_${name} PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>)
+  endif()
   target_link_libraries(hive_${name} PUBLIC ${ARG_LINKS} PRIVATE ${ARG_PRIVATE_LINKS})
   target_compile_features(hive_${name} PUBLIC cxx_std_20)  # travels to consumers of the installed package
   hive_warnings(hive_${name})

@@ -10,6 +10,13 @@ hive_script_test(NAME install_package
 set_tests_properties(install_package PROPERTIES LABELS packaging TIMEOUT 900)
 
 if(NOT HIVE_SANITIZE AND NOT HIVE_SANITIZE_THREADS)
+  # Compiles the SDK once more, as a part of another project.
+  hive_script_test(NAME install_subproject
+                   COMMAND ${CMAKE_COMMAND} "-DSOURCE=${PROJECT_SOURCE_DIR}" "-DBUILD=${PROJECT_BINARY_DIR}"
+                           "-DCOMPILER=${CMAKE_CXX_COMPILER}" "-DCCACHE=${CCACHE_PROGRAM}"
+                           -P ${CMAKE_CURRENT_SOURCE_DIR}/subproject.cmake)
+  set_tests_properties(install_subproject PROPERTIES LABELS packaging TIMEOUT 1800)
+
   hive_script_test(NAME install_wheels
                    COMMAND /usr/bin/python3 -m pytest -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/wheels_test.py)
   set_tests_properties(install_wheels PROPERTIES LABELS packaging TIMEOUT 900 ENVIRONMENT HIVE_BUILD=${PROJECT_BINARY_DIR})

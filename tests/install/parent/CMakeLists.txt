@@ -1,0 +1,42 @@
+# A project that takes hive's sources from HIVE_SOURCE, in the way that HOW names. Configuring fails if hive changes it.
+cmake_minimum_required(VERSION 3.25)
+project(parent VERSION 7 LANGUAGES CXX)
+
+set(CMAKE_CXX_STANDARD 17)
+add_compile_options(-Wall -Wextra -Wfloat-equal -Wswitch-default -Werror)
+# Its own headers have the names of hive's, and hive's folders inherit this one.
+foreach(header IN ITEMS base/error.hpp base/result.hpp client/client.hpp client/types.hpp config/config.hpp)
+  string(MAKE_C_IDENTIFIER ${header} name)
+  file(CONFIGURE OUTPUT own/${header} CONTENT "#pragma once\nconstexpr bool has_own_${name} = true;\n")
+endforeach()
+include_directories(${PROJECT_BINARY_DIR}/own)
+
+function(describe_settings result)
+  set(text)
+  foreach(name IN ITEMS BUILD_TYPE CXX_FLAGS CXX_FLAGS_RELWITHDEBINFO CXX_STANDARD CXX_COMPILER_LAUNCHER MODULE_PATH
+                        RUNTIME_OUTPUT_DIRECTORY EXPORT_COMPILE_COMMANDS INSTALL_LIBDIR TESTING_ENABLED)
+    string(APPEND text "${name}=${CMAKE_${name}}\n")
+  endforeach()
+  set(${result} "${text}" PARENT_SCOPE)
+endfunction()
+
+describe_settings(before)
+if(HOW STREQUAL "add_subdirectory")
+  add_subdirectory(${HIVE_SOURCE} hive)
+else()
+  include(FetchContent)
+  FetchContent_Declare(hive SOURCE_DIR ${HIVE_SOURCE})
+  FetchContent_MakeAvailable(hive)
+endif()
+describe_settings(after)
+if(NOT before STREQUAL after)
+  message(FATAL_ERROR "hive has changed the parent's settings from\n${before}to\n${after}")
+endif()
+foreach(target IN ITEMS hived hivectl hive_core hive_schema hive_catch greeter)
+  if(TARGET ${target})
+    message(FATAL_ERROR "${target} is not a part of the SDK")
+  endif()
+endforeach()
+
+add_executable(parent main.cpp)
+target_link_libraries(parent PRIVATE hive::client hive::worker CAF::core CAF::io)
