@@ -50,10 +50,6 @@ struct app_options {
   duration drain_timeout{30'000};
   /// For tests: suspends and replays each workflow after every entry of its journal.
   bool replay_always = false;
-
-  /// Gets the library's log lines instead of stderr, while the app lives. `level` is "warn", for example. It is called
-  /// on the library's threads, and must neither block nor call hive. The log belongs to the process, not to one app.
-  std::function<void(std::string_view level, std::string_view message)> on_log{};
 };
 
 class app;

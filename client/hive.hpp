@@ -2,3 +2,4 @@
 
 /// Typed tasks, plans and workflows. This header includes only the standard library.
 #include "client/declarations.hpp"
+#include "client/log.hpp"
