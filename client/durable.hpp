@@ -64,6 +64,8 @@ struct answer {
   std::string message;
   std::string data;  // JSON; empty if there is none
   std::string by;
+
+  explicit operator bool() const { return is_approved; }
 };
 
 struct call_options {
