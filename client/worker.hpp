@@ -23,6 +23,7 @@
 namespace hive {
 
 class worker_session;
+struct app_rules;
 struct running_task;
 
 /// What a task brings back.
@@ -48,6 +49,8 @@ struct task_failure {
   std::chrono::milliseconds retry_after{0};
   /// The outputs to keep although the task failed.
   std::vector<v1::NamedFile> files{};
+  /// The class of the exception, such as "std::out_of_range". The node groups errors by it.
+  std::string error_type{};
 };
 
 /// The handler stopped because it was asked to. If nobody had asked it is a retryable failure. A handler that has seen
@@ -209,6 +212,8 @@ class task_context {
   [[noreturn]] void restart(std::string payload);
 
  private:
+  friend class app_attempt;
+
   [[nodiscard]] durable::replayer& journal() const;
 
   worker_session& session_;
@@ -304,12 +309,17 @@ class worker {
   [[nodiscard]] std::uint32_t running_count() const;
 
  private:
+  friend class app_worker;
+
+  /// The rest of run(), for the worker that `begin` starts. No signal is missed while it does.
+  static result<void> run_started(bool handles_signals, const std::function<result<worker*>()>& begin);
   /// Null before start(). Waits for a start() that another thread has begun.
   [[nodiscard]] worker_session* session() const;
 
   worker_options options_;
   std::vector<std::pair<std::string, task_handler>> handlers_;
   task_handler any_handler_;
+  std::shared_ptr<const app_rules> app_;  // null unless it works for an app
   mutable std::mutex start_mutex_;
   std::shared_ptr<worker_session> session_;  // set once, under start_mutex_
 };

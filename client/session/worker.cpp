@@ -87,7 +87,10 @@ v1::WorkerSpec worker_session::make_spec() const {
   for (const auto& [key, value] : options_.labels) *spec.add_labels() = make_label(key, value);
   for (const auto& queue : options_.queues) spec.add_queues(queue);
   if (!any_handler_) {
-    for (const auto& [type, handler] : handlers_) spec.add_task_types(type);
+    const bool has_type_left = withdrawn_.size() < handlers_.size();  // an empty list would mean any type
+    for (const auto& [type, handler] : handlers_) {
+      if (!has_type_left || !withdrawn_.contains(type)) spec.add_task_types(type);
+    }
   }
   spec.set_slots(options_.slots);
   spec.set_grace_ms(options_.grace.count());
@@ -99,6 +102,7 @@ v1::WorkerSpec worker_session::make_spec() const {
   spec.set_grants_max(grants_max());
   spec.set_lifetime_ms(lifetime_left_ms());
   spec.set_incarnation(incarnation_);
+  if (app_) add_app_fields(spec);
   return spec;
 }
 
@@ -139,6 +143,7 @@ result<void> worker::start() {
     return error{errc::invalid_argument, "a worker needs at least one handler", "on"};
   v1::WorkerSpec texts = texts_of(options_);
   for (const auto& [type, handler] : handlers_) texts.add_task_types(type);
+  if (app_) texts.set_version(app_->version);
   if (auto checked = check_texts(texts); !checked) return checked;
   options_.connection = options_.connection.chosen();
   if (!options_.connection) {
@@ -152,29 +157,38 @@ result<void> worker::start() {
   (*calls)->connection().note_worker();
   worker_session::handler_table table;
   for (const auto& [type, handler] : handlers_) table[type] = handler;
-  session_ = make_shared_in_parent<worker_session>(*calls, options_, std::move(table), any_handler_);
+  session_ = make_shared_in_parent<worker_session>(*calls, options_, std::move(table), any_handler_, app_);
   session_->start();
   return {};
 }
 
 result<void> worker::run() {
+  return run_started(options_.install_signal_handling, [this]() -> result<worker*> {
+    if (const auto started = start(); !started) return started.failure();
+    return this;
+  });
+}
+
+result<void> worker::run_started(bool handles_signals, const std::function<result<worker*>()>& begin) {
   std::optional<signal_watch> signals;
-  if (options_.install_signal_handling) signals.emplace();
-  if (auto started = start(); !started) return started;
+  if (handles_signals) signals.emplace();
+  const result<worker*> started = begin();
+  if (!started) return started.failure();
+  worker_session& running = *(*started)->session_;
   std::uint64_t signals_received = 0;
   std::optional<std::chrono::steady_clock::time_point> give_up;
-  while (!session_->wait(signal_slice)) {
+  while (!running.wait(signal_slice)) {
     if (signals) signals_received += signals->take();
-    if (signals_received > 0) session_->drain();
+    if (signals_received > 0) running.drain();
     // Also without a connection, when a drain does not get far. A worker that retires lets its tasks finish first.
-    const bool is_draining = session_->status() == worker_status::draining;
+    const bool is_draining = running.status() == worker_status::draining;
     const bool is_leaving =
-        signals_received > 0 || (session_->is_retiring() ? session_->running_count() == 0 : is_draining);
-    if (is_leaving && !give_up) give_up = std::chrono::steady_clock::now() + options_.drain_timeout;
+        signals_received > 0 || (running.is_retiring() ? running.running_count() == 0 : is_draining);
+    if (is_leaving && !give_up) give_up = std::chrono::steady_clock::now() + (*started)->options_.drain_timeout;
     const bool is_late = give_up && std::chrono::steady_clock::now() >= *give_up;
-    if (signals_received > 1 || is_late) session_->stop();
+    if (signals_received > 1 || is_late) running.stop();
   }
-  const error refusal = session_->refusal();
+  const error refusal = running.refusal();
   if (refusal.code != errc::none) return refusal;
   return {};
 }

@@ -90,6 +90,7 @@ v1::TaskReport worker_session::end_report(const running_task& task, task_outcome
   if (auto* failure = std::get_if<task_failure>(&value)) {
     failed.set_message(as_utf8(std::move(failure->message)));
     failed.set_is_retryable(failure->is_retryable);
+    if (!failure->error_type.empty()) failed.mutable_error()->set_type(as_utf8(std::move(failure->error_type)));
     failed.set_result(std::move(failure->result));
     failed.set_content_type(as_utf8(std::move(failure->content_type)));
     failed.mutable_files()->Add(failure->files.begin(), failure->files.end());
@@ -109,7 +110,7 @@ void worker_session::report_end(const running_task_ptr& task, task_outcome outco
   {
     lock_type lock(mutex_);
     note_run_time(lock, run_time);
-    waiting_.finish(*task);
+    if (!task->hung_at) waiting_.finish(*task);
     busy_at_ = std::max(busy_at_, task->started_at + run_time);
     if (body.returned().is_workers_cause()) {
       begin_rest(lock, body.returned().why());
@@ -128,8 +129,9 @@ void worker_session::report_end(const running_task_ptr& task, task_outcome outco
       resources_freed_.notify_all();
     }
     queue_report(lock, std::move(body), task, true);
-    // This thread takes the next task at once.
+    // This thread takes the next task at once, or else another one.
     if (waiting_.can_start()) {
+      if (task->is_deferred) wake_thread(lock);
       const auto mean = std::chrono::duration_cast<std::chrono::microseconds>(run_time_mean_);
       return flush_after(lock, std::clamp(mean, end_delay_min, end_delay_max));
     }

@@ -50,12 +50,13 @@ stop_cause cause_of(const v1::CancelAssignments& cancel) {
 }  // namespace
 
 worker_session::worker_session(std::shared_ptr<channel> calls, worker_options options, handler_table handlers,
-                               task_handler any_handler)
+                               task_handler any_handler, std::shared_ptr<const app_rules> app)
     : calls_(std::move(calls)),
       link_(calls_->connection_ptr()),
       options_(std::move(options)),
       handlers_(std::move(handlers)),
       any_handler_(std::move(any_handler)),
+      app_(std::move(app)),
       incarnation_(random_number() | 1) {}
 
 worker_session::~worker_session() {
@@ -79,6 +80,7 @@ void worker_session::start() {
   link_->observe(weak_from_this());
   register_now();
   watch_retirement();
+  if (app_) watch_handlers();
 }
 
 /// Everything held, also what has ended and is not acknowledged: its report is still to be accepted. And what takes a
@@ -144,9 +146,10 @@ void worker_session::register_now() {
     registering_at_ = steady_clock::now();
     early_.clear();
     add_running(*request.mutable_running());
+    *request.mutable_spec() = make_spec();
+    withdrawn_when_registering_ = withdrawn_.size();
   }
-  *request.mutable_spec() = make_spec();
-  if (options_.has_durable_functions && !is_release_1_1_or_older(session->hello))
+  if (!app_ && options_.has_durable_functions && !is_release_1_1_or_older(session->hello))
     request.mutable_spec()->set_journal_level(durable::declared_journal_level);
   if (is_release_1_1_or_older(session->hello)) request.mutable_spec()->clear_features();
   request.set_is_executor(true);
@@ -269,6 +272,7 @@ void worker_session::on_registered(const link_session_ptr& session, result<v1::R
   });
   send_reports();
   check_done();
+  renew_offer();
 }
 
 void worker_session::schedule_heartbeat(std::uint64_t generation) {
@@ -296,6 +300,7 @@ void worker_session::heartbeat(std::uint64_t generation) {
     request.set_slots_free(count_free_slots(lock));
     request.set_has_slots_free(true);
     request.set_wall_unix_ms(wall_clock_ms());
+    add_hung(request);
     add_running(*request.mutable_running());
   }
   requester_->request(session->directory.worker_registry, caf::make_message(std::move(request)),
@@ -414,14 +419,11 @@ void worker_session::stop() {
     lock_type lock(mutex_);
     if (status_ == worker_status::stopped || status_ == worker_status::idle) return;
     is_drain_requested_ = true;
+    is_leaving_ = true;
     give_back_waiting(lock, "the worker is stopping");
     for (const auto& [key, task] : held_) ask_to_stop(task, stop_cause::worker_stops);
     // The handlers are let finish; then whatever could not be reported is given up with the session.
-    settled_.wait(lock, [this] {
-      return stopping_.empty() && std::none_of(held_.begin(), held_.end(), [](const auto& one) {
-               return one.second->is_started && !one.second->is_ended;
-             });
-    });
+    settled_.wait(lock, [this] { return !has_running_handlers(); });
     if (!link_session_) {
       held_.clear();
       reports_.clear();
@@ -437,8 +439,8 @@ void worker_session::stop() {
 void worker_session::check_done() {
   {
     std::lock_guard lock(mutex_);
-    if (!is_drain_requested_ || !held_.empty() || !stopping_.empty() || !reports_.empty() || report_messages_ > 0 ||
-        is_deregistering_)
+    if (!is_drain_requested_ || !held_.empty() || has_stopping_handlers() || !reports_.empty() ||
+        report_messages_ > 0 || is_deregistering_)
       return;
     if (status_ == worker_status::stopped) return;
     if (is_registering_) return;  // the node may already have a session, which only its answer can name

@@ -16,6 +16,7 @@
 #include "base/resources.hpp"
 #include "client/calls/channel.hpp"
 #include "client/network/link.hpp"
+#include "client/session/app_rules.hpp"
 #include "client/session/task_line.hpp"
 #include "client/worker.hpp"
 
@@ -62,6 +63,15 @@ struct running_task {
   std::uint64_t log_bytes = 0;        // queued of its log
   std::uint64_t log_bytes_lost = 0;   // since then, for want of room
   timer_queue::timer_id deadline_timer = 0;
+  // Only for an app, and also guarded by the session's mutex:
+  bool is_deferred = false;                       // it has started, and ends by complete()
+  bool has_outcome = false;                       // its end is decided
+  bool is_lost = false;                           // it was dropped before anybody had asked it to stop
+  std::thread::id thread;                         // set while its handler runs
+  std::optional<task_outcome> early_reply;        // came before its handler had returned
+  std::optional<steady_time> stop_seen_at;        // when the watchdog first saw that it was asked to stop
+  std::optional<steady_time> hung_at;             // from then on it is dropped, and has no slot
+  std::shared_ptr<worker_session> detached_from;  // keeps the session alive for a thread that has left the pool
 
   /// 0: the task takes a slot.
   [[nodiscard]] std::uint64_t lane() const { return assignment.grant().lane(); }
@@ -73,6 +83,20 @@ struct running_task {
   bool ask(stop_cause why);
 };
 using running_task_ptr = std::shared_ptr<running_task>;
+
+/// The thread of a workflow that goes on although nobody waits for it.
+struct abandoned_thread {
+  running_task_ptr task;
+  std::string step;
+  std::weak_ptr<void> life;  // expires when the thread ends
+  steady_time hung_at;
+  bool is_hung = false;  // it has been logged
+};
+
+/// The `field` of the refusal() of a worker that has ended because of its hung handlers.
+constexpr const char* hung_handlers_field = "hung_handlers";
+/// Why a task of a withdrawn type goes back.
+constexpr const char* type_withdrawn = "the worker no longer runs this type";
 
 /// A started report waits so long for company: usually the end of a short task goes with it.
 constexpr milliseconds started_delay{5};
@@ -93,7 +117,7 @@ class worker_session : public link_observer, public std::enable_shared_from_this
   using handler_table = std::map<std::string, task_handler, std::less<>>;
 
   worker_session(std::shared_ptr<channel> calls, worker_options options, handler_table handlers,
-                 task_handler any_handler);
+                 task_handler any_handler, std::shared_ptr<const app_rules> app);
   ~worker_session() override;
 
   void start();
@@ -107,7 +131,7 @@ class worker_session : public link_observer, public std::enable_shared_from_this
   [[nodiscard]] std::uint32_t running_count() const;
   /// Whether it drains because it was idle or has reached its lifetime.
   [[nodiscard]] bool is_retiring() const;
-  /// Why the node refused the worker for good; code none if it did not.
+  /// Why the node refused the worker for good, or why an app's worker gave up; code none otherwise.
   [[nodiscard]] error refusal() const;
 
   // For task_context.
@@ -125,6 +149,21 @@ class worker_session : public link_observer, public std::enable_shared_from_this
   result<v1::GetJournalResponse> read_journal(const v1::GetJournalRequest& request);
   [[nodiscard]] bool is_draining() const;
   [[nodiscard]] bool is_full() const;
+
+  // For an app, in worker_app.cpp.
+  [[nodiscard]] bool is_app_workflow(const running_task& task) const;
+  /// Whether the worker has the type, queue, capabilities, labels and pools of a task.
+  [[nodiscard]] bool could_run(const v1::TaskSpec& spec) const;
+  /// Ends a deferred task, as soon as its handler has returned. Only the first call counts.
+  void complete(const running_task_ptr& task, task_outcome outcome);
+  /// See app::withdraw. The worker must have a handler for `type`.
+  void withdraw(const std::string& type, const std::string& why);
+
+  // For an app, in worker_watchdog.cpp. See app_attempt for the first two.
+  void watch_abandoned(running_task_ptr task, std::string step, std::weak_ptr<void> life);
+  void end_without_thread(const running_task_ptr& task);
+  /// Stops, and joins the threads of the pool. Returns false if a hung thread is left.
+  bool close();
 
   void on_link_up(const link_session_ptr& session) override;
   void on_link_down(const error& why) override;
@@ -165,11 +204,12 @@ class worker_session : public link_observer, public std::enable_shared_from_this
   [[nodiscard]] std::uint32_t count_free_slots(lock_type& lock) const;
   void run_tasks();
   void run_one(const running_task_ptr& task);
+  void end_attempt(const running_task_ptr& task, task_outcome outcome, steady_time started);
   bool confirm_start(const running_task_ptr& task);
   bool await_resources(const running_task_ptr& task);
   void watch_deadline(const running_task_ptr& task);
   task_outcome call_handler(const running_task_ptr& task);
-  void wake_thread(lock_type& lock);
+  void wake_thread(lock_type& lock, bool is_overdue = false);
   [[nodiscard]] std::uint32_t prefetch_wish(lock_type& lock) const;
   void note_run_time(lock_type& lock, std::chrono::nanoseconds run_time);
   void watch_line(lock_type& lock);
@@ -204,11 +244,28 @@ class worker_session : public link_observer, public std::enable_shared_from_this
   void watch_retirement();
   [[nodiscard]] std::int64_t lifetime_left_ms() const;
 
+  // worker_app.cpp
+  void add_app_fields(v1::WorkerSpec& spec) const;
+  bool leave_handler(running_task& task, task_outcome& outcome);
+  void renew_offer();
+  void give_up(const error& why);
+
+  // worker_watchdog.cpp: hung handlers
+  void watch_handlers();
+  [[nodiscard]] bool is_overdue(const running_task& task, steady_time now) const;
+  void mark_hung(lock_type& lock, const running_task_ptr& task, steady_time now);
+  void detach_thread(running_task& task);
+  void add_hung(v1::HeartbeatRequest& request) const;
+  [[nodiscard]] std::string find_reason_to_end(steady_time now) const;
+  [[nodiscard]] bool has_running_handlers() const;
+  [[nodiscard]] bool has_stopping_handlers() const;
+
   std::shared_ptr<channel> calls_;  // of handlers, over the link
   std::shared_ptr<hive::link> link_;
   const worker_options options_;
   const handler_table handlers_;
   const task_handler any_handler_;
+  const std::shared_ptr<const app_rules> app_;  // null for a hive::worker
   const std::uint64_t incarnation_;
   const steady_time started_at_ = std::chrono::steady_clock::now();
 
@@ -243,6 +300,12 @@ class worker_session : public link_observer, public std::enable_shared_from_this
   bool is_retiring_ = false;
   std::vector<running_task_ptr> stopping_;  // dropped, and their handlers still run
   std::vector<running_task_ptr> stopped_;   // dropped, and the report of their end is not answered yet
+  app_rules::type_set withdrawn_;
+  std::size_t withdrawn_when_registering_ = 0;
+  std::vector<abandoned_thread> abandoned_;
+  std::size_t starting_deferred_ = 0;  // threads of the pool that have taken a deferred task
+  bool is_leaving_ = false;            // stop() or close() was called
+  bool is_closed_ = false;
   // What running handlers use, whether the node still counts them or not.
   resource_book used_resources_{make_spec().resources()};
   task_line waiting_{options_.slots};

@@ -30,6 +30,8 @@ constexpr milliseconds line_patience{200};
 constexpr std::uint32_t runs_in_mean = 16;
 /// After the system refused a thread.
 constexpr std::chrono::seconds thread_pause{1};
+/// While so many threads start deferred tasks, which takes only a moment, the pool does not grow.
+constexpr std::size_t deferred_starters_max = 4;
 /// The node ends a task that has run too long; a worker that does not hear it stops the task so much later.
 constexpr milliseconds deadline_allowance{1'000};
 /// How long a task waits for resources that an abandoned attempt still uses.
@@ -81,6 +83,8 @@ void worker_session::on_assign(v1::AssignTasks& message) {
         if (early_.size() < options_.slots + grants_max()) early_.push_back(std::move(assignment));
         continue;
       }
+      // The registration under way does not list it, so the node takes it back. See renew_offer().
+      if (app_ && is_registering_) continue;
       accept(lock, std::move(assignment));
     }
     must_report = !reports_.empty();
@@ -108,6 +112,7 @@ void worker_session::accept(lock_type& lock, v1::TaskAssignment&& assignment) {
   held_.emplace(key, task);
   if (repeats_dropped_run(task->assignment))
     return give_back(lock, {task}, "the worker still had an earlier run with this attempt number");
+  if (withdrawn_.contains(task->assignment.spec().type())) return give_back(lock, {task}, type_withdrawn);
   const char* refused = nullptr;
   if (is_drain_requested_) refused = "the worker is draining";
   if (is_resting_) refused = "the worker is backing off after failing to run a task";
@@ -134,7 +139,7 @@ std::uint32_t worker_session::running_count() const {
 
 std::uint32_t worker_session::count_free_slots(lock_type&) const {
   const auto used = std::ranges::count_if(held_, [](const auto& one) { return one.second->lane() == 0; }) +
-                    std::ranges::count_if(stopping_, [](const auto& one) { return one->lane() == 0; });
+                    std::ranges::count_if(stopping_, [](const auto& one) { return one->lane() == 0 && !one->hung_at; });
   return static_cast<std::uint32_t>(std::max<std::int64_t>(0, options_.slots - used));
 }
 
@@ -173,6 +178,7 @@ void worker_session::check_line() {
     if (is_stopping_) return;
     const auto stuck = waiting_.take_stuck(steady_clock::now() - line_patience);
     watch_line(lock);
+    if (starting_deferred_ > 0) wake_thread(lock, /*is_overdue=*/true);  // their handlers may be blocking
     if (stuck.empty()) return;
     run_time_mean_ = std::max(run_time_mean_, std::chrono::nanoseconds{line_patience});
     give_back(lock, stuck, "the task was prefetched, but no slot became free in time");
@@ -182,12 +188,13 @@ void worker_session::check_line() {
 
 /// Gets one more thread to look at what waits. One at a time: it wakes the next one as soon as it has taken a task and
 /// others are left. Short tasks are thus run by the few threads that are awake already.
-void worker_session::wake_thread(lock_type&) {
+void worker_session::wake_thread(lock_type&, bool is_overdue) {
   if (is_waking_ || is_stopping_ || !waiting_.can_start()) return;
   if (idle_threads_ > 0) {
     is_waking_ = true;
     work_.notify_one();
-  } else if (threads_.size() < options_.slots + grants_max() && !is_short_of_threads_) {
+  } else if (threads_.size() < options_.slots + grants_max() && !is_short_of_threads_ &&
+             (is_overdue || starting_deferred_ < deferred_starters_max)) {
     try {
       const blocked_signals inherited;
       threads_.emplace_back([this] { run_tasks(); });
@@ -249,6 +256,7 @@ void worker_session::ask_to_stop(const running_task_ptr& task, stop_cause why) {
 
 void worker_session::drop(lock_type&, const running_task_ptr& task) {
   task->is_dropped = true;
+  task->is_lost = task->cause == stop_cause::none;
   task->queued_progress = nullptr;
   task->queued_started = nullptr;
   waiting_.remove(task);
@@ -286,6 +294,10 @@ void worker_session::run_tasks() {
     auto task = waiting_.start_next();
     task->started_at = steady_clock::now();
     task->is_started = true;
+    task->thread = std::this_thread::get_id();
+    const bool is_deferred = app_ && app_->deferred.contains(task->assignment.spec().type());
+    task->is_deferred = is_deferred;
+    if (is_deferred) ++starting_deferred_;
     // After a silence as long as the grace, the node may have given the task to another worker.
     if (grace_.count() > 0 && task->started_at - heard_at_ >= grace_) task->assignment.set_must_confirm_start(true);
     auto body = make_report(*task);
@@ -295,8 +307,10 @@ void worker_session::run_tasks() {
     wake_thread(lock);
     lock.unlock();
     run_one(task);
+    if (const auto self = std::exchange(task->detached_from, nullptr)) return;
     task.reset();
     lock.lock();
+    if (is_deferred) --starting_deferred_;
   }
 }
 
@@ -350,6 +364,10 @@ void worker_session::run_one(const running_task_ptr& task) {
     outcome = task_returned{"an attempt that did not stop still uses its resources", /*must_rest=*/true};
   }
   if (durable::replayer* journal = task->journal) journal->finish();
+  if (!app_ || leave_handler(*task, outcome)) end_attempt(task, std::move(outcome), started);
+}
+
+void worker_session::end_attempt(const running_task_ptr& task, task_outcome outcome, steady_time started) {
   const std::chrono::nanoseconds run_time = steady_clock::now() - started;
   if (task->deadline_timer != 0) link_->shared().timers().cancel(task->deadline_timer);
   report_end(task, std::move(outcome), run_time);
@@ -363,8 +381,8 @@ task_outcome worker_session::call_handler(const running_task_ptr& task) {
     if (!task->assignment.marker_offsets().empty() && !options_.keeps_markers) {
       if (auto outcome = resolve_markers(*task, context, *calls_)) return *std::move(outcome);
     }
-    if (durable::has_history(task->assignment.journal()) || task->assignment.is_structured())
-      journal_of(task).check_supported();
+    const bool has_journal = durable::has_history(task->assignment.journal()) || task->assignment.is_structured();
+    if (has_journal && !is_app_workflow(*task)) journal_of(task).check_supported();
     return handler(context);
   } catch (const durable::suspended&) {
     return task_canceled{};  // the replayer decides what is reported

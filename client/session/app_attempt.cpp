@@ -1,0 +1,100 @@
+#include "client/session/app_attempt.hpp"
+
+#include <cxxabi.h>
+
+#include <cstdlib>
+#include <thread>
+#include <typeinfo>
+#include <utility>
+
+#include "client/job.hpp"
+#include "client/network/forks.hpp"
+#include "client/session/worker_session.hpp"
+
+namespace hive {
+namespace {
+
+thread_local const handler_scope* innermost_scope = nullptr;
+
+/// The class of the exception that is being handled, such as "std::out_of_range".
+std::string current_exception_name() {
+  const std::type_info* const type = abi::__cxa_current_exception_type();
+  if (type == nullptr) return "unknown";
+  const std::unique_ptr<char, void (*)(void*)> name{abi::__cxa_demangle(type->name(), nullptr, nullptr, nullptr),
+                                                    std::free};
+  return name ? name.get() : type->name();
+}
+
+task_failure current_failure(std::string message, bool is_retryable, milliseconds retry_after = {}) {
+  return {.message = std::move(message),
+          .is_retryable = is_retryable,
+          .result = {},
+          .retry_after = retry_after,
+          .error_type = current_exception_name()};
+}
+
+}  // namespace
+
+app_attempt::app_attempt(const task_context& running)
+    : session_(running.session_.weak_from_this()), task_(running.task_) {}
+
+std::shared_ptr<worker_session> app_attempt::session() const { return is_forked_child() ? nullptr : session_.lock(); }
+
+void app_attempt::abandon_step(std::string step, std::weak_ptr<void> life) const {
+  if (const auto worker = session()) worker->watch_abandoned(task_, std::move(step), std::move(life));
+}
+
+void app_attempt::retire_thread() const {
+  const auto life = std::make_shared<bool>();
+  abandon_step("the workflow's body", life);
+  if (const auto worker = session()) worker->end_without_thread(task_);
+  while (true) std::this_thread::sleep_for(std::chrono::hours{24});
+}
+
+task_failure failure_of(const std::exception_ptr& thrown) {
+  try {
+    std::rethrow_exception(thrown);
+  } catch (const retry_later& error) {
+    return current_failure(error.what(), true, error.retry_after());
+  } catch (const task_error& error) {
+    return current_failure(error.what(), error.is_retryable(), error.retry_after());
+  } catch (const failure& error) {
+    task_failure final_one = current_failure(error.what(), false);
+    if (!error.error_type().empty()) final_one.error_type = error.error_type();
+    return final_one;
+  } catch (const bad_value& error) {
+    return current_failure(error.what(), false);
+  } catch (const std::exception& error) {
+    return current_failure(current_exception_name() + ": " + error.what(), true);
+  } catch (...) {
+    return current_failure("the handler threw a value that is not a std::exception", true);
+  }
+}
+
+handler_scope::handler_scope(app_attempt attempt, kind what)
+    : attempt_(std::move(attempt)), kind_(what), outer_(std::exchange(innermost_scope, this)) {}
+
+handler_scope::~handler_scope() { innermost_scope = outer_; }
+
+void handler_scope::check_outside_workflow(std::string_view call) {
+  if (innermost_scope == nullptr || innermost_scope->kind_ != kind::workflow) return;
+  throw call_error{{errc::failed_precondition,
+                    std::string{call} + " cannot be used in a workflow's body, because each replay would repeat it; "
+                                        "use ctx.call or ctx.start, or move it into a step",
+                    {}}};
+}
+
+bool handler_scope::is_in_handler_of(const worker_session* session) {
+  return session != nullptr && innermost_scope != nullptr && innermost_scope->attempt_.session().get() == session;
+}
+
+bool handler_scope::is_in_task() { return innermost_scope != nullptr && innermost_scope->kind_ == kind::task_or_step; }
+
+void handler_scope::check_wait(task_id id, const v1::TaskSpec& spec) {
+  const auto worker = is_in_task() ? innermost_scope->attempt_.session() : nullptr;
+  if (!worker || !worker->could_run(spec)) return;
+  throw failure{"the task waits for " + to_string(id) + " (" + spec.type() +
+                "), which may need the slot that it holds; use ctx.call in a workflow"};
+}
+
+}  // namespace hive

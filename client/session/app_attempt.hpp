@@ -1,0 +1,61 @@
+#pragma once
+
+#include <cstdint>
+#include <exception>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "client/worker.hpp"
+
+namespace hive {
+
+/// An attempt on an app's worker. Unlike a task_context, a copy may outlive the handler and the worker. Thread-safe.
+class app_attempt {
+ public:
+  explicit app_attempt(const task_context& running);
+
+  /// Null once the worker is gone, and in a forked child.
+  [[nodiscard]] std::shared_ptr<worker_session> session() const;
+  [[nodiscard]] const std::shared_ptr<running_task>& task() const { return task_; }
+
+  /// Call it when the workflow no longer waits for the thread of a step. That thread owns `life`, and counts as a hung
+  /// handler from the end of the kill grace until it releases it.
+  void abandon_step(std::string step, std::weak_ptr<void> life) const;
+  /// Reports the ending that the journal has fixed, and blocks the handler's thread for ever as a hung handler. Call it
+  /// on that thread, without the replayer's lock.
+  [[noreturn]] void retire_thread() const;
+
+ private:
+  std::weak_ptr<worker_session> session_;
+  std::shared_ptr<running_task> task_;
+};
+
+/// What an exception of an app's handler or step means: its message and type, and whether and when it is retried.
+task_failure failure_of(const std::exception_ptr& thrown);
+
+/// Tells, while it lives, whose code runs on this thread, so that calls that would deadlock or repeat are refused.
+class handler_scope {
+ public:
+  enum class kind : std::uint8_t { task_or_step, workflow };
+
+  handler_scope(app_attempt attempt, kind what);
+  ~handler_scope();
+  handler_scope(const handler_scope&) = delete;
+  handler_scope& operator=(const handler_scope&) = delete;
+
+  /// Throws in a workflow's body, where each replay would repeat `call`, such as "app.submit".
+  static void check_outside_workflow(std::string_view call);
+  [[nodiscard]] static bool is_in_handler_of(const worker_session* session);
+  /// Whether a task or a step runs on this thread.
+  [[nodiscard]] static bool is_in_task();
+  /// Throws hive::failure in a task or step whose worker could run this unfinished task.
+  static void check_wait(task_id id, const v1::TaskSpec& spec);
+
+ private:
+  const app_attempt attempt_;
+  const kind kind_;
+  const handler_scope* const outer_;
+};
+
+}  // namespace hive

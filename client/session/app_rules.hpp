@@ -1,0 +1,21 @@
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <set>
+#include <string>
+
+namespace hive {
+
+/// What makes a worker session that of an app, under edition 2028. A hive::worker has none.
+struct app_rules {
+  using type_set = std::set<std::string, std::less<>>;
+
+  type_set workflows;
+  type_set deferred;  // their attempts end by worker_session::complete()
+  std::string version;
+  std::chrono::milliseconds kill_grace{0};  // how long a handler has to notice a request to stop
+  bool owns_process = false;                // the process ends with the worker, and with it the hung threads
+};
+
+}  // namespace hive

@@ -1,0 +1,119 @@
+// What only the worker of an app does: deferred tasks, and withdrawing a type.
+#include <algorithm>
+#include <utility>
+
+#include <spdlog/logger.h>
+
+#include "base/worker_features.hpp"
+#include "client/session/worker_session.hpp"
+#include "config/logging.hpp"
+
+namespace hive {
+
+void worker_session::add_app_fields(v1::WorkerSpec& spec) const {
+  constexpr std::uint32_t journal_level = 23;
+  spec.set_journal_level(journal_level);
+  spec.set_version(app_->version);
+  spec.add_features(std::string{worker_feature::declared_workflows});
+  spec.add_features(std::string{worker_feature::strict_calls});
+  for (const std::string& type : spec.task_types()) {
+    if (!app_->workflows.contains(type)) continue;
+    v1::WorkflowType& added = *spec.add_workflows();
+    added.set_type(type);
+    added.set_is_structured(true);
+    added.set_keeps_limits(true);
+    added.set_is_guarded(true);
+  }
+}
+
+bool worker_session::is_app_workflow(const running_task& task) const {
+  return app_ && app_->workflows.contains(task.assignment.spec().type());
+}
+
+bool worker_session::could_run(const v1::TaskSpec& spec) const {
+  const auto has = [](const auto& list, const auto& one) { return std::ranges::find(list, one) != list.end(); };
+  const auto has_capability = [&](const std::string& name) { return has(options_.capabilities, name); };
+  const auto has_label = [&](const v1::Label& one) { return has(options_.labels, std::pair{one.key(), one.value()}); };
+  const auto has_pool = [&](const v1::Label& one) {
+    return one.value() == "0" ||
+           std::ranges::any_of(options_.resources, [&](const auto& pool) { return pool.first == one.key(); });
+  };
+  const std::lock_guard lock(mutex_);
+  return handlers_.contains(spec.type()) && !withdrawn_.contains(spec.type()) &&
+         (options_.queues.empty() || has(options_.queues, spec.queue().empty() ? "default" : spec.queue())) &&
+         std::ranges::all_of(spec.required_capabilities(), has_capability) &&
+         std::ranges::all_of(spec.worker_selector(), has_label) && std::ranges::all_of(spec.resources(), has_pool);
+}
+
+/// Returns whether the attempt is over. That of a deferred task also needs its reply, unless its handler has failed.
+bool worker_session::leave_handler(running_task& task, task_outcome& outcome) {
+  const std::lock_guard lock(mutex_);
+  task.thread = {};
+  if (task.is_deferred && std::holds_alternative<task_output>(outcome.value())) {
+    if (!task.early_reply) return false;
+    outcome = *std::move(task.early_reply);
+  }
+  task.has_outcome = true;
+  return true;
+}
+
+void worker_session::complete(const running_task_ptr& task, task_outcome outcome) {
+  {
+    const std::lock_guard lock(mutex_);
+    if (task->has_outcome || task->early_reply) return;
+    if (task->thread != std::thread::id{}) {
+      task->early_reply = std::move(outcome);
+      return;
+    }
+    task->has_outcome = true;
+  }
+  end_attempt(task, std::move(outcome), task->started_at);
+}
+
+void worker_session::withdraw(const std::string& type, const std::string& why) {
+  std::vector<running_task_ptr> unanswered;
+  bool is_last = false;
+  {
+    lock_type lock(mutex_);
+    if (status_ == worker_status::stopped || withdrawn_.contains(type)) return;
+    withdrawn_.insert(type);
+    is_last = withdrawn_.size() == handlers_.size();
+    const auto release = [&](const running_task_ptr& task) {
+      if (task->assignment.spec().type() != type) return;
+      if (task->is_deferred) unanswered.push_back(task);
+      if (!task->is_started && waiting_.remove(task)) give_back(lock, {task}, type_withdrawn);
+    };
+    for (const auto& [key, task] : held_) release(task);
+    for (const auto& task : stopping_) release(task);
+  }
+  config::logger("worker")->warn("the worker takes no more tasks of a type name=\"{}\" type={}: {}", options_.name,
+                                 type, why);
+  if (is_last) give_up({errc::failed_precondition, "no task type is left: " + why, "task_types"});
+  for (const auto& task : unanswered) complete(task, task_failure{why, /*is_retryable=*/true, {}, {}});
+  send_reports();
+  renew_offer();
+}
+
+/// Registers again if the node still offers a withdrawn type. The new session keeps the tasks of the old one.
+void worker_session::renew_offer() {
+  {
+    const std::lock_guard lock(mutex_);
+    if (!link_session_ || is_drain_requested_ || withdrawn_when_registering_ == withdrawn_.size()) return;
+    link_session_ = nullptr;
+    status_ = worker_status::connecting;
+  }
+  register_now();
+}
+
+/// Stops taking work, and ends once the running tasks have, however long they take.
+void worker_session::give_up(const error& why) {
+  {
+    const std::lock_guard lock(mutex_);
+    if (is_drain_requested_ || std::exchange(is_retiring_, true)) return;
+    refusal_ = why;
+  }
+  config::logger("worker")->error("the worker drains name=\"{}\": {}", options_.name, why.message);
+  drain();
+}
+
+}  // namespace hive
