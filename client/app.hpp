@@ -13,6 +13,7 @@
 #include "client/declarations.hpp"
 #include "client/event.hpp"
 #include "client/handle.hpp"
+#include "client/handlers.hpp"
 #include "client/values.hpp"
 
 /// The app: a program's connection to hive, through which it calls and serves tasks and workflows.
@@ -48,11 +49,14 @@ struct app_options {
   std::vector<std::pair<std::string, std::string>> labels{};
   /// How long a stopping worker lets its running tasks finish.
   duration drain_timeout{30'000};
+  /// How long a handler has to notice a request to stop, before it can count as hung.
+  duration kill_grace{2'000};
   /// For tests: suspends and replays each workflow after every entry of its journal.
   bool replay_always = false;
 };
 
 class app;
+class app_worker;
 
 namespace detail {
 
@@ -108,16 +112,50 @@ class app {
 
   // ---- serving ---------------------------------------------------------------------------------
 
-  /// Makes `handler` serve a task or workflow. Call it before start() or work().
+  /// Makes `handler` serve a task or workflow. Throws call_error if the type has a handler, or the worker has started.
+  ///
+  ///     app.on(ship, [](parcel p) { return receipt{...}; });                    // holds a slot and a thread
+  ///     app.on(ship, [](parcel p, hive::reply<receipt> done) { ... });          // deferred: holds only a slot
+  ///     app.on(order, [](hive::context& ctx, purchase p) { return ...; });      // a workflow
+  ///
+  /// A task's handler may take a `hive::job&` first. Several threads call a handler at once. A deferred handler should
+  /// return quickly; its task ends when it has returned and the reply has been answered.
+  ///
+  /// An exception in a task's handler fails the attempt, and is reported with its type's name. It is retried unless it
+  /// is a `failure` or a bad_value, such as that of an input that does not fit. See also retry_later.
+  ///
+  /// A handler is hung if it still runs after the node has ended its attempt for a timeout or cancel. It is logged, and
+  /// gives its slot back. When as many are hung as there are slots, but at least 4, the worker drains and ends.
   template <class Signature, bool IsWorkflow, class Handler>
-  void on(const declaration<Signature, IsWorkflow>& served, Handler handler);
+  void on(const declaration<Signature, IsWorkflow>& served, Handler handler) {
+    using input = typename declaration<Signature, IsWorkflow>::input;
+    using output = typename declaration<Signature, IsWorkflow>::output;
+    using first = std::conditional_t<IsWorkflow, context, job>;
+    const auto shared = std::make_shared<Handler>(std::move(handler));
+    detail::withdrawal withdraw;
+    if constexpr (std::is_void_v<input>) {
+      withdraw = add(served, detail::make_body<output, first>(shared));
+    } else {
+      withdraw = add(served, detail::make_body<output, first, input>(shared));
+    }
+    if constexpr (requires { shared->set_withdrawal(withdraw); }) shared->set_withdrawal(withdraw);
+  }
 
-  /// Starts the worker in the background. Touches no signal.
+  /// Starts the worker in the background, without waiting for a node. Touches no signal, and never ends the process.
+  /// Throws call_error for a wrong option, without a handler, and if the worker has been started or stopped before.
   void start();
-  /// Runs the worker until SIGTERM or SIGINT, and returns the exit status for main().
+  /// Like start(), but blocks until SIGTERM, SIGINT or SIGHUP, and then stops. A second signal cuts the drain short.
+  /// Returns the exit status for main(): 0, or 75 if hung handlers have ended the worker, or 1 for any other
+  /// worker_error(). Here, one handler that is hung for a minute ends the worker too. If a hung thread is left, work()
+  /// ends the process by std::quick_exit instead of returning, because that thread may still use your objects.
   int work();
-  /// Drains the worker, and waits for it to stop.
+  /// Takes no more tasks, and lets the running ones finish for up to app_options::drain_timeout. It then asks the rest
+  /// to stop, gives them back after app_options::kill_grace, and destroys the handlers. Only a hung handler can still
+  /// run afterwards. The destructor does this too. Throws call_error if a handler calls it.
   void stop();
+  /// Why the worker has stopped taking tasks by itself, if it has: the node has refused it, it has too many hung
+  /// handlers, or it has no task type left. The reason is also logged.
+  [[nodiscard]] std::optional<error> worker_error() const;
 
  private:
   friend const std::shared_ptr<detail::app_state>& detail::state_of(const app& owner);
@@ -125,8 +163,12 @@ class app {
   std::uint64_t create(const detail::declared& called, std::string payload, const task_options& options);
   detail::ending create_and_wait(const detail::declared& called, std::string payload, const task_options& options);
   static std::uint64_t parse_id(std::string_view id);
+  detail::withdrawal add(const detail::declared& served, detail::handler_body body);
+  [[nodiscard]] std::shared_ptr<app_worker> make_worker() const;
+  void stop_worker();
 
   const std::shared_ptr<detail::app_state> state_;
+  const std::shared_ptr<app_worker> worker_ = make_worker();
 };
 
 /// What <hive/caf.hpp> is built on. These calls hold no thread while they wait. Their callbacks run one at a time on

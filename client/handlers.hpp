@@ -1,0 +1,100 @@
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <type_traits>
+#include <utility>
+#include <variant>
+
+#include "client/job.hpp"
+#include "client/values.hpp"
+#include "client/workflow.hpp"
+
+/// How app::on() checks a handler, and erases its type. Nothing here is for programs.
+namespace hive::detail {
+
+/// The three kinds of handler. Inputs and results are JSON.
+using task_body = std::function<std::string(job&, std::string_view input)>;
+using deferred_body = std::function<void(job&, std::string_view input, untyped_reply)>;
+using workflow_body = std::function<std::string(const app_attempt&)>;
+using handler_body = std::variant<task_body, deferred_body, workflow_body>;
+
+/// Makes a worker stop serving one type, for example because the actor behind it has died. Its deferred tasks fail as
+/// retryable with `why`, its blocking ones finish, and those that have not started go back uncounted. Other types are
+/// not disturbed. Without a type left, the worker ends; see app::worker_error(). Thread-safe, never blocks, and does
+/// nothing once the app is gone. app::on() passes one to a handler that has a member `set_withdrawal`.
+using withdrawal = std::function<void(const std::string& why)>;
+
+/// Calls a handler with its context if it takes one.
+template <class Handler, class Context, class... Arguments>
+requires std::is_invocable_v<const Handler&, Context&, Arguments...> ||
+    std::is_invocable_v<const Handler&, Arguments...>
+decltype(auto) invoke_handler(const Handler& handler, Context& first, Arguments&&... arguments) {
+  if constexpr (std::is_invocable_v<const Handler&, Context&, Arguments...>) {
+    return std::invoke(handler, first, std::forward<Arguments>(arguments)...);
+  } else {
+    return std::invoke(handler, std::forward<Arguments>(arguments)...);
+  }
+}
+
+template <class Handler, class Context, class... Arguments>
+using handler_result = decltype(detail::invoke_handler(std::declval<const Handler&>(), std::declval<Context&>(),
+                                                       std::declval<Arguments>()...));
+
+template <class Handler, class Context, class... Arguments>
+concept handler_for = requires {
+  typename handler_result<Handler, Context, Arguments...>;
+};
+
+/// Whether a returned value becomes the declared result without a loss, such as that of a fraction.
+template <class Returned, class Out>
+concept result_for = std::is_same_v<std::remove_cvref_t<Returned>, Out> ||
+    (std::is_convertible_v<Returned, Out> && (!std::is_arithmetic_v<Out> || requires(Returned value) { Out{value}; }));
+
+/// The input of a declaration without one. It refuses a payload with members, which would otherwise be ignored.
+struct no_members {};
+
+/// Decodes the input, and calls a handler with it and `rest`. `Input` is the declaration's input, or nothing.
+/// A result is copied if it is a reference, because it may refer to the input.
+template <class... Input, class Handler, class Context, class... Rest>
+auto invoke_with_input(const Handler& handler, Context& current, std::string_view input, Rest... rest) {
+  if constexpr (sizeof...(Input) == 0) decode_input<no_members>(input);
+  return detail::invoke_handler(handler, current, decode_input<Input>(input)..., std::move(rest)...);
+}
+
+template <class Out, class Context, class... Input, class Handler>
+handler_body make_body(const std::shared_ptr<Handler>& handler) {
+  constexpr bool is_task = std::is_same_v<Context, job>;
+  if constexpr (is_task && !handler_for<Handler, job, Input...> && handler_for<Handler, job, Input..., reply<Out>>) {
+    static_assert(std::is_void_v<handler_result<Handler, job, Input..., reply<Out>>>,
+                  "a handler that takes a reply returns nothing: pass the result to reply.send()");
+    return deferred_body{[handler](job& current, std::string_view input, untyped_reply answer) {
+      invoke_with_input<Input...>(*handler, current, input, reply<Out>{std::move(answer)});
+    }};
+  } else if constexpr (!handler_for<Handler, Context, Input...>) {
+    static_assert(!is_task, "a task's handler takes ([hive::job&,] input[, hive::reply<result>]), and is not mutable");
+    static_assert(is_task, "a workflow's handler takes (hive::context&, input), and is not mutable");
+    return {};
+  } else if constexpr (!result_for<handler_result<Handler, Context, Input...>, Out>) {
+    static_assert(sizeof(Handler) == 0, "the handler must return the result type of its declaration");
+    return {};
+  } else {
+    std::function<std::string(Context&, std::string_view)> body = [handler](Context& current, std::string_view input) {
+      if constexpr (std::is_void_v<Out>) {
+        invoke_with_input<Input...>(*handler, current, input);
+        return std::string{"null"};
+      } else {
+        return encode<Out>(invoke_with_input<Input...>(*handler, current, input), "result");
+      }
+    };
+    if constexpr (is_task) {
+      return body;
+    } else {
+      return workflow_body{[body](const app_attempt& attempt) { return detail::run_workflow(attempt, body); }};
+    }
+  }
+}
+
+}  // namespace hive::detail
