@@ -18,11 +18,6 @@ constexpr std::uint32_t window_default = 1'000;
 constexpr milliseconds resubscribe_pause{100};
 constexpr milliseconds delivery_slice{1'000};
 
-bool is_passing(errc code) {
-  return code == errc::unavailable || code == errc::deadline_exceeded || code == errc::resource_exhausted ||
-         code == errc::not_leader;
-}
-
 }  // namespace
 
 subscriber::subscriber(std::shared_ptr<channel> owner, subscribe_options options, sink direct, v1::Caller caller)
@@ -45,11 +40,12 @@ void subscriber::close() {
     delivery.join();
 }
 
-void subscriber::start(outcome_callback on_first) {
+void subscriber::start(outcome_callback on_first, std::function<void(const error&)> on_end) {
   if (is_forked_child()) return on_first(forked_child_error());
   {
     const std::lock_guard lock(mutex_);  // a wait's timeout can call stop() on another thread even now
     on_first_ = std::move(on_first);
+    on_end_ = std::move(on_end);
   }
   if (options_.after) {
     received_ = options_.after->value;
@@ -114,7 +110,8 @@ void subscriber::subscribe() {
     bus_ = session->directory.event_bus;
     early_.clear();
     request.set_from_now(!received_.has_value());
-    request.set_after_seq(received_.value_or(0));
+    // The node sends the unacknowledged events again, so that they still count against the window.
+    request.set_after_seq(awaits_acknowledgments_ ? taken_ : received_.value_or(0));
   }
   *request.mutable_filter() = options_.filter;
   request.set_window(options_.window);
@@ -196,15 +193,18 @@ void subscriber::on_batch(const v1::EventBatch& batch) {
     for (const auto& event : batch.events()) {
       if (event.seq() <= *received_) continue;
       received_ = event.seq();
+      if (awaits_acknowledgments_) delivered_ = event.seq();
       if (direct_)
         fresh.push_back(&event);
       else
         events_.push_back(event);
     }
     received_ = std::max(*received_, batch.cursor());
+    // The node ignores an acknowledgement for what it has not sent yet, so one for repeated events is sent again.
+    if (awaits_acknowledgments_) acknowledged_ = std::min(acknowledged_, batch.after_seq());
     // Nothing waits to be taken: the filter passed over events up to the batch's cursor.
     if (events_.empty()) {
-      taken_ = *received_;
+      if (taken_ >= delivered_) taken_ = *received_;
       send_ack(lock);
     }
   }
@@ -225,13 +225,16 @@ void subscriber::on_ended(const v1::SubscriptionEnded& ended) {
 }
 
 void subscriber::end(const error& why) {
+  std::function<void(const error&)> on_end;
   {
     std::lock_guard lock(mutex_);
+    if (!is_stopped_ && !on_first_) on_end.swap(on_end_);
     if (!ended_) ended_ = why;
     subscription_id_ = 0;
   }
   changed_.notify_all();
   report_first(why);
+  if (on_end) on_end(why);
 }
 
 void subscriber::stop() {
@@ -280,6 +283,14 @@ void subscriber::acknowledge() {
   if (!events_.empty() && taken_since_ack_ * 4 < window) return;
   if (events_.empty() && received_) taken_ = std::max(taken_, *received_);
   send_ack(lock);
+}
+
+void subscriber::acknowledge_through(event_seq handled) {
+  std::unique_lock lock(mutex_);
+  if (handled.value <= taken_) return;
+  const bool is_last = handled.value >= delivered_;
+  taken_ = is_last ? received_.value_or(handled.value) : handled.value;
+  if (is_last || ++taken_since_ack_ * 4 >= options_.window) send_ack(lock);
 }
 
 result<v1::Event> subscriber::next(milliseconds timeout) {

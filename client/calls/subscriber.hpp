@@ -13,6 +13,12 @@
 
 namespace hive {
 
+/// Whether a subscription or a read that has failed with this code may succeed later.
+inline bool is_passing(errc code) {
+  return code == errc::unavailable || code == errc::deadline_exceeded || code == errc::resource_exhausted ||
+         code == errc::not_leader;
+}
+
 /// The subscriber's end of a subscription. Subscribes whenever the link comes up, from the newest event it has
 /// received; drops what it has had already; acknowledges what was taken from it. Thread-safe.
 class subscriber : public link_observer, public std::enable_shared_from_this<subscriber> {
@@ -26,7 +32,11 @@ class subscriber : public link_observer, public std::enable_shared_from_this<sub
   ~subscriber() override;
 
   /// `on_first` hears once whether the first subscription was confirmed, at the latest at the total timeout.
-  void start(outcome_callback on_first);
+  /// `on_end` hears once if the subscription ends by itself after that. Neither may block.
+  void start(outcome_callback on_first, std::function<void(const error&)> on_end = {});
+  /// Makes the events that the sink has taken count against the window until acknowledge_through(). Call it first.
+  void await_acknowledgments() { awaits_acknowledgments_ = true; }
+  void acknowledge_through(event_seq handled);
   void stop();
   /// stop(), then waits for a callback that is running, unless this is its thread.
   void close();
@@ -70,12 +80,15 @@ class subscriber : public link_observer, public std::enable_shared_from_this<sub
   std::uint64_t taken_since_ack_ = 0;
   std::uint64_t subscription_id_ = 0;  // 0: not subscribed now
   std::uint64_t attempt_ = 0;          // tells a late answer from the current one
+  std::uint64_t delivered_ = 0;        // the newest event that the sink has taken, if it acknowledges them itself
+  bool awaits_acknowledgments_ = false;
   bool is_asking_ = false;
   bool is_stopped_ = false;  // by its owner
   caf::strong_actor_ptr bus_;
   std::optional<error> ended_;
   error refusal_{errc::none, {}, {}};  // why it is not confirmed yet, if a node said so
   outcome_callback on_first_;
+  std::function<void(const error&)> on_end_;
   std::thread delivery_;
   std::unique_ptr<requester> requester_;
 };

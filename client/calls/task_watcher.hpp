@@ -34,14 +34,14 @@ class task_watcher : public std::enable_shared_from_this<task_watcher> {
   explicit task_watcher(std::shared_ptr<channel> connection);
 
   /// Begins a wait, whose task may not exist yet. Calls `done` exactly once, unless the wait is abandoned.
-  wait_number open(callback done);
+  result<wait_number> open(callback done);
   /// Ends the wait when this task is final. `type` is the type that the task must have; empty for any.
   void follow(wait_number number, task_id id, std::string type);
   /// Ends the wait as soon as this task has been read, in any state.
   void read_once(wait_number number, task_id id, std::string type);
   void fail(wait_number number, error why);
   void abandon(wait_number number);
-  /// Fails all waits, and all later ones.
+  /// Fails all waits, and makes open() fail.
   void close(const error& why);
 
  private:
@@ -67,8 +67,8 @@ class task_watcher : public std::enable_shared_from_this<task_watcher> {
   enum class reading : std::uint8_t { local, linearizable };
 
   void subscribe(const feed_ptr& source);
-  void on_confirmed(const feed_ptr& source);
-  void on_event(const feed_ptr& source, task_id id);
+  void on_subscribed(const feed_ptr& source, const result<void>& outcome);
+  void on_event(const feed_ptr& source, const v1::Event& ended);
   void on_feed_lost(const feed_ptr& source, const error& why);
   void read(wait_number number, reading how);
   void on_read(wait_number number, reading how, result<v1::GetTaskItem> reply);

@@ -191,9 +191,8 @@ class waiter : public std::enable_shared_from_this<waiter<Value>> {
 constexpr int ended_max = 100;
 
 v1::EventFilter ends_of(task_id id) {
-  v1::EventFilter filter;
+  v1::EventFilter filter = task_ends();
   filter.add_task_ids(id.value);
-  for (const char* name : final_events) filter.add_names(name);
   return filter;
 }
 
@@ -243,11 +242,16 @@ void read_whole(const std::shared_ptr<channel>& owner, const v1::GetTasksRequest
 
 }  // namespace
 
+v1::EventFilter task_ends() {
+  v1::EventFilter filter;
+  for (const char* name : final_events) filter.add_names(name);
+  return filter;
+}
+
 wait_canceler wait_for_any_task(const std::shared_ptr<channel>& owner, v1::GetTasksRequest asked, milliseconds timeout,
                                 std::function<void(result<v1::GetTasksResponse>)> done) {
-  v1::EventFilter filter;
+  v1::EventFilter filter = task_ends();
   *filter.mutable_task_ids() = asked.task_ids();
-  for (const char* name : final_events) filter.add_names(name);
   v1::GetTasksRequest states;
   *states.mutable_task_ids() = asked.task_ids();
   set_request_caller(states, asked.caller());

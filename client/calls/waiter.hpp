@@ -11,6 +11,9 @@ namespace hive {
 /// Ends a wait without calling its callback.
 using wait_canceler = std::function<void()>;
 
+/// Selects the events that end a task.
+v1::EventFilter task_ends();
+
 /// Answers the task once it is final: looks at once, then at each event that ends it, and now and then in case an
 /// event was missed. deadline_exceeded after `timeout`; any failure of a look ends the wait.
 void wait_for_task(const std::shared_ptr<channel>& owner, task_id id, milliseconds timeout,

@@ -1,0 +1,204 @@
+#include "client/calls/task_watcher.hpp"
+
+#include <vector>
+
+#include "client/calls/call_batchers.hpp"
+#include "client/calls/subscriber.hpp"
+#include "client/calls/waiter.hpp"
+
+namespace hive {
+namespace {
+
+/// A node paces its subscribers once it has more than 16, and compares each event with each filter.
+constexpr std::size_t task_feeds_max = 8;
+/// Between a read or subscription that has failed, and its next try.
+constexpr milliseconds recovery_pause{500};
+
+std::shared_ptr<channel> with_linearizable_reads(channel& connection) {
+  config::client_config settings = connection.settings();
+  settings.reads = "linearizable";
+  return channel::open(settings, connection.connection().shared_ptr()).value();  // shares the link
+}
+
+}  // namespace
+
+task_watcher::task_watcher(std::shared_ptr<channel> connection)
+    : connection_(std::move(connection)), linearizable_(with_linearizable_reads(*connection_)) {}
+
+result<task_watcher::wait_number> task_watcher::open(callback done) {
+  const std::lock_guard lock(mutex_);
+  if (closed_) return *closed_;
+  waits_.emplace(++last_number_, wait{std::move(done)});
+  return last_number_;
+}
+
+void task_watcher::follow(wait_number number, task_id id, std::string type) {
+  std::unique_lock lock(mutex_);
+  const auto found = waits_.find(number);
+  if (found == waits_.end()) return;
+  const auto shared = type_feeds_.find(type);
+  const bool is_new = shared == type_feeds_.end();
+  const feed_ptr source = is_new ? std::make_shared<feed>() : shared->second;
+  if (is_new && task_feeds_ < task_feeds_max) {
+    source->only = id;
+    ++task_feeds_;
+  } else if (is_new) {
+    source->type = type;
+    type_feeds_.emplace(type, source);
+  }
+  source->waits.emplace(id, number);
+  found->second.id = id;
+  found->second.type = std::move(type);
+  found->second.source = source;
+  const bool is_confirmed = source->is_confirmed;
+  lock.unlock();
+  if (is_new) subscribe(source);
+  if (is_confirmed) read(number, reading::linearizable);
+}
+
+void task_watcher::read_once(wait_number number, task_id id, std::string type) {
+  {
+    const std::lock_guard lock(mutex_);
+    const auto found = waits_.find(number);
+    if (found == waits_.end()) return;
+    found->second.id = id;
+    found->second.type = std::move(type);
+  }
+  read(number, reading::local);
+}
+
+void task_watcher::fail(wait_number number, error why) { finish(number, std::move(why)); }
+
+void task_watcher::abandon(wait_number number) { finish(number, std::nullopt); }
+
+void task_watcher::close(const error& why) {
+  std::vector<wait_number> numbers;
+  {
+    const std::lock_guard lock(mutex_);
+    closed_ = why;
+    for (const auto& [number, unused] : waits_) numbers.push_back(number);
+  }
+  for (const wait_number number : numbers) fail(number, why);
+}
+
+void task_watcher::subscribe(const feed_ptr& source) {
+  subscribe_options options;
+  options.filter = task_ends();
+  if (source->only.is_set()) options.filter.add_task_ids(source->only.value);
+  if (!source->type.empty()) options.filter.add_task_types(source->type);
+  // The feed owns its subscriber, so the subscriber's callbacks must not own the feed.
+  const auto if_alive = [weak = weak_from_this(), weak_source = std::weak_ptr{source}](auto action) {
+    return [weak, weak_source, action](const auto& argument) {
+      const auto self = weak.lock();
+      if (const feed_ptr alive = weak_source.lock(); self && alive) (self.get()->*action)(alive, argument);
+    };
+  };
+  const auto events = std::make_shared<subscriber>(connection_, std::move(options), if_alive(&task_watcher::on_event));
+  {
+    const std::lock_guard lock(mutex_);
+    if (source->waits.empty()) return;
+    source->events = events;
+  }
+  events->start(if_alive(&task_watcher::on_subscribed), if_alive(&task_watcher::on_feed_lost));
+}
+
+void task_watcher::on_subscribed(const feed_ptr& source, const result<void>& outcome) {
+  if (!outcome) return on_feed_lost(source, outcome.failure());
+  std::unique_lock lock(mutex_);
+  source->is_confirmed = source->events != nullptr;
+  const auto waiting = source->waits;
+  lock.unlock();
+  for (const auto& [id, number] : waiting) read(number, reading::linearizable);
+}
+
+void task_watcher::on_event(const feed_ptr& source, const v1::Event& ended) {
+  const task_id id{ended.task().task_id()};
+  std::vector<wait_number> numbers;
+  {
+    const std::lock_guard lock(mutex_);
+    for (auto at = source->waits.lower_bound({id, 0}); at != source->waits.end() && at->first == id; ++at)
+      numbers.push_back(at->second);
+  }
+  for (const wait_number number : numbers) read(number, reading::local);
+}
+
+void task_watcher::on_feed_lost(const feed_ptr& source, const error& why) {
+  std::unique_lock lock(mutex_);
+  const auto events = std::exchange(source->events, nullptr);
+  if (!events) return;  // it was stopped here
+  source->is_confirmed = false;
+  const auto waiting = source->waits;
+  lock.unlock();
+  events->stop();
+  // If the log no longer has the cursor, a new subscription helps, because each wait then reads its task again.
+  if (is_passing(why.code) || why.field == "after_seq") {
+    connection_->timers().after(recovery_pause, [weak = weak_from_this(), source] {
+      if (const auto self = weak.lock()) self->subscribe(source);
+    });
+    return;
+  }
+  for (const auto& [id, number] : waiting) fail(number, why);
+}
+
+void task_watcher::read(wait_number number, reading how) {
+  std::unique_lock lock(mutex_);
+  const auto found = waits_.find(number);
+  if (found == waits_.end()) return;
+  found->second.must_read_again = std::exchange(found->second.is_reading, true);
+  if (found->second.must_read_again) return;
+  get_item wanted{.id = found->second.id.value, .with_result = true};
+  lock.unlock();
+  channel& through = how == reading::local ? *connection_ : *linearizable_;
+  through.batched().get->add(std::move(wanted), [weak = weak_from_this(), number, how](result<v1::GetTaskItem> reply) {
+    if (const auto self = weak.lock()) self->on_read(number, how, std::move(reply));
+  });
+}
+
+void task_watcher::on_read(wait_number number, reading how, result<v1::GetTaskItem> reply) {
+  std::unique_lock lock(mutex_);
+  const auto found = waits_.find(number);
+  if (found == waits_.end()) return;
+  wait& one = found->second;
+  one.is_reading = false;
+  const bool must_read_again = one.must_read_again;
+  const bool wants_any_state = one.source == nullptr;
+  if (reply && !one.type.empty() && reply->task().spec().type() != one.type) {
+    reply =
+        error{errc::invalid_argument,
+              to_string(one.id) + " has the type '" + reply->task().spec().type() + "', not '" + one.type + "'", "id"};
+  }
+  lock.unlock();
+  if (reply && (wants_any_state || is_final(reply->task().status().state())))
+    return finish(number, std::move(*reply->mutable_task()));
+  if (!reply && is_passing(reply.failure().code)) {
+    connection_->timers().after(recovery_pause, [weak = weak_from_this(), number] {
+      if (const auto self = weak.lock()) self->read(number, reading::linearizable);
+    });
+    return;
+  }
+  const bool may_be_stale = how == reading::local && (reply || reply.failure().code == errc::not_found);
+  if (may_be_stale) return read(number, reading::linearizable);
+  if (!reply) return fail(number, reply.failure());
+  if (must_read_again) read(number, reading::local);
+}
+
+void task_watcher::finish(wait_number number, std::optional<result<v1::Task>> outcome) {
+  std::unique_lock lock(mutex_);
+  auto removed = waits_.extract(number);
+  if (removed.empty()) return;
+  const wait& one = removed.mapped();
+  if (outcome) one.done(*std::move(outcome));
+  std::shared_ptr<subscriber> unused;
+  if (one.source) one.source->waits.erase({one.id, number});
+  if (one.source && one.source->waits.empty()) {
+    unused = std::exchange(one.source->events, nullptr);
+    if (one.source->only.is_set())
+      --task_feeds_;
+    else
+      type_feeds_.erase(one.source->type);
+  }
+  lock.unlock();  // also before `removed` is destroyed, whose callback may own anything
+  if (unused) unused->stop();
+}
+
+}  // namespace hive
