@@ -85,7 +85,7 @@ class app {
   template <class Out, class In, bool IsWorkflow>
   handle<Out> submit(const declaration<Out(In), IsWorkflow>& called, const std::type_identity_t<In>& input,
                      const task_options& options = {}) {
-    return {state_, create(called, encode(input), options), called.type};
+    return {state_, create(called, encode(input, "payload"), options), called.type};
   }
   template <class Out, bool IsWorkflow>
   handle<Out> submit(const declaration<Out(), IsWorkflow>& called, const task_options& options = {}) {
@@ -96,7 +96,7 @@ class app {
   template <class Out, class In, bool IsWorkflow>
   Out run(const declaration<Out(In), IsWorkflow>& called, const std::type_identity_t<In>& input,
           const task_options& options = {}) {
-    return create_and_wait(called, encode(input), options).template decoded<Out>();
+    return create_and_wait(called, encode(input, "payload"), options).template decoded<Out>();
   }
   template <class Out, bool IsWorkflow>
   Out run(const declaration<Out(), IsWorkflow>& called, const task_options& options = {}) {
@@ -184,7 +184,8 @@ using canceler = std::function<void()>;
 canceler request(app_state& state, const declared& called, std::string payload, const task_options& options,
                  std::function<void(ending)> done) noexcept;
 
-/// Says that an event and all before it have been handled, which makes room in the window. Thread-safe.
+/// Says that an event and all before it have been handled, which makes room in the window. Call it for every event,
+/// from any thread.
 using acknowledgment = std::function<void()>;
 
 /// Delivers events in order, without a gap or a duplicate, also across failovers. Blocks until a node has confirmed the

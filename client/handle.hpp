@@ -5,8 +5,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <string_view>
-#include <type_traits>
 #include <utility>
 
 #include "client/declarations.hpp"
@@ -30,8 +28,7 @@ struct ending {
 
   template <class T>
   T decoded() const {
-    [[maybe_unused]] const std::string& text = result_or_throw();
-    if constexpr (!std::is_void_v<T>) return decode<T>(text, "result");
+    return decode<T>(result_or_throw(), "result");
   }
 };
 
@@ -53,7 +50,7 @@ class untyped_handle {
   /// Sends a signal to a workflow. Signals with the same `idempotency_key` are sent only once.
   template <class T>
   std::string signal(std::string name, const T& value, std::string idempotency_key = {}) const {
-    return send_signal(std::move(name), to_json(value), std::move(idempotency_key));
+    return send_signal(std::move(name), encode(value), std::move(idempotency_key));
   }
   /// Sends a signal without a value.
   std::string signal(std::string name) const { return send_signal(std::move(name), "null", {}); }
@@ -65,7 +62,7 @@ class untyped_handle {
   /// Approves, and passes `data` to the workflow.
   template <class T>
   std::string approve(std::string question, std::string message, const T& data) const {
-    return answer(std::move(question), std::move(message), to_json(data), /*is_rejected=*/false);
+    return answer(std::move(question), std::move(message), encode(data, "data"), /*is_rejected=*/false);
   }
   /// Rejects what a workflow has asked for.
   std::string reject(std::string question = {}, std::string message = {}) const {
@@ -76,7 +73,7 @@ class untyped_handle {
   /// NAME or NAME#COUNT. A warning means that the run has not continued, and says why.
   template <class T>
   std::string resolve(std::string step, const T& value) const {
-    return resolve_step(std::move(step), to_json(value), {});
+    return resolve_step(std::move(step), encode(value), {});
   }
   /// Completes such a step if it returns nothing.
   std::string resolve(std::string step) const { return resolve_step(std::move(step), "null", {}); }
@@ -90,18 +87,9 @@ class untyped_handle {
   void on_end(std::function<void(ending)> callback) const;
 
  private:
-  /// Also takes a string literal.
-  template <class T>
-  static std::string to_json(const T& value) {
-    if constexpr (std::is_convertible_v<const T&, std::string_view> && !std::is_null_pointer_v<T>)
-      return encode(std::string{value});
-    else
-      return encode(value);
-  }
-
   std::string send_signal(std::string name, std::string value, std::string idempotency_key) const;
-  std::string answer(std::string question, std::string message, std::string data, bool is_rejected) const;
-  std::string resolve_step(std::string step, std::string value, std::string message) const;
+  std::string answer(std::string question, std::string reason, std::string data, bool is_rejected) const;
+  std::string resolve_step(std::string step, std::string value, std::string reason) const;
   /// Throws call_error if this handle was moved from, or its app can no longer be used.
   [[nodiscard]] app_state& usable_state() const;
 

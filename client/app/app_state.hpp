@@ -31,7 +31,7 @@ class app_state : public std::enable_shared_from_this<app_state> {
   void post(std::function<void()> job);
 
   /// Makes close() post `end`, unless forget_on_close() has been called for `key`. Fails if the app is closed.
-  result<void> post_on_close(const void* key, std::function<void()> end);
+  result<void> post_on_close(const void* key, std::function<void(const error&)> end);
   void forget_on_close(const void* key);
 
   /// Logs a warning from the node about a task. Each text is logged once, because a loop may cause it often.
@@ -56,11 +56,14 @@ class app_state : public std::enable_shared_from_this<app_state> {
 
   std::atomic<bool> is_closed_{false};
   std::mutex mutex_;
-  std::map<const void*, std::function<void()>> on_close_;
+  std::map<const void*, std::function<void(const error&)>> on_close_;
   std::set<std::string> logged_warnings_;
   std::atomic<std::thread::id> callback_thread_{};
   timer_queue callbacks_{timer_queue::patience::much};
 };
+
+/// Runs `job`, and logs an exception from it.
+void run_users_code(const std::function<void()>& job);
 
 /// Throws call_error for a failure.
 inline void throw_if_failed(const result<void>& outcome) {

@@ -1,0 +1,56 @@
+#include "client/app.hpp"
+
+#include "client/app/app_state.hpp"
+#include "client/app/task_spec.hpp"
+#include "client/app/waits.hpp"
+#include "client/client.hpp"
+#include "client/network/forks.hpp"
+
+namespace hive {
+namespace {
+
+constexpr int only_edition = 2028;
+
+std::shared_ptr<detail::app_state> open_app(std::string name, int edition, app_options options) {
+  if (edition != only_edition) {
+    throw_call_error({errc::invalid_argument,
+                      "this C++ SDK has only edition 2028, not " + std::to_string(edition) + "; write hive::app{\"" +
+                          name + "\", 2028}",
+                      "edition"});
+  }
+  if (name.empty()) throw_call_error({errc::invalid_argument, "must not be empty", "name"});
+  if (is_forked_child()) throw_call_error(forked_child_error());
+  return make_shared_in_parent<detail::app_state>(std::move(name), std::move(options));
+}
+
+task_id create_task_of(detail::app_state& state, v1::TaskSpec spec) {
+  const task_change created = async_client{state.connection}.create_task(std::move(spec)).get().value();
+  state.log_warning(created.id.value, created.warning);
+  return created.id;
+}
+
+}  // namespace
+
+const std::shared_ptr<detail::app_state>& detail::state_of(const app& owner) { return owner.state_; }
+
+app::app(std::string name, int edition, app_options options)
+    : state_(open_app(std::move(name), edition, std::move(options))) {}
+
+app::~app() { state_->close(); }
+
+std::uint64_t app::create(const detail::declared& called, std::string payload, const task_options& options) {
+  detail::throw_if_failed(state_->check_usable());
+  return create_task_of(*state_, detail::make_spec(called, std::move(payload), options).value()).value;
+}
+
+detail::ending app::create_and_wait(const detail::declared& called, std::string payload, const task_options& options) {
+  const auto state = state_;  // another thread may destroy the app during the wait
+  detail::throw_if_failed(state->check_usable());
+  v1::TaskSpec spec = detail::make_spec(called, std::move(payload), options).value();
+  const task_id id = create_task_of(*state, std::move(spec));
+  return detail::wait_for_end(*state, id, called.type, std::nullopt);
+}
+
+std::uint64_t app::parse_id(std::string_view id) { return parse_task_id(id, "id").value().value; }
+
+}  // namespace hive

@@ -1,0 +1,163 @@
+#include "client/app/waits.hpp"
+
+#include <algorithm>
+#include <future>
+#include <utility>
+
+#include "base/text.hpp"
+#include "client/app/task_spec.hpp"
+#include "client/calls/call_batchers.hpp"
+#include "client/network/forks.hpp"
+
+namespace hive::detail {
+namespace {
+
+constexpr std::size_t unsent_bytes_max = std::size_t{256} << 20U;
+/// The first read may outlast a shorter timeout. Otherwise a short wait would miss a task that has already ended.
+constexpr duration first_read_time{1'000};
+/// A longer timeout counts as none, because the clock's arithmetic would overflow.
+constexpr duration timeout_max = std::chrono::years{100};
+
+failure failure_of_task(const v1::Task& task) {
+  const v1::TaskStatus& status = task.status();
+  const final_state state = status.state() == v1::TASK_STATE_FAILED     ? final_state::failed
+                            : status.state() == v1::TASK_STATE_CANCELED ? final_state::canceled
+                                                                        : final_state::skipped;
+  const std::string& title = task.spec().title().empty() ? task.spec().type() : task.spec().title();
+  const std::string reason = to_lower(v1::Reason_Name(status.reason())).erase(0, std::string_view{"REASON_"}.size());
+  const std::string& why = status.reason_text().empty() ? reason : status.reason_text();
+  // The status keeps the error of an earlier attempt.
+  const bool has_error = state == final_state::failed && status.error().attempt() == status.attempt();
+  return failure{title + " (" + to_string(task_id{task.id()}) + "): " + why, has_error ? status.error().type() : "",
+                 state};
+}
+
+ending ending_of(result<v1::Task> task) {
+  if (!task) return {.refused = task.failure()};
+  if (task->status().state() != v1::TASK_STATE_COMPLETED) return {.failed = failure_of_task(*task)};
+  return {.result = std::move(*task->mutable_result()->mutable_payload())};
+}
+
+error not_ended(task_id id) { return {errc::deadline_exceeded, to_string(id) + " has not ended in time", {}}; }
+
+/// Blocks for one wait, which `begin` starts: task_watcher::follow or task_watcher::read_once.
+result<v1::Task> block_on(task_watcher& watcher, decltype(&task_watcher::follow) begin, task_id id,
+                          const std::string& type, std::optional<duration> timeout) {
+  const auto promise = std::make_shared<std::promise<result<v1::Task>>>();
+  auto future = promise->get_future();
+  const auto number = watcher.open([promise](result<v1::Task> task) { promise->set_value(std::move(task)); });
+  if (!number) return number.failure();
+  (watcher.*begin)(*number, id, type);
+  if (timeout && *timeout < timeout_max && future.wait_for(*timeout) == std::future_status::timeout)
+    watcher.fail(*number, not_ended(id));
+  return future.get();
+}
+
+/// A wait with a callback. It counts against app_options::requests_max until that callback starts or is given up.
+class open_request {
+ public:
+  /// Takes `done` only if it succeeds.
+  static result<std::shared_ptr<open_request>> open(app_state& state, std::function<void(ending)>& done) {
+    if (const auto usable = state.check_usable(); !usable) return usable.failure();
+    if (++state.open_requests > state.options.requests_max) {
+      --state.open_requests;
+      return error{errc::resource_exhausted,
+                   "the app already has " + plural(state.options.requests_max, "open request"), "requests_max"};
+    }
+    const auto made = std::make_shared<open_request>(state, std::move(done));
+    // The state outlives this callback and its job, because closing it ends all waits and runs their jobs.
+    const auto opened = state.watcher->open([&state, made](result<v1::Task> task) {
+      state.post([made, ended = ending_of(std::move(task))]() mutable {
+        if (const auto callback = made->take_callback()) callback(std::move(ended));
+      });
+    });
+    if (!opened) {
+      done = made->take_callback();
+      return opened.failure();
+    }
+    made->number = *opened;
+    return made;
+  }
+
+  open_request(app_state& state, std::function<void(ending)> done) : state_(state), done_(std::move(done)) {}
+
+  /// Only the first call gets the callback.
+  std::function<void(ending)> take_callback() {
+    if (is_taken_.exchange(true)) return nullptr;
+    --state_.open_requests;
+    return std::exchange(done_, nullptr);
+  }
+
+  task_watcher::wait_number number = 0;
+
+ private:
+  app_state& state_;
+  std::function<void(ending)> done_;
+  std::atomic<bool> is_taken_{false};
+};
+
+/// Creates the task of a request, and then follows it.
+void create_and_follow(app_state& state, task_watcher::wait_number number, v1::TaskSpec spec) {
+  if (spec.idempotency_key().empty()) spec.set_idempotency_key(unique_key());
+  auto on_created = [weak = state.weak_from_this(), number, type = spec.type(),
+                     bytes = spec.payload().size()](const result<v1::TaskResultItem>& created) {
+    const auto alive = weak.lock();
+    if (!alive) return;
+    alive->unsent_bytes -= bytes;
+    if (!created) return alive->watcher->fail(number, created.failure());
+    alive->log_warning(created->task_id(), created->warning());
+    alive->watcher->follow(number, task_id{created->task_id()}, type);
+  };
+  state.unsent_bytes += spec.payload().size();
+  state.connection->batched().create->add(std::move(spec), std::move(on_created));
+}
+
+}  // namespace
+
+const std::string& ending::result_or_throw() const {
+  if (refused) throw_call_error(*refused);
+  if (failed) throw failure{*failed};
+  return result;
+}
+
+ending wait_for_end(app_state& state, task_id id, const std::string& type, std::optional<duration> timeout) {
+  return ending_of(block_on(*state.watcher, &task_watcher::follow, id, type, timeout));
+}
+
+ending read_or_wait_for_end(app_state& state, task_id id, const std::string& type, std::optional<duration> timeout) {
+  const auto began = std::chrono::steady_clock::now();
+  const auto read_timeout = timeout ? std::optional{std::max(*timeout, first_read_time)} : std::nullopt;
+  auto task = block_on(*state.watcher, &task_watcher::read_once, id, type, read_timeout);
+  if (!task || is_final(task->status().state())) return ending_of(std::move(task));
+  if (timeout && *timeout <= duration{}) return {.refused = not_ended(id)};
+  if (timeout) *timeout -= std::chrono::floor<duration>(std::chrono::steady_clock::now() - began);
+  return wait_for_end(state, id, task->spec().type(), timeout);
+}
+
+void call_at_end(app_state& state, task_id id, const std::string& type, std::function<void(ending)> done) {
+  state.watcher->follow(open_request::open(state, done).value()->number, id, type);
+}
+
+canceler request(app_state& state, const declared& called, std::string payload, const task_options& options,
+                 std::function<void(ending)> done) noexcept {
+  const auto refuse = [&](const error& why) -> canceler {
+    run_users_code([&] { done({.refused = why}); });
+    return [] {};
+  };
+  if (state.unsent_bytes > unsent_bytes_max)
+    return refuse({errc::resource_exhausted, "the app has more than 256 MiB of unsent payloads", "payload"});
+  auto spec = make_spec(called, std::move(payload), options);
+  if (!spec) return refuse(spec.failure());
+  const auto opened = open_request::open(state, done);
+  if (!opened) return refuse(opened.failure());
+  create_and_follow(state, (*opened)->number, *std::move(spec));
+  return [weak_state = state.weak_from_this(), weak = std::weak_ptr{*opened}] {
+    const auto alive = weak_state.lock();
+    const auto given_up = weak.lock();
+    if (!alive || !given_up || is_forked_child()) return;
+    alive->watcher->abandon(given_up->number);
+    given_up->take_callback();
+  };
+}
+
+}  // namespace hive::detail
