@@ -93,7 +93,7 @@ bool handler_scope::is_in_task() { return innermost_scope != nullptr && innermos
 void handler_scope::check_wait(task_id id, const v1::TaskSpec& spec) {
   const auto worker = is_in_task() ? innermost_scope->attempt_.session() : nullptr;
   if (!worker || !worker->could_run(spec)) return;
-  throw failure{"the task waits for " + to_string(id) + " (" + spec.type() +
+  throw failure{"the task waits for " + (id.is_set() ? to_string(id) : "a new task") + " (" + spec.type() +
                 "), which may need the slot that it holds; use ctx.call in a workflow"};
 }
 
