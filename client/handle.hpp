@@ -21,6 +21,7 @@ class app_state;
 struct ending {
   std::string result{};             // JSON, if the task has completed
   std::optional<failure> failed{};  // the task has ended without a result
+  std::string reason_text{};        // with `failed`: its message without the task's name
   std::optional<error> refused{};   // a call was refused, or the wait ended before the task
 
   /// Returns `result`, or throws failure or call_error.

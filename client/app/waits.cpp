@@ -34,7 +34,8 @@ failure failure_of_task(const v1::Task& task) {
 
 ending ending_of(result<v1::Task> task) {
   if (!task) return {.refused = task.failure()};
-  if (task->status().state() != v1::TASK_STATE_COMPLETED) return {.failed = failure_of_task(*task)};
+  if (task->status().state() != v1::TASK_STATE_COMPLETED)
+    return {.failed = failure_of_task(*task), .reason_text = task->status().reason_text()};
   return {.result = std::move(*task->mutable_result()->mutable_payload())};
 }
 
