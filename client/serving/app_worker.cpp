@@ -81,7 +81,7 @@ void app_worker::withdraw(const std::string& type, const std::string& why) {
     return session()->withdraw(type, why);
   }
   removed = handlers_.extract(type);
-  config::logger("worker")->warn("the worker will take no tasks of a type type={}: {}", type, why);
+  config::logger("worker")->warn("the worker takes no more tasks of a type type={}: {}", type, why);
 }
 
 worker& app_worker::launch(bool owns_process) {

@@ -46,7 +46,7 @@ void app_attempt::abandon_step(std::string step, std::weak_ptr<void> life) const
 
 void app_attempt::retire_thread() const {
   const auto life = std::make_shared<bool>();
-  abandon_step("the workflow's body", life);
+  abandon_step("(body)", life);
   if (const auto worker = session()) worker->end_without_thread(task_);
   while (true) std::this_thread::sleep_for(std::chrono::hours{24});
 }

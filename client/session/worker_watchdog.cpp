@@ -21,9 +21,9 @@ constexpr milliseconds hung_stay_max{60'000};
 constexpr std::size_t hung_limit_min = 4;
 
 void log_hung(const running_task& task, const std::string& step) {
-  config::logger("worker")->warn("a handler is hung task={} type={} attempt={}{}: it has ignored its timeout or cancel",
+  config::logger("worker")->warn("a handler is hung task={} type={} attempt={}: {} has ignored its timeout or cancel",
                                  to_string(task_id{task.assignment.task_id()}), task.assignment.spec().type(),
-                                 task.assignment.attempt(), step.empty() ? "" : " step=\"" + step + "\"");
+                                 task.assignment.attempt(), step.empty() ? "it" : "the step \"" + step + "\"");
 }
 
 }  // namespace
