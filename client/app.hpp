@@ -72,8 +72,8 @@ class app {
   /// `edition` fixes the meaning of defaults, and must be 2028. Throws call_error for another edition or a wrong
   /// option; its `field` names which.
   app(std::string name, int edition, app_options options = {});
-  /// Ends each open wait with `unavailable`, and returns when their callbacks have run. The tasks themselves go on.
-  /// If a callback destroys the app, the other callbacks run afterwards.
+  /// Calls stop(). Then ends each open wait with `unavailable`, and returns when their callbacks have run. The tasks
+  /// themselves go on. If a callback destroys the app, the other callbacks run afterwards.
   ~app();
   app(const app&) = delete;
   app& operator=(const app&) = delete;

@@ -5,6 +5,7 @@
 #include "client/app/waits.hpp"
 #include "client/client.hpp"
 #include "client/network/forks.hpp"
+#include "client/session/app_attempt.hpp"
 
 namespace hive {
 namespace {
@@ -36,17 +37,23 @@ const std::shared_ptr<detail::app_state>& detail::state_of(const app& owner) { r
 app::app(std::string name, int edition, app_options options)
     : state_(open_app(std::move(name), edition, std::move(options))) {}
 
-app::~app() { state_->close(); }
+app::~app() {
+  stop_worker();
+  state_->close();
+}
 
 std::uint64_t app::create(const detail::declared& called, std::string payload, const task_options& options) {
   detail::throw_if_failed(state_->check_usable());
+  handler_scope::check_outside_workflow("app.submit");
   return create_task_of(*state_, detail::make_spec(called, std::move(payload), options).value()).value;
 }
 
 detail::ending app::create_and_wait(const detail::declared& called, std::string payload, const task_options& options) {
   const auto state = state_;  // another thread may destroy the app during the wait
   detail::throw_if_failed(state->check_usable());
+  handler_scope::check_outside_workflow("app.run");
   v1::TaskSpec spec = detail::make_spec(called, std::move(payload), options).value();
+  handler_scope::check_wait({}, spec);  // before the task exists, so that the error leaves none behind
   const task_id id = create_task_of(*state, std::move(spec));
   return detail::wait_for_end(*state, id, called.type, std::nullopt);
 }

@@ -3,6 +3,7 @@
 #include "client/app/app_state.hpp"
 #include "client/app/waits.hpp"
 #include "client/client.hpp"
+#include "client/session/app_attempt.hpp"
 
 namespace hive::detail {
 namespace {
@@ -20,6 +21,7 @@ std::string warning_of(app_state& state, std::uint64_t id, std::future<result<Re
 app_state& untyped_handle::usable_state() const {
   if (!state_) throw_call_error({errc::failed_precondition, "the handle was moved from", {}});
   throw_if_failed(state_->check_usable());
+  handler_scope::check_outside_workflow("a task's handle");
   return *state_;
 }
 

@@ -8,6 +8,7 @@
 #include "client/app/task_spec.hpp"
 #include "client/calls/call_batchers.hpp"
 #include "client/network/forks.hpp"
+#include "client/session/app_attempt.hpp"
 
 namespace hive::detail {
 namespace {
@@ -131,6 +132,7 @@ ending read_or_wait_for_end(app_state& state, task_id id, const std::string& typ
   auto task = block_on(*state.watcher, &task_watcher::read_once, id, type, read_timeout);
   if (!task || is_final(task->status().state())) return ending_of(std::move(task));
   if (timeout && *timeout <= duration{}) return {.refused = not_ended(id)};
+  handler_scope::check_wait(id, task->spec());
   if (timeout) *timeout -= std::chrono::floor<duration>(std::chrono::steady_clock::now() - began);
   return wait_for_end(state, id, task->spec().type(), timeout);
 }
