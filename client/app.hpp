@@ -14,6 +14,7 @@
 #include "client/event.hpp"
 #include "client/handle.hpp"
 #include "client/handlers.hpp"
+#include "client/plan.hpp"
 #include "client/values.hpp"
 
 /// The app: a program's connection to hive, through which it calls and serves tasks and workflows.
@@ -109,6 +110,31 @@ class app {
   auto handle_of(const declaration<Signature, IsWorkflow>& called, std::string_view id) {
     return handle<typename declaration<Signature, IsWorkflow>::output>{state_, parse_id(id), called.type};
   }
+
+  // ---- plans and files -------------------------------------------------------------------------
+
+  /// Starts a plan, and returns when it is durable. The handle stands for the whole plan: it ends when all steps have,
+  /// and fails if one does. Its result is that of the step `result`. The node must read that value, and fails the plan
+  /// if it needs more than 4 MiB for it or finds more than 64 levels; hand large data over as a file.
+  ///
+  /// Calls with the same `idempotency_key` start only one plan. Throws call_error as submit() does.
+  template <class Out>
+  handle<Out> submit(const plan& steps, const plan_step<Out>& result, std::string idempotency_key = {}) {
+    return {state_, steps.submit(*state_, result, std::move(idempotency_key)), {}};
+  }
+  /// Starts a plan, and blocks for its result.
+  template <class Out>
+  Out run(const plan& steps, const plan_step<Out>& result) {
+    return submit(steps, result).result();
+  }
+
+  /// Stores a file or folder, so that an input or result can name it. Throws call_error.
+  ///
+  /// Both transfers block. On the thread of one of this app's tasks or steps they have the rights of that attempt, so
+  /// the worker needs no further role. A workflow must make them in a step.
+  [[nodiscard]] file upload(const std::string& path);
+  /// Copies a stored file or folder to `path`, which must not exist, and appears only when it is whole.
+  void download(const file& stored, const std::string& path);
 
   // ---- serving ---------------------------------------------------------------------------------
 

@@ -2,6 +2,7 @@
 
 #include <array>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <stdexcept>
@@ -132,6 +133,15 @@ struct declared {
 /// The payload of a declaration without an input.
 inline constexpr const char* no_input = "{}";
 
+/// The other SDKs send bytes without JSON if they are the whole value, and would take base64 for the content.
+template <class T>
+constexpr bool check_whole_value() {
+  using binary = std::vector<std::byte>;
+  static_assert(!std::is_same_v<T, binary> && !std::is_same_v<T, std::optional<binary>>,
+                "put bytes into a struct: they cannot be a whole input or result");
+  return true;
+}
+
 }  // namespace detail
 
 /// Use it through `task` and `workflow` below.
@@ -144,6 +154,7 @@ struct declaration {
 template <class Out, class In, bool IsWorkflow>
 struct declaration<Out(In), IsWorkflow> : detail::declared {
   static_assert(std::is_object_v<In> && !std::is_reference_v<Out>, "declare the input and the result without '&'");
+  static_assert(detail::check_whole_value<In>() && detail::check_whole_value<Out>());
   using input = In;
   using output = Out;
 
@@ -154,6 +165,7 @@ struct declaration<Out(In), IsWorkflow> : detail::declared {
 template <class Out, bool IsWorkflow>
 struct declaration<Out(), IsWorkflow> : detail::declared {
   static_assert(!std::is_reference_v<Out>, "declare the result without '&'");
+  static_assert(detail::check_whole_value<Out>());
   using input = void;
   using output = Out;
 

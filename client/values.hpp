@@ -116,6 +116,11 @@ concept unique_map = requires(T map, typename T::key_type key) {
   map.try_emplace(key, std::move(map.at(key)));
 };
 
+/// Whether T becomes an object with a field for each member.
+template <class T>
+inline constexpr bool is_stored_by_member =
+    std::is_aggregate_v<T> && !has_codec<T> && !is_std_array<T> && !is_one_of<T, raw_json, file>;
+
 template <class T>
 using stored_type = std::remove_cvref_t<decltype(codec<T>::encode(std::declval<const T&>()))>;
 

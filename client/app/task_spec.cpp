@@ -4,12 +4,12 @@
 #include <cmath>
 #include <string_view>
 
-#include "base/file_tree.hpp"
 #include "base/hex_text.hpp"
 #include "base/sha256.hpp"
 #include "base/text.hpp"
 #include "client/calls/text_rules.hpp"
 #include "client/types.hpp"
+#include "client/values/file_references.hpp"
 
 namespace hive::detail {
 namespace {
@@ -123,21 +123,6 @@ v1::Unique unique_of(const unique_options& given, const declared& called) {
   return unique;
 }
 
-/// Lists the files that encode() has written into the payload, so that the node checks and keeps them.
-void put_files(v1::TaskSpec& spec) {
-  const std::string_view payload = spec.payload();
-  std::size_t at = 0;
-  for (const std::string& tree : trees_named_in(payload)) {
-    const std::string start = R"({"$file":")" + tree + R"(","bytes":)";
-    const std::size_t found = payload.find(start, at);
-    if (found == std::string_view::npos) continue;
-    at = found + start.size();
-    v1::FileRef& reference = *spec.add_files();
-    reference.set_tree(tree);
-    reference.set_bytes(parse_leading_number(payload.substr(at)));
-  }
-}
-
 }  // namespace
 
 result<v1::TaskSpec> make_spec(const declared& called, std::string payload, const task_options& options) try {
@@ -150,7 +135,7 @@ result<v1::TaskSpec> make_spec(const declared& called, std::string payload, cons
   *spec.mutable_retry() = retry_of(options, defaults);
   put_times(spec, options, defaults);
   put_limits(spec, options, defaults);
-  put_files(spec);
+  *spec.mutable_files() = files_in(spec.payload());
   if (options.unique) *spec.mutable_unique() = unique_of(*options.unique, called);
   if (!options.fair_key.empty()) {
     spec.mutable_fairness()->set_key(short_key(options.fair_key));

@@ -88,6 +88,8 @@ bool handler_scope::is_in_handler_of(const worker_session* session) {
   return session != nullptr && innermost_scope != nullptr && innermost_scope->attempt_.session().get() == session;
 }
 
+const app_attempt& handler_scope::current_attempt() { return innermost_scope->attempt_; }
+
 bool handler_scope::is_in_task() { return innermost_scope != nullptr && innermost_scope->kind_ == kind::task_or_step; }
 
 void handler_scope::check_wait(task_id id, const v1::TaskSpec& spec) {

@@ -47,6 +47,8 @@ class handler_scope {
   /// Throws in a workflow's body, where each replay would repeat `call`, such as "app.submit".
   static void check_outside_workflow(std::string_view call);
   [[nodiscard]] static bool is_in_handler_of(const worker_session* session);
+  /// The attempt whose code runs on this thread. Only valid in a handler.
+  [[nodiscard]] static const app_attempt& current_attempt();
   /// Whether a task or a step runs on this thread.
   [[nodiscard]] static bool is_in_task();
   /// Throws hive::failure in a task or step whose worker could run this unfinished task.
