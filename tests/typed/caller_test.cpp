@@ -1,0 +1,421 @@
+#include <condition_variable>
+#include <deque>
+#include <mutex>
+#include <set>
+
+#include <catch2/catch.hpp>
+
+#include "client/app/task_spec.hpp"
+#include "client/calls/channel.hpp"
+#include "client/client.hpp"
+#include "client/hive.hpp"
+#include "client/test_node.hpp"
+#include "client/worker.hpp"
+#include "tests/client/tcp_relay.hpp"
+
+namespace {
+
+using namespace std::chrono_literals;
+using hive::errc;
+using hive::detail::ending;
+
+struct number {
+  int value;
+};
+
+constexpr hive::task<number(number)> echo{"calls.echo"};
+constexpr hive::task<number(number)> unserved{"calls.unserved"};
+constexpr hive::task<void()> broken{"calls.broken"};
+constexpr hive::workflow<std::string()> ask_people{"calls.ask_people"};
+constexpr hive::workflow<int()> stuck{"calls.stuck"};
+
+/// Passes values from callbacks to the test.
+template <class T>
+class mailbox {
+ public:
+  void put(T value) {
+    const std::lock_guard lock(mutex_);
+    values_.push_back(std::move(value));
+    changed_.notify_all();
+  }
+  auto sink() {
+    return [this](T value) { put(std::move(value)); };
+  }
+  T take() {
+    std::unique_lock lock(mutex_);
+    if (!changed_.wait_for(lock, 100s, [this] { return !values_.empty(); })) throw std::runtime_error("nothing came");
+    T value = std::move(values_.front());
+    values_.pop_front();
+    return value;
+  }
+  std::size_t size() {
+    const std::lock_guard lock(mutex_);
+    return values_.size();
+  }
+
+ private:
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  std::deque<T> values_;
+};
+
+template <class Call>
+hive::error refusal_of(Call call) {
+  try {
+    call();
+  } catch (const hive::call_error& refusal) {
+    return refusal.cause();
+  }
+  return {errc::none, {}, {}};
+}
+
+template <class Call>
+hive::failure failure_of(Call call) {
+  try {
+    call();
+  } catch (const hive::failure& failed) {
+    return failed;
+  }
+  throw std::logic_error("the call has not failed");
+}
+
+/// A node with an app, and with a client and a worker of the untyped API.
+struct site {
+  [[nodiscard]] hive::config::client_config settings() const {
+    hive::config::client_config chosen;
+    chosen.endpoint = node.options().endpoint;
+    return chosen;
+  }
+
+  void start_worker() {
+    hive::worker_options options;
+    options.name = "untyped";
+    options.connection = settings();
+    worker.emplace(options);
+    worker->on(echo.type, [](hive::task_context& task) -> hive::task_outcome { return task.payload(); });
+    worker->on(broken.type,
+               [](hive::task_context&) -> hive::task_outcome { throw hive::task_error("no paper", false); });
+    worker->on(ask_people.type, [](hive::task_context& task) -> hive::task_outcome {
+      const auto name = hive::decode<std::string>(task.signal("name").value());
+      const hive::durable::answer first = task.approval("first");
+      const hive::durable::answer second = task.approval("second");
+      return hive::encode(name + (first ? " yes " : " no ") + first.data + (second ? " yes " : " no ") +
+                          second.message);
+    });
+    worker->on(stuck.type, [](hive::task_context& task) -> hive::task_outcome {
+      hive::v1::RetryPolicy retry;
+      retry.set_backoff_initial_ms(3'600'000);
+      retry.set_backoff_max_ms(3'600'000);
+      return task.step(
+          "wire", []() -> std::string { throw std::runtime_error("the bank is down"); }, retry);
+    });
+    REQUIRE(worker->start());
+  }
+
+  hive::detail::canceler request(const hive::detail::declared& called, int value, mailbox<ending>& to,
+                                 const hive::task_options& options = {}) const {
+    return hive::detail::request(*state, called, hive::encode(number{value}), options, to.sink());
+  }
+
+  hive::test_node node{{.skip_time = false}};
+  mailbox<ending> ends;
+  std::optional<hive::app> app{std::in_place, "calls", 2028, node.options()};
+  std::shared_ptr<hive::detail::app_state> state = hive::detail::state_of(*app);
+  std::shared_ptr<hive::client> client = hive::connect(settings()).value();
+  std::optional<hive::worker> worker;
+};
+
+/// A node with an app whose connection can be cut, and with a client that is not affected.
+struct relayed_site {
+  explicit relayed_site(std::optional<hive::duration> call_timeout = {})
+      : app{"calls", 2028, {.endpoint = "127.0.0.1:" + std::to_string(relay.port()), .call_timeout = call_timeout}} {
+    hive::config::client_config settings;
+    settings.endpoint = endpoint;
+    // With the process's runtime, the app would use the client's connection.
+    client.emplace(hive::channel::open(settings, std::make_shared<hive::runtime>()).value());
+  }
+
+  hive::task_id create() {
+    hive::v1::TaskSpec spec = hive::detail::make_spec(unserved, {}, {.queue = "night", .delay = 1h}).value();
+    return client->create_task(std::move(spec))->id;
+  }
+
+  hive::test_node node{{.skip_time = false}};
+  const std::string endpoint = node.options().endpoint;
+  hive::test::tcp_relay relay{static_cast<std::uint16_t>(std::stoi(endpoint.substr(endpoint.rfind(':') + 1)))};
+  hive::app app;
+  std::optional<hive::client> client;
+};
+
+std::string spec_text(const hive::detail::declared& called, const hive::task_options& options) {
+  const auto spec = hive::detail::make_spec(called, {}, options);
+  return spec ? spec->ShortDebugString() : spec.failure().field;
+}
+
+TEST_CASE("an app refuses another edition and wrong options") {
+  const hive::test_node node;
+  const hive::app_options good = node.options();
+  const hive::error old = refusal_of([&] { hive::app("shop", 2027, good); });
+  CHECK(old.field == "edition");
+  CHECK_THAT(old.message, Catch::Contains("hive::app{\"shop\", 2028}"));
+  CHECK(refusal_of([&] { hive::app("", 2028, good); }).field == "name");
+  CHECK(refusal_of([&] { hive::app("shop", 2028, {.endpoint = good.endpoint, .call_timeout = 0s}); }).field ==
+        "call_timeout");
+  CHECK(refusal_of([&] {
+          hive::app("shop", 2028, {.endpoint = good.endpoint, .config_file = "/no/such.toml"});
+        }).code == errc::not_found);
+}
+
+TEST_CASE("a call's options and the declared ones become the task that Python makes") {
+  constexpr hive::task<void()> declared{
+      "a.t", {.queue = "slow", .priority = 3, .max_attempts = 5, .run_timeout = 2s, .limits = {"db", "api:x=2"}}};
+  CHECK(spec_text(broken, {}) == R"(type: "calls.broken" retry { fallback_attempts: 10 })");
+  CHECK(spec_text(declared, {.priority = 0, .backoff = 2s, .backoff_multiplier = 1.5, .limits = {"api:y"}}) ==
+        R"(type: "a.t" retry { max_attempts: 5 backoff_initial_ms: 2000 backoff_multiplier_permille: 1500 } )"
+        R"(timeouts { run_ms: 2000 } limits { name: "db" units: 1 } limits { name: "api" key: "y" units: 1 } )"
+        R"(queue: "slow")");
+  const hive::task_options serial{.unique = {{.key = "k", .lasting = hive::unique_options::span::waiting}}};
+  CHECK_THAT(spec_text(broken, serial),
+             Catch::EndsWith(R"(unique { key: "calls.broken:k" lasting: WAITING is_serial: true })"));
+  CHECK_THAT(spec_text(ask_people, {.unique = {{.key = "k"}}}),
+             Catch::EndsWith(R"(unique { key: "k" is_type_checked: true })"));
+  CHECK_THAT(spec_text(broken, {.idempotency_key = "\n"}),
+             Catch::Contains("01ba4719c80b6fe911b091a7c05124b64eeece964e09c058ef8f9805daca546b"));
+
+  const hive::file scan{std::string(64, 'a'), 12};
+  const auto with_files = hive::detail::make_spec(echo, hive::encode(std::vector{scan, scan})).value();
+  REQUIRE(with_files.files_size() == 1);
+  CHECK(with_files.files(0).bytes() == 12);
+
+  CHECK(spec_text(declared, {.max_attempts = 6}) == "max_attempts");
+  CHECK(spec_text(broken, {.max_attempts = 0}) == "max_attempts");
+  CHECK(spec_text(broken, {.delay = -1s}) == "delay");
+  CHECK(spec_text(broken, {.backoff = 0s}) == "backoff");
+  CHECK(spec_text(broken, {.backoff_jitter = 2}) == "backoff_jitter");
+  CHECK(spec_text(broken, {.limits = {"db=many"}}) == "limits");
+  CHECK(spec_text(broken, {.unique = hive::unique_options{}}) == "unique.key");
+  CHECK(spec_text(broken, {.title = "\xff"}) == "title");
+}
+
+TEST_CASE("a handle gives the result, or says why there is none") {
+  site here;
+  here.start_worker();
+  hive::app& app = *here.app;
+  CHECK(app.run(echo, {7}).value == 7);
+
+  const auto first = app.submit(echo, {8}, {.idempotency_key = "once"});
+  CHECK(app.submit(echo, {8}, {.idempotency_key = "once"}).id() == first.id());
+  CHECK(refusal_of([&] { app.submit(echo, {9}, {.idempotency_key = "once"}); }).code == errc::already_exists);
+  CHECK(app.handle_of(echo, first.id()).result(hive::duration::max()).value == 8);
+  CHECK(refusal_of([&] { app.handle_of(broken, first.id()).result(); }).field == "id");
+  CHECK(refusal_of([&] { app.handle_of(echo, "task-00000000zzzzz").result(); }).code == errc::not_found);
+  CHECK(refusal_of([&] { app.handle_of(echo, "nonsense!"); }).code == errc::invalid_argument);
+  CHECK_THROWS_AS(app.run(hive::task<std::string(number)>{echo.type}, {1}), hive::bad_value);
+
+  const hive::failure failed = failure_of([&] { app.run(broken); });
+  CHECK_THAT(failed.what(), Catch::StartsWith("calls.broken (task-") && Catch::EndsWith("no paper"));
+  CHECK(failed.state() == hive::final_state::failed);
+
+  const auto waiting = app.submit(unserved, {1});
+  CHECK(refusal_of([&] { waiting.result(0s); }).code == errc::deadline_exceeded);
+  CHECK(refusal_of([&] { waiting.result(20ms); }).code == errc::deadline_exceeded);
+  waiting.cancel("not needed");
+  CHECK(failure_of([&] { waiting.result(); }).state() == hive::final_state::canceled);
+}
+
+TEST_CASE("a handle signals, approves, rejects and resolves") {
+  site here;
+  here.start_worker();
+  auto events = here.client->subscribe({}).value();
+  const auto await = [&](std::string_view name, const std::string& id) {
+    hive::v1::TaskEvent seen;
+    while (seen.name() != name || to_string(hive::task_id{seen.task_id()}) != id) seen = events.next(100s)->task();
+  };
+  const auto run = here.app->submit(ask_people);
+  CHECK(run.signal("name", "Ada", "key").empty());
+  CHECK_FALSE(run.signal("name", "Bob", "key").empty());  // the node warns that the key had another value
+  await("task.approval_requested", run.id());
+  run.approve("first", "fine", 5);
+  await("task.approval_requested", run.id());
+  run.reject("second", "too late");
+  CHECK(run.result() == "Ada yes 5 no too late");
+  CHECK(refusal_of([&] { run.signal("name"); }).code == errc::failed_precondition);
+
+  const auto mended = here.app->submit(stuck);
+  await("task.suspended", mended.id());
+  CHECK(mended.resolve("wire", 42).empty());
+  CHECK(mended.result() == 42);
+  const auto given_up = here.app->submit(stuck);
+  await("task.suspended", given_up.id());
+  given_up.resolve_as_failed("wire", "paid by hand");
+  CHECK_THAT(failure_of([&] { given_up.result(); }).what(), Catch::Contains("paid by hand"));
+}
+
+TEST_CASE("a task may wait only for tasks that its worker cannot run, or that have ended") {
+  constexpr hive::task<int(std::string)> waits{"calls.waits"};
+  constexpr hive::task<int()> own{"calls.own"};
+  site here;
+  here.start_worker();
+  hive::app& app = *here.app;
+  app.on(own, []() -> int { return 3; });
+  app.on(broken, [] { throw std::out_of_range("no paper"); });
+  app.on(waits, [&](const std::string& what) {
+    if (what == "other") return app.run(echo, {2}).value;
+    return what == "own" ? app.run(own) : app.handle_of(own, what).result();
+  });
+  app.start();
+  CHECK(app.run(waits, "other") == 2);
+  const auto ended = app.submit(own);
+  ended.result();
+  CHECK(app.run(waits, ended.id()) == 3);
+  for (const std::string& what : {std::string{"own"}, app.submit(own, {.delay = 1h}).id()})
+    CHECK_THAT(failure_of([&] { app.run(waits, what); }).what(), Catch::Contains("use ctx.call"));
+  here.worker.reset();
+  CHECK(failure_of([&] { app.run(broken, {.max_attempts = 1}); }).error_type() == "std::out_of_range");
+}
+
+TEST_CASE("thousands of waits share a few subscriptions, and each gets its own result") {
+  constexpr int count = 2'000;
+  site here;
+  for (int i = 0; i < count; ++i) here.request(echo, i, here.ends);
+  here.request(unserved, 0, here.ends)();  // abandoned at once
+  here.app->submit(unserved, {0});         // travels behind the others
+  CHECK(here.client->status()->subscribers() <= 10);
+  here.start_worker();
+  std::set<int> results;
+  for (int i = 0; i < count; ++i) results.insert(here.ends.take().decoded<number>().value);
+  CHECK(results.size() == count);
+  here.app.reset();
+  CHECK(here.ends.size() == 0);
+}
+
+TEST_CASE("requests beyond the bound are refused until one ends") {
+  site here;
+  hive::app_options options = here.node.options();
+  options.requests_max = 2;
+  hive::app app{"calls", 2028, options};
+  here.state = hive::detail::state_of(app);
+  const auto abandon = here.request(unserved, 1, here.ends);
+  here.request(unserved, 2, here.ends);
+  here.request(echo, 3, here.ends);
+  CHECK(here.ends.take().refused.value().code == errc::resource_exhausted);
+  CHECK(refusal_of([&] { app.submit(unserved, {4}).then([](const auto&) {}); }).code == errc::resource_exhausted);
+  abandon();
+  here.request(echo, 5, here.ends, {.title = std::string(300, 'x')});
+  CHECK(here.ends.take().refused.value().code == errc::invalid_argument);
+  here.start_worker();
+  here.request(echo, 6, here.ends);
+  CHECK(here.ends.take().decoded<number>().value == 6);
+}
+
+TEST_CASE("destroying an app ends each open wait once") {
+  constexpr std::size_t count = 30;
+  mailbox<errc> codes;
+  site here;
+  const auto waiting = here.app->submit(unserved, {1});
+  for (std::size_t i = 0; i < count; ++i) {
+    here.request(unserved, 1, here.ends);
+    waiting.then([&](const hive::outcome<number>& ended) { codes.put(refusal_of([&] { ended.get(); }).code); });
+  }
+  hive::detail::subscribe(
+      *here.state, {}, [](const auto&, const auto&) {}, [&](const hive::error& why) { codes.put(why.code); });
+  SECTION("from outside") {
+    here.app.reset();
+    CHECK(codes.size() == count + 1);
+  }
+  SECTION("from one of its callbacks") {
+    const auto last = here.app->submit(unserved, {2});
+    last.then([&](const auto&) { here.app.reset(); });
+    REQUIRE(here.client->cancel_task(*hive::parse_task_id(last.id())));
+  }
+  for (std::size_t i = 0; i < count; ++i) CHECK(here.ends.take().refused.value().code == errc::unavailable);
+  for (std::size_t i = 0; i < count + 1; ++i) CHECK(codes.take() == errc::unavailable);
+  CHECK(codes.size() + here.ends.size() == 0);
+  CHECK(refusal_of([&] { waiting.result(); }).code == errc::unavailable);
+  here.request(echo, 1, here.ends);
+  CHECK(here.ends.take().refused.value().code == errc::unavailable);
+}
+
+TEST_CASE("a callback may block on hive, and its exception is logged") {
+  mailbox<std::string> lines;
+  mailbox<int> results;
+  site here;
+  here.start_worker();
+  hive::set_log_callback([&](hive::log_level, std::string_view text) { lines.put(std::string{text}); },
+                         hive::log_level::error);
+  here.app->submit(echo, {1}).then([&](const hive::outcome<number>& ended) {
+    results.put(here.app->run(echo, {ended.get().value + 1}).value);
+    throw std::runtime_error("oops");
+  });
+  CHECK(results.take() == 2);
+  CHECK_THAT(lines.take(), Catch::Contains("a callback has thrown an exception: oops"));
+  hive::set_log_callback({});
+}
+
+TEST_CASE("waits outlast an outage that is longer than the call timeout") {
+  mailbox<std::string> messages;
+  relayed_site here{500ms};
+  std::vector<hive::task_id> ids;
+  const auto wait_for_more = [&] {
+    for (int i = 0; i < 10; ++i) {
+      ids.push_back(here.create());
+      here.app.handle_of(unserved, to_string(ids.back())).then([&](const hive::outcome<number>& ended) {
+        messages.put(failure_of([&] { ended.get(); }).what());
+      });
+    }
+  };
+  wait_for_more();
+  here.relay.swallow_answers();
+  wait_for_more();
+  for (const hive::task_id id : ids) REQUIRE(here.client->cancel_task(id, "gone"));
+  for (int i = 0; i < 2; ++i) CHECK(refusal_of([&] { here.app.submit(unserved, {0}); }).code != errc::none);
+  here.relay.cut();
+  std::set<std::string> seen;
+  for (std::size_t i = 0; i < ids.size(); ++i) seen.insert(messages.take());
+  for (const hive::task_id id : ids) CHECK(seen.contains("calls.unserved (" + to_string(id) + "): gone"));
+}
+
+TEST_CASE("events come whole, in order and once, and a window holds them back through a lost connection") {
+  using delivery = std::pair<hive::event, hive::detail::acknowledgment>;
+  constexpr std::uint32_t window = 4;
+  mailbox<delivery> slow;
+  mailbox<delivery> quick;
+  relayed_site here;
+  const auto listen = [&](const hive::event_options& options, mailbox<delivery>& to) {
+    const auto pass = [&to](hive::event one, hive::detail::acknowledgment done) {
+      to.put({std::move(one), std::move(done)});
+    };
+    return hive::detail::subscribe(*hive::detail::state_of(here.app), options, pass, {});
+  };
+  listen({.names = {"task.created"}, .window = window}, slow);
+  const auto stop_quick = listen({.task_types = {unserved.type}}, quick);
+  std::vector<std::string> ids;
+  const auto create_and_see = [&] {
+    ids.push_back(to_string(here.create()));
+    hive::event seen = quick.take().first;
+    CHECK(seen.task_id == ids.back());
+    return seen;
+  };
+  const hive::event first = create_and_see();
+  CHECK(first.name == "task.created");
+  CHECK(first.state == "scheduled");
+  CHECK(first.type == unserved.type);
+  CHECK(first.fields.at("queue") == "night");
+  CHECK(first.fields.at("due_at").ends_with('Z'));
+  for (int i = 0; i < 10; ++i) create_and_see();
+  here.relay.cut();
+  for (int i = 0; i < 10; ++i) create_and_see();
+  CHECK(slow.size() <= window);
+  for (const std::string& id : ids) {
+    const auto [one, acknowledge] = slow.take();
+    CHECK(one.task_id == id);
+    acknowledge();
+  }
+
+  stop_quick();
+  listen({.task_ids = {ids[0], ids[5]}, .after = first.seq}, quick);
+  CHECK(quick.take().first.task_id == ids[5]);
+  CHECK(refusal_of([&] { listen({.names = {"No Such"}}, quick); }).field == "filter.names[0]");
+}
+
+}  // namespace
