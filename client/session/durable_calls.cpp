@@ -1,5 +1,6 @@
 // The members of task_context and durable::handle that use the journal.
 #include <algorithm>
+#include <exception>
 #include <utility>
 
 #include "base/json_scanner.hpp"
@@ -11,6 +12,27 @@
 
 namespace hive {
 namespace {
+
+/// A second exception in a destructor would end the process. So once the attempt has its ending, a call that is made
+/// while an exception unwinds does nothing, and returns `stand_in`.
+template <class Result, class Call>
+Result unless_unwinding(Result stand_in, const Call& call) {
+  try {
+    return call();
+  } catch (const durable::suspended&) {
+    if (std::uncaught_exceptions() == 0) throw;
+    return stand_in;
+  }
+}
+
+durable::handle start_entry(durable::replayer& journal, v1::JournalKey::Kind kind, std::string_view name,
+                            v1::JournalRecord record) {
+  return unless_unwinding(durable::handle{journal, 0}, [&] { return journal.start(kind, name, std::move(record)); });
+}
+
+const v1::JournalEntry& outcome_of(durable::replayer& journal, const durable::handle& started) {
+  return *unless_unwinding(&v1::JournalEntry::default_instance(), [&] { return &journal.outcome(started); });
+}
 
 v1::JournalRecord wait_record(milliseconds duration) {
   v1::JournalRecord record;
@@ -53,12 +75,12 @@ durable::answer answer_of(std::string_view text) {
 }  // namespace
 
 std::string durable::handle::get() const {
-  const auto& entry = owner_->outcome(*this);
+  const auto& entry = outcome_of(*owner_, *this);
   return entry.has_items() ? counts_text(entry) : entry.value();
 }
 
 durable::answer durable::handle::answer() const {
-  const auto& entry = owner_->outcome(*this);
+  const auto& entry = outcome_of(*owner_, *this);
   auto found = answer_of(entry.value());
   found.is_timed_out = entry.outcome() == v1::JournalEntry::OUTCOME_TIMED_OUT;
   return found;
@@ -71,7 +93,7 @@ durable::replayer& task_context::journal() const {
 
 std::string task_context::step(std::string_view name, const std::function<std::string()>& body,
                                const v1::RetryPolicy& retry) {
-  return journal().step(name, body, retry);
+  return unless_unwinding(std::string{}, [&] { return journal().step(name, body, retry); });
 }
 
 std::string task_context::step_key() const {
@@ -82,8 +104,8 @@ std::string task_context::step_key() const {
 void task_context::sleep(std::string_view name, milliseconds duration) { start_sleep(name, duration).get(); }
 
 std::optional<std::string> task_context::signal(std::string_view name, std::optional<milliseconds> timeout) {
-  const auto& entry = journal().outcome(start_signal(name, timeout));
-  if (entry.key().kind() != v1::JournalKey::KIND_SIGNAL) return std::nullopt;
+  const auto& entry = outcome_of(journal(), start_signal(name, timeout));
+  if (entry.key().kind() == v1::JournalKey::KIND_TIMEOUT) return std::nullopt;
   return entry.value().empty() ? "null" : entry.value();
 }
 
@@ -112,7 +134,7 @@ durable::handle task_context::start(v1::TaskSpec child, durable::call_options op
   v1::JournalRecord record;
   *record.mutable_call()->mutable_task() = std::move(child);
   record.mutable_call()->set_is_detached(options.detach);
-  return journal().start(v1::JournalKey::KIND_CALL, name, std::move(record));
+  return start_entry(journal(), v1::JournalKey::KIND_CALL, name, std::move(record));
 }
 
 durable::handle task_context::start(v1::PlanDocument plan, durable::call_options options) {
@@ -121,7 +143,7 @@ durable::handle task_context::start(v1::PlanDocument plan, durable::call_options
   v1::JournalRecord record;
   *record.mutable_call()->mutable_plan() = std::move(plan);
   record.mutable_call()->set_is_detached(options.detach);
-  return journal().start(v1::JournalKey::KIND_CALL, name, std::move(record));
+  return start_entry(journal(), v1::JournalKey::KIND_CALL, name, std::move(record));
 }
 
 durable::handle task_context::start(const v1::DefinitionCall& definition, durable::call_options options) {
@@ -134,34 +156,41 @@ durable::handle task_context::start(const v1::DefinitionCall& definition, durabl
                       (definition.version() == 0 ? "" : "@" + std::to_string(definition.version())));
   call.set_arguments(definition.arguments());
   call.set_is_detached(options.detach);
-  return journal().start(v1::JournalKey::KIND_CALL, definition.name(), std::move(record));
+  return start_entry(journal(), v1::JournalKey::KIND_CALL, definition.name(), std::move(record));
 }
 
 durable::handle task_context::start_sleep(std::string_view name, milliseconds duration) {
-  return journal().start(v1::JournalKey::KIND_SLEEP, name, wait_record(duration));
+  return start_entry(journal(), v1::JournalKey::KIND_SLEEP, name, wait_record(duration));
 }
 
 durable::handle task_context::start_signal(std::string_view name, std::optional<milliseconds> timeout) {
-  return journal().start(v1::JournalKey::KIND_TIMEOUT, name, timeout ? wait_record(*timeout) : v1::JournalRecord{});
+  return start_entry(journal(), v1::JournalKey::KIND_TIMEOUT, name,
+                     timeout ? wait_record(*timeout) : v1::JournalRecord{});
 }
 
 durable::handle task_context::start_approval(std::string_view name, const durable::approval_options& options) {
   auto record = wait_record(options.timeout);
   record.mutable_wait()->set_prompt(as_utf8(options.prompt));
   for (const auto& approver : options.by) record.mutable_wait()->add_approvers(as_utf8(approver));
-  return journal().start(v1::JournalKey::KIND_APPROVAL, name, std::move(record));
+  return start_entry(journal(), v1::JournalKey::KIND_APPROVAL, name, std::move(record));
 }
 
 std::vector<std::string> task_context::all(const std::vector<durable::handle>& handles) {
-  journal().wait_all(handles);
+  unless_unwinding(false, [&] { return journal().wait_all(handles), true; });
   std::vector<std::string> values;
   values.reserve(handles.size());
   for (const auto& started : handles) values.push_back(started.get());
   return values;
 }
 
-std::size_t task_context::first(const std::vector<durable::handle>& handles) { return journal().wait_first(handles); }
-bool task_context::changed(std::string_view name) { return journal().changed(name); }
+std::size_t task_context::first(const std::vector<durable::handle>& handles) {
+  return unless_unwinding<std::size_t>(0, [&] { return journal().wait_first(handles); });
+}
+
+bool task_context::changed(std::string_view name) {
+  return unless_unwinding(false, [&] { return journal().changed(name); });
+}
+
 void task_context::fail_on_change() { journal().fail_on_change(); }
 void task_context::restart(std::string payload) { journal().restart(std::move(payload)); }
 
