@@ -21,12 +21,14 @@ class attempt_link {
 
   [[nodiscard]] virtual const v1::TaskAssignment& assignment() const = 0;
 
-  // These three block.
+  // These four block.
   /// Sends records in order and returns their answers, with advice for each refusal. Once the attempt is over, the
   /// rest get stop_attempt.
   virtual std::vector<v1::TaskResultItem> ask(std::vector<v1::TaskReport> reports) = 0;
   virtual result<v1::GetJournalResponse> read(const v1::GetJournalRequest& request) = 0;
   virtual void log(std::string_view text) = 0;
+  /// Ends the attempt without its handler, which cannot be unwound. Blocks the handler's thread for ever.
+  virtual void retire_thread() = 0;
 
   [[nodiscard]] virtual bool is_draining() const = 0;
   /// Whether the worker has no free slot.

@@ -8,7 +8,7 @@ call_matcher::call_matcher(const std::vector<const v1::JournalEntry*>& recorded,
     : has_digests_(has_digests) {
   for (const v1::JournalEntry* entry : recorded) {
     const entry_key key = entry_key::of(entry->key());
-    if (key.kind == v1::JournalKey::KIND_SIGNAL) continue;
+    if (key.kind == v1::JournalKey::KIND_SIGNAL || entry->is_memo()) continue;
     unasked_.emplace(key, entry);
     (entry->is_marker() ? marker_positions_ : work_positions_).insert(entry->position());
   }

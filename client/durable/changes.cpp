@@ -1,6 +1,7 @@
 // Compares the code with its journal: which entry a call takes, what lies ahead of it, and whether the two diverge.
 #include <algorithm>
 
+#include "base/utf8.hpp"
 #include "client/durable/replayer.hpp"
 
 namespace hive::durable {
@@ -10,6 +11,7 @@ using mismatch = call_matcher::mismatch;
 
 constexpr int names_told_max = 20;
 constexpr std::size_t warnings_max = 20;
+constexpr std::size_t prompt_bytes_told = 400;
 
 std::string mismatch_text(const mismatch& found) {
   const std::string entry = describe_entry(found.key.kind, found.key.text());
@@ -38,8 +40,7 @@ void replayer::check_supported() {
   std::string cause = link_->assignment().is_structured() ? "it is structured" : "";
   for (const v1::JournalEntry* entry : copy_.entries()) {
     const char* missing = cause.empty() ? missing_call_of(*entry) : nullptr;
-    if (missing != nullptr)
-      cause = describe_entry(entry->key().kind(), entry_key::of(entry->key()).text()) + " " + missing;
+    if (missing != nullptr) cause = describe_entry(*entry) + " " + missing;
   }
   if (cause.empty()) return;
   // Parking keeps the run and its children for a worker that can continue it.
@@ -62,6 +63,8 @@ void replayer::tell_mismatches(lock_type& lock) {
     const std::string text = mismatch_text(found);
     const bool is_bug = found.why != mismatch::cause::other_arguments;
     if (is_bug && fails_on_change_) fail(lock, text);
+    if (has_edition_ && !accepts_changed_arguments_)
+      fail(lock, text + "; otherwise restore the code, or call accept_changed_arguments() if the change is harmless");
     if (++warnings_ > warnings_max) continue;
     const bool is_swapped = found.why == mismatch::cause::swapped;
     warn(lock, (is_swapped ? "error: " : "") + text +
@@ -70,9 +73,35 @@ void replayer::tell_mismatches(lock_type& lock) {
   }
 }
 
+void replayer::accept_changed_arguments() {
+  const lock_type lock(mutex_);
+  accepts_changed_arguments_ = true;
+}
+
+/// After a cancel, the difference must not keep the cleanup from running.
+void replayer::check_prompt(lock_type& lock, const entry_key& key, const std::string& prompt) {
+  const v1::JournalEntry& entry = copy_.at(key);
+  const bool is_answerable = entry.number() == 0 || entry.outcome() == v1::JournalEntry::OUTCOME_COMPLETED;
+  if (!entry.has_key() || !is_answerable || entry.prompt() == prompt || has_cancel()) return;
+  const auto quoted = [](std::string_view text) { return "'" + std::string{cut_utf8(text, prompt_bytes_told)} + "'"; };
+  fail(lock, describe_entry(entry) + " was asked as " + quoted(entry.prompt()) + ", but the code now asks " +
+                 quoted(prompt) + "; restore the prompt, or ask again under another name behind changed()");
+}
+
+/// An error that is gone now may have withdrawn the call on its way out. That is no bug if the run has gone on since.
+void replayer::check_withdrawal(lock_type& lock, const v1::JournalEntry& entry) {
+  const v1::JournalPage& page = link_->assignment().journal();
+  if (entry.is_persistent() || withdrawn_.contains(entry_key::of(entry.key())) || has_cancel()) return;
+  if (entry.number() <= std::max(page.suspended_position(), page.lost_after_number())) return;
+  fail(lock, "an earlier attempt has canceled " + describe_entry(entry) +
+                 ", but this one waits for it; restore the code, or cancel this run and rerun it");
+}
+
+void replayer::warn(const std::string& message) { link_->log("hive: " + message + "\n"); }
+
 void replayer::warn(lock_type& lock, const std::string& message) {
   lock.unlock();
-  link_->log("hive: " + message + "\n");
+  warn(message);
   lock.lock();
 }
 
@@ -92,9 +121,16 @@ bool replayer::ends_lost_attempt(const v1::JournalEntry& marker) const {
   return marker.number() > recorded_position_;
 }
 
-void replayer::begin_work(lock_type& lock) {
+void replayer::begin_work(lock_type& lock, bool is_undo) {
   first_new_number_ = 0;
-  if (std::exchange(has_begun_work_, true) || is_threaded_) return;
+  has_begun_work_ = true;
+  // A retry has removed this undo from the middle of the journal, so the later entries are still to be asked for.
+  const bool is_repeated = is_undo && link_->assignment().journal().repeated_undo_number() != 0;
+  if (!is_repeated && !std::exchange(is_code_judged_, true) && !is_threaded_) judge_code(lock);
+  queue_blocks(lock);
+}
+
+void replayer::judge_code(lock_type& lock) {
   v1::JournalRecord record;
   std::vector<const v1::JournalEntry*> skipped;  // true markers
   for (const auto& [key, entry] : matcher_.unasked()) {
@@ -113,7 +149,8 @@ void replayer::begin_work(lock_type& lock) {
   if (!skipped.empty())
     message += "; this run took the new branch of changed(\"" + skipped.front()->key().name() +
                "\"), which this code lacks, so restore that guard";
-  warn(lock, message);
+  if (has_edition_ && skipped.empty()) message += "; restore the code, or guard the change with changed()";
+  if (!has_edition_) warn(lock, message);
   send(lock, {std::move(record)});
   if (fails_on_change_) fail(lock, message);
 }
@@ -127,9 +164,9 @@ bool replayer::changed(std::string_view name) {
     const bool is_old_run = lies_ahead(record.position(), /*is_for_marker=*/true);
     record.set_is_marker(has_digests_);
     record.set_is_inserted(has_digests_ && is_old_run);
-    v1::JournalRecord::Step answer;
-    answer.set_outcome(v1::JournalEntry::OUTCOME_COMPLETED);
-    answer.set_value(is_old_run ? "false" : "true");
+    const auto earlier = guards_.find(name);
+    step_end answer = ended_as(v1::JournalEntry::OUTCOME_COMPLETED);
+    answer.set_value((earlier == guards_.end() ? !is_old_run : earlier->second) ? "true" : "false");
     record_step(lock, record, std::move(answer));
   }
   while (copy_.closed(found.key) == nullptr) send(lock, {v1::JournalRecord{}});
@@ -137,7 +174,9 @@ bool replayer::changed(std::string_view name) {
   // The earlier code had no pause here, so the old branch may still claim the entries of deferred calls.
   if (!entry.is_inserted()) decide_deferred(lock);
   receive(lock, entry);
-  return checked(lock, entry).value() == "true";
+  const bool is_new = checked(lock, entry).value() == "true";
+  if (has_edition_) guards_[std::string{name}] = is_new;  // so that a loop keeps to one branch
+  return is_new;
 }
 
 }  // namespace hive::durable

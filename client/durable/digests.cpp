@@ -68,6 +68,10 @@ std::string fingerprint_of(const v1::JournalRecord::Call& call) {
   return sha256_hex(text);
 }
 
+std::string fingerprint_of(std::string_view arguments) {
+  return arguments.empty() ? std::string{} : sha256_hex(argument_form(arguments));
+}
+
 std::string digest_of(const std::string& fingerprint, std::uint32_t earlier) {
   return sha256_hex(fingerprint + "#" + std::to_string(earlier)).substr(0, digest_bytes);
 }

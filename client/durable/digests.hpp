@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "hive/v1/journal.pb.h"
 
@@ -13,8 +14,11 @@ namespace hive::durable {
 /// Task options do not count. Nor do white space, escapes and the order of keys in JSON.
 std::string fingerprint_of(const v1::JournalRecord::Call& call);
 
+/// The same for the arguments of a step, as JSON. A step without any, such as a closure, has an empty fingerprint.
+std::string fingerprint_of(std::string_view arguments);
+
 /// The 32 characters that the journal stores. `earlier` counts the earlier calls with the same kind, name and
-/// fingerprint. A step is a closure, so its fingerprint is empty.
+/// fingerprint.
 std::string digest_of(const std::string& fingerprint, std::uint32_t earlier);
 
 }  // namespace hive::durable

@@ -2,7 +2,15 @@
 
 #include <algorithm>
 
+#include "base/utf8.hpp"
+#include "client/worker.hpp"
+
 namespace hive::durable {
+namespace {
+
+constexpr std::size_t name_bytes_max = 128;
+
+}  // namespace
 
 v1::JournalKey entry_key::message() const {
   v1::JournalKey key;
@@ -21,6 +29,23 @@ std::string describe_entry(v1::JournalKey::Kind kind, std::string_view name) {
   if (kind == v1::JournalKey::KIND_APPROVAL) word = "approval";
   if (kind == v1::JournalKey::KIND_CALL) word = "call";
   return std::string{"the "} + word + " '" + std::string{name} + "'";
+}
+
+std::string describe_entry(const v1::JournalEntry& entry) {
+  return describe_entry(entry.key().kind(), entry_key::of(entry.key()).text());
+}
+
+void check_name(std::string_view name) {
+  const auto is_forbidden = [](char one) { return one == '#' || one == '\x7f' || (one >= '\0' && one < ' '); };
+  const std::string text = as_utf8(std::string{name.substr(0, 2 * name_bytes_max)});
+  if (!name.empty() && name.size() <= name_bytes_max && text == name && std::ranges::none_of(name, is_forbidden))
+    return;
+  throw task_error("name: must have 1 to 128 bytes of UTF-8 without '#' or control characters, got '" + text + "'",
+                   false);
+}
+
+std::string derived_name(std::string_view first, std::string_view second) {
+  return std::string{cut_utf8(std::string{first}.append(second), name_bytes_max)};
 }
 
 bool has_history(const v1::JournalPage& page) {
@@ -78,9 +103,9 @@ const v1::JournalEntry* journal_copy::first_canceled() const {
   return first_canceled_ != nullptr && first_canceled_->number() <= known_number_ ? first_canceled_ : nullptr;
 }
 
-std::uint32_t journal_copy::tries(const entry_key& key) const {
+const v1::JournalEntry& journal_copy::at(const entry_key& key) const {
   const auto found = entries_.find(key);
-  return found == entries_.end() ? 0 : found->second.entry.tries();
+  return found == entries_.end() ? v1::JournalEntry::default_instance() : found->second.entry;
 }
 
 std::optional<journal_copy::time_point> journal_copy::due(const entry_key& key) const {

@@ -29,6 +29,12 @@ struct entry_key {
 
 /// Names an entry in a message, as in "the step 'charge'".
 std::string describe_entry(v1::JournalKey::Kind kind, std::string_view name);
+std::string describe_entry(const v1::JournalEntry& entry);
+
+/// Throws task_error unless an entry may have this name.
+void check_name(std::string_view name);
+/// The two parts as one name, which is cut to fit.
+std::string derived_name(std::string_view first, std::string_view second);
 
 /// Whether a function has used this journal. A task can get signals without being a durable function.
 bool has_history(const v1::JournalPage& page);
@@ -49,9 +55,9 @@ class journal_copy {
   [[nodiscard]] const v1::JournalEntry* closed(const entry_key& key) const;
   /// The canceled entry with the lowest number, or null.
   [[nodiscard]] const v1::JournalEntry* first_canceled() const;
+  /// The open or closed entry. If there is none, an empty one.
+  [[nodiscard]] const v1::JournalEntry& at(const entry_key& key) const;
   [[nodiscard]] bool contains(const entry_key& key) const { return entries_.contains(key); }
-  /// The tries that an open step has had.
-  [[nodiscard]] std::uint32_t tries(const entry_key& key) const;
   /// When an open wait ends, or when an open step's next try is due.
   [[nodiscard]] std::optional<time_point> due(const entry_key& key) const;
   /// All entries, open or closed. The pointers stay valid.

@@ -3,23 +3,10 @@
 #include <algorithm>
 #include <stdexcept>
 
-#include "base/utf8.hpp"
 #include "client/durable/digests.hpp"
-#include "client/worker.hpp"
 
 namespace hive::durable {
 namespace {
-
-constexpr std::size_t name_bytes_max = 128;
-
-void check_name(std::string_view name) {
-  const auto is_forbidden = [](char one) { return one == '#' || one == '\x7f' || (one >= '\0' && one < ' '); };
-  const std::string text = as_utf8(std::string{name.substr(0, 2 * name_bytes_max)});
-  if (!name.empty() && name.size() <= name_bytes_max && text == name && std::ranges::none_of(name, is_forbidden))
-    return;
-  throw task_error("name: must have 1 to 128 bytes of UTF-8 without '#' or control characters, got '" + text + "'",
-                   false);
-}
 
 journal_copy read_whole_journal(attempt_link& link) {
   journal_copy copy;
@@ -60,7 +47,7 @@ replayer::replayer(std::unique_ptr<attempt_link> link, bool replays_always)
   first_new_number_ = link_->assignment().journal().first_new_number();
 }
 
-handle replayer::start(kind what, std::string_view name, v1::JournalRecord record) {
+handle replayer::start(kind what, std::string_view name, v1::JournalRecord record, void (*check)(std::string_view)) {
   const bool has_arguments = has_digests_ && record.has_call();
   const std::string fingerprint = has_arguments ? fingerprint_of(record.call()) : std::string{};
   lock_type lock(mutex_);
@@ -68,7 +55,14 @@ handle replayer::start(kind what, std::string_view name, v1::JournalRecord recor
   const call_matcher::match found = has_arguments ? matcher_.by_arguments(what, std::string{name}, fingerprint)
                                                   : matcher_.by_count(what, std::string{name});
   const std::size_t place = waits_.size();
-  waits_.push_back({found.key, passed_number_, nullptr});
+  waits_.push_back({.key = found.key,
+                    .passed_number = is_structured_ ? 0 : passed_number_,
+                    .digest = found.digest,
+                    .check = check,
+                    .shield = shields_.empty() ? 0 : shields_.back(),
+                    .is_detached = record.call().is_detached()});
+  if (has_edition_ && what == v1::JournalKey::KIND_APPROVAL) check_prompt(lock, found.key, record.wait().prompt());
+  if (has_level_23() && record.has_call()) record.mutable_call()->set_is_persistent(!record.call().is_detached());
   record = begin_record(found, std::move(record));
   if (found.is_deferred) {
     deferred_.emplace_back(place, std::move(record));
@@ -94,13 +88,21 @@ void replayer::restart(std::string payload) {
 }
 
 bool replayer::is_replaying() const {
-  const lock_type lock(mutex_);
-  if (first_new_number_ != 0) return true;
+  lock_type lock(mutex_);
+  return is_replaying(lock);
+}
+
+bool replayer::is_replaying(lock_type&) const {
+  if (first_new_number_ != 0 || (has_edition_ && ending_)) return true;
   return !has_begun_work_ && (matcher_.has_work_from(0) || matcher_.has_marker_from(position_));
 }
 
+bool replayer::has_level_23() const { return has_edition_ && link_->assignment().journal_level() >= 23; }
+
 void replayer::finish() {
   lock_type lock(mutex_);
+  await_strays(lock);
+  if (ending_ || is_lost_) return;
   try {
     check_not_over(lock);
     send_opens(lock);
@@ -134,6 +136,7 @@ void replayer::amend(v1::TaskReport& report, bool has_stopped) const {
 void replayer::claim_name(lock_type& lock, kind what, std::string_view name) {
   check_name(name);
   check_call(lock, describe_entry(what, name));
+  check_not_canceled(lock, describe_entry(what, name));
   const auto thread = std::this_thread::get_id();
   is_threaded_ = is_threaded_ || thread != home_thread_;
   if (threads_by_name_.try_emplace({what, std::string{name}}, thread).first->second != thread)
@@ -143,6 +146,7 @@ void replayer::claim_name(lock_type& lock, kind what, std::string_view name) {
 v1::JournalRecord replayer::begin_record(const call_matcher::match& call, v1::JournalRecord record) const {
   *record.mutable_key() = call.key.message();
   record.set_digest(call.digest);
+  record.set_is_shielded(!shields_.empty());
   if (has_digests_) record.set_position(position_);
   // An inserted entry has a high number, but does not carry the function past a cancel.
   const v1::JournalEntry* const cancel = copy_.first_canceled();
@@ -160,14 +164,17 @@ void replayer::queue_open(std::size_t place, v1::JournalRecord record) {
 
 void replayer::check_call(lock_type& lock, const std::string& what) {
   check_not_over(lock);
+  misfit_signal_.reset();
   if (const current_step& step = current_step::here(); step.owner == this)
     fail(lock, "the step '" + step.key->text() + "' calls " + what + ", but a step cannot use the journal");
 }
 
-void replayer::check_not_over(lock_type&) {
+void replayer::check_not_over(lock_type& lock) {
   if (const auto number = link_->cancel_pending_at()) copy_.note_cancel(*number);
   is_lost_ = is_lost_ || link_->is_over();
-  if (ending_ || is_lost_) throw suspended{};
+  if (!ending_ && !is_lost_) return;
+  note_late_call(lock);
+  throw suspended{};
 }
 
 void replayer::end(lock_type&, v1::TaskReport report) {
@@ -177,7 +184,11 @@ void replayer::end(lock_type&, v1::TaskReport report) {
 
 void replayer::fail(lock_type& lock, const std::string& message) {
   v1::TaskReport report;
-  report.mutable_failed()->set_message(message);
+  if (has_edition_) {
+    report.mutable_parked()->set_message(message);
+  } else {
+    report.mutable_failed()->set_message(message);
+  }
   end(lock, std::move(report));
 }
 
@@ -186,6 +197,7 @@ void replayer::send_opens(lock_type& lock) {
   std::vector<v1::JournalRecord> records;
   for (auto& [place, record] : std::exchange(unopened_, {})) {
     if (waits_[place].entry != nullptr) continue;  // its signal was there
+    if (!record.has_withdraw() && withdrawn_.contains(waits_[place].key)) continue;
     record.set_is_inserted(has_digests_ && lies_ahead(record.position()));
     records.push_back(std::move(record));
   }
@@ -195,12 +207,15 @@ void replayer::send_opens(lock_type& lock) {
 }
 
 std::optional<std::string> replayer::send(lock_type& lock, std::vector<v1::JournalRecord> records, bool may_fail_step) {
+  records.insert(records.begin(), unsent_memos_.begin(), unsent_memos_.end());
+  unsent_memos_.clear();
   std::vector<v1::TaskReport> reports(records.size());
   std::vector<entry_key> keys;
   for (std::size_t i = 0; i < records.size(); ++i) {
     keys.push_back(entry_key::of(records[i].key()));
     records[i].set_is_quiet(i + 1 < records.size());
     records[i].set_known_number(copy_.known_number());
+    if (!has_level_23()) records[i].clear_arguments();
     *reports[i].mutable_record() = std::move(records[i]);
   }
   if (std::exchange(has_untold_signals_, false)) add_taken(signals_taken_, reports.back());
@@ -211,6 +226,7 @@ std::optional<std::string> replayer::send(lock_type& lock, std::vector<v1::Journ
   for (std::size_t i = 0; i < items.size(); ++i) {
     if (is_ok(items[i].status())) {
       copy_.add(items[i].journal(), i + 1 < items.size());
+      if (has_edition_ && !items[i].warning().empty()) warn(lock, items[i].warning());
       continue;
     }
     const v1::ReportAdvice& advice = items[i].advice();
@@ -222,10 +238,14 @@ std::optional<std::string> replayer::send(lock_type& lock, std::vector<v1::Journ
 }
 
 void replayer::receive(lock_type& lock, const v1::JournalEntry& entry) {
-  if (replays_always_ && entry.number() > start_number_) suspend(lock, {}, false);
+  if (replays_always_ && entry.number() > start_number_ && !has_stray()) suspend(lock, {}, false);
   seen_number_ = std::max(seen_number_, entry.number());
   active_at_ = std::chrono::steady_clock::now();
-  if (!entry.is_inserted() || entry.outcome() == v1::JournalEntry::OUTCOME_CANCELED)
+  const bool is_cancel = entry.outcome() == v1::JournalEntry::OUTCOME_CANCELED;
+  const bool has_value = entry.outcome() == v1::JournalEntry::OUTCOME_COMPLETED && !entry.has_undo();
+  has_received_cancel_ = has_received_cancel_ || is_cancel;
+  last_resolved_ = entry.is_resolved() && has_value ? &entry : nullptr;
+  if (is_cancel || !(entry.is_inserted() || entry.is_shielded()))
     passed_number_ = std::max(passed_number_, entry.number());
   if (entry.is_inserted()) return;
   position_ = std::max(position_, entry.number());
@@ -237,7 +257,7 @@ const v1::JournalEntry& replayer::checked(lock_type&, const v1::JournalEntry& en
   if (entry.outcome() != v1::JournalEntry::OUTCOME_FAILED) return entry;
   const entry_key key = entry_key::of(entry.key());
   failed_numbers_[key.text()] = entry.number();
-  const std::string message = describe_entry(key.kind, key.text()) + " failed: " + entry.message();
+  const std::string message = describe_entry(entry) + " failed: " + entry.message();
   if (key.kind == v1::JournalKey::KIND_STEP) throw step_failed{message, key.text(), entry.error().type()};
   throw call_failed{message, key.text(), entry.error().type()};
 }

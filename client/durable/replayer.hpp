@@ -3,11 +3,13 @@
 #include <chrono>
 #include <cstdint>
 #include <deque>
+#include <exception>
 #include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <stop_token>
 #include <string>
 #include <string_view>
@@ -19,12 +21,33 @@
 #include "client/durable/attempt_link.hpp"
 #include "client/durable/call_matcher.hpp"
 #include "client/durable/journal_copy.hpp"
+#include "client/durable/undo_blocks.hpp"
 #include "hive/v1/api.pb.h"
 
 namespace hive::durable {
 
 /// The level of the journal protocol that workers declare.
 inline constexpr std::uint32_t declared_journal_level = 21;
+
+using step_end = v1::JournalRecord::Step;
+
+step_end ended_as(v1::JournalEntry::Outcome outcome);
+step_end failed_try(const std::string& message, bool is_retryable, const std::string& error_type = {});
+
+/// A step, as the replayer sees it.
+struct step_call {
+  /// Runs one try, and does not throw. If the try is left running, it sets `stray` to something that its thread owns.
+  using try_function = std::function<step_end(const std::stop_token& stop, std::weak_ptr<void>& stray)>;
+
+  std::string_view name;
+  std::string_view arguments{};  // JSON; empty for none
+  try_function run_try{};
+  v1::RetryPolicy retry{};
+  /// For an undo: the highest number that the function had received when its block began.
+  std::optional<std::uint32_t> undo_after{};
+  /// Instead of `run_try`, for a step without code: the body of its only record.
+  v1::JournalRecord record{};
+};
 
 /// One attempt of a durable function: replays what is recorded, records what is new, and decides when to suspend.
 /// Thread-safe. Its mutex is never held while the link blocks or a step runs.
@@ -40,7 +63,8 @@ class replayer {
   bool changed(std::string_view name);
   [[nodiscard]] std::string step_key() const;
   /// Starts a wait or a call. A wait for a signal has the kind TIMEOUT, and a record without a body if it has none.
-  handle start(kind what, std::string_view name, v1::JournalRecord record);
+  /// `check` gets the signal's value as soon as the wait takes it, and throws if that does not fit.
+  handle start(kind what, std::string_view name, v1::JournalRecord record, void (*check)(std::string_view) = nullptr);
   /// Waits for the entry. Throws if it was canceled or has failed.
   const v1::JournalEntry& outcome(const handle& started);
   void wait_all(const std::vector<handle>& handles);
@@ -51,12 +75,58 @@ class replayer {
   /// While steps run: the token that a cancel, or the end of the attempt, stops.
   [[nodiscard]] std::optional<std::stop_token> step_token() const;
 
+  // For a workflow of an app; see client/workflow.hpp. Only its own thread makes calls, and they return failed entries
+  // instead of throwing.
+  /// Applies the rules of edition 2028. Call it first.
+  void adopt_edition();
+  /// Parks the run and returns false if this is another thread, or an exception is unwinding.
+  bool admits_caller();
+  const v1::JournalEntry& run_step(const step_call& step);
+  /// Records a step that the node performs on a child: it sends a signal, or gives the id if `signal` is empty.
+  const v1::JournalEntry& send_to(const handle& child, std::string_view signal, const std::string& value);
+  const v1::JournalEntry& entry_of(const handle& started);
+  /// Waits for all. Returns the earliest entry that is canceled, failed, withdrawn or a signal's timeout, or null.
+  const v1::JournalEntry* first_failure(const std::vector<handle>& handles);
+  void withdraw(const handle& started);
+  /// Whether the function itself has withdrawn the entry. Otherwise the failure of a sibling has ended its tries.
+  [[nodiscard]] bool has_withdrawn(const v1::JournalEntry& entry) const;
+  void accept_changed_arguments();
+  void enter_shield();
+  void leave_shield();
+  void enter_block(std::string_view undo, std::string_view arguments);
+  void leave_block();
+
+  struct progress {
+    std::size_t call_count;  // without steps
+    std::uint32_t seen_number;
+    bool is_canceled;  // the function has received a final cancel
+  };
+  [[nodiscard]] progress where() const;
+
+  enum class closing : std::uint8_t { block, function };
+  /// Awaits or withdraws the unfinished calls, except the `first` ones. Returns first_failure() of the children that
+  /// nobody has awaited.
+  const v1::JournalEntry* close_calls(std::size_t first, closing what, bool has_failed);
+  /// Ends the attempt unless the function may end here. `act` says how, as in "returns".
+  void check_return(const std::string& act);
+  /// Throws if the function may not restart here.
+  void check_restart();
+  void warn_of_dropped_signals();
+  [[nodiscard]] bool has_met_cancel() const;
+  [[noreturn]] void end_by_cancel();
+  /// `number`: the entry that has failed, or 0.
+  [[noreturn]] void end_by_failure(const std::string& message, const std::string& error_type, std::uint32_t number);
+  /// Parks the run, unless the attempt has an ending. If the last signal did not fit, the node rejects it.
+  void note_bug(v1::JournalParking bug);
+  void warn(const std::string& message);
+  [[nodiscard]] const v1::TaskAssignment& assignment() const { return link_->assignment(); }
+
   // For the session.
   /// Parks the run and throws `suspended` if another SDK has used calls or options in it that this one lacks.
   void check_supported();
   /// The node has said that a cancel is pending. Runs the stop callbacks of steps.
   void note_cancel(std::uint32_t last_number);
-  /// Creates the children that the handler has started just before its end.
+  /// Creates the children that the handler has started just before its end, and waits for stray tries.
   void finish();
   /// The handler has let this failure pass.
   void note_uncaught(const entry_failed& failure);
@@ -71,6 +141,11 @@ class replayer {
     entry_key key;
     std::uint32_t passed_number = 0;          // when it began
     const v1::JournalEntry* entry = nullptr;  // once the handler has received it
+    std::string digest{};
+    void (*check)(std::string_view) = nullptr;
+    std::uint32_t shield = 0;  // the innermost one around its start; 0 for none
+    bool is_detached = false;
+    bool is_awaited = false;
   };
   /// The records of calls that have been started, with their places in waits_.
   using record_list = std::vector<std::pair<std::size_t, v1::JournalRecord>>;
@@ -82,6 +157,9 @@ class replayer {
   void queue_open(std::size_t place, v1::JournalRecord record);
   void check_call(lock_type& lock, const std::string& what);
   void check_not_over(lock_type& lock);
+  [[nodiscard]] bool is_replaying(lock_type& lock) const;
+  [[nodiscard]] bool has_level_23() const;
+  [[nodiscard]] bool has_cancel() const { return copy_.is_cancel_pending() || copy_.has_met_cancel(); }
   [[noreturn]] void end(lock_type& lock, v1::TaskReport report);
   [[noreturn]] void fail(lock_type& lock, const std::string& message);
   void send_opens(lock_type& lock);
@@ -99,25 +177,62 @@ class replayer {
   [[nodiscard]] bool lies_ahead(std::uint32_t position, bool is_for_marker = false) const;
   /// If so, a step of the marker's new branch may have been running.
   [[nodiscard]] bool ends_lost_attempt(const v1::JournalEntry& marker) const;
-  void begin_work(lock_type& lock);
+  void check_prompt(lock_type& lock, const entry_key& key, const std::string& prompt);
+  void check_withdrawal(lock_type& lock, const v1::JournalEntry& entry);
+  /// Call it before new work is sent or run.
+  void begin_work(lock_type& lock, bool is_undo = false);
+  void judge_code(lock_type& lock);
 
   // steps.cpp
-  v1::JournalRecord::Step run_body(lock_type& lock, const entry_key& key, const std::function<std::string()>& body);
+  /// Finds the step's entry, and returns the fields that all its records have.
+  v1::JournalRecord begin_step(lock_type& lock, const step_call& step);
+  /// Makes the step's next record, or waits until that is due. `is_opened`: this attempt has opened its entry.
+  void advance_step(lock_type& lock, const step_call& step, const v1::JournalRecord& call, bool& is_opened);
+  step_end run_try(lock_type& lock, const entry_key& key, const step_call& step);
+  /// The limit of tries that somebody has chosen for the step; 0 if there is none.
+  [[nodiscard]] std::uint32_t chosen_tries(const step_call& step) const;
+  void add_retry(lock_type& lock, const entry_key& key, const step_call& step, step_end& failed);
+  /// Whether an abandoned try could still have its effect after an undo.
+  [[nodiscard]] bool has_stray() const;
+  void await_strays(lock_type& lock);
   /// `call` comes from begin_record().
-  void record_step(lock_type& lock, const v1::JournalRecord& call, v1::JournalRecord::Step ended);
+  void record_step(lock_type& lock, const v1::JournalRecord& call, step_end ended);
 
   // waiting.cpp
   wait& wait_of(lock_type& lock, const handle& started);
   [[nodiscard]] entry_key next_signal(const std::string& name) const;
   [[nodiscard]] const v1::JournalEntry* find(const wait& one) const;
   void take(lock_type& lock, wait& one, const v1::JournalEntry& entry);
-  void add_keys(const wait& one, std::vector<entry_key>& keys) const;
+  void add_keys(const wait& one, std::vector<entry_key>& keys);
+  const v1::JournalEntry* await_all(lock_type& lock, std::vector<wait*> left);
+  void withdraw(lock_type& lock, std::size_t place);
+  [[nodiscard]] v1::JournalRecord withdrawal_of(const wait& one) const;
+  /// Withdraws the children that only keep trying. Returns whether there were any.
+  bool give_up_parked(lock_type& lock, const std::vector<wait*>& left);
   /// Returns when something may have changed, or at `until`. Suspends if waiting in place is not worth a slot.
   void await_change(lock_type& lock, const std::vector<entry_key>& keys, bool needs_all,
                     time_point until = time_point::max());
   [[nodiscard]] std::chrono::milliseconds patience(const std::vector<entry_key>& keys, bool needs_all) const;
   void poll(lock_type& lock, time_point until);
   [[noreturn]] void suspend(lock_type& lock, const std::vector<entry_key>& keys, bool needs_all);
+
+  // scopes.cpp
+  /// Parks the run even if the attempt has another ending.
+  void park_instead(lock_type& lock, const std::string& message);
+  /// Counts a call after the attempt's end, and retires the thread of a function that never lets that end pass.
+  void note_late_call(lock_type& lock);
+  void check_not_canceled(lock_type& lock, const std::string& what);
+  /// Whether the call was started in a shield that the function has left.
+  [[nodiscard]] bool is_out_of_reach(const wait& one) const;
+  void judge_blocks(lock_type& lock);
+  /// Judges the undo blocks, and makes the next send() record them.
+  void queue_blocks(lock_type& lock);
+
+  // endings.cpp
+  /// `act` is empty after a cancel, which can leave entries unasked.
+  void check_end(const std::string& act);
+  [[noreturn]] void end_by_cancel(lock_type& lock);
+  [[nodiscard]] std::string cut_cleanup() const;
 
   const std::unique_ptr<attempt_link> link_;
   const bool replays_always_;
@@ -152,6 +267,29 @@ class replayer {
   bool is_threaded_ = false;
   bool is_lost_ = false;  // the node has refused this attempt
   bool fails_on_change_ = false;
+  bool is_code_judged_ = false;
+  std::size_t late_calls_ = 0;
+  time_point first_late_call_at_;
+
+  // Only under the edition:
+  bool has_edition_ = false;
+  bool is_structured_ = false;  // false if a plain task has begun the journal
+  bool accepts_changed_arguments_ = false;
+  bool has_received_cancel_ = false;
+  const int outer_exceptions_ = std::uncaught_exceptions();
+  const std::exception_ptr outer_exception_ = std::current_exception();
+  std::size_t refused_calls_ = 0;  // after the cancel
+  std::string skipped_cleanup_;    // names the first of them that a `catch` block has made
+  std::uint32_t shield_count_ = 0;
+  std::vector<std::uint32_t> shields_;              // the open ones
+  std::map<std::string, bool> is_signal_shielded_;  // by name, for the latest wait
+  std::set<entry_key> withdrawn_;
+  undo_blocks blocks_;
+  std::vector<v1::JournalRecord> unsent_memos_;
+  std::vector<std::pair<entry_key, std::weak_ptr<void>>> strays_;  // abandoned tries in undo blocks
+  std::map<std::string, bool, std::less<>> guards_;                // the last answer of changed(), by name
+  std::optional<entry_key> misfit_signal_;                         // until the function's next call
+  const v1::JournalEntry* last_resolved_ = nullptr;                // if an operator has set the latest result
 };
 
 /// The step whose body runs on this thread.

@@ -1,39 +1,34 @@
 #include <cxxabi.h>
 
 #include <algorithm>
+#include <bit>
 #include <cstdlib>
 #include <exception>
 #include <typeinfo>
 
 #include "base/json_scanner.hpp"
 #include "base/utf8.hpp"
+#include "client/durable/digests.hpp"
 #include "client/durable/replayer.hpp"
+#include "client/durable/shown_arguments.hpp"
 #include "client/worker.hpp"
 
 namespace hive::durable {
 namespace {
 
-using step_end = v1::JournalRecord::Step;
-
 constexpr std::size_t step_message_bytes_max = 4'000;
+/// After so many tries, a step without a limit parks its run and keeps trying.
+constexpr std::uint32_t default_tries = 10;
+/// Between two looks at a stray try, which has hung for a minute already.
+constexpr milliseconds stray_pause{50};
+constexpr const char* unknown_outcome =
+    "OutcomeUnknown: an earlier attempt began this step, which has only one try, and did not record its end; if it had "
+    "its effect, record that with hivectl task resolve --result, and retry the task only if it had none";
 
 std::string class_name(const std::exception& failure) {
   const char* mangled = typeid(failure).name();
   const std::unique_ptr<char, void (*)(void*)> name{abi::__cxa_demangle(mangled, nullptr, nullptr, nullptr), std::free};
   return name ? name.get() : mangled;
-}
-
-step_end ended_as(v1::JournalEntry::Outcome outcome) {
-  step_end ended;
-  ended.set_outcome(outcome);
-  return ended;
-}
-
-step_end failed_try(const std::string& message, bool is_retryable) {
-  auto ended = ended_as(v1::JournalEntry::OUTCOME_FAILED);
-  ended.set_message(as_utf8(message.substr(0, step_message_bytes_max)));
-  ended.set_is_retryable(is_retryable);
-  return ended;
 }
 
 step_end try_once(const std::function<std::string()>& body) {
@@ -46,8 +41,7 @@ step_end try_once(const std::function<std::string()>& body) {
     return ended;
   } catch (const std::exception& failure) {
     const auto* own = dynamic_cast<const task_error*>(&failure);
-    auto ended = failed_try(failure.what(), own == nullptr || own->is_retryable());
-    ended.mutable_error()->set_type(class_name(failure));
+    auto ended = failed_try(failure.what(), own == nullptr || own->is_retryable(), class_name(failure));
     if (own != nullptr) ended.set_retry_after_ms(std::max<std::int64_t>(own->retry_after().count(), 0));
     return ended;
   } catch (...) {
@@ -57,41 +51,148 @@ step_end try_once(const std::function<std::string()>& body) {
 
 }  // namespace
 
+step_end ended_as(v1::JournalEntry::Outcome outcome) {
+  step_end ended;
+  ended.set_outcome(outcome);
+  return ended;
+}
+
+step_end failed_try(const std::string& message, bool is_retryable, const std::string& error_type) {
+  auto ended = ended_as(v1::JournalEntry::OUTCOME_FAILED);
+  ended.set_message(as_utf8(message.substr(0, step_message_bytes_max)));
+  ended.set_is_retryable(is_retryable);
+  if (!error_type.empty()) ended.mutable_error()->set_type(as_utf8(error_type));
+  return ended;
+}
+
 std::string replayer::step(std::string_view name, const std::function<std::string()>& body,
                            const v1::RetryPolicy& retry) {
+  const auto run_body = [&](const std::stop_token& stop, std::weak_ptr<void>&) {
+    step_end ended = try_once(body);
+    // As for a handler, an empty result after a request to stop does not complete work that was cut short.
+    const bool has_value = !ended.value().empty() && ended.value() != "null";
+    const bool is_cut_short =
+        ended.outcome() == v1::JournalEntry::OUTCOME_FAILED || (!has_value && link_->may_know_stop());
+    return stop.stop_requested() && is_cut_short ? ended_as(v1::JournalEntry::OUTCOME_CANCELED) : ended;
+  };
+  const v1::JournalEntry& entry = run_step({.name = name, .run_try = run_body, .retry = retry});
   lock_type lock(mutex_);
-  claim_name(lock, v1::JournalKey::KIND_STEP, name);
-  call_matcher::match found = matcher_.by_arguments(v1::JournalKey::KIND_STEP, std::string{name}, {});
-  if (found.is_deferred) found.key = matcher_.decide(found.key);  // a step blocks, so no call can follow it
-  const entry_key& key = found.key;
-  v1::JournalRecord call = begin_record(found);
-  decide_deferred(lock);
-  call.set_is_inserted(has_digests_ && lies_ahead(call.position()));
-  while (copy_.closed(key) == nullptr) {
-    send_opens(lock);
-    check_not_over(lock);
-    const auto due = copy_.due(key);
-    const v1::JournalEntry* const cancel = copy_.first_canceled();
-    if (copy_.is_behind()) {
-      send(lock, {v1::JournalRecord{}});
-    } else if (copy_.is_cancel_pending() || (cancel != nullptr && call.seen_number() < cancel->number())) {
-      record_step(lock, call, ended_as(v1::JournalEntry::OUTCOME_CANCELED));
-    } else if (due && *due > std::chrono::steady_clock::now()) {
-      await_change(lock, {key}, false, *due);
-    } else if (link_->is_draining()) {
-      suspend(lock, {}, false);
-    } else {
-      begin_work(lock);
-      auto ended = run_body(lock, key, body);
-      if (ended.outcome() != v1::JournalEntry::OUTCOME_COMPLETED) check_not_over(lock);
-      if (ended.outcome() == v1::JournalEntry::OUTCOME_FAILED) *ended.mutable_retry() = retry;
-      record_step(lock, call, std::move(ended));
-    }
-  }
+  return checked(lock, entry).value();
+}
+
+const v1::JournalEntry& replayer::run_step(const step_call& step) {
+  lock_type lock(mutex_);
+  const v1::JournalRecord call = begin_step(lock, step);
+  const entry_key key = entry_key::of(call.key());
+  for (bool is_opened = false; copy_.closed(key) == nullptr;) advance_step(lock, step, call, is_opened);
   check_not_over(lock);
   const v1::JournalEntry& entry = *copy_.closed(key);
   receive(lock, entry);
-  return checked(lock, entry).value();
+  return entry;
+}
+
+const v1::JournalEntry& replayer::send_to(const handle& child, std::string_view signal, const std::string& value) {
+  lock_type lock(mutex_);
+  check_call(lock, "a child's handle");
+  decide_deferred(lock);
+  const wait& called = wait_of(lock, child);
+  lock.unlock();
+  const std::string name = derived_name(called.key.name, signal.empty() ? ".id" : ".signal:" + std::string{signal});
+  const std::string arguments = "[" + std::to_string(called.key.count) + "," + (value.empty() ? "null" : value) + "]";
+  step_call step{.name = name, .arguments = arguments};
+  *step.record.mutable_send()->mutable_call() = called.key.message();
+  step.record.mutable_send()->set_signal(std::string{signal});
+  step.record.mutable_send()->set_value(value);
+  return run_step(step);
+}
+
+v1::JournalRecord replayer::begin_step(lock_type& lock, const step_call& step) {
+  claim_name(lock, v1::JournalKey::KIND_STEP, step.name);
+  call_matcher::match found =
+      matcher_.by_arguments(v1::JournalKey::KIND_STEP, std::string{step.name}, fingerprint_of(step.arguments));
+  if (found.is_deferred) found.key = matcher_.decide(found.key);  // a step blocks, so no call can follow it
+  v1::JournalRecord call = begin_record(found);
+  if (step.undo_after) call.mutable_undo()->set_after_number(*step.undo_after);
+  const v1::JournalEntry& entry = copy_.at(found.key);
+  if (step.run_try && (!entry.has_key() || entry.digest() != found.digest))
+    call.set_arguments(shown_arguments(step.arguments));
+  // The run's message has more readers than its payload, so only the log shows the arguments.
+  if (has_edition_ && step.run_try && !entry.digest().empty() && entry.digest() != found.digest)
+    warn(lock,
+         describe_entry(entry) + " has other arguments" + describe_difference(entry.arguments(), call.arguments()));
+  decide_deferred(lock);
+  call.set_is_inserted(has_digests_ && lies_ahead(call.position()));
+  return call;
+}
+
+void replayer::advance_step(lock_type& lock, const step_call& step, const v1::JournalRecord& call, bool& is_opened) {
+  if (step.undo_after) await_strays(lock);
+  send_opens(lock);
+  check_not_over(lock);
+  const entry_key key = entry_key::of(call.key());
+  if (copy_.closed(key) != nullptr) return;
+  if (copy_.is_behind()) {
+    send(lock, {v1::JournalRecord{}});
+    return;
+  }
+  const v1::JournalEntry* const cancel = copy_.first_canceled();
+  const bool is_before_cancel = cancel != nullptr && (is_structured_ || call.seen_number() < cancel->number());
+  if (!call.is_shielded() && (copy_.is_cancel_pending() || is_before_cancel)) {
+    if (has_edition_) begin_work(lock);
+    return record_step(lock, call, ended_as(v1::JournalEntry::OUTCOME_CANCELED));
+  }
+  if (const auto due = copy_.due(key); due && *due > std::chrono::steady_clock::now())
+    return await_change(lock, {key}, false, *due);
+  if (link_->is_draining() && !is_opened && !has_stray()) suspend(lock, {}, false);
+  begin_work(lock, step.undo_after.has_value());
+  if (!step.run_try || (has_edition_ && !copy_.contains(key))) {
+    v1::JournalRecord record = call;
+    record.MergeFrom(step.record);
+    if (step.run_try) record.mutable_open();
+    send(lock, {std::move(record)});
+    is_opened = true;
+    return;
+  }
+  if (!std::exchange(is_opened, false) && has_edition_ && chosen_tries(step) == 1)
+    return record_step(lock, call, failed_try(unknown_outcome, false, "OutcomeUnknown"));
+  step_end ended = run_try(lock, key, step);
+  if (ended.outcome() != v1::JournalEntry::OUTCOME_COMPLETED) check_not_over(lock);
+  if (ended.outcome() == v1::JournalEntry::OUTCOME_FAILED) add_retry(lock, key, step, ended);
+  record_step(lock, call, std::move(ended));
+}
+
+std::uint32_t replayer::chosen_tries(const step_call& step) const {
+  if (step.retry.max_attempts() != 0 || step.undo_after) return step.retry.max_attempts();
+  const v1::RetryPolicy& sent = link_->assignment().spec().retry();
+  return sent.has_default_attempts() || sent.max_attempts() == sent.fallback_attempts() ? 0 : sent.max_attempts();
+}
+
+void replayer::add_retry(lock_type& lock, const entry_key& key, const step_call& step, step_end& failed) {
+  *failed.mutable_retry() = step.retry;
+  if (!has_edition_) return;
+  const std::uint32_t chosen = chosen_tries(step);
+  const std::uint32_t number = copy_.at(key).tries() + 1;
+  failed.set_is_persistent(step.undo_after || (chosen == 0 && number >= default_tries));
+  failed.mutable_retry()->set_max_attempts(chosen != 0 || failed.is_persistent() ? chosen : default_tries);
+  if (!has_level_23()) failed.clear_has_timed_out();
+  // The entry always has the latest error, so a long outage need not fill the log.
+  if (number <= default_tries || std::has_single_bit(number))
+    warn(lock, "try " + std::to_string(number) + " of the step '" + key.text() + "' failed: " + failed.message());
+}
+
+/// Once a later try has completed, a stray one can only repeat that effect.
+bool replayer::has_stray() const {
+  return std::ranges::any_of(strays_, [this](const auto& stray) {
+    return !stray.second.expired() && copy_.at(stray.first).outcome() != v1::JournalEntry::OUTCOME_COMPLETED;
+  });
+}
+
+void replayer::await_strays(lock_type& lock) {
+  while (has_stray() && !link_->is_over()) {
+    lock.unlock();
+    std::this_thread::sleep_for(stray_pause);
+    lock.lock();
+  }
 }
 
 std::string replayer::step_key() const {
@@ -112,13 +213,13 @@ std::optional<std::stop_token> replayer::step_token() const {
 void replayer::note_cancel(std::uint32_t last_number) {
   lock_type lock(mutex_);
   copy_.note_cancel(last_number);
-  if (!copy_.is_cancel_pending() || running_steps_ == 0) return;
+  if (!copy_.is_cancel_pending() || running_steps_ == 0 || !shields_.empty()) return;
   std::stop_source stop = step_stop_;
   lock.unlock();
   stop.request_stop();
 }
 
-step_end replayer::run_body(lock_type& lock, const entry_key& key, const std::function<std::string()>& body) {
+step_end replayer::run_try(lock_type& lock, const entry_key& key, const step_call& step) {
   if (step_stop_.stop_requested()) step_stop_ = {};  // so that the steps that undo things can run
   std::stop_source stop = step_stop_;
   ++running_steps_;
@@ -126,28 +227,25 @@ step_end replayer::run_body(lock_type& lock, const entry_key& key, const std::fu
   lock.unlock();
   const auto began = std::chrono::steady_clock::now();
   step_end ended;
+  std::weak_ptr<void> stray;
   {
     const std::stop_callback with_task{link_->stop_token(), [&stop] { stop.request_stop(); }};
     const current_step outer = std::exchange(current_step::here(), {this, &key});
-    ended = try_once(body);
+    ended = step.run_try(stop.get_token(), stray);
     current_step::here() = outer;
   }
-  // As for a handler, an empty result after a request to stop does not complete work that was cut short.
-  const bool has_value = !ended.value().empty() && ended.value() != "null";
-  const bool is_cut_short =
-      ended.outcome() == v1::JournalEntry::OUTCOME_FAILED || (!has_value && link_->may_know_stop());
-  if (stop.stop_requested() && is_cut_short) ended = ended_as(v1::JournalEntry::OUTCOME_CANCELED);
   ended.set_ran_ms((std::chrono::steady_clock::now() - began) / std::chrono::milliseconds{1});
   lock.lock();
   --running_steps_;
   active_at_ = std::chrono::steady_clock::now();
+  if (!stray.expired() && blocks_.has_open() && !step.undo_after) strays_.emplace_back(key, std::move(stray));
   return ended;
 }
 
 void replayer::record_step(lock_type& lock, const v1::JournalRecord& call, step_end ended) {
   const auto records_of = [&](step_end end_of_try) {
     std::vector<v1::JournalRecord> records{call};
-    end_of_try.set_try_number(copy_.tries(entry_key::of(call.key())) + 1);
+    end_of_try.set_try_number(copy_.at(entry_key::of(call.key())).tries() + 1);
     *records[0].mutable_step() = std::move(end_of_try);
     return records;
   };

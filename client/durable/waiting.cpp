@@ -17,27 +17,57 @@ bool is_skipped_signal(const v1::JournalEntry* signal) {
   return signal != nullptr && (signal->outcome() == v1::JournalEntry::OUTCOME_CANCELED || signal->is_rejected());
 }
 
+/// Whether a wait that ends with this entry has no value to give.
+bool is_failure(const v1::JournalEntry& entry) {
+  const bool has_value =
+      entry.outcome() == v1::JournalEntry::OUTCOME_COMPLETED || entry.outcome() == v1::JournalEntry::OUTCOME_TIMED_OUT;
+  return !has_value || entry.key().kind() == v1::JournalKey::KIND_TIMEOUT;
+}
+
 }  // namespace
 
 const v1::JournalEntry& replayer::outcome(const handle& started) {
+  const v1::JournalEntry& entry = entry_of(started);
+  lock_type lock(mutex_);
+  return checked(lock, entry);
+}
+
+const v1::JournalEntry& replayer::entry_of(const handle& started) {
   wait_first({started});
   lock_type lock(mutex_);
-  return checked(lock, *wait_of(lock, started).entry);
+  return *wait_of(lock, started).entry;
 }
 
 void replayer::wait_all(const std::vector<handle>& handles) {
+  first_failure(handles);
+  lock_type lock(mutex_);
+  for (const auto& started : handles) {
+    if (wait_of(lock, started).entry->outcome() == v1::JournalEntry::OUTCOME_CANCELED) throw canceled{};
+  }
+}
+
+const v1::JournalEntry* replayer::first_failure(const std::vector<handle>& handles) {
   lock_type lock(mutex_);
   check_call(lock, "all()");
-  decide_deferred(lock);
   std::vector<wait*> left;
   left.reserve(handles.size());
   for (const auto& started : handles) left.push_back(&wait_of(lock, started));
+  return await_all(lock, std::move(left));
+}
+
+const v1::JournalEntry* replayer::await_all(lock_type& lock, std::vector<wait*> left) {
+  decide_deferred(lock);
+  const v1::JournalEntry* failed = nullptr;
   while (true) {
     for (wait* one : left) {
-      if (const auto* entry = find(*one)) take(lock, *one, *entry);
+      const auto* entry = find(*one);
+      if (entry == nullptr) continue;
+      take(lock, *one, *entry);
+      if (is_failure(*entry) && (failed == nullptr || entry->number() < failed->number())) failed = entry;
     }
     std::erase_if(left, [](const wait* one) { return one->entry != nullptr; });
-    if (left.empty()) break;
+    if (left.empty()) return failed;
+    if (failed != nullptr && has_edition_ && unopened_.empty() && give_up_parked(lock, left)) continue;
     // A signal ends by either of two entries, which a suspension for all cannot say. So it waits for one at a time.
     const auto signal = std::ranges::find(left, v1::JournalKey::KIND_TIMEOUT, [](wait* one) { return one->key.kind; });
     std::vector<entry_key> keys;
@@ -45,9 +75,48 @@ void replayer::wait_all(const std::vector<handle>& handles) {
     for (std::size_t i = 0; i < left.size() && signal == left.end(); ++i) add_keys(*left[i], keys);
     await_change(lock, keys, signal == left.end());
   }
-  for (const auto& started : handles) {
-    if (wait_of(lock, started).entry->outcome() == v1::JournalEntry::OUTCOME_CANCELED) throw canceled{};
+}
+
+/// An outage must not hold up the failure of a sibling.
+bool replayer::give_up_parked(lock_type& lock, const std::vector<wait*>& left) {
+  std::vector<v1::JournalRecord> records;
+  for (const wait* one : left) {
+    const v1::JournalEntry& entry = copy_.at(one->key);
+    if (one->shield == 0 && entry.is_persistent() && entry.number() == 0 && !entry.is_withdrawing())
+      records.push_back(withdrawal_of(*one));
   }
+  if (records.empty()) return false;
+  begin_work(lock);
+  send(lock, std::move(records));
+  return true;
+}
+
+void replayer::withdraw(const handle& started) {
+  lock_type lock(mutex_);
+  check_call(lock, "cancel()");
+  wait_of(lock, started);  // refuses a handle of another attempt
+  withdraw(lock, started.place_);
+}
+
+void replayer::withdraw(lock_type& lock, std::size_t place) {
+  const wait& one = waits_[place];
+  if (one.entry != nullptr || is_out_of_reach(one)) return;
+  decide_deferred(lock);
+  const v1::JournalEntry& entry = copy_.at(one.key);
+  if (withdrawn_.insert(one.key).second && entry.number() == 0 && !entry.is_withdrawing())
+    unopened_.emplace_back(place, withdrawal_of(one));
+}
+
+v1::JournalRecord replayer::withdrawal_of(const wait& one) const {
+  v1::JournalRecord record = begin_record({one.key, one.digest});
+  record.set_is_shielded(one.shield != 0);
+  record.mutable_withdraw();
+  return record;
+}
+
+bool replayer::has_withdrawn(const v1::JournalEntry& entry) const {
+  const lock_type lock(mutex_);
+  return withdrawn_.contains(entry_key::of(entry.key()));
 }
 
 std::size_t replayer::wait_first(const std::vector<handle>& handles) {
@@ -60,7 +129,8 @@ std::size_t replayer::wait_first(const std::vector<handle>& handles) {
     std::size_t winner = 0;
     std::vector<entry_key> keys;
     for (std::size_t i = 0; i < handles.size(); ++i) {
-      const wait& one = wait_of(lock, handles[i]);
+      wait& one = wait_of(lock, handles[i]);
+      one.is_awaited = true;
       const auto* entry = find(one);
       if (entry == nullptr) add_keys(one, keys);
       if (entry == nullptr || (lowest != nullptr && lowest->number() <= entry->number())) continue;
@@ -92,10 +162,10 @@ entry_key replayer::next_signal(const std::string& name) const {
 const v1::JournalEntry* replayer::find(const wait& one) const {
   if (one.entry != nullptr) return one.entry;
   const auto* own = copy_.closed(one.key);
-  if (one.key.kind != v1::JournalKey::KIND_TIMEOUT) return own;
+  if (one.key.kind != v1::JournalKey::KIND_TIMEOUT || withdrawn_.contains(one.key)) return own;
   // The node does not know of a wait for a signal, so it cannot cancel it. The first cancel since its start ends it.
   const auto* cancel = copy_.first_canceled();
-  if (cancel != nullptr && cancel->number() <= one.passed_number) cancel = nullptr;
+  if (cancel != nullptr && (cancel->number() <= one.passed_number || one.shield != 0)) cancel = nullptr;
   const auto* lowest = own;
   for (const auto* other : {copy_.closed(next_signal(one.key.name)), cancel}) {
     if (other != nullptr && (lowest == nullptr || other->number() < lowest->number())) lowest = other;
@@ -105,17 +175,26 @@ const v1::JournalEntry* replayer::find(const wait& one) const {
 
 void replayer::take(lock_type& lock, wait& one, const v1::JournalEntry& entry) {
   if (one.entry != nullptr) return;
+  if (entry.outcome() == v1::JournalEntry::OUTCOME_WITHDRAWN) check_withdrawal(lock, entry);
   receive(lock, entry);
   one.entry = &entry;
   if (entry.key().kind() != v1::JournalKey::KIND_SIGNAL || entry.outcome() == v1::JournalEntry::OUTCOME_CANCELED)
     return;
   signals_taken_[entry.key().name()] = entry.key().count();
   has_untold_signals_ = true;
+  if (one.check == nullptr) return;
+  // The node can reject the signal only until a report has marked it as taken, so it is checked before the next one.
+  misfit_signal_ = entry_key::of(entry.key());
+  lock.unlock();
+  one.check(entry.value());
+  lock.lock();
+  misfit_signal_.reset();
 }
 
-void replayer::add_keys(const wait& one, std::vector<entry_key>& keys) const {
-  const bool is_signal = one.key.kind == v1::JournalKey::KIND_TIMEOUT;
+void replayer::add_keys(const wait& one, std::vector<entry_key>& keys) {
+  const bool is_signal = one.key.kind == v1::JournalKey::KIND_TIMEOUT && !withdrawn_.contains(one.key);
   if (is_signal) keys.push_back(next_signal(one.key.name));
+  if (is_signal && has_edition_) is_signal_shielded_[one.key.name] = one.shield != 0;
   if (!is_signal || copy_.contains(one.key)) keys.push_back(one.key);
 }
 
@@ -127,7 +206,8 @@ void replayer::await_change(lock_type& lock, const std::vector<entry_key>& keys,
     return;
   }
   const auto now = std::chrono::steady_clock::now();
-  const auto gives_up = running_steps_ > 0 ? now + linger : active_at_ + patience(keys, needs_all);
+  // Only this worker learns of the end of a stray try, so it must keep the run.
+  const auto gives_up = running_steps_ > 0 || has_stray() ? now + linger : active_at_ + patience(keys, needs_all);
   if (gives_up <= now) {
     std::vector<entry_key> awaited = keys;
     for (const auto& other : awaited_by_thread_)
@@ -161,7 +241,7 @@ void replayer::poll(lock_type& lock, time_point until) {
   v1::GetJournalRequest request;
   request.set_task_id(link_->assignment().task_id());
   request.set_after(copy_.known_number());
-  request.set_only_closed(true);
+  request.set_only_closed(!has_stray());  // an operator can make an open step due
   const auto left = std::chrono::ceil<milliseconds>(until - std::chrono::steady_clock::now());
   request.set_wait_ms(std::max<std::int64_t>(left.count(), 1));
   lock.unlock();
@@ -172,9 +252,15 @@ void replayer::poll(lock_type& lock, time_point until) {
 }
 
 void replayer::suspend(lock_type& lock, const std::vector<entry_key>& keys, bool needs_all) {
+  if (!keys.empty()) queue_blocks(lock);
+  if (!unsent_memos_.empty()) send(lock, {});
   v1::TaskReport report;
   auto& suspension = *report.mutable_suspended();
-  for (const auto& key : std::set<entry_key>{keys.begin(), keys.end()}) *suspension.add_awaited() = key.message();
+  for (const auto& key : std::set<entry_key>{keys.begin(), keys.end()}) {
+    *suspension.add_awaited() = key.message();
+    if (key.kind == v1::JournalKey::KIND_SIGNAL && is_signal_shielded_[key.name])
+      *suspension.add_shielded_signals() = key.message();
+  }
   suspension.set_needs_all(needs_all);
   suspension.set_seen_number(seen_number_);
   if (has_digests_) suspension.set_position(position_);

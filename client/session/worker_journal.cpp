@@ -5,6 +5,7 @@
 
 #include "client/calls/single_call.hpp"
 #include "client/durable/replayer.hpp"
+#include "client/session/app_attempt.hpp"
 #include "client/session/worker_session.hpp"
 
 namespace hive {
@@ -28,6 +29,7 @@ class session_link final : public durable::attempt_link {
   void log(std::string_view text) override {
     session_.report_log(shared_.lock(), v1::TaskLogChunk::STREAM_STDERR, text);
   }
+  void retire_thread() override { app_attempt{task_context{session_, shared_.lock()}}.retire_thread(); }
   [[nodiscard]] bool is_draining() const override { return session_.is_draining(); }
   [[nodiscard]] bool is_full() const override { return session_.is_full(); }
   [[nodiscard]] bool is_over() const override { return task_.cause != stop_cause::none; }

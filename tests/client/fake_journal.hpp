@@ -2,6 +2,7 @@
 
 #include <functional>
 #include <memory>
+#include <stdexcept>
 #include <string>
 #include <utility>
 #include <vector>
@@ -69,6 +70,7 @@ class fake_journal {
     }
     result<v1::GetJournalResponse> read(const v1::GetJournalRequest&) override { return v1::GetJournalResponse{}; }
     void log(std::string_view text) override { journal_.log += text; }
+    void retire_thread() override { throw std::logic_error("the handler keeps swallowing its suspension"); }
     [[nodiscard]] bool is_draining() const override { return false; }
     [[nodiscard]] bool is_full() const override { return true; }
     [[nodiscard]] bool is_over() const override { return false; }
