@@ -42,6 +42,8 @@ struct step_options {
   std::optional<double> backoff_multiplier{};
   /// The longest delay before a retry.
   std::optional<duration> backoff_max{};
+  /// The largest share of a delay that is taken off at random, 0 to 1.
+  std::optional<double> backoff_jitter{};
   /// The longest time for one try, which then runs on a thread of its own. After that time the try is asked to stop,
   /// and fails with the error type "StepTimeout", unless it succeeds within another minute. If it hangs, it is left
   /// behind, so pass it only services that outlive the app, or a std::shared_ptr. After ten timeouts, a step without a
@@ -202,10 +204,10 @@ class any_pending {
 
  protected:
   friend class context;
-  any_pending(context& owner, std::size_t place) : owner_(&owner), place_(place) {}
+  any_pending(context& owner, durable::handle started) : owner_(&owner), handle_(started) {}
 
   context* owner_;
-  std::size_t place_;
+  durable::handle handle_;
 };
 
 /// A started call whose result is a T.
@@ -368,7 +370,8 @@ class context {
   [[nodiscard]] pending<void> start_sleep(std::string_view name, duration length);
   template <class T = void>
   [[nodiscard]] pending<T> start_signal(std::string_view name, std::optional<duration> timeout = {}) {
-    return pending<T>{open_signal(name, timeout)};
+    const auto check = [](std::string_view value) { static_cast<void>(hive::decode<T>(value, "signal")); };
+    return pending<T>{open_signal(name, timeout, check)};
   }
   [[nodiscard]] pending<approval_answer> start_approval(std::string_view name, const approval_options& options = {});
 
@@ -458,18 +461,20 @@ class context {
   // A null entry means that the call was refused without an exception.
   const v1::JournalEntry* run_step(const detail::bound_step& step);
   const v1::JournalEntry* wait_for(const any_pending& call);
-  const v1::JournalEntry* send_to(const any_pending& child, std::optional<std::string_view> signal, std::string value);
+  const v1::JournalEntry* send_to(const any_pending& child, std::optional<std::string_view> signal,
+                                  const std::string& value);
   approval_answer answer_of(const any_pending& call);
   any_pending start_child(const detail::declared& called, std::string payload, const child_options& options);
-  any_pending open_signal(std::string_view name, std::optional<duration> timeout);
+  any_pending open_signal(std::string_view name, std::optional<duration> timeout, void (*check)(std::string_view));
   void wait_all(const std::vector<any_pending>& calls);
   std::size_t wait_first(const std::vector<any_pending>& calls);
   void run_undoable(undo& steps, const std::function<void()>& block);
   void run_shielded(const std::function<void()>& block);
   [[noreturn]] void restart_with(const detail::declared& self, std::string payload);
   static std::string_view value_of(const v1::JournalEntry& entry);
-  /// Parks the run, unless the entry is a signal.
-  void note_misfit(const v1::JournalEntry& entry, const bad_value& misfit);
+  static std::vector<durable::handle> handles_of(const std::vector<any_pending>& calls);
+  /// Parks the run and unwinds it, unless the entry is a signal.
+  void refuse_value(const v1::JournalEntry& entry, const bad_value& misfit);
 
   template <class T>
   T read(const v1::JournalEntry* entry) {
@@ -479,9 +484,9 @@ class context {
       }
       if (entry == nullptr) throw durable::suspended{};
       try {
-        return hive::decode<T>(value_of(*entry));
+        return hive::decode<T>(value_of(*entry), "result");
       } catch (const bad_value& misfit) {
-        note_misfit(*entry, misfit);
+        refuse_value(*entry, misfit);
         throw;
       }
     }
