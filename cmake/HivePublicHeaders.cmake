@@ -3,6 +3,7 @@
 file(GLOB hive_public_headers CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR} client/*.hpp)
 list(APPEND hive_public_headers
     base/errc.hpp base/error.hpp base/ids.hpp base/packed_plan.hpp base/result.hpp config/config.hpp
+    wire/messages/protobuf_inspect.hpp wire/messages/protobuf_value.hpp
     # The SDK does not need these, but release 0.1.0 installed them.
     base/nearest_name.hpp base/utf8.hpp config/json_text.hpp config/logging.hpp config/repeated_line.hpp
     config/settings_loader.hpp config/settings_table.hpp)
@@ -31,3 +32,4 @@ foreach(name IN ITEMS hive caf)
   list(APPEND hive_entry_headers ${hive_public_include_folder}/hive/${name}.hpp)
   file(CONFIGURE OUTPUT ${hive_public_include_folder}/hive/${name}.hpp CONTENT "#include <hive/client/${name}.hpp>\n")
 endforeach()
+include(HiveOperationActors)

@@ -2,7 +2,7 @@
 # configuring hive as a subproject.
 foreach(header IN LISTS headers)
   file(READ ${source}/${header} text)
-  string(REGEX REPLACE "#include \"(base|config|client)/([^\"]+)\"" "#include <hive/\\1/\\2>" text "${text}")
+  string(REGEX REPLACE "#include \"(base|config|client|wire)/([^\"]+)\"" "#include <hive/\\1/\\2>" text "${text}")
   string(REGEX REPLACE "#include \"(hive/v1/[^\"]+)\"" "#include <\\1>" text "${text}")
   if(CMAKE_SCRIPT_MODE_FILE)
     message(STATUS "Installing: ${target}/${header}")
