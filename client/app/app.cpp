@@ -53,7 +53,8 @@ detail::ending app::create_and_wait(const detail::declared& called, std::string 
   detail::throw_if_failed(state->check_usable());
   handler_scope::check_outside_workflow("app.run");
   v1::TaskSpec spec = detail::make_spec(called, std::move(payload), options).value();
-  handler_scope::check_wait({}, spec);  // before the task exists, so that the error leaves none behind
+  // Before the task exists, so that the error leaves none behind.
+  handler_scope::check_wait(state->settings.endpoint, {}, spec);
   const task_id id = create_task_of(*state, std::move(spec));
   return detail::wait_for_end(*state, id, called.type, std::nullopt);
 }

@@ -7,6 +7,7 @@
 #include "base/text.hpp"
 #include "client/app/task_spec.hpp"
 #include "client/calls/call_batchers.hpp"
+#include "client/client.hpp"
 #include "client/network/forks.hpp"
 #include "client/session/app_attempt.hpp"
 
@@ -53,6 +54,24 @@ result<v1::Task> block_on(task_watcher& watcher, decltype(&task_watcher::follow)
   if (timeout && *timeout < timeout_max && future.wait_for(*timeout) == std::future_status::timeout)
     watcher.fail(*number, not_ended(id));
   return future.get();
+}
+
+/// Throws if the task on this thread must not wait for `awaited`. A wait for a plan is a wait for its steps.
+void check_may_wait(app_state& state, const v1::Task& awaited) {
+  if (!handler_scope::is_in_task()) return;
+  if (!awaited.status().is_plan_parent())
+    return handler_scope::check_wait(state.settings.endpoint, task_id{awaited.id()}, awaited.spec());
+  v1::ListTasksRequest steps;
+  steps.set_plan_id(awaited.id());
+  steps.set_limit(1'000);
+  do {
+    const v1::ListTasksResponse page = async_client{state.connection}.list_tasks(steps).get().value();
+    for (const v1::Task& step : page.tasks()) {
+      if (!is_final(step.status().state()))
+        handler_scope::check_wait(state.settings.endpoint, task_id{step.id()}, step.spec());
+    }
+    steps.set_page_token(page.next_page_token());
+  } while (!steps.page_token().empty());
 }
 
 /// A wait with a callback. It counts against app_options::requests_max until that callback starts or is given up.
@@ -132,7 +151,7 @@ ending read_or_wait_for_end(app_state& state, task_id id, const std::string& typ
   auto task = block_on(*state.watcher, &task_watcher::read_once, id, type, read_timeout);
   if (!task || is_final(task->status().state())) return ending_of(std::move(task));
   if (timeout && *timeout <= duration{}) return {.refused = not_ended(id)};
-  handler_scope::check_wait(id, task->spec());
+  check_may_wait(state, *task);
   if (timeout) *timeout -= std::chrono::floor<duration>(std::chrono::steady_clock::now() - began);
   return wait_for_end(state, id, task->spec().type(), timeout);
 }

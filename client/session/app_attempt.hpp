@@ -51,8 +51,8 @@ class handler_scope {
   [[nodiscard]] static const app_attempt& current_attempt();
   /// Whether a task or a step runs on this thread.
   [[nodiscard]] static bool is_in_task();
-  /// Throws hive::failure in a task or step whose worker could run this unfinished task.
-  static void check_wait(task_id id, const v1::TaskSpec& spec);
+  /// Throws hive::failure in a task or step whose worker could run this unfinished task of the cluster at `endpoints`.
+  static void check_wait(std::string_view endpoints, task_id id, const v1::TaskSpec& spec);
 
  private:
   const app_attempt attempt_;

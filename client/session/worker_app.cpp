@@ -4,6 +4,7 @@
 
 #include <spdlog/logger.h>
 
+#include "base/text.hpp"
 #include "base/worker_features.hpp"
 #include "client/session/worker_session.hpp"
 #include "config/logging.hpp"
@@ -30,7 +31,10 @@ bool worker_session::is_app_workflow(const running_task& task) const {
   return app_ && app_->workflows.contains(task.assignment.spec().type());
 }
 
-bool worker_session::could_run(const v1::TaskSpec& spec) const {
+bool worker_session::could_run(std::string_view endpoints, const v1::TaskSpec& spec) const {
+  const auto theirs = split_words(endpoints, ", ");
+  if (std::ranges::find_first_of(theirs, split_words(options_.connection->endpoint, ", ")) == theirs.end())
+    return false;
   const auto has = [](const auto& list, const auto& one) { return std::ranges::find(list, one) != list.end(); };
   const auto has_capability = [&](const std::string& name) { return has(options_.capabilities, name); };
   const auto has_label = [&](const v1::Label& one) { return has(options_.labels, std::pair{one.key(), one.value()}); };

@@ -16,6 +16,8 @@
 #include "client/app.hpp"
 #include "client/app/app_state.hpp"
 #include "client/client.hpp"
+#include "client/plan.hpp"
+#include "client/session/app_attempt.hpp"
 #include "client/test_node.hpp"
 
 namespace {
@@ -371,21 +373,40 @@ TEST_CASE_METHOD(bench, "work() finishes the running task after SIGTERM, and ret
   CHECK(task.result(0ms) == 4);
 }
 
-/// The process of the next test.
-TEST_CASE_METHOD(bench, "a worker whose handlers all hang", "[.hanging_worker]") {
-  hive::app app{"shop", 2028, options(4)};
-  app.on(stuck, [&](hive::job& job) {
-    caller.handle_of(stuck, job.id()).cancel();
-    while (true) ::pause();
-  });
-  for (int count = 0; count < 4; ++count) caller.submit(stuck);
-  FAIL("work() has returned " << app.work());
+TEST_CASE("work() ends its process with status 75 when hung threads reach their limit") {
+  // The test starts its own program again, which then is the worker.
+  if (const char* const endpoint = std::getenv("HANGING_WORKER_ENDPOINT")) {
+    hive::app app{"shop", 2028, impatient({.endpoint = endpoint}, 4)};
+    app.on(stuck, [&](hive::job& job) {
+      app.handle_of(stuck, job.id()).cancel();
+      while (true) ::pause();
+    });
+    FAIL("work() has returned " << app.work());
+  }
+  bench parent;
+  for (int count = 0; count < 4; ++count) parent.caller.submit(stuck);
+  const std::string command = "HANGING_WORKER_ENDPOINT=" + parent.node.options().endpoint + " /proc/" +
+                              std::to_string(::getpid()) + "/exe 'work() ends its process*'";
+  const int status = std::system(command.c_str());
+  CHECK((WIFEXITED(status) && WEXITSTATUS(status) == 75));
+  CHECK(parent.worker().state() == hive::v1::WORKER_STATE_GONE);
 }
 
-TEST_CASE("work() ends its process with status 75 when hung threads reach their limit") {
-  const std::string command = "/proc/" + std::to_string(::getpid()) + "/exe [.hanging_worker]";
-  const int status = std::system(("set -f; exec " + command).c_str());
-  CHECK((WIFEXITED(status) && WEXITSTATUS(status) == 75));
+TEST_CASE_METHOD(bench, "an abandoned step is listed while its thread lives, and a retired thread frees its slot") {
+  auto life = std::make_shared<bool>();
+  hive::app app{"shop", 2028, options()};
+  app.on(twice, doubled);
+  app.on(stuck, [weak = std::weak_ptr{life}] {
+    hive::handler_scope::current_attempt().abandon_step("charge", weak);
+    hive::handler_scope::current_attempt().retire_thread();
+  });
+  app.start();
+  CHECK_THROWS_AS(caller.run(stuck), hive::failure);
+  CHECK(caller.run(twice, {1}) == 2);
+  REQUIRE(comes_true([&] { return worker().hung_handlers_size() == 2; }));
+  CHECK_THAT(worker().DebugString(), Contains("charge"));
+  life.reset();
+  CHECK(comes_true([&] { return worker().hung_handlers_size() == 1; }));
 }
 
 TEST_CASE_METHOD(bench, "a task cannot wait for an unfinished task that its worker could run") {
@@ -399,17 +420,21 @@ TEST_CASE_METHOD(bench, "a task cannot wait for an unfinished task that its work
   app.on(outer, [&](number input) {
     if (input.value == 1) return app.run(twice, input);
     if (input.value == 2) return app.submit(twice, input).result();
+    if (input.value == 3) {
+      hive::plan steps;
+      return app.run(steps, steps.add("first", twice, 1));
+    }
     return app.run(later, input) + app.handle_of(twice, finished).result();
   });
   finished = caller.submit(twice, {10}).id();
   app.start();
   CHECK(caller.handle_of(twice, finished).result(patience) == 20);
-  for (const int way : {1, 2}) {
+  for (const int way : {1, 2, 3}) {
     const auto task = caller.submit(outer, {way});
     CHECK_THROWS_WITH(task.result(patience), Contains("ctx.call"));
     CHECK(status(task.id()).attempt() == 1);
   }
-  CHECK(caller.run(outer, {3}) == 26);
+  CHECK(caller.run(outer, {4}) == 28);
 }
 
 }  // namespace
