@@ -1,14 +1,22 @@
 // The worker of docs/clients/cpp.md: greets whoever the payload names.
 //
 //   HIVE_ENDPOINT=127.0.0.1:7117 ./greeter &
-//   hivectl task create --type greet --content-type text/plain --payload you --watch
-#include <hive/client/worker.hpp>
+//   hivectl task create --type greet --payload '{"name": "Ada"}' --watch
+#include <hive/hive.hpp>
 #include <iostream>
+#include <string>
 
-int main() {
-  hive::worker worker({.name = "greeter", .slots = 4});  // finds the node as hivectl does: HIVE_ENDPOINT, hive.toml
-  worker.on("greet", [](hive::task_context& task) { return "\"hello " + task.payload() + "\""; });
-  const auto done = worker.run();  // until SIGTERM or Ctrl-C
-  if (!done) std::cerr << to_string(done.failure()) << "\n";
-  return done ? 0 : 1;
+struct person {
+  std::string name;
+};
+
+constexpr hive::task<std::string(person)> greet{"greet"};
+
+int main() try {
+  hive::app app{"greeter", 2028, {.slots = 4}};  // finds the node as hivectl does: HIVE_ENDPOINT, hive.toml
+  app.on(greet, [](const person& who) { return "hello " + who.name; });
+  return app.work();  // until SIGTERM or Ctrl-C
+} catch (const hive::call_error& wrong_setting) {
+  std::cerr << wrong_setting.what() << "\n";
+  return 1;
 }

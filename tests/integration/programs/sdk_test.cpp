@@ -13,15 +13,15 @@ using namespace std::chrono_literals;
 
 namespace {
 
-/// What the example worker makes of the payload "you".
+/// What the example worker makes of the name "you".
 void check_greeting(const finished& ended) {
   INFO(ended.output);
   CHECK(ended.status == 0);
   CHECK(ended.output.find("completed") != std::string::npos);
 }
 
-const std::vector<std::string> greet_you{"task",       "create",    "--type", "greet", "--content-type",
-                                         "text/plain", "--payload", "you",    "--wait"};
+const std::vector<std::string> greet_you{"task",  "create", "--type", "greet", "--payload", R"({"name":"you"})",
+                                         "--wait"};
 
 bool says(const process& worker, const std::string& text) {
   return eventually([&] { return worker.output().find(text) != std::string::npos; }, 60s);
