@@ -21,8 +21,8 @@ class Cluster:
     def __init__(self, settings: Optional[Mapping[str, str]] = None) -> None:
         self._reserved = ExitStack()
         weakref.finalize(self, self._reserved.close)  # some tests start and close the nodes themselves
-        endpoints = [f"127.0.0.1:{reserve_port(self._reserved)}" for _ in range(3)]
-        peers = ",".join(f"{number}={endpoint}" for number, endpoint in enumerate(endpoints, 1))
+        self.endpoints = [f"127.0.0.1:{reserve_port(self._reserved)}" for _ in range(3)]
+        peers = ",".join(f"{number}={endpoint}" for number, endpoint in enumerate(self.endpoints, 1))
         self.nodes: List[Server] = [
             Server(
                 environment={
@@ -34,7 +34,7 @@ class Cluster:
                     **(settings or {}),
                 }
             )
-            for number, endpoint in enumerate(endpoints, 1)
+            for number, endpoint in enumerate(self.endpoints, 1)
         ]
 
     @property
