@@ -50,9 +50,17 @@ def test_grep_finds_the_usual_terms(page):
     assert not missing
 
 
-def test_the_cpp_snippets_come_from_the_example_programs():
-    compiled = {line.strip() for path in REPOSITORY.glob("examples/*.cpp") for line in path.read_text().splitlines()}
-    blocks, _ = read_blocks((DOCS / "clients/cpp.md").read_text())
+CPP_SOURCES = {
+    "clients/cpp.md": ["examples/*.cpp"],
+    "clients/actors.md": ["examples/actors/*pp", "tests/typed/actors_test.cpp"],
+}
+
+
+@pytest.mark.parametrize("page", CPP_SOURCES)
+def test_the_cpp_snippets_come_from_the_example_programs(page):
+    paths = [path for pattern in CPP_SOURCES[page] for path in REPOSITORY.glob(pattern)]
+    compiled = {line.strip() for path in paths for line in path.read_text().splitlines()}
+    blocks, _ = read_blocks((DOCS / page).read_text())
     shown = {line.strip() for block in blocks if block.language == "cpp" for line in block.text.splitlines()}
     assert shown
     assert not shown - compiled

@@ -13,7 +13,7 @@ PAGES = {
     "use": "tasks arguments-and-results retries-timeouts-and-cancels duplicates workers queues-and-limits schedules"
     " client events testing workflows children-and-races failures-and-undo messages entities streams-and-progress"
     " deploying-changes plans commands arrays files cache-and-reruns reusing-plans plans-in-code",
-    "clients": "django web-frameworks transactions sentry agents snakemake-and-argo http cpp",
+    "clients": "django web-frameworks transactions sentry agents snakemake-and-argo http cpp actors",
     "operate": "deploy cluster kubernetes security proxy-and-sign-on file-store backup monitoring resources-and-scaling"
     " upgrade licenses",
     "reference": "options compatibility cli configuration events expressions http-routes log-messages metrics plan-file"
