@@ -334,6 +334,41 @@ TEST_CASE_METHOD(bench, "a withdrawn type fails its attempts and gets no more, w
   CHECK(comes_true([&] { return worker().state() == hive::v1::WORKER_STATE_GONE; }));
 }
 
+TEST_CASE_METHOD(bench, "withdrawing a type from a busy worker repeats no task of another type") {
+  constexpr int count = 1000;
+  std::atomic<int> runs{0};
+  mailbox<deferred_call> calls;
+  hive::detail::withdrawal withdraw;
+  hive::app app{"shop", 2028, options(8)};
+  app.on(later, forwarder{&calls, &withdraw});
+  app.on(twice, [&](number input) {
+    if (++runs == count / 2) withdraw("the actor has died");
+    return doubled(input);
+  });
+  const auto created = view.create_tasks(std::vector(count, hive::make_task("twice", R"({"value":1})"))).value();
+  app.start();
+  int clean = 0;
+  for (const auto& task : created) {
+    const hive::v1::TaskStatus ended = view.wait_task(task->id, patience)->status();
+    if (ended.state() == hive::v1::TASK_STATE_COMPLETED && ended.failures() == 0) ++clean;
+  }
+  CHECK(clean == count);
+  CHECK(runs == count);
+}
+
+TEST_CASE_METHOD(bench, "a workflow is registered as guarded, and its body cannot submit through the app") {
+  constexpr hive::workflow<void()> order{"order"};
+  mailbox<hive::error> refusals;
+  hive::app app{"shop", 2028, options()};
+  app.on(order, [&](hive::context&) { refusals.put(refusal_of([&] { app.submit(twice, {1}); })); });
+  app.start();
+  caller.run(order);
+  CHECK_THAT(refusals.take().message, Contains("ctx.call"));
+  const hive::v1::WorkerSpec spec = worker().spec();
+  REQUIRE(spec.workflows_size() == 1);
+  CHECK((spec.workflows(0).is_guarded() && spec.workflows(0).is_structured() && spec.workflows(0).keeps_limits()));
+}
+
 TEST_CASE_METHOD(bench, "hung handlers give their slots back, and at their limit end the worker but no healthy task") {
   const auto gate = std::make_shared<mailbox<bool>>();
   const auto starts = std::make_shared<mailbox<bool>>();
