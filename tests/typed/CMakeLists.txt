@@ -5,3 +5,8 @@ set_source_files_properties(${typed_test_sources} PROPERTIES SKIP_UNITY_BUILD_IN
 hive_test(typed_tests PRECOMPILED actor_tests SOURCES built_node.cpp ../client/tcp_relay.cpp ${typed_test_sources}
           LINKS hive::client TIMEOUT 120)
 target_compile_definitions(typed_tests PRIVATE HIVE_BUILT_HIVED="${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/hived")
+
+# python/tests/conformance/test_cpp_values.py runs this program.
+hive_test_program(hive_values_peer SOURCES values_peer.cpp LINKS hive::client)
+hive_script_test(NAME "typed values and plans: each mistake gets one compiler error"
+                 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check-mistakes ${CMAKE_CXX_COMPILER})

@@ -14,10 +14,10 @@ from hive_orchestration.testing import find_program
 ROOT = Path(__file__).parents[3]
 
 
-def cpp_program():
-    path = Path(find_program()).parents[1] / "tests/hive_test_worker"
+def cpp_program(name="hive_test_worker"):
+    path = Path(find_program()).parents[1] / "tests" / name
     if not path.exists():
-        pytest.skip(f"there is no {path}; build the target hive_test_worker")
+        pytest.skip(f"there is no {path}; build the target {name}")
     return path
 
 
