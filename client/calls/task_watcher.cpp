@@ -53,7 +53,7 @@ void task_watcher::follow(wait_number number, task_id id, std::string type) {
   const bool is_confirmed = source->is_confirmed;
   lock.unlock();
   if (is_new) subscribe(source);
-  if (is_confirmed) read(number, reading::linearizable);
+  if (is_confirmed) read(number);
 }
 
 void task_watcher::read_once(wait_number number, task_id id, std::string type) {
@@ -64,7 +64,7 @@ void task_watcher::read_once(wait_number number, task_id id, std::string type) {
     found->second.id = id;
     found->second.type = std::move(type);
   }
-  read(number, reading::local);
+  read(number);
 }
 
 void task_watcher::fail(wait_number number, error why) { finish(number, std::move(why)); }
@@ -94,9 +94,11 @@ void task_watcher::subscribe(const feed_ptr& source) {
     };
   };
   const auto events = std::make_shared<subscriber>(connection_, std::move(options), if_alive(&task_watcher::on_event));
+  link_session_ptr session = connection_->connection().current();
   {
     const std::lock_guard lock(mutex_);
     if (source->waits.empty()) return;
+    source->first_session.swap(session);
     source->events = events;
   }
   events->start(if_alive(&task_watcher::on_subscribed), if_alive(&task_watcher::on_feed_lost));
@@ -108,7 +110,7 @@ void task_watcher::on_subscribed(const feed_ptr& source, const result<void>& out
   source->is_confirmed = source->events != nullptr;
   const auto waiting = source->waits;
   lock.unlock();
-  for (const auto& [id, number] : waiting) read(number, reading::linearizable);
+  for (const auto& [id, number] : waiting) read(number);
 }
 
 void task_watcher::on_event(const feed_ptr& source, const v1::Event& ended) {
@@ -119,7 +121,7 @@ void task_watcher::on_event(const feed_ptr& source, const v1::Event& ended) {
     for (auto at = source->waits.lower_bound({id, 0}); at != source->waits.end() && at->first == id; ++at)
       numbers.push_back(at->second);
   }
-  for (const wait_number number : numbers) read(number, reading::local);
+  for (const wait_number number : numbers) read(number);
 }
 
 void task_watcher::on_feed_lost(const feed_ptr& source, const error& why) {
@@ -155,6 +157,7 @@ void task_watcher::read(wait_number number, reading how) {
 }
 
 void task_watcher::on_read(wait_number number, reading how, result<v1::GetTaskItem> reply) {
+  const link_session_ptr session = connection_->connection().current();
   std::unique_lock lock(mutex_);
   const auto found = waits_.find(number);
   if (found == waits_.end()) return;
@@ -162,6 +165,7 @@ void task_watcher::on_read(wait_number number, reading how, result<v1::GetTaskIt
   one.is_reading = false;
   const bool must_read_again = one.must_read_again;
   const bool wants_any_state = one.source == nullptr;
+  const bool is_same_node = one.source && session && session == one.source->first_session;
   if (reply && !one.type.empty() && reply->task().spec().type() != one.type) {
     reply =
         error{errc::invalid_argument,
@@ -172,14 +176,14 @@ void task_watcher::on_read(wait_number number, reading how, result<v1::GetTaskIt
     return finish(number, std::move(*reply->mutable_task()));
   if (!reply && is_passing(reply.failure().code)) {
     connection_->timers().after(recovery_pause, [weak = weak_from_this(), number] {
-      if (const auto self = weak.lock()) self->read(number, reading::linearizable);
+      if (const auto self = weak.lock()) self->read(number);
     });
     return;
   }
-  const bool may_be_stale = how == reading::local && (reply || reply.failure().code == errc::not_found);
-  if (may_be_stale) return read(number, reading::linearizable);
+  const bool may_be_stale = reply ? !is_same_node : reply.failure().code == errc::not_found;
+  if (may_be_stale && how == reading::local) return read(number, reading::linearizable);
   if (!reply) return fail(number, reply.failure());
-  if (must_read_again) read(number, reading::local);
+  if (must_read_again) read(number);
 }
 
 void task_watcher::finish(wait_number number, std::optional<result<v1::Task>> outcome) {

@@ -24,7 +24,8 @@ class subscriber;
 /// task alone, so the node sends nothing about other tasks. Further waits share one feed for each task type.
 ///
 /// A wait reads its task once the feed is confirmed, and again at each event about it. The first read sees an earlier
-/// end, because it is linearizable. The feed reports a later one, because it resumes at its cursor after a failover.
+/// end, and the feed reports a later one, because it resumes at its cursor after a failover. A new leader can lag
+/// behind the node that has served the feed, so an unfinished task is then read again behind a barrier.
 class task_watcher : public std::enable_shared_from_this<task_watcher> {
  public:
   /// Gets the task with its result. It is called under the watcher's lock, so it must only pass its argument on.
@@ -49,6 +50,7 @@ class task_watcher : public std::enable_shared_from_this<task_watcher> {
     task_id only;  // not set: all tasks of `type`
     std::string type;
     std::shared_ptr<subscriber> events;
+    link_session_ptr first_session;  // of the link, when the subscription began
     bool is_confirmed = false;
     std::set<std::pair<task_id, wait_number>> waits;
   };
@@ -63,14 +65,13 @@ class task_watcher : public std::enable_shared_from_this<task_watcher> {
     bool must_read_again = false;
   };
 
-  /// A local read is faster, but a new leader may answer it before it has caught up.
   enum class reading : std::uint8_t { local, linearizable };
 
   void subscribe(const feed_ptr& source);
   void on_subscribed(const feed_ptr& source, const result<void>& outcome);
   void on_event(const feed_ptr& source, const v1::Event& ended);
   void on_feed_lost(const feed_ptr& source, const error& why);
-  void read(wait_number number, reading how);
+  void read(wait_number number, reading how = reading::local);
   void on_read(wait_number number, reading how, result<v1::GetTaskItem> reply);
   /// Removes the wait, and gives its callback the outcome, if there is one.
   void finish(wait_number number, std::optional<result<v1::Task>> outcome);
