@@ -5,6 +5,7 @@
 
 #include "client/calls/single_call.hpp"
 #include "client/durable/replayer.hpp"
+#include "client/network/forks.hpp"
 #include "client/session/app_attempt.hpp"
 #include "client/session/worker_session.hpp"
 
@@ -21,12 +22,14 @@ class session_link final : public durable::attempt_link {
 
   [[nodiscard]] const v1::TaskAssignment& assignment() const override { return task_.assignment; }
   std::vector<v1::TaskResultItem> ask(std::vector<v1::TaskReport> reports) override {
+    refuse_forked_child();
     return session_.ask(shared_.lock(), std::move(reports));
   }
   result<v1::GetJournalResponse> read(const v1::GetJournalRequest& request) override {
     return session_.read_journal(request);
   }
   void log(std::string_view text) override {
+    refuse_forked_child();
     session_.report_log(shared_.lock(), v1::TaskLogChunk::STREAM_STDERR, text);
   }
   void retire_thread() override { app_attempt{task_context{session_, shared_.lock()}}.retire_thread(); }

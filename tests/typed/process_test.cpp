@@ -179,21 +179,24 @@ TEST_CASE("a forked child gets errors, destroys what it has inherited, and leave
   CHECK(client->wait_task(client->create_task("plain", "{}").value().id, 1min).value().result().payload() == "1");
 }
 
-TEST_CASE("a child that a handler forks cannot report its parent's task") {
+TEST_CASE("a child that a handler forks cannot record its parent's step or report its task") {
   const hive::test_node node;
   hive::worker_options options;
   options.name = "forking";
   options.connection = settings_for(node);
   hive::worker worker{options};
-  worker.on("fork", [](hive::task_context& task) -> std::string {
-    const pid_t child = ::fork();
-    if (child == 0) {
-      if (!throws_for_fork([&] { task.progress(0.5); }) || !throws_for_fork([&] { task.sleep("nap", 1h); })) ::_exit(2);
-      return "\"from the child\"";
-    }
-    int status = 0;
-    ::waitpid(child, &status, 0);
-    return std::to_string(WEXITSTATUS(status));
+  worker.on("fork", [](hive::task_context& task) {
+    return task.step("fork", [&]() -> std::string {
+      const pid_t child = ::fork();
+      if (child == 0) {
+        if (!throws_for_fork([&] { task.progress(0.5); }) || !throws_for_fork([&] { task.sleep("nap", 1h); }))
+          ::_exit(2);
+        return "\"from the child\"";
+      }
+      int status = 0;
+      ::waitpid(child, &status, 0);
+      return std::to_string(WEXITSTATUS(status));
+    });
   });
   REQUIRE(worker.start());
   const auto client = hive::connect(settings_for(node)).value();

@@ -1,4 +1,6 @@
 // Uses hive's headers beside the parent's own, which have the same names.
+#include <hive/caf.hpp>
+#include <hive/caf_operations.hpp>
 #include <hive/client/client.hpp>
 #include <hive/client/worker.hpp>
 #include <hive/hive.hpp>
