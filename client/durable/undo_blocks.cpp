@@ -49,6 +49,7 @@ void undo_blocks::enter(std::string_view undo, std::string_view arguments) {
       entered_.emplace_back(block{derived_name(memo_prefix, undo), digest_of(fingerprint_of(arguments), 0)});
   tally& counts = blocks_[entered];
   if (counts.open++ == 0) counts.arguments = shown_arguments(arguments);
+  counts.is_new = counts.recorded == 0;
   unsent_.insert(entered);
 }
 
@@ -56,6 +57,7 @@ void undo_blocks::leave(bool is_past) {
   tally& counts = blocks_.at(entered_.back());
   --counts.open;
   if (counts.owed > 0 && !is_past) --counts.owed;
+  if (counts.open == 0 && is_past) counts.is_new = false;
   unsent_.insert(std::move(entered_.back()));
   entered_.pop_back();
 }
@@ -66,9 +68,8 @@ std::optional<undo_blocks::loss> undo_blocks::judge() {
   if (lost == blocks_.end()) return std::nullopt;
   const std::string undo = "the undo '" + lost->first.name.substr(memo_prefix.size()) + "'";
   const std::string advice = "; restore it, or guard the change with changed()";
-  for (const block& other : entered_) {
-    const tally& counts = blocks_.at(other);
-    if (other.name != lost->first.name || counts.recorded != 0) continue;
+  for (const auto& [other, counts] : blocks_) {
+    if (other.name != lost->first.name || !counts.is_new) continue;
     return loss{undo + " was added with other arguments (the task's log shows them)" + advice,
                 undo + " has other arguments" + describe_difference(lost->second.arguments, counts.arguments)};
   }

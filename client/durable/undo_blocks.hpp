@@ -50,6 +50,7 @@ class undo_blocks {
     std::uint32_t recorded = 0;
     std::uint32_t owed = 0;  // the recorded ones that the code must still have open
     std::string arguments;   // as shown
+    bool is_new = false;     // the journal lacks it, although the run had not gone past its end
   };
 
   std::map<block, tally> blocks_;
