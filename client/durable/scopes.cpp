@@ -31,9 +31,15 @@ bool replayer::admits_caller() {
   return false;
 }
 
-void replayer::park_instead(lock_type&, const std::string& message) {
+void replayer::park_instead(lock_type& lock, const std::string& message) {
   if (is_lost_ || link_->is_over() || (ending_ && ending_->has_parked())) return;
   ending_.emplace().mutable_parked()->set_message(message);
+  // The node fails a run that has never used its journal, and this ending may replace the first suspension.
+  std::vector<v1::TaskReport> use(1);
+  use[0].mutable_record()->set_is_quiet(true);
+  lock.unlock();
+  link_->ask(std::move(use));
+  lock.lock();
 }
 
 void replayer::note_late_call(lock_type& lock) {
