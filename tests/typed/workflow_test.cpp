@@ -1,0 +1,419 @@
+// Typed workflows against a real node. Their workers replay after every entry.
+#include <algorithm>
+#include <atomic>
+#include <condition_variable>
+#include <functional>
+#include <map>
+#include <mutex>
+#include <thread>
+
+#include <catch2/catch.hpp>
+
+#include "client/app/app_state.hpp"
+#include "client/client.hpp"
+#include "client/durable/shown_arguments.hpp"
+#include "client/hive.hpp"
+#include "client/test_node.hpp"
+#include "client/worker.hpp"
+
+namespace {
+
+using namespace std::chrono_literals;
+using Catch::Contains;
+using hive::context;
+using texts = std::vector<std::string>;
+
+struct order {
+  std::string kind;
+};
+struct card {
+  int cents;
+  std::string api_token;
+};
+
+constexpr hive::workflow<std::string(order)> flow{"flow"};
+constexpr hive::workflow<std::string()> echo{"echo"};
+constexpr hive::task<int(order)> ship{"ship", {.backoff = 1ms, .backoff_max = 5ms}};
+constexpr hive::step_options quick{.backoff = 1ms, .backoff_max = 1ms};
+constexpr auto patience = 60s;
+
+/// The world outside: it keeps a list of the effects.
+class ledger {
+ public:
+  /// Returns how often this effect has happened.
+  int add(const std::string& effect) {
+    const std::lock_guard lock(mutex_);
+    effects_.push_back(effect);
+    return static_cast<int>(std::ranges::count(effects_, effect));
+  }
+  texts take() {
+    const std::lock_guard lock(mutex_);
+    return std::exchange(effects_, {});
+  }
+
+ private:
+  std::mutex mutex_;
+  texts effects_;
+};
+
+void await_stop() {
+  std::mutex mutex;
+  std::unique_lock lock(mutex);
+  std::condition_variable_any{}.wait(lock, hive::step_stop_token(), [] { return false; });
+}
+
+/// A node, and an app that serves `flow` with the given code.
+struct rig {
+  explicit rig(std::function<std::string(context&, const std::string&)> code) {
+    app.on(flow, [code = std::move(code)](context& ctx, const order& input) { return code(ctx, input.kind); });
+    app.on(echo, [](context& ctx) { return ctx.signal<std::string>("say"); });
+    app.on(ship, [this](const order& input) {
+      if (input.kind == "refused") throw hive::failure{"no courier"};
+      if (input.kind == "down" && is_down) throw std::runtime_error{"down"};
+      return static_cast<int>(input.kind.size());
+    });
+    app.start();
+  }
+
+  static hive::task_id id_of(const hive::handle<std::string>& run) { return *hive::parse_task_id(run.id()); }
+
+  template <class Condition>
+  hive::v1::JournalStatus await(hive::task_id id, Condition condition) {
+    for (const auto end = std::chrono::steady_clock::now() + patience;; std::this_thread::sleep_for(10ms)) {
+      const hive::v1::TaskStatus status = client.get_task(id)->status();
+      if (condition(status)) return status.journal();
+      if (std::chrono::steady_clock::now() > end) FAIL(status.DebugString());
+    }
+  }
+  /// Returns why the run is parked, once no worker has it.
+  std::string parked(const hive::handle<std::string>& run) {
+    const auto is_parked = [](const auto& status) {
+      const auto state = status.state();
+      return status.journal().has_parking() && state != hive::v1::TASK_STATE_QUEUED &&
+             (state == hive::v1::TASK_STATE_BLOCKED || state == hive::v1::TASK_STATE_SCHEDULED);
+    };
+    return await(id_of(run), is_parked).parking().message();
+  }
+  /// Waits until the run is suspended for this signal or approval.
+  void asks(const hive::handle<std::string>& run, const std::string& name) {
+    hive::v1::GetJournalRequest request;
+    request.set_task_id(id_of(run).value);
+    request.set_only_asked(true);
+    request.set_name(name);
+    await(id_of(run), [&](const auto& status) {
+      return status.state() == hive::v1::TASK_STATE_BLOCKED && !client.journal(request)->journal().entries().empty();
+    });
+  }
+  /// One line for each entry: its name, value and arguments.
+  std::string journal(const hive::handle<std::string>& run) {
+    hive::v1::GetJournalRequest request;
+    request.set_task_id(id_of(run).value);
+    const auto page = client.journal(request);
+    std::string lines;
+    for (const auto& entry : page->journal().entries())
+      lines += entry.key().name() + " " + entry.value() + " " + entry.arguments() + "\n";
+    return lines;
+  }
+  std::string log(const hive::handle<std::string>& run) {
+    const auto page = client.get_task_logs(id_of(run));
+    std::string text;
+    for (const auto& chunk : page->chunks()) text += chunk.data();
+    return text;
+  }
+  /// Makes a parked run try again now, unless it is doing so already.
+  void wake(const hive::handle<std::string>& run) { static_cast<void>(client.retry_task(id_of(run))); }
+
+  std::atomic<bool> is_down = true;
+  hive::test_node node{{.skip_time = false}};
+  hive::app app{"shop", 2028, node.options()};
+  hive::client client{hive::detail::state_of(app)->connection};
+};
+
+}  // namespace
+
+TEST_CASE("a failure or a cancel undoes a block in reverse order, and a retry repeats an undo that has failed") {
+  ledger world;
+  const auto refund = [](ledger& to, const card& paid) {
+    if (to.add("refund " + std::to_string(paid.cents)) <= 11 && paid.cents == 1) throw std::runtime_error{"down"};
+  };
+  const auto unbook = [](ledger& to, const std::string& kind) {
+    if (to.add("unbook") == 1 && kind == "stuck") throw hive::failure{"no such booking"};
+  };
+  rig shop{[&](context& ctx, const std::string& kind) {
+    ctx.log("begins");
+    try {
+      return ctx.with_undo([&](hive::undo& undo) {
+        undo.add("refund", quick, refund, std::ref(world), card{kind == "canceled" ? 1 : 2, "hunter2"});
+        ctx.step("charge", &ledger::add, std::ref(world), "charge");
+        undo.add("unbook", unbook, std::ref(world), kind);
+        ctx.start(echo);
+        if (kind == "stuck") ctx.call(ship, {"refused"});
+        return ctx.signal<std::string>("address", 72h);
+      });
+    } catch (const hive::run_canceled&) {
+      ctx.shield([&] { ctx.step("mail", &ledger::add, std::ref(world), "mail"); });
+    }
+    ctx.step("after", &ledger::add, std::ref(world), "the cancel was not final");
+    return std::string{};
+  }};
+
+  const auto canceled = shop.app.submit(flow, {"canceled"});
+  shop.asks(canceled, "address");
+  CHECK_THAT(shop.journal(canceled), Contains(R"(ctx.undo:refund {"open":1} [{"cents":1,"api_token":"***"}])"));
+  canceled.cancel();
+  CHECK_THROWS_AS(canceled.result(patience), hive::failure);
+  CHECK(shop.client.get_task(rig::id_of(canceled))->status().state() == hive::v1::TASK_STATE_CANCELED);
+  texts expected{"charge", "unbook"};
+  expected.insert(expected.end(), 12, "refund 1");
+  expected.emplace_back("mail");
+  CHECK(world.take() == expected);
+  CHECK(shop.log(canceled).rfind("begins") == 0);
+  CHECK_THAT(shop.log(canceled), Contains("try 10 of the step 'refund'") && !Contains("try 11"));
+
+  const auto stuck = shop.app.submit(flow, {"stuck"});
+  CHECK_THROWS_WITH(stuck.result(patience), Contains("no such booking"));
+  REQUIRE(shop.client.retry_task(rig::id_of(stuck)));
+  CHECK_THROWS_WITH(stuck.result(patience), Contains("no courier"));
+  CHECK(world.take() == texts{"charge", "unbook", "refund 2", "unbook"});
+}
+
+TEST_CASE("a deployment that does not fit a run parks it, and the run goes on after the fix") {
+  ledger world;
+  std::atomic<bool> is_deployed = false;
+  const auto price = [](ledger& to, int cents) { return to.add("charge"), cents; };
+  rig shop{[&](context& ctx, const std::string& kind) {
+    const auto has = [&](const char* change) { return is_deployed && kind == change; };
+    if (has("accepted")) ctx.accept_changed_arguments();
+    return ctx.with_undo([&](hive::undo& undo) {
+      if (!has("no undo")) undo.add("refund", price, std::ref(world), has("other refund") ? 1000 : 900);
+      if (has("guarded") && ctx.changed("tax")) ctx.step("tax", price, std::ref(world), 1);
+      if (has("type"))
+        ctx.step(
+            "charge", [](int) { return std::string{}; }, 900);
+      if (has("return")) return std::string{"early"};
+      ctx.step(has("name") ? "debit" : "charge", price, std::ref(world), has("price") || has("accepted") ? 1000 : 900);
+      const hive::approval_answer answer = ctx.approval("go", {.prompt = has("prompt") ? "Refund?" : "Ship?"});
+      return answer.message.substr(has("bug") ? 100 : 0);
+    });
+  }};
+  const std::map<std::string, std::string> causes{{"no undo", "owes the undo 'refund'"},
+                                                  {"other refund", "'refund' was added with other arguments"},
+                                                  {"type", "result of the step 'charge' does not fit"},
+                                                  {"return", "it returns, but has not asked for"},
+                                                  {"name", "new work, but has not asked for charge"},
+                                                  {"price", "accept_changed_arguments()"},
+                                                  {"prompt", "was asked as 'Ship?'"},
+                                                  {"bug", "std::out_of_range"},
+                                                  {"accepted", ""},
+                                                  {"guarded", ""}};
+  std::map<std::string, hive::handle<std::string>> runs;
+  for (const auto& [kind, cause] : causes)
+    shop.asks(runs.emplace(kind, shop.app.submit(flow, {kind})).first->second, "go");
+  is_deployed = true;
+  for (const auto& [kind, run] : runs) run.approve({}, "fine");
+  for (const auto& [kind, cause] : causes) {
+    CAPTURE(kind);
+    if (cause.empty()) CHECK(runs.at(kind).result(patience) == "fine");
+    if (!cause.empty()) CHECK_THAT(shop.parked(runs.at(kind)), Contains(cause) && !Contains("1000"));
+  }
+  CHECK_THAT(shop.log(runs.at("price")), Contains("(recorded: [900]; now: [1000])"));
+  is_deployed = false;
+  for (const auto& [kind, run] : runs) shop.wake(run);
+  for (const auto& [kind, run] : runs) CHECK(run.result(patience) == "fine");
+  CHECK(world.take() == texts(causes.size(), "charge"));
+}
+
+TEST_CASE("an outage parks a run, until it ends, a sibling fails or an operator resolves the step") {
+  ledger world;
+  const auto pay = [](ledger& to) -> int {
+    throw hive::retry_later{"down", to.add(hive::step_key()) < 10 ? hive::duration{1ms} : 1h};
+  };
+  rig shop{[&](context& ctx, const std::string& kind) {
+    if (kind == "child") return std::to_string(ctx.call(ship, {"down"}));
+    if (kind == "sibling") ctx.all(ctx.start(ship, {"down"}), ctx.start(ship, {"refused"}));
+    try {
+      return std::to_string(ctx.step("pay", pay, std::ref(world)));
+    } catch (const hive::step_failed& failed) {
+      return failed.entry() + " " + failed.error_type();
+    }
+  }};
+  const auto completed = shop.app.submit(flow, {"step"});
+  CHECK_THAT(shop.parked(completed), Contains("down"));
+  const texts keys = world.take();
+  CHECK(keys == texts(10, keys.at(0)));
+  completed.resolve("pay", "seven");
+  CHECK_THAT(shop.parked(completed), Contains("does not fit") && Contains("resolve --result again"));
+  shop.await(rig::id_of(completed), [&](const auto&) {
+    try {
+      return completed.resolve("pay", 7), true;
+    } catch (const hive::call_error&) {
+      return false;  // a worker is trying the run again
+    }
+  });
+  CHECK(completed.result(patience) == "7");
+
+  const auto failed = shop.app.submit(flow, {"step"});
+  shop.parked(failed);
+  failed.resolve_as_failed("pay", "give up");
+  CHECK(failed.result(patience) == "pay Resolved");
+  CHECK(shop.app.run(flow, {"step"}, {.max_attempts = 2}) == "pay hive::retry_later");
+
+  CHECK_THROWS_WITH(shop.app.submit(flow, {"sibling"}).result(patience), Contains("no courier"));
+  const auto parent = shop.app.submit(flow, {"child"});
+  shop.await(rig::id_of(parent), [](const auto& status) { return status.journal().has_parking(); });
+  shop.is_down = false;
+  CHECK(parent.result(patience) == "4");
+}
+
+TEST_CASE("a step's effect is not repeated after a late success, a bad result, ten timeouts or its only try") {
+  ledger world;
+  const auto work = [](ledger& to, const std::string& kind) {
+    to.add(kind);
+    if (kind == "late" || kind == "slow" || kind == "once") await_stop();
+    if (kind == "slow" || kind == "once") throw std::runtime_error{"stopped"};
+    return kind == "garbled" ? std::string{"\xff"} : kind == "large" ? std::string(2U << 20U, 'x') : kind;
+  };
+  const auto code = [&](context& ctx, const std::string& kind) {
+    hive::step_options options = quick;
+    if (kind == "once") options.max_attempts = 1;
+    if (kind == "late" || kind == "slow") options.timeout = 1ms;
+    return ctx.step("work", options, work, std::ref(world), kind);
+  };
+  rig shop{code};
+  CHECK(shop.app.run(flow, {"late"}) == "late");
+  CHECK_THROWS_WITH(shop.app.run(flow, {"garbled"}), Contains("the step 'work' failed: result"));
+  CHECK_THROWS_WITH(shop.app.run(flow, {"large"}), Contains("the step 'work' failed"));
+  CHECK(world.take() == texts{"late", "garbled", "large"});
+  const auto slow = shop.app.submit(flow, {"slow"});
+  shop.await(rig::id_of(slow), [](const auto& status) { return status.journal().stalled_steps() == 1; });
+  CHECK(world.take() == texts(10, "slow"));
+
+  shop.app.stop();
+  hive::app_options options = shop.node.options();
+  options.drain_timeout = 0ms;
+  const auto once = shop.app.submit(flow, {"once"});
+  for (const bool is_first : {true, false}) {
+    hive::app worker{"shop", 2028, options};
+    worker.on(flow, [&](context& ctx, const order& input) { return code(ctx, input.kind); });
+    worker.start();
+    if (is_first) shop.await(rig::id_of(once), [&](const auto&) { return !world.take().empty(); });
+    if (!is_first) CHECK_THROWS_WITH(once.result(patience), Contains("OutcomeUnknown"));
+  }
+  CHECK(world.take().empty());
+}
+
+TEST_CASE("a workflow races, signals and cancels its calls, skips a signal that does not fit, and restarts") {
+  ledger world;
+  rig shop{[&](context& ctx, const std::string& kind) {
+    if (kind != "first") return kind + " " + std::to_string(ctx.signal<int>("vote"));
+    const std::string values = ctx.uuid() + std::to_string(ctx.random()) + hive::encode(ctx.now());
+    ctx.step(
+        "same in each replay", [](const std::string&) {}, values);
+    const auto vote = ctx.start_signal<int>("vote");
+    const auto loser = ctx.start(echo, {.name = "loser"});
+    const auto winner = ctx.start(echo);
+    winner.signal("say", "hello");
+    std::string seen = std::to_string(ctx.first(vote, loser, ctx.start_sleep("nap", 1h), winner));
+    loser.cancel();
+    try {
+      loser.result();
+    } catch (const hive::call_withdrawn&) {
+      seen += " withdrawn";
+    }
+    try {
+      ctx.signal("never", 1ms);
+    } catch (const hive::signal_timeout&) {
+      seen += " timeout";
+    }
+    ctx.step("note", &ledger::add, std::ref(world), ctx.start(echo, {.detach = true}).id());
+    const auto [text, size, amount] = ctx.all(winner, ctx.start(ship, {"four"}), ctx.start_signal<int>("amount"));
+    ctx.start(ship, {amount == 0 ? "refused" : "unawaited"});
+    ctx.restart(flow, {seen + " " + text + " " + std::to_string(size + amount)});
+  }};
+  const auto run = shop.app.submit(flow, {"first"});
+  shop.asks(run, "amount");
+  run.signal("vote", 9);
+  run.signal("amount", "lots");
+  run.signal("amount", 3);
+  CHECK(run.result(patience) == "3 withdrawn timeout hello 7 9");
+  const auto detached = shop.app.handle_of(echo, world.take().at(0));
+  detached.signal("say", "still here");
+  CHECK(detached.result(patience) == "still here");
+
+  const auto forgetful = shop.app.submit(flow, {"first"});
+  forgetful.signal("amount", 0);
+  CHECK_THROWS_WITH(forgetful.result(patience), Contains("no courier"));
+}
+
+TEST_CASE("a journal call from a destructor, a step or another thread parks the run") {
+  struct guard {
+    ~guard() {
+      ctx.step("refund", [] { return 1; });
+    }
+    context& ctx;
+  };
+  struct hideout {
+    context& ctx;
+  };
+  rig shop{[](context& ctx, const std::string& kind) {
+    hideout hidden{ctx};
+    if (kind == "thread") std::thread{[&] { ctx.sleep("nap", 1ms); }}.join();
+    if (kind == "step")
+      ctx.step(
+          "outer", [](hideout& from) { from.ctx.sleep("nap", 1ms); }, std::ref(hidden));
+    const guard refund{ctx};
+    return ctx.signal<std::string>("go");
+  }};
+  CHECK_THAT(shop.parked(shop.app.submit(flow, {"thread"})), Contains("another thread"));
+  CHECK_THAT(shop.parked(shop.app.submit(flow, {"step"})), Contains("a step cannot use the journal"));
+  CHECK_THAT(shop.parked(shop.app.submit(flow, {"destructor"})), Contains("destructor"));
+}
+
+TEST_CASE("a hive::worker survives a scope guard that makes a step, and a loop that swallows its suspension") {
+  struct guard {
+    ~guard() {
+      if (std::uncaught_exceptions() > 0) task.step("refund", [this] { world.add("refund"); });
+    }
+    hive::task_context& task;
+    ledger& world;
+  };
+  ledger world;
+  rig shop{[](context&, const std::string& kind) { return kind; }};
+  hive::worker_options options;
+  options.name = "released";
+  options.connection = hive::detail::state_of(shop.app)->settings;
+  hive::worker worker{options};
+  worker.on("guarded", [&](hive::task_context& task) -> std::string {
+    const guard refund{task, world};
+    task.signal("go");
+    throw hive::task_error{"sold out", false};
+  });
+  worker.on("spinning", [](hive::task_context& task) {
+    while (true) {
+      try {
+        return *task.signal("go");
+      } catch (...) {  // NOLINT(bugprone-empty-catch): the mistake under test
+      }
+    }
+  });
+  REQUIRE(worker.start());
+  const auto spinning = shop.app.submit(hive::task<std::string()>{"spinning"});
+  CHECK_THAT(shop.parked(spinning), Contains("catch (...)"));
+  REQUIRE(shop.client.cancel_task_now(rig::id_of(spinning)));
+  const auto guarded = shop.app.submit(hive::task<std::string()>{"guarded"});
+  shop.asks(guarded, "go");
+  CHECK(world.take().empty());
+  guarded.signal("go");
+  CHECK_THROWS_WITH(guarded.result(patience), Contains("sold out"));
+  CHECK(world.take() == texts{"refund"});
+}
+
+TEST_CASE("the journal shows a step's arguments without secrets, in at most 1 KiB") {
+  using hive::durable::shown_arguments;
+  CHECK(shown_arguments(R"([{"monkey":1,"APIKey":{"a":[2]},"dbPasswords":3,"to":[]},["Authorization","x","y"]])") ==
+        R"([{"monkey":1,"APIKey":"***","dbPasswords":"***","to":[]},["Authorization","***","y"]])");
+  CHECK(shown_arguments("[\"" + std::string(2000, 'x') + "\",1]") == "[\"" + std::string(200, 'x') + "...\",1]");
+  CHECK(shown_arguments("[" + hive::encode(std::vector<int>(1000)) + ",1]") ==
+        R"([[0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,"..."],1])");
+  CHECK(shown_arguments("[" + std::string(2000, '1') + "]") == R"(["..."])");
+}
