@@ -247,7 +247,8 @@ class undo {
   /// work can have its effect and still fail. The arguments are as for context::step(), and the result is dropped.
   ///
   /// The step is shielded, and is retried until it succeeds, throws hive::failure, or reaches its own `max_attempts`.
-  /// A deployment that drops it or changes its arguments parks the runs that are inside the block.
+  /// A deployment that drops it or changes its arguments parks the runs that are inside the block. In nested blocks,
+  /// add only to the innermost one.
   template <class Function, class... Args>
   void add(std::string name, const step_options& options, Function function, Args&&... args) {
     if constexpr (detail::check_step<Function, Args...>()) {

@@ -142,6 +142,11 @@ void replayer::end_by_failure(const std::string& message, const std::string& err
   end(lock, std::move(report));
 }
 
+std::optional<std::string> replayer::bug() const {
+  const lock_type lock(mutex_);
+  return ending_ && ending_->has_parked() ? std::optional{ending_->parked().message()} : std::nullopt;
+}
+
 void replayer::note_bug(v1::JournalParking bug) {
   const lock_type lock(mutex_);
   if (ending_ || is_lost_ || link_->is_over()) return;

@@ -118,6 +118,8 @@ class replayer {
   [[noreturn]] void end_by_failure(const std::string& message, const std::string& error_type, std::uint32_t number);
   /// Parks the run, unless the attempt has an ending. If the last signal did not fit, the node rejects it.
   void note_bug(v1::JournalParking bug);
+  /// Why this attempt parks the run, if it does.
+  [[nodiscard]] std::optional<std::string> bug() const;
   void warn(const std::string& message);
   [[nodiscard]] const v1::TaskAssignment& assignment() const { return link_->assignment(); }
 

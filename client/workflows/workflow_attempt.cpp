@@ -1,8 +1,11 @@
 #include "client/workflows/workflow_attempt.hpp"
 
+#include <spdlog/logger.h>
+
 #include "base/utf8.hpp"
 #include "client/session/worker_session.hpp"
 #include "client/workflows/step_try.hpp"
+#include "config/logging.hpp"
 
 namespace hive {
 namespace {
@@ -24,7 +27,16 @@ namespace detail {
 
 std::string run_workflow(const app_attempt& attempt, const workflow_attempt::body_function& body) {
   durable::replayer& journal = attempt.session()->journal_of(attempt.task());
-  return workflow_attempt{journal, std::make_shared<const app_attempt>(attempt)}.run(body);
+  try {
+    return workflow_attempt{journal, std::make_shared<const app_attempt>(attempt)}.run(body);
+  } catch (const durable::suspended&) {
+    if (const auto bug = journal.bug()) {
+      const v1::TaskAssignment& run = journal.assignment();
+      config::logger("worker")->warn("a workflow has met a bug task={} type={} attempt={}: {}",
+                                     to_string(task_id{run.task_id()}), run.spec().type(), run.attempt(), *bug);
+    }
+    throw;
+  }
 }
 
 std::string workflow_attempt::run(const body_function& body) {
@@ -87,7 +99,8 @@ const v1::JournalEntry* workflow_attempt::checked(const v1::JournalEntry* entry)
   } else if (entry->outcome() != v1::JournalEntry::OUTCOME_FAILED) {
     return entry;
   }
-  const std::string message = durable::describe_entry(*entry) + " failed: " + entry->message();
+  const std::string child = entry->child_task_id() == 0 ? "" : " (" + to_string(task_id{entry->child_task_id()}) + ")";
+  const std::string message = durable::describe_entry(*entry) + child + " failed: " + entry->message();
   if (kind == v1::JournalKey::KIND_STEP) throw step_failed{message, *entry};
   throw child_failed{message, *entry};
 }
