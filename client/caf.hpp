@@ -192,9 +192,10 @@ inline void subscribe(caf::actor_system& system, app& owner, const event_options
 }
 
 /// Subscribes each listener to the events with these names, from now on. Each has its own subscription and cursor, so
-/// a stuck one delays no other.
-inline void broadcast(caf::actor_system& system, app& owner, const std::vector<std::string>& names,
-                      const std::vector<detail::kept_listener>& listeners) {
+/// a stuck one delays no other. `listeners` is a list in braces, or a container of handles.
+template <class Listeners = std::vector<detail::kept_listener>>
+void broadcast(caf::actor_system& system, app& owner, const std::vector<std::string>& names,
+               const Listeners& listeners) {
   for (const auto& listener : listeners) subscribe(system, owner, {.names = names}, listener);
 }
 
