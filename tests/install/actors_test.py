@@ -11,8 +11,9 @@ from pathlib import Path
 
 import pytest
 from certificate_rig import make_authority, tls, variables
-from cluster import Cluster
 from waiting_for import eventually
+
+from cluster import Cluster
 
 EXAMPLE = Path(__file__).parents[2] / "examples" / "actors"
 REQUESTS = 10_000
@@ -89,7 +90,7 @@ def test_requests_and_events_survive_a_killed_and_a_frozen_leader(programs, clus
         client = next(node for node in cluster.nodes if node is not frozen).client
         last = client.create_task("shapes.square", {"length": 1})
         eventually(lambda: last in (tmp_path / "auditor").read_text(), "the last event comes", PATIENCE_SECONDS)
-        numbers, tasks = zip(*map(str.split, lines_of("auditor")))
+        numbers, tasks = zip(*map(str.split, lines_of("auditor")), strict=True)
         assert len(tasks) == len(set(tasks)) == REQUESTS + 1
         assert list(numbers) == sorted(set(numbers), key=int)
 

@@ -14,6 +14,8 @@
 
 #include "client/log.hpp"
 #include "client/test_node.hpp"
+#include "client/workflow.hpp"
+#include "tests/client/tcp_relay.hpp"
 
 namespace actors_test {
 struct parcel {
@@ -111,12 +113,16 @@ TEST_CASE("actors request and serve tasks, and errors keep their codes") {
   caf::scoped_actor self{system};
   const auto worker = system.spawn(shipping);
   const auto pinged = system.spawn([]() -> hive::task_actor<void>::behavior_type { return {[](caf::unit_t) {}}; });
+  constexpr hive::workflow<receipt(parcel)> order{"order"};
   app.on(ship, hive::to_actor(system, ship, worker));
   app.on(ping, hive::to_actor(system, ping, pinged));
+  app.on(order, [](hive::context& ctx, const parcel& given) { return ctx.call(ship, given); });
   app.start();
   const auto client = hive::spawn_client(system, app, ship);
 
   CHECK(answer_of<receipt>(self->request(client, 1min, parcel{"a book"})).tracking == "a book 0");
+  const shipper orders = hive::spawn_client(system, app, order);
+  CHECK(answer_of<receipt>(self->request(orders, 1min, parcel{"a pen"})).tracking == "a pen 0");
   self->request(hive::spawn_client(system, app, ping), 1min, caf::unit)
       .receive([] {}, [](caf::error& why) { FAIL(to_string(why)); });
 
@@ -235,7 +241,7 @@ TEST_CASE("the actor system can end before the app") {
     const auto listener = system.spawn([]() -> caf::behavior { return {[](const hive::event&) {}}; });
     app.on(ship, hive::to_actor(system, ship, worker));
     app.start();
-    hive::broadcast(system, app, {"task.*"}, {listener});
+    hive::broadcast(system, app, {"task.*"}, std::vector{listener});
     const auto client = hive::spawn_client(system, app, ship);
     caf::anon_send(client, parcel{"a lamp"}, delayed);
     caf::scoped_actor self{system};
@@ -296,6 +302,31 @@ TEST_CASE("the task, worker and plan operations are typed actors") {
 
   status.set_plan_id(status.plan_id() + 1'000);
   CHECK((error_of<v1::GetPlanStatusResponse>(self->request(cluster.plans, 1min, status)) == errc::not_found));
+}
+
+TEST_CASE("an operation outlasts a lost connection, and counts against the bound meanwhile") {
+  namespace v1 = hive::v1;
+  const hive::test_node node{{.skip_time = false}};
+  auto options = node.options();
+  hive::test::tcp_relay relay{static_cast<std::uint16_t>(std::stoi(options.endpoint.substr(sizeof "127.0.0.1")))};
+  options.endpoint = "127.0.0.1:" + std::to_string(relay.port());
+  options.requests_max = 1;
+  hive::app app{"shop", 2028, options};
+  small_config config;
+  caf::actor_system system{config};
+  caf::scoped_actor self{system};
+  const auto tasks = hive::spawn_operations(system, app).tasks;
+  const auto list = [&] { return self->request(tasks, 1min, v1::ListTasksRequest{}); };
+  answer_of<v1::ListTasksResponse>(list());
+
+  relay.swallow_answers();
+  v1::CreateTasksRequest create;
+  create.add_specs()->set_type("report");
+  const auto open = self->request(tasks, 1min, create);
+  CHECK((error_of<v1::ListTasksResponse>(list()) == errc::resource_exhausted));
+  relay.cut();
+  CHECK(answer_of<v1::CreateTasksResponse>(open).items(0).task_id() != 0);
+  CHECK(answer_of<v1::ListTasksResponse>(list()).tasks_size() == 1);
 }
 
 }  // namespace
