@@ -31,12 +31,16 @@ caf::actor spawn_operation_actor(caf::actor_system& system, app& owner);
 }  // namespace detail
 }  // namespace hive
 
+namespace caf::detail {
+
 /// The program's own protobuf messages keep CAF's definition, which its files without this header see too.
 template <std::derived_from<google::protobuf::Message> Message>
-requires(!hive::detail::schema_message<Message>) class caf::detail::tuple_vals<Message>
+requires(!hive::detail::schema_message<Message>) class tuple_vals<Message>
     : public tuple_vals_impl<message_data, Message> {
  public:
   using tuple_vals_impl<message_data, Message>::tuple_vals_impl;
   using tuple_vals_impl<message_data, Message>::copy;
   [[nodiscard]] tuple_vals* copy() const override { return new tuple_vals(*this); }
 };
+
+}  // namespace caf::detail
