@@ -118,7 +118,7 @@ class async_client {
 
   future<v1::Limit> set_limit(v1::Limit limit);
   future<v1::Limit> delete_limit(std::string name);
-  future<std::int64_t> hold_limit(std::string name, std::string key, milliseconds duration, std::string message = {});
+  future<std::int64_t> hold_limit(std::string name, std::string key, milliseconds length, std::string message = {});
   future<v1::ListLimitsResponse> list_limits(v1::ListLimitsRequest request = {});
   future<v1::GetLimitResponse> get_limit(v1::GetLimitRequest request);
   future<v1::Queue> set_queue(v1::Queue queue);
@@ -325,7 +325,7 @@ class client {
   result<v1::Limit> delete_limit(std::string name);
   /// Nothing that asks for this key starts for so long; 0 ends that. Of several holds the one counts that ends last.
   /// Answers when it ends, in ms since 1970; 0: it is not held.
-  result<std::int64_t> hold_limit(std::string name, std::string key, milliseconds duration, std::string message = {});
+  result<std::int64_t> hold_limit(std::string name, std::string key, milliseconds length, std::string message = {});
   result<v1::ListLimitsResponse> list_limits(v1::ListLimitsRequest request = {});
   /// With its keys, and the tasks that hold them. not_found if nobody has set it and no task asks for it.
   result<v1::GetLimitResponse> get_limit(v1::GetLimitRequest request);

@@ -177,7 +177,7 @@ class task_context {
   /// Inside a step: an idempotency key that is the same for all its tries, and that no other step has. Empty elsewhere.
   [[nodiscard]] std::string step_key() const;
   /// Waits without holding a slot. The end is fixed when the sleep begins.
-  void sleep(std::string_view name, milliseconds duration);
+  void sleep(std::string_view name, milliseconds length);
   /// Takes the next signal of this name. Returns nothing after the timeout.
   std::optional<std::string> signal(std::string_view name, std::optional<milliseconds> timeout = {});
   /// Waits for a person's answer.
@@ -196,7 +196,7 @@ class task_context {
   durable::handle start(v1::PlanDocument plan, durable::call_options options = {});
   durable::handle start(const v1::DefinitionCall& definition, durable::call_options options = {});
   /// Like sleep(), signal() and approval(), but return a handle for first() and all().
-  durable::handle start_sleep(std::string_view name, milliseconds duration);
+  durable::handle start_sleep(std::string_view name, milliseconds length);
   durable::handle start_signal(std::string_view name, std::optional<milliseconds> timeout = {});
   durable::handle start_approval(std::string_view name, const durable::approval_options& options = {});
   /// Waits until all have ended, then returns their values or throws the first failure in the list.

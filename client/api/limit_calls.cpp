@@ -30,12 +30,12 @@ async_client::future<v1::Limit> async_client::delete_limit(std::string name) {
   request.set_name(std::move(name));
   return ask_for(*channel_, std::move(request), its_limit);
 }
-async_client::future<std::int64_t> async_client::hold_limit(std::string name, std::string key, milliseconds duration,
+async_client::future<std::int64_t> async_client::hold_limit(std::string name, std::string key, milliseconds length,
                                                             std::string message) {
   v1::HoldLimitRequest request;
   request.set_name(std::move(name));
   request.set_key(std::move(key));
-  request.set_duration_ms(duration.count());
+  request.set_duration_ms(length.count());
   request.set_message(std::move(message));
   return ask_for(*channel_, std::move(request), [](const auto& response) { return response.held_until_unix_ms(); });
 }
@@ -77,8 +77,8 @@ async_client::future<v1::ListHoldsResponse> async_client::list_holds(v1::ListHol
 
 result<v1::Limit> client::set_limit(v1::Limit limit) { return async().set_limit(std::move(limit)).get(); }
 result<v1::Limit> client::delete_limit(std::string name) { return async().delete_limit(std::move(name)).get(); }
-result<std::int64_t> client::hold_limit(std::string name, std::string key, milliseconds duration, std::string message) {
-  return async().hold_limit(std::move(name), std::move(key), duration, std::move(message)).get();
+result<std::int64_t> client::hold_limit(std::string name, std::string key, milliseconds length, std::string message) {
+  return async().hold_limit(std::move(name), std::move(key), length, std::move(message)).get();
 }
 result<v1::ListLimitsResponse> client::list_limits(v1::ListLimitsRequest request) {
   return async().list_limits(std::move(request)).get();

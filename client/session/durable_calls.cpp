@@ -34,9 +34,9 @@ const v1::JournalEntry& outcome_of(durable::replayer& journal, const durable::ha
   return *unless_unwinding(&v1::JournalEntry::default_instance(), [&] { return &journal.outcome(started); });
 }
 
-v1::JournalRecord wait_record(milliseconds duration) {
+v1::JournalRecord wait_record(milliseconds length) {
   v1::JournalRecord record;
-  record.mutable_wait()->set_duration_ms(std::max<std::int64_t>(duration.count(), 0));
+  record.mutable_wait()->set_duration_ms(std::max<std::int64_t>(length.count(), 0));
   return record;
 }
 
@@ -101,7 +101,7 @@ std::string task_context::step_key() const {
   return used == nullptr ? std::string{} : used->step_key();
 }
 
-void task_context::sleep(std::string_view name, milliseconds duration) { start_sleep(name, duration).get(); }
+void task_context::sleep(std::string_view name, milliseconds length) { start_sleep(name, length).get(); }
 
 std::optional<std::string> task_context::signal(std::string_view name, std::optional<milliseconds> timeout) {
   const auto& entry = outcome_of(journal(), start_signal(name, timeout));
@@ -159,8 +159,8 @@ durable::handle task_context::start(const v1::DefinitionCall& definition, durabl
   return start_entry(journal(), v1::JournalKey::KIND_CALL, definition.name(), std::move(record));
 }
 
-durable::handle task_context::start_sleep(std::string_view name, milliseconds duration) {
-  return start_entry(journal(), v1::JournalKey::KIND_SLEEP, name, wait_record(duration));
+durable::handle task_context::start_sleep(std::string_view name, milliseconds length) {
+  return start_entry(journal(), v1::JournalKey::KIND_SLEEP, name, wait_record(length));
 }
 
 durable::handle task_context::start_signal(std::string_view name, std::optional<milliseconds> timeout) {
