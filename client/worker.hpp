@@ -23,6 +23,7 @@
 namespace hive {
 
 class worker_session;
+struct app_rules;
 struct running_task;
 
 /// What a task brings back.
@@ -48,6 +49,8 @@ struct task_failure {
   std::chrono::milliseconds retry_after{0};
   /// The outputs to keep although the task failed.
   std::vector<v1::NamedFile> files{};
+  /// The class of the exception, such as "std::out_of_range". The node groups errors by it.
+  std::string error_type{};
 };
 
 /// The handler stopped because it was asked to. If nobody had asked it is a retryable failure. A handler that has seen
@@ -174,7 +177,7 @@ class task_context {
   /// Inside a step: an idempotency key that is the same for all its tries, and that no other step has. Empty elsewhere.
   [[nodiscard]] std::string step_key() const;
   /// Waits without holding a slot. The end is fixed when the sleep begins.
-  void sleep(std::string_view name, milliseconds duration);
+  void sleep(std::string_view name, milliseconds length);
   /// Takes the next signal of this name. Returns nothing after the timeout.
   std::optional<std::string> signal(std::string_view name, std::optional<milliseconds> timeout = {});
   /// Waits for a person's answer.
@@ -193,7 +196,7 @@ class task_context {
   durable::handle start(v1::PlanDocument plan, durable::call_options options = {});
   durable::handle start(const v1::DefinitionCall& definition, durable::call_options options = {});
   /// Like sleep(), signal() and approval(), but return a handle for first() and all().
-  durable::handle start_sleep(std::string_view name, milliseconds duration);
+  durable::handle start_sleep(std::string_view name, milliseconds length);
   durable::handle start_signal(std::string_view name, std::optional<milliseconds> timeout = {});
   durable::handle start_approval(std::string_view name, const durable::approval_options& options = {});
   /// Waits until all have ended, then returns their values or throws the first failure in the list.
@@ -209,6 +212,8 @@ class task_context {
   [[noreturn]] void restart(std::string payload);
 
  private:
+  friend class app_attempt;
+
   [[nodiscard]] durable::replayer& journal() const;
 
   worker_session& session_;
@@ -304,12 +309,17 @@ class worker {
   [[nodiscard]] std::uint32_t running_count() const;
 
  private:
+  friend class app_worker;
+
+  /// The rest of run(), for the worker that `begin` starts. No signal is missed while it does.
+  static result<void> run_started(bool handles_signals, const std::function<result<worker*>()>& begin);
   /// Null before start(). Waits for a start() that another thread has begun.
   [[nodiscard]] worker_session* session() const;
 
   worker_options options_;
   std::vector<std::pair<std::string, task_handler>> handlers_;
   task_handler any_handler_;
+  std::shared_ptr<const app_rules> app_;  // null unless it works for an app
   mutable std::mutex start_mutex_;
   std::shared_ptr<worker_session> session_;  // set once, under start_mutex_
 };

@@ -5,6 +5,8 @@
 #include "base/schema_fields.hpp"
 #include "client/calls/newer_fields.hpp"
 #include "client/calls/request_caller.hpp"
+#include "client/network/forks.hpp"
+#include "client/network/threads.hpp"
 #include "client/types.hpp"
 
 namespace hive {
@@ -16,11 +18,6 @@ constexpr std::uint32_t window_default = 1'000;
 constexpr milliseconds resubscribe_pause{100};
 constexpr milliseconds delivery_slice{1'000};
 
-bool is_passing(errc code) {
-  return code == errc::unavailable || code == errc::deadline_exceeded || code == errc::resource_exhausted ||
-         code == errc::not_leader;
-}
-
 }  // namespace
 
 subscriber::subscriber(std::shared_ptr<channel> owner, subscribe_options options, sink direct, v1::Caller caller)
@@ -29,6 +26,7 @@ subscriber::subscriber(std::shared_ptr<channel> owner, subscribe_options options
 subscriber::~subscriber() { close(); }
 
 void subscriber::close() {
+  if (is_forked_child()) return;
   stop();
   std::thread delivery;
   {
@@ -42,10 +40,12 @@ void subscriber::close() {
     delivery.join();
 }
 
-void subscriber::start(outcome_callback on_first) {
+void subscriber::start(outcome_callback on_first, std::function<void(const error&)> on_end) {
+  if (is_forked_child()) return on_first(forked_child_error());
   {
     const std::lock_guard lock(mutex_);  // a wait's timeout can call stop() on another thread even now
     on_first_ = std::move(on_first);
+    on_end_ = std::move(on_end);
   }
   if (options_.after) {
     received_ = options_.after->value;
@@ -110,7 +110,8 @@ void subscriber::subscribe() {
     bus_ = session->directory.event_bus;
     early_.clear();
     request.set_from_now(!received_.has_value());
-    request.set_after_seq(received_.value_or(0));
+    // The node sends the unacknowledged events again, so that they still count against the window.
+    request.set_after_seq(awaits_acknowledgments_ ? taken_ : received_.value_or(0));
   }
   *request.mutable_filter() = options_.filter;
   request.set_window(options_.window);
@@ -192,15 +193,18 @@ void subscriber::on_batch(const v1::EventBatch& batch) {
     for (const auto& event : batch.events()) {
       if (event.seq() <= *received_) continue;
       received_ = event.seq();
+      if (awaits_acknowledgments_) delivered_ = event.seq();
       if (direct_)
         fresh.push_back(&event);
       else
         events_.push_back(event);
     }
     received_ = std::max(*received_, batch.cursor());
+    // The node ignores an acknowledgement for what it has not sent yet, so one for repeated events is sent again.
+    if (awaits_acknowledgments_) acknowledged_ = std::min(acknowledged_, batch.after_seq());
     // Nothing waits to be taken: the filter passed over events up to the batch's cursor.
     if (events_.empty()) {
-      taken_ = *received_;
+      if (taken_ >= delivered_) taken_ = *received_;
       send_ack(lock);
     }
   }
@@ -221,16 +225,20 @@ void subscriber::on_ended(const v1::SubscriptionEnded& ended) {
 }
 
 void subscriber::end(const error& why) {
+  std::function<void(const error&)> on_end;
   {
     std::lock_guard lock(mutex_);
+    if (!is_stopped_ && !on_first_) on_end.swap(on_end_);
     if (!ended_) ended_ = why;
     subscription_id_ = 0;
   }
   changed_.notify_all();
   report_first(why);
+  if (on_end) on_end(why);
 }
 
 void subscriber::stop() {
+  if (is_forked_child()) return;
   std::uint64_t id = 0;
   caf::strong_actor_ptr bus;
   {
@@ -277,7 +285,16 @@ void subscriber::acknowledge() {
   send_ack(lock);
 }
 
+void subscriber::acknowledge_through(event_seq handled) {
+  std::unique_lock lock(mutex_);
+  if (handled.value <= taken_) return;
+  const bool is_last = handled.value >= delivered_;
+  taken_ = is_last ? received_.value_or(handled.value) : handled.value;
+  if (is_last || ++taken_since_ack_ * 4 >= options_.window) send_ack(lock);
+}
+
 result<v1::Event> subscriber::next(milliseconds timeout) {
+  if (is_forked_child()) return forked_child_error();
   acknowledge();
   std::unique_lock lock(mutex_);
   changed_.wait_for(lock, timeout, [this] { return !events_.empty() || ended_.has_value(); });
@@ -293,20 +310,23 @@ result<v1::Event> subscriber::next(milliseconds timeout) {
 }
 
 event_seq subscriber::cursor() const {
+  if (is_forked_child()) return {taken_};
   std::lock_guard lock(mutex_);
   return {taken_};
 }
 
 void subscriber::deliver_to(std::function<void(const v1::Event&)> on_event, std::function<void(const error&)> on_end) {
   // Weak between events: the thread must not keep a forgotten subscription alive.
-  delivery_ = std::thread([weak = weak_from_this(), on_event = std::move(on_event), on_end = std::move(on_end)] {
+  delivery_ = start_thread([weak = weak_from_this(), on_event = std::move(on_event), on_end = std::move(on_end)] {
     while (auto self = weak.lock()) {
       auto event = self->next(delivery_slice);
       if (event) {
+        const program_signals for_callback;
         on_event(*event);
         continue;
       }
       if (event.failure().code == errc::deadline_exceeded) continue;
+      const program_signals for_callback;
       if (on_end && !self->is_stopped()) on_end(event.failure());
       return;
     }

@@ -14,6 +14,8 @@
 #include <spdlog/logger.h>
 
 #include "base/hex_text.hpp"
+#include "client/network/forks.hpp"
+#include "client/network/threads.hpp"
 #include "config/logging.hpp"
 
 namespace hive {
@@ -58,7 +60,9 @@ runtime::runtime(host node)
     : host_(std::move(node)),
       host_unit_(std::make_unique<calling_thread>(host_.system)),
       timers_(std::make_unique<timer_queue>()),
-      incarnation_(random_number()) {}
+      incarnation_(random_number()) {
+  watch_forks();
+}
 
 runtime::~runtime() {
   background_.reset();
@@ -67,6 +71,7 @@ runtime::~runtime() {
 
 caf::actor_system& runtime::system() {
   std::call_once(system_once_, [this] {
+    const blocked_signals inherited_by_caf_threads;
     config_ = std::make_unique<system_config>(2);
     system_ = std::make_unique<caf::actor_system>(*config_);
     harden(*system_);

@@ -5,6 +5,8 @@
 
 #include "client/calls/single_call.hpp"
 #include "client/durable/replayer.hpp"
+#include "client/network/forks.hpp"
+#include "client/session/app_attempt.hpp"
 #include "client/session/worker_session.hpp"
 
 namespace hive {
@@ -20,14 +22,17 @@ class session_link final : public durable::attempt_link {
 
   [[nodiscard]] const v1::TaskAssignment& assignment() const override { return task_.assignment; }
   std::vector<v1::TaskResultItem> ask(std::vector<v1::TaskReport> reports) override {
+    refuse_forked_child();
     return session_.ask(shared_.lock(), std::move(reports));
   }
   result<v1::GetJournalResponse> read(const v1::GetJournalRequest& request) override {
     return session_.read_journal(request);
   }
   void log(std::string_view text) override {
+    refuse_forked_child();
     session_.report_log(shared_.lock(), v1::TaskLogChunk::STREAM_STDERR, text);
   }
+  void retire_thread() override { app_attempt{task_context{session_, shared_.lock()}}.retire_thread(); }
   [[nodiscard]] bool is_draining() const override { return session_.is_draining(); }
   [[nodiscard]] bool is_full() const override { return session_.is_full(); }
   [[nodiscard]] bool is_over() const override { return task_.cause != stop_cause::none; }
