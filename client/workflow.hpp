@@ -263,7 +263,7 @@ class undo {
 
  private:
   friend class context;
-  explicit undo(detail::workflow_attempt& attempt) : attempt_(attempt) {}
+  explicit undo(detail::workflow_attempt& running) : attempt_(running) {}
   void push(detail::bound_step step);
 
   detail::workflow_attempt& attempt_;
@@ -457,7 +457,7 @@ class context {
   template <class T>
   friend class pending_child;
 
-  explicit context(detail::workflow_attempt& attempt) : attempt_(attempt) {}
+  explicit context(detail::workflow_attempt& running) : attempt_(running) {}
 
   // A null entry means that the call was refused without an exception.
   const v1::JournalEntry* run_step(const detail::bound_step& step);
