@@ -15,6 +15,8 @@ namespace hive::durable {
 class replayer;
 
 /// Unwinds a handler that cannot go on in this attempt. It is no std::exception; rethrow it from `catch (...)`.
+/// A loop that keeps swallowing it parks the run, and loses its thread. It is never thrown while another exception
+/// unwinds: a call from a destructor then does nothing, and returns an empty value.
 struct suspended {};
 
 /// Thrown once, by the journal call that a cancel of the task reaches. Later calls work, so the handler can undo
