@@ -9,6 +9,8 @@ namespace {
 
 /// How many calls a function may make after a final cancel, or after the end of its attempt.
 constexpr std::size_t late_calls_max = 1'000;
+/// Ending the run would lose an open undo, so a loop over many items may go on to its end. An endless one is parked.
+constexpr std::size_t refused_calls_before_undo_max = 100'000;
 /// A loop that swallows its suspension for each of many items still ends by itself, so it gets this much time too.
 constexpr std::chrono::seconds late_calls_patience{1};
 
@@ -58,7 +60,9 @@ void replayer::check_not_canceled(lock_type& lock, const std::string& what) {
   if (!is_structured_ || !has_received_cancel_ || !shields_.empty()) return;
   if (skipped_cleanup_.empty() && std::current_exception() != outer_exception_)
     skipped_cleanup_ = what + " has not run, because the run was canceled";
-  if (++refused_calls_ >= late_calls_max) end_by_cancel(lock);
+  if (++refused_calls_ >= late_calls_max && !blocks_.has_open()) end_by_cancel(lock);
+  if (refused_calls_ >= refused_calls_before_undo_max)
+    fail(lock, "a loop keeps swallowing the run's cancel, so its undo cannot run; let hive::run_canceled pass");
   if (refused_calls_ == 1 && !is_replaying(lock))
     warn(lock, "the run is canceled, so " + what + " does not start; put cleanup inside shield()");
   throw canceled{};

@@ -62,6 +62,15 @@ void await_stop() {
   std::condition_variable_any{}.wait(lock, hive::step_stop_token(), [] { return false; });
 }
 
+[[noreturn]] void swallow_cancels(context& ctx) {
+  while (true) {
+    try {
+      ctx.signal("go");
+    } catch (const hive::failure&) {  // NOLINT(bugprone-empty-catch): the mistake under test
+    }
+  }
+}
+
 /// A node, and an app that serves `flow` with the given code.
 struct rig {
   explicit rig(std::function<std::string(context&, const std::string&)> code) {
@@ -345,7 +354,7 @@ TEST_CASE("a workflow races, signals and cancels its calls, skips a signal that 
   CHECK_THROWS_WITH(forgetful.result(patience), Contains("no courier"));
 }
 
-TEST_CASE("a journal call from a destructor, a step or another thread parks the run") {
+TEST_CASE("a journal call from a destructor, a step or another thread, or an endless loop, parks the run") {
   struct guard {
     ~guard() {
       ctx.step("refund", [] { return 1; });
@@ -361,12 +370,17 @@ TEST_CASE("a journal call from a destructor, a step or another thread parks the 
     if (kind == "step")
       ctx.step(
           "outer", [](hideout& from) { from.ctx.sleep("nap", 1ms); }, std::ref(hidden));
+    if (kind == "cancel") ctx.with_undo([&](hive::undo& undo) { undo.add("refund", [] {}), swallow_cancels(ctx); });
     const guard refund{ctx};
     return ctx.signal<std::string>("go");
   }};
   CHECK_THAT(shop.parked(shop.app.submit(flow, {"thread"})), Contains("another thread"));
   CHECK_THAT(shop.parked(shop.app.submit(flow, {"step"})), Contains("a step cannot use the journal"));
   CHECK_THAT(shop.parked(shop.app.submit(flow, {"destructor"})), Contains("destructor"));
+  const auto canceled = shop.app.submit(flow, {"cancel"});
+  shop.asks(canceled, "go");
+  canceled.cancel();
+  CHECK_THAT(shop.parked(canceled), Contains("keeps swallowing the run's cancel"));
 }
 
 TEST_CASE("a hive::worker survives a scope guard that makes a step, and a loop that swallows its suspension") {
