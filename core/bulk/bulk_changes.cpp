@@ -279,18 +279,6 @@ void note_refusal(v1::BulkChange& change, task_id id, const stored_text& message
   refusal.set_task_id(id.value);
 }
 
-/// A retry keeps one warning among its refusals, with the count 0.
-bool needs_warning(const v1::BulkChange& change) {
-  return change.action() == v1::BulkChange::ACTION_RETRY &&
-         std::ranges::count(change.refusals(), 0U, &v1::BulkChange::Refusal::count) == 0;
-}
-
-void note_warning(const context& on, v1::BulkChange& change, task_id id, const std::string& warning) {
-  v1::BulkChange::Refusal& noted = *change.add_refusals();
-  set_message(noted, hive_text(on, "in " + to_string(id) + " and perhaps in later tasks, " + warning, "repeats"));
-  noted.set_task_id(id.value);
-}
-
 void end_change(context& on, v1::BulkChange& change) {
   change.set_ended_unix_ms(on.now);
   erase_tried_keys(on, change.id());
@@ -322,14 +310,16 @@ void go_on(context& on, v1::BulkChange& change) {
     if (!status) continue;  // one of the others has taken it along
     const working_on next{on, asked.action() == v1::BulkChange::ACTION_CANCEL ? id : task_id{}};
     const std::uint32_t items = count_affected_items(on, asked, *status);
-    const std::string warning = needs_warning(change) ? warn_of_repeated_step(on.tables, id, *status) : "";
+    const bool may_warn = asked.action() == v1::BulkChange::ACTION_RETRY && change.warning().empty();
+    const std::string warning = may_warn ? warn_of_repeated_step(on.tables, id, *status) : "";
     const v1::Outcome outcome = change_or_try(on, asked, id, *status);
     // An item that the retry of its array is about to start.
     if (outcome.is_replay() && asked.action() == v1::BulkChange::ACTION_RETRY) continue;
     if (is_ok(outcome.status())) {
       change.set_changed(change.changed() + 1);
       change.set_changed_items(change.changed_items() + items);
-      if (!warning.empty()) note_warning(on, change, id, warning);
+      if (!warning.empty())
+        set_warning(change, hive_text(on, "in " + to_string(id) + " and perhaps in later tasks, " + warning));
     } else {
       const v1::Status& why = outcome.status();
       note_refusal(change, id, hive_text(on, why.message(), refusal_code(on, asked, *status, why)));
@@ -411,6 +401,7 @@ v1::Outcome apply_start_bulk_change(context& on, const v1::StartBulkChange& comm
   if (on.has(feature::checked_dry_runs)) change.clear_changed_items();
   change.set_refused(0);
   change.clear_refusals();
+  if (on.has(feature::resolved_steps)) set_warning(change, {});
   if (on.has_level_20()) {
     change.clear_first_running_task_id();
     change.clear_last_running_task_id();

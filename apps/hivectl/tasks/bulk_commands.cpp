@@ -56,15 +56,12 @@ std::string filter_text(const v1::ListTasksRequest& filter) {
 }
 
 void print_change(const session& context, const v1::BulkChange& change) {
-  context.out.is_table() ? context.out.print_line(describe(change)) : context.out.print(change);
-  for (const auto& refusal : change.refusals()) {
-    if (refusal.count() == 0) {
-      std::cerr << "warning: " << one_line(refusal.message()) << "\n";
-    } else if (context.out.is_table()) {
-      context.out.print_line("  " + std::to_string(refusal.count()) + " refused: " + refusal.message() + " (such as " +
-                             to_string(task_id{refusal.task_id()}) + ")");
-    }
-  }
+  if (!change.warning().empty()) std::cerr << "warning: " << one_line(change.warning()) << "\n";
+  if (!context.out.is_table()) return context.out.print(change);
+  context.out.print_line(describe(change));
+  for (const auto& refusal : change.refusals())
+    context.out.print_line("  " + std::to_string(refusal.count()) + " refused: " + refusal.message() + " (such as " +
+                           to_string(task_id{refusal.task_id()}) + ")");
 }
 
 /// How many tasks a retry has left out because newer ones have replaced them. They stay in the filter for good, and are

@@ -3657,6 +3657,8 @@ export interface components {
             readonly refused: number;
             /** @description Output only. The first 10 reasons why tasks could not be changed. */
             readonly refusals: components["schemas"]["Refusal"][];
+            /** @description Output only. About the first task whose retry may repeat an effect. */
+            readonly warning?: string;
         };
         /** @description The bulk change that was started. */
         StartBulkChangeResponse: {

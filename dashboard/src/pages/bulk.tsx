@@ -57,7 +57,7 @@ export function BulkWork({ action, settings, filter, what, onClose }: { action: 
     setFound(null);
     try {
       const done = await run(asked, false, setProgress);
-      const refused = done.refused ? `, ${count(done.refused)} could not be changed: ${done.refusals.find((one) => one.count)?.message ?? ""}` : "";
+      const refused = done.refused ? `, ${count(done.refused)} could not be changed: ${done.refusals[0]?.message ?? ""}` : "";
       tell(`${changedText(done)} ${past[action]}${refused}`, done.refused > 0);
       if (isOpen.current) onClose();
     } catch (problem) {
@@ -73,12 +73,12 @@ export function BulkWork({ action, settings, filter, what, onClose }: { action: 
       </p>
       {action === "cancel" && <p class="quiet">A running task is asked to stop, and may still complete.</p>}
       {action === "retry" && filter.is_parked && found.changed === 0 && <p class="quiet">A run that already waits for a worker needs no retry. If its version is gone, use Move runs.</p>}
-      <Warnings warnings={found.refusals.filter((one) => !one.count).map((one) => one.message)} />
+      <Warnings warnings={found.warning ? [found.warning] : []} />
       {found.refused > 0 && (
         <>
           <p>{plural(found.refused, "matching task")} cannot be {past[action]}:</p>
           <ul class="quiet">
-            {found.refusals.filter((one) => one.count).map((one) => (
+            {found.refusals.map((one) => (
               <li key={one.task_id}>
                 {plural(one.count, "task")}: {one.message}
               </li>

@@ -5413,6 +5413,8 @@ export interface components {
             readonly refused?: number;
             /** @description Output only. The first 10 reasons why tasks could not be changed. */
             readonly refusals?: components["schemas"]["Refusal"][];
+            /** @description Output only. About the first task whose retry may repeat an effect. */
+            readonly warning?: string;
             /**
              * @description Internal. A cancel takes waiting tasks first. Its second pass covers the matching tasks that workers held, starting at this id.
              * @example task-0000000000001

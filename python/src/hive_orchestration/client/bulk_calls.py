@@ -101,7 +101,6 @@ class BulkCalls(Calls):
 
 
 def _change_of(answer: Any) -> Record:
-    for refusal in answer["change"].get("refusals", ()):
-        if not refusal.get("count"):  # a warning
-            warn_once(f"bulk change {answer['change']['id']}: {refusal['message']}")
+    if warning := answer["change"].get("warning"):
+        warn_once(f"bulk change {answer['change']['id']}: {warning}")
     return Record(answer["change"])
