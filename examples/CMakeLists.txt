@@ -8,7 +8,7 @@ else()
   find_package(hive REQUIRED)
 endif()
 
-foreach(name IN ITEMS greeter order_worker submit_and_wait word_count_worker)
+foreach(name IN ITEMS greeter shop word_count_worker)
   add_executable(${name} ${name}.cpp)
   target_compile_features(${name} PRIVATE cxx_std_20)
   target_link_libraries(${name} PRIVATE hive::client)

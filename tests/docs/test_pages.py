@@ -51,7 +51,7 @@ def test_grep_finds_the_usual_terms(page):
 
 
 CPP_SOURCES = {
-    "clients/cpp.md": ["examples/*.cpp"],
+    "clients/cpp.md": ["examples/*pp", "tests/typed/manual_test.cpp"],
     "clients/actors.md": ["examples/actors/*pp", "tests/typed/actors_test.cpp"],
 }
 

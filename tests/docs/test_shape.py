@@ -17,7 +17,7 @@ PAGES = {
     "operate": "deploy cluster kubernetes security proxy-and-sign-on file-store backup monitoring resources-and-scaling"
     " upgrade licenses",
     "reference": "options compatibility cli configuration events expressions http-routes log-messages metrics plan-file"
-    " python-api typescript-api size-limits performance rules/tasks rules/workflows rules/plans rules/access",
+    " python-api typescript-api cpp size-limits performance rules/tasks rules/workflows rules/plans rules/access",
     ".": "README",
 }
 # Released programs, alert rules and configuration files name these paths, so each remains as a file with one link.
