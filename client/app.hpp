@@ -201,14 +201,13 @@ class app {
 /// the app's callback thread, and must not block.
 namespace detail {
 
-/// Ends a request or subscription. No callback of it starts afterwards. Thread-safe, also after the app's end.
-using canceler = std::function<void()>;
+/// Creates a task, and calls `done` exactly once when it has ended or was refused. Never blocks. Throws call_error
+/// instead for a wrong option, beyond app_options::requests_max or 256 MiB of unsent payloads, and after the app's end.
+void request(app_state& state, const declared& called, std::string payload, const task_options& options,
+             std::function<void(ending)> done);
 
-/// Creates a task and waits for it. Never blocks or throws. Calls `done` exactly once, unless the request is canceled
-/// first, which leaves the task running. A request that is refused at once calls `done` on the calling thread: for a
-/// wrong option, beyond app_options::requests_max or 256 MiB of unsent payloads, or after the app's end.
-canceler request(app_state& state, const declared& called, std::string payload, const task_options& options,
-                 std::function<void(ending)> done) noexcept;
+/// Ends a subscription. No callback of it starts afterwards. Thread-safe, also after the app's end.
+using canceler = std::function<void()>;
 
 /// Says that an event and all before it have been handled, which makes room in the window. Call it for every event,
 /// from any thread.

@@ -61,6 +61,8 @@ template <class Make>
 caf::message message_or_error(const Make& make) noexcept {
   try {
     return make();
+  } catch (const call_error& refusal) {
+    return caf::make_message(make_error(refusal.cause()));
   } catch (const bad_value& wrong) {
     return caf::make_message(
         make_error(errc::invalid_argument, std::string{wrong.problem()}, std::string{wrong.path()}));

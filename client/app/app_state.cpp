@@ -37,16 +37,6 @@ config::client_config settings_of(const app_options& options) {
 
 }  // namespace
 
-void run_users_code(const std::function<void()>& job) {
-  try {
-    job();
-  } catch (const std::exception& thrown) {
-    config::logger("client")->error("a callback has thrown an exception: {}", thrown.what());
-  } catch (...) {
-    config::logger("client")->error("a callback has thrown an exception: it is no std::exception");
-  }
-}
-
 app_state::app_state(std::string app_name, app_options chosen)
     : name(std::move(app_name)),
       options(std::move(chosen)),
@@ -65,7 +55,13 @@ result<void> app_state::check_usable() const {
 void app_state::post(std::function<void()> job) {
   callbacks_.at(steady_time{}, [job = std::move(job)] {  // equal times keep their order
     const program_signals for_callback;
-    run_users_code(job);
+    try {
+      job();
+    } catch (const std::exception& thrown) {
+      config::logger("client")->error("a callback has thrown an exception: {}", thrown.what());
+    } catch (...) {
+      config::logger("client")->error("a callback has thrown an exception: it is no std::exception");
+    }
   });
 }
 

@@ -62,9 +62,6 @@ class app_state : public std::enable_shared_from_this<app_state> {
   timer_queue callbacks_{timer_queue::patience::much};
 };
 
-/// Runs `job`, and logs an exception from it.
-void run_users_code(const std::function<void()>& job);
-
 /// Throws call_error for a failure.
 inline void throw_if_failed(const result<void>& outcome) {
   if (!outcome) throw_call_error(outcome.failure());

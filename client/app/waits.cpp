@@ -8,7 +8,6 @@
 #include "client/app/task_spec.hpp"
 #include "client/calls/call_batchers.hpp"
 #include "client/client.hpp"
-#include "client/network/forks.hpp"
 #include "client/session/app_attempt.hpp"
 
 namespace hive::detail {
@@ -52,7 +51,7 @@ result<v1::Task> block_on(task_watcher& watcher, decltype(&task_watcher::follow)
   if (!number) return number.failure();
   (watcher.*begin)(*number, id, type);
   if (timeout && *timeout < timeout_max && future.wait_for(*timeout) == std::future_status::timeout)
-    watcher.fail(*number, not_ended(id));
+    watcher.finish(*number, not_ended(id));
   return future.get();
 }
 
@@ -74,48 +73,23 @@ void check_may_wait(app_state& state, const v1::Task& awaited) {
   } while (!steps.page_token().empty());
 }
 
-/// A wait with a callback. It counts against app_options::requests_max until that callback starts or is given up.
-class open_request {
- public:
-  /// Takes `done` only if it succeeds.
-  static result<std::shared_ptr<open_request>> open(app_state& state, std::function<void(ending)>& done) {
-    if (const auto usable = state.check_usable(); !usable) return usable.failure();
-    if (++state.open_requests > state.options.requests_max) {
+/// Begins a wait with a callback. It counts against app_options::requests_max until that callback starts.
+task_watcher::wait_number open_request(app_state& state, std::function<void(ending)> done) {
+  throw_if_failed(state.check_usable());
+  if (++state.open_requests > state.options.requests_max) {
+    --state.open_requests;
+    throw_call_error({errc::resource_exhausted,
+                      "the app already has " + plural(state.options.requests_max, "open request"), "requests_max"});
+  }
+  // The state outlives this callback and its job, because closing it ends all waits and runs their jobs.
+  auto post_ending = [&state, done = std::move(done)](result<v1::Task> task) mutable {
+    state.post([&state, callback = std::exchange(done, nullptr), ended = ending_of(std::move(task))]() mutable {
       --state.open_requests;
-      return error{errc::resource_exhausted,
-                   "the app already has " + plural(state.options.requests_max, "open request"), "requests_max"};
-    }
-    const auto made = std::make_shared<open_request>(state, std::move(done));
-    // The state outlives this callback and its job, because closing it ends all waits and runs their jobs.
-    const auto opened = state.watcher->open([&state, made](result<v1::Task> task) {
-      state.post([made, ended = ending_of(std::move(task))]() mutable {
-        if (const auto callback = made->take_callback()) callback(std::move(ended));
-      });
+      callback(std::move(ended));
     });
-    if (!opened) {
-      done = made->take_callback();
-      return opened.failure();
-    }
-    made->number = *opened;
-    return made;
-  }
-
-  open_request(app_state& state, std::function<void(ending)> done) : state_(state), done_(std::move(done)) {}
-
-  /// Only the first call gets the callback.
-  std::function<void(ending)> take_callback() {
-    if (is_taken_.exchange(true)) return nullptr;
-    --state_.open_requests;
-    return std::exchange(done_, nullptr);
-  }
-
-  task_watcher::wait_number number = 0;
-
- private:
-  app_state& state_;
-  std::function<void(ending)> done_;
-  std::atomic<bool> is_taken_{false};
-};
+  };
+  return state.watcher->open(std::move(post_ending)).value();
+}
 
 /// Creates the task of a request, and then follows it.
 void create_and_follow(app_state& state, task_watcher::wait_number number, v1::TaskSpec spec) {
@@ -125,7 +99,7 @@ void create_and_follow(app_state& state, task_watcher::wait_number number, v1::T
     const auto alive = weak.lock();
     if (!alive) return;
     alive->unsent_bytes -= bytes;
-    if (!created) return alive->watcher->fail(number, created.failure());
+    if (!created) return alive->watcher->finish(number, created.failure());
     alive->log_warning(created->task_id(), created->warning());
     alive->watcher->follow(number, task_id{created->task_id()}, type);
   };
@@ -157,29 +131,15 @@ ending read_or_wait_for_end(app_state& state, task_id id, const std::string& typ
 }
 
 void call_at_end(app_state& state, task_id id, const std::string& type, std::function<void(ending)> done) {
-  state.watcher->follow(open_request::open(state, done).value()->number, id, type);
+  state.watcher->follow(open_request(state, std::move(done)), id, type);
 }
 
-canceler request(app_state& state, const declared& called, std::string payload, const task_options& options,
-                 std::function<void(ending)> done) noexcept {
-  const auto refuse = [&](const error& why) -> canceler {
-    run_users_code([&] { done({.refused = why}); });
-    return [] {};
-  };
+void request(app_state& state, const declared& called, std::string payload, const task_options& options,
+             std::function<void(ending)> done) {
   if (state.unsent_bytes > unsent_bytes_max)
-    return refuse({errc::resource_exhausted, "the app has more than 256 MiB of unsent payloads", "payload"});
-  auto spec = make_spec(called, std::move(payload), options);
-  if (!spec) return refuse(spec.failure());
-  const auto opened = open_request::open(state, done);
-  if (!opened) return refuse(opened.failure());
-  create_and_follow(state, (*opened)->number, *std::move(spec));
-  return [weak_state = state.weak_from_this(), weak = std::weak_ptr{*opened}] {
-    const auto alive = weak_state.lock();
-    const auto given_up = weak.lock();
-    if (!alive || !given_up || is_forked_child()) return;
-    alive->watcher->abandon(given_up->number);
-    given_up->take_callback();
-  };
+    throw_call_error({errc::resource_exhausted, "the app has more than 256 MiB of unsent payloads", "payload"});
+  v1::TaskSpec spec = make_spec(called, std::move(payload), options).value();
+  create_and_follow(state, open_request(state, std::move(done)), std::move(spec));
 }
 
 }  // namespace hive::detail

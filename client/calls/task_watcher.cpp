@@ -67,10 +67,6 @@ void task_watcher::read_once(wait_number number, task_id id, std::string type) {
   read(number);
 }
 
-void task_watcher::fail(wait_number number, error why) { finish(number, std::move(why)); }
-
-void task_watcher::abandon(wait_number number) { finish(number, std::nullopt); }
-
 void task_watcher::close(const error& why) {
   std::vector<wait_number> numbers;
   {
@@ -78,7 +74,7 @@ void task_watcher::close(const error& why) {
     closed_ = why;
     for (const auto& [number, unused] : waits_) numbers.push_back(number);
   }
-  for (const wait_number number : numbers) fail(number, why);
+  for (const wait_number number : numbers) finish(number, why);
 }
 
 void task_watcher::subscribe(const feed_ptr& source) {
@@ -139,7 +135,7 @@ void task_watcher::on_feed_lost(const feed_ptr& source, const error& why) {
     });
     return;
   }
-  for (const auto& [id, number] : waiting) fail(number, why);
+  for (const auto& [id, number] : waiting) finish(number, why);
 }
 
 void task_watcher::read(wait_number number, reading how) {
@@ -182,16 +178,16 @@ void task_watcher::on_read(wait_number number, reading how, result<v1::GetTaskIt
   }
   const bool may_be_stale = reply ? !is_same_node : reply.failure().code == errc::not_found;
   if (may_be_stale && how == reading::local) return read(number, reading::linearizable);
-  if (!reply) return fail(number, reply.failure());
+  if (!reply) return finish(number, reply.failure());
   if (must_read_again) read(number);
 }
 
-void task_watcher::finish(wait_number number, std::optional<result<v1::Task>> outcome) {
+void task_watcher::finish(wait_number number, result<v1::Task> outcome) {
   std::unique_lock lock(mutex_);
   auto removed = waits_.extract(number);
   if (removed.empty()) return;
   const wait& one = removed.mapped();
-  if (outcome) one.done(*std::move(outcome));
+  one.done(std::move(outcome));
   std::shared_ptr<subscriber> unused;
   if (one.source) one.source->waits.erase({one.id, number});
   if (one.source && one.source->waits.empty()) {

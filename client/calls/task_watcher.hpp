@@ -34,14 +34,14 @@ class task_watcher : public std::enable_shared_from_this<task_watcher> {
 
   explicit task_watcher(std::shared_ptr<channel> connection);
 
-  /// Begins a wait, whose task may not exist yet. Calls `done` exactly once, unless the wait is abandoned.
+  /// Begins a wait, whose task may not exist yet. Calls `done` exactly once.
   result<wait_number> open(callback done);
   /// Ends the wait when this task is final. `type` is the type that the task must have; empty for any.
   void follow(wait_number number, task_id id, std::string type);
   /// Ends the wait as soon as this task has been read, in any state.
   void read_once(wait_number number, task_id id, std::string type);
-  void fail(wait_number number, error why);
-  void abandon(wait_number number);
+  /// Ends the wait with this outcome, unless it has ended.
+  void finish(wait_number number, result<v1::Task> outcome);
   /// Fails all waits, and makes open() fail.
   void close(const error& why);
 
@@ -73,8 +73,6 @@ class task_watcher : public std::enable_shared_from_this<task_watcher> {
   void on_feed_lost(const feed_ptr& source, const error& why);
   void read(wait_number number, reading how = reading::local);
   void on_read(wait_number number, reading how, result<v1::GetTaskItem> reply);
-  /// Removes the wait, and gives its callback the outcome, if there is one.
-  void finish(wait_number number, std::optional<result<v1::Task>> outcome);
 
   const std::shared_ptr<channel> connection_;
   const std::shared_ptr<channel> linearizable_;

@@ -112,9 +112,9 @@ struct site {
     REQUIRE(worker->start());
   }
 
-  hive::detail::canceler request(const hive::detail::declared& called, int value, mailbox<ending>& to,
-                                 const hive::task_options& options = {}) const {
-    return hive::detail::request(*state, called, hive::encode(number{value}), options, to.sink());
+  void request(const hive::detail::declared& called, int value, mailbox<ending>& to,
+               const hive::task_options& options = {}) const {
+    hive::detail::request(*state, called, hive::encode(number{value}), options, to.sink());
   }
 
   hive::test_node node{{.skip_time = false}};
@@ -278,8 +278,7 @@ TEST_CASE("thousands of waits share a few subscriptions, and each gets its own r
   constexpr int count = 2'000;
   site here;
   for (int i = 0; i < count; ++i) here.request(echo, i, here.ends);
-  here.request(unserved, 0, here.ends)();  // abandoned at once
-  here.app->submit(unserved, {0});         // travels behind the others
+  here.app->submit(unserved, {0});  // travels behind the others
   CHECK(here.client->status()->subscribers() <= 10);
   here.start_worker();
   std::set<int> results;
@@ -290,17 +289,19 @@ TEST_CASE("thousands of waits share a few subscriptions, and each gets its own r
 }
 
 TEST_CASE("requests beyond the bound are refused until one ends") {
+  mailbox<bool> completions;
   site here;
   hive::app_options options = here.node.options();
   options.requests_max = 2;
   hive::app app{"calls", 2028, options};
   here.state = hive::detail::state_of(app);
-  const auto abandon = here.request(unserved, 1, here.ends);
-  here.request(unserved, 2, here.ends);
-  here.request(echo, 3, here.ends);
-  CHECK(here.ends.take().refused.value().code == errc::resource_exhausted);
-  CHECK(refusal_of([&] { app.submit(unserved, {4}).then([](const auto&) {}); }).code == errc::resource_exhausted);
-  abandon();
+  here.request(unserved, 1, here.ends);
+  const auto waiting = app.submit(unserved, {2});
+  waiting.then([&](const auto& ended) { completions.put(ended.is_completed()); });
+  CHECK(refusal_of([&] { here.request(echo, 3, here.ends); }).code == errc::resource_exhausted);
+  CHECK(refusal_of([&] { waiting.then([](const auto&) {}); }).code == errc::resource_exhausted);
+  waiting.cancel();
+  CHECK(!completions.take());
   here.request(echo, 5, here.ends, {.title = std::string(300, 'x')});
   CHECK(here.ends.take().refused.value().code == errc::invalid_argument);
   here.start_worker();
@@ -332,8 +333,7 @@ TEST_CASE("destroying an app ends each open wait once") {
   for (std::size_t i = 0; i < count + 1; ++i) CHECK(codes.take() == errc::unavailable);
   CHECK(codes.size() + here.ends.size() == 0);
   CHECK(refusal_of([&] { waiting.result(); }).code == errc::unavailable);
-  here.request(echo, 1, here.ends);
-  CHECK(here.ends.take().refused.value().code == errc::unavailable);
+  CHECK(refusal_of([&] { here.request(echo, 1, here.ends); }).code == errc::unavailable);
 }
 
 TEST_CASE("a callback may block on hive, and its exception is logged") {
