@@ -21,12 +21,12 @@
 namespace hive {
 
 /// The settings of an app. Connection settings that are empty here come from the environment (HIVE_ENDPOINT, ...), or
-/// else from the configuration file.
+/// else from the configuration file: the one that HIVE_CONFIG names, or ./hive.toml.
 struct app_options {
   /// HOST:PORT, or several nodes of a cluster separated by commas.
   std::string endpoint{};
-  /// A TOML file with a [client] section. Default: the file that HIVE_CONFIG names, or ./hive.toml if there is one.
-  std::string config_file{};
+  /// Reads neither the environment nor a configuration file, so that a test does not depend on its shell.
+  bool ignores_environment = false;
   /// The files for mutual TLS: all three, or none.
   std::string tls_certificate{};
   std::string tls_key{};

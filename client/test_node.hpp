@@ -34,8 +34,8 @@ class test_node {
   test_node(const test_node&) = delete;
   test_node& operator=(const test_node&) = delete;
 
-  /// The options of an app that uses this node. Its worker replays each workflow after every entry of the journal, so
-  /// that code which is not deterministic fails the test.
+  /// The options of an app that uses this node, whatever the environment says. Its worker replays each workflow after
+  /// every entry of the journal, so that code which is not deterministic fails the test.
   [[nodiscard]] app_options options() const;
   /// The address of the HTTP API, for programs in other languages.
   [[nodiscard]] const std::string& url() const;

@@ -18,7 +18,7 @@ constexpr std::size_t logged_warnings_max = 1'000;
 error app_destroyed() { return {errc::unavailable, "the app was destroyed", {}}; }
 
 config::client_config settings_of(const app_options& options) {
-  config::client_config settings = process_settings(options.config_file).value();
+  config::client_config settings = options.ignores_environment ? config::client_config{} : process_settings().value();
   const auto replace = [](std::string& setting, const std::string& option) {
     if (!option.empty()) setting = option;
   };

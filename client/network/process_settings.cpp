@@ -6,9 +6,9 @@
 
 namespace hive {
 
-result<config::client_config> process_settings(const std::string& file) {
+result<config::client_config> process_settings() {
   if (is_forked_child()) return forked_child_error();
-  auto settings = file.empty() ? config::find_client_config() : config::load_client_config(file, {});
+  auto settings = config::find_client_config();
   if (!settings) return settings;
   if (!config::is_logging_configured()) {
     if (const auto logging = config::configure_logging(settings->log); !logging) return logging.failure();

@@ -5,8 +5,7 @@
 namespace hive {
 
 /// What get_client() and a worker that was given no connection use: config::find_client_config(). Its log settings are
-/// put in force as well, unless the program has set up logging itself. `file`: the configuration file, if it is not
-/// the usual one.
-result<config::client_config> process_settings(const std::string& file = {});
+/// put in force as well, unless the program has set up logging itself.
+result<config::client_config> process_settings();
 
 }  // namespace hive

@@ -151,7 +151,6 @@ test_node::test_node(const test_node_options& chosen) : state_(std::make_unique<
   std::string folder = std::filesystem::absolute(std::filesystem::temp_directory_path() / "hive-XXXXXX");
   check_system_call(::mkdtemp(folder.data()) != nullptr, "create a temporary folder");
   state_->folder = folder;
-  check_system_call(unique_fd{::creat((folder + "/client.toml").c_str(), 0600)}.is_open(), "create a file");
 
   state_->start(command);
   if (!await_ready(state_->notifications.get())) {
@@ -171,8 +170,7 @@ test_node::~test_node() {
 }
 
 app_options test_node::options() const {
-  // The empty file keeps a hive.toml in the current folder out of the test.
-  return {.endpoint = state_->endpoint, .config_file = state_->folder + "/client.toml", .replay_always = true};
+  return {.endpoint = state_->endpoint, .ignores_environment = true, .replay_always = true};
 }
 
 const std::string& test_node::url() const { return state_->url; }

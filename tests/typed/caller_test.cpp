@@ -161,9 +161,6 @@ TEST_CASE("an app refuses another edition and wrong options") {
   CHECK(refusal_of([&] { hive::app("", 2028, good); }).field == "name");
   CHECK(refusal_of([&] { hive::app("shop", 2028, {.endpoint = good.endpoint, .call_timeout = 0s}); }).field ==
         "call_timeout");
-  CHECK(refusal_of([&] {
-          hive::app("shop", 2028, {.endpoint = good.endpoint, .config_file = "/no/such.toml"});
-        }).code == errc::not_found);
 }
 
 TEST_CASE("a call's options and the declared ones become the task that Python makes") {
