@@ -54,8 +54,10 @@ detail::ending app::create_and_wait(const detail::declared& called, std::string 
   handler_scope::check_outside_workflow("app.run");
   v1::TaskSpec spec = detail::make_spec(called, std::move(payload), options).value();
   // Before the task exists, so that the error leaves none behind.
-  handler_scope::check_wait(state->settings.endpoint, {}, spec);
+  handler_scope::check_wait(*state->connection, {}, spec);
   const task_id id = create_task_of(*state, std::move(spec));
+  // This checks again, because only a connected app knows for certain whether it shares its cluster with the worker.
+  if (handler_scope::is_in_task()) return detail::read_or_wait_for_end(*state, id, called.type, std::nullopt);
   return detail::wait_for_end(*state, id, called.type, std::nullopt);
 }
 

@@ -40,8 +40,7 @@ config::client_config settings_of(const app_options& options) {
 app_state::app_state(std::string app_name, app_options chosen)
     : name(std::move(app_name)),
       options(std::move(chosen)),
-      settings(settings_of(options)),
-      connection(channel::open(settings).value()),
+      connection(channel::open(settings_of(options)).value()),
       watcher(std::make_shared<task_watcher>(connection)) {
   post([this] { callback_thread_ = std::this_thread::get_id(); });
 }

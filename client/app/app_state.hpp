@@ -14,7 +14,6 @@
 #include "client/app.hpp"
 #include "client/calls/channel.hpp"
 #include "client/calls/task_watcher.hpp"
-#include "config/config.hpp"
 
 namespace hive::detail {
 
@@ -42,8 +41,6 @@ class app_state : public std::enable_shared_from_this<app_state> {
 
   const std::string name;
   const app_options options;
-  /// How to reach the cluster, from `options`, the environment and the configuration file.
-  const config::client_config settings;
   /// `hive::client{connection}` has the blocking calls.
   const std::shared_ptr<channel> connection;
   const std::shared_ptr<task_watcher> watcher;

@@ -59,7 +59,7 @@ result<v1::Task> block_on(task_watcher& watcher, decltype(&task_watcher::follow)
 void check_may_wait(app_state& state, const v1::Task& awaited) {
   if (!handler_scope::is_in_task()) return;
   if (!awaited.status().is_plan_parent())
-    return handler_scope::check_wait(state.settings.endpoint, task_id{awaited.id()}, awaited.spec());
+    return handler_scope::check_wait(*state.connection, task_id{awaited.id()}, awaited.spec());
   v1::ListTasksRequest steps;
   steps.set_plan_id(awaited.id());
   steps.set_limit(1'000);
@@ -67,7 +67,7 @@ void check_may_wait(app_state& state, const v1::Task& awaited) {
     const v1::ListTasksResponse page = async_client{state.connection}.list_tasks(steps).get().value();
     for (const v1::Task& step : page.tasks()) {
       if (!is_final(step.status().state()))
-        handler_scope::check_wait(state.settings.endpoint, task_id{step.id()}, step.spec());
+        handler_scope::check_wait(*state.connection, task_id{step.id()}, step.spec());
     }
     steps.set_page_token(page.next_page_token());
   } while (!steps.page_token().empty());

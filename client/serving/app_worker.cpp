@@ -45,7 +45,7 @@ worker_options worker_options_of(const detail::app_state& state) {
   options.labels = chosen.labels;
   options.queues = chosen.queues;
   options.slots = chosen.slots;
-  options.connection = state.settings;
+  options.connection = state.connection->settings();
   options.drain_timeout = chosen.drain_timeout;
   options.replay_always = chosen.replay_always;
   options.supports_files = true;

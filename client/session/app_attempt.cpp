@@ -92,9 +92,9 @@ const app_attempt& handler_scope::current_attempt() { return innermost_scope->at
 
 bool handler_scope::is_in_task() { return innermost_scope != nullptr && innermost_scope->kind_ == kind::task_or_step; }
 
-void handler_scope::check_wait(std::string_view endpoints, task_id id, const v1::TaskSpec& spec) {
+void handler_scope::check_wait(channel& calls, task_id id, const v1::TaskSpec& spec) {
   const auto worker = is_in_task() ? innermost_scope->attempt_.session() : nullptr;
-  if (!worker || !worker->could_run(endpoints, spec)) return;
+  if (!worker || !worker->could_run(calls, spec)) return;
   throw failure{"the task waits for " + (id.is_set() ? to_string(id) : "a new task") + " (" + spec.type() +
                 "), which may need the slot that it holds; use ctx.call in a workflow"};
 }

@@ -10,6 +10,8 @@
 
 namespace hive {
 
+class channel;
+
 /// An attempt on an app's worker. Unlike a task_context, a copy may outlive the handler and the worker. Thread-safe.
 class app_attempt {
  public:
@@ -51,8 +53,8 @@ class handler_scope {
   [[nodiscard]] static const app_attempt& current_attempt();
   /// Whether a task or a step runs on this thread.
   [[nodiscard]] static bool is_in_task();
-  /// Throws hive::failure in a task or step whose worker could run this unfinished task of the cluster at `endpoints`.
-  static void check_wait(std::string_view endpoints, task_id id, const v1::TaskSpec& spec);
+  /// Throws hive::failure in a task or step whose worker could run this unfinished task of the cluster behind `calls`.
+  static void check_wait(channel& calls, task_id id, const v1::TaskSpec& spec);
 
  private:
   const app_attempt attempt_;

@@ -4,7 +4,6 @@
 
 #include <spdlog/logger.h>
 
-#include "base/text.hpp"
 #include "base/worker_features.hpp"
 #include "client/session/worker_session.hpp"
 #include "config/logging.hpp"
@@ -31,22 +30,21 @@ bool worker_session::is_app_workflow(const running_task& task) const {
   return app_ && app_->workflows.contains(task.assignment.spec().type());
 }
 
-bool worker_session::could_run(std::string_view endpoints, const v1::TaskSpec& spec) const {
-  const auto theirs = split_words(endpoints, ", ");
-  if (std::ranges::find_first_of(theirs, split_words(options_.connection->endpoint, ", ")) == theirs.end())
-    return false;
+bool worker_session::could_run(channel& calls, const v1::TaskSpec& spec) const {
+  // One node has many spellings, and a worker may not be connected.
+  const link_session_ptr ours = link_->current();
+  const link_session_ptr theirs = calls.connection().current();
+  const bool is_same_node = ours && theirs && ours->hello.incarnation() == theirs->hello.incarnation();
+  if (!is_same_node && calls.settings().endpoint != calls_->settings().endpoint) return false;
+  // An app has neither capabilities nor pools.
+  const auto is_nothing = [](const v1::Label& request) { return request.value() == "0"; };
+  if (!spec.required_capabilities().empty() || !std::ranges::all_of(spec.resources(), is_nothing)) return false;
   const auto has = [](const auto& list, const auto& one) { return std::ranges::find(list, one) != list.end(); };
-  const auto has_capability = [&](const std::string& name) { return has(options_.capabilities, name); };
   const auto has_label = [&](const v1::Label& one) { return has(options_.labels, std::pair{one.key(), one.value()}); };
-  const auto has_pool = [&](const v1::Label& one) {
-    return one.value() == "0" ||
-           std::ranges::any_of(options_.resources, [&](const auto& pool) { return pool.first == one.key(); });
-  };
   const std::lock_guard lock(mutex_);
   return handlers_.contains(spec.type()) && !withdrawn_.contains(spec.type()) &&
          (options_.queues.empty() || has(options_.queues, spec.queue().empty() ? "default" : spec.queue())) &&
-         std::ranges::all_of(spec.required_capabilities(), has_capability) &&
-         std::ranges::all_of(spec.worker_selector(), has_label) && std::ranges::all_of(spec.resources(), has_pool);
+         std::ranges::all_of(spec.worker_selector(), has_label);
 }
 
 /// Returns whether the attempt is over. That of a deferred task also needs its reply, unless its handler has failed.

@@ -152,9 +152,8 @@ class worker_session : public link_observer, public std::enable_shared_from_this
 
   // For an app, in worker_app.cpp.
   [[nodiscard]] bool is_app_workflow(const running_task& task) const;
-  /// Whether the worker shares one of these endpoints, and has the type, queue, capabilities, labels and pools of a
-  /// task.
-  [[nodiscard]] bool could_run(std::string_view endpoints, const v1::TaskSpec& spec) const;
+  /// Whether the worker serves the cluster behind `calls`, and has the type, queue and labels that a task needs.
+  [[nodiscard]] bool could_run(channel& calls, const v1::TaskSpec& spec) const;
   /// Ends a deferred task, as soon as its handler has returned. Only the first call counts.
   void complete(const running_task_ptr& task, task_outcome outcome);
   /// See app::withdraw. The worker must have a handler for `type`.

@@ -459,17 +459,22 @@ TEST_CASE_METHOD(bench, "a task cannot wait for an unfinished task that its work
       hive::plan steps;
       return app.run(steps, steps.add("first", twice, 1));
     }
+    if (input.value == 4) {
+      hive::app_options respelled = node.options();
+      respelled.endpoint.replace(0, respelled.endpoint.find(':'), "localhost");
+      return hive::app{"same cluster", 2028, respelled}.run(twice, input);
+    }
     return app.run(later, input) + app.handle_of(twice, finished).result();
   });
   finished = caller.submit(twice, {10}).id();
   app.start();
   CHECK(caller.handle_of(twice, finished).result(patience) == 20);
-  for (const int way : {1, 2, 3}) {
+  for (const int way : {1, 2, 3, 4}) {
     const auto task = caller.submit(outer, {way});
     CHECK_THROWS_WITH(task.result(patience), Contains("ctx.call"));
     CHECK(status(task.id()).attempt() == 1);
   }
-  CHECK(caller.run(outer, {4}) == 28);
+  CHECK(caller.run(outer, {5}) == 30);
 }
 
 }  // namespace

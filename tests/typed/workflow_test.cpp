@@ -395,7 +395,7 @@ TEST_CASE("a hive::worker survives a scope guard that makes a step, and a loop t
   rig shop{[](context&, const std::string& kind) { return kind; }};
   hive::worker_options options;
   options.name = "released";
-  options.connection = hive::detail::state_of(shop.app)->settings;
+  options.connection = hive::detail::state_of(shop.app)->connection->settings();
   hive::worker worker{options};
   worker.on("guarded", [&](hive::task_context& task) -> std::string {
     const guard refund{task, world};
