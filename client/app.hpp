@@ -48,9 +48,9 @@ struct app_options {
   std::string version{};
   /// The worker's labels, which task_options::worker_selector can ask for.
   std::vector<std::pair<std::string, std::string>> labels{};
-  /// How long a stopping worker lets its running tasks finish.
+  /// How long a stopping worker lets its running tasks finish, at most 365 days.
   duration drain_timeout{30'000};
-  /// How long a handler has to notice a request to stop, before it can count as hung.
+  /// How long a handler has to notice a request to stop, before it can count as hung. At most 365 days.
   duration kill_grace{2'000};
   /// For tests: suspends and replays each workflow after every entry of its journal.
   bool replay_always = false;

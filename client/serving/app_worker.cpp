@@ -39,7 +39,11 @@ worker_options worker_options_of(const detail::app_state& state) {
     if (queue.find_first_of(",*") != std::string::npos)
       throw_call_error({errc::invalid_argument, "cannot be a list or a pattern: give each queue separately", "queues"});
   }
-  if (chosen.kill_grace < duration{0}) throw_call_error({errc::invalid_argument, "must not be negative", "kill_grace"});
+  for (const auto& [name, time] :
+       {std::pair{"drain_timeout", chosen.drain_timeout}, {"kill_grace", chosen.kill_grace}}) {
+    if (time < duration{0} || time > std::chrono::days{365})
+      throw_call_error({errc::invalid_argument, "must be from 0 to 365 days", name});
+  }
   worker_options options;
   options.name = chosen.worker_name.empty() ? make_worker_name(state.name) : chosen.worker_name;
   options.labels = chosen.labels;

@@ -150,6 +150,9 @@ TEST_CASE_METHOD(bench, "a handler gets its input and its job, on a worker that 
 TEST_CASE_METHOD(bench, "an app refuses a second handler, a late one, and a second start") {
   hive::app app{"shop", 2028, options()};
   CHECK(refusal_of([&] { app.start(); }).field == "on");
+  hive::app_options endless = options();
+  endless.drain_timeout = hive::duration::max();
+  CHECK(refusal_of([&] { hive::app("shop", 2028, endless).start(); }).field == "drain_timeout");
   app.on(twice, doubled);
   CHECK(refusal_of([&] { app.on(twice, doubled); }).code == errc::already_exists);
   app.on(stuck, [&] { app.stop(); });
