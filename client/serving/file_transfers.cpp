@@ -20,12 +20,14 @@ file_client file_client_of(detail::app_state& state, const app_worker& serving, 
 }  // namespace
 
 file app::upload(const std::string& path) {
-  const v1::FileRef stored = file_client_of(*state_, *worker_, "app.upload").put(path).value();
+  const v1::FileRef stored =
+      file_client_of(*state_, *worker_, "app.upload").put(path, {.stop = handler_scope::current_stop_token()}).value();
   return {stored.tree(), stored.bytes()};
 }
 
 void app::download(const file& stored, const std::string& path) {
-  detail::throw_if_failed(file_client_of(*state_, *worker_, "app.download").get(stored.tree, path));
+  detail::throw_if_failed(file_client_of(*state_, *worker_, "app.download")
+                              .get(stored.tree, path, {.stop = handler_scope::current_stop_token()}));
 }
 
 }  // namespace hive

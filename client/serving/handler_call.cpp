@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "client/session/app_attempt.hpp"
+#include "client/session/worker_session.hpp"
 #include "client/values/file_references.hpp"
 
 namespace hive {
@@ -22,7 +23,7 @@ task_outcome call_app_handler(const detail::handler_body& handler, task_context&
     const handler_scope scope{*attempt, handler_scope::kind::workflow};
     return output_of((*body)(*attempt));
   }
-  const handler_scope scope{*attempt, handler_scope::kind::task_or_step};
+  const handler_scope scope{*attempt, handler_scope::kind::task_or_step, attempt->task()->stop.get_token()};
   job current{attempt};
   if (const auto* const body = std::get_if<detail::task_body>(&handler))
     return output_of((*body)(current, running.payload()));

@@ -71,8 +71,8 @@ task_failure failure_of(const std::exception_ptr& thrown) {
   }
 }
 
-handler_scope::handler_scope(app_attempt attempt, kind what)
-    : attempt_(std::move(attempt)), kind_(what), outer_(std::exchange(innermost_scope, this)) {}
+handler_scope::handler_scope(app_attempt attempt, kind what, std::stop_token stop)
+    : attempt_(std::move(attempt)), kind_(what), stop_(std::move(stop)), outer_(std::exchange(innermost_scope, this)) {}
 
 handler_scope::~handler_scope() { innermost_scope = outer_; }
 
@@ -89,6 +89,10 @@ bool handler_scope::is_in_handler_of(const worker_session* session) {
 }
 
 const app_attempt& handler_scope::current_attempt() { return innermost_scope->attempt_; }
+
+std::stop_token handler_scope::current_stop_token() {
+  return is_in_task() ? innermost_scope->stop_ : std::stop_token{};
+}
 
 bool handler_scope::is_in_task() { return innermost_scope != nullptr && innermost_scope->kind_ == kind::task_or_step; }
 

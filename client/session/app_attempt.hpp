@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <exception>
 #include <memory>
+#include <stop_token>
 #include <string>
 #include <string_view>
 
@@ -41,7 +42,7 @@ class handler_scope {
  public:
   enum class kind : std::uint8_t { task_or_step, workflow };
 
-  handler_scope(app_attempt attempt, kind what);
+  handler_scope(app_attempt attempt, kind what, std::stop_token stop = {});
   ~handler_scope();
   handler_scope(const handler_scope&) = delete;
   handler_scope& operator=(const handler_scope&) = delete;
@@ -51,6 +52,8 @@ class handler_scope {
   [[nodiscard]] static bool is_in_handler_of(const worker_session* session);
   /// The attempt whose code runs on this thread. Only valid in a handler.
   [[nodiscard]] static const app_attempt& current_attempt();
+  /// Tells the task or step on this thread to stop. Elsewhere it never does.
+  [[nodiscard]] static std::stop_token current_stop_token();
   /// Whether a task or a step runs on this thread.
   [[nodiscard]] static bool is_in_task();
   /// Throws hive::failure in a task or step whose worker could run this unfinished task of the cluster behind `calls`.
@@ -59,6 +62,7 @@ class handler_scope {
  private:
   const app_attempt attempt_;
   const kind kind_;
+  const std::stop_token stop_;
   const handler_scope* const outer_;
 };
 

@@ -43,7 +43,7 @@ durable::step_end failed_by_exception() {
 
 /// The outcome is CANCELED if a request to stop may have cut the work short.
 durable::step_end run_here(running_try& one) {
-  const handler_scope scope{*one.worker, handler_scope::kind::task_or_step};
+  const handler_scope scope{*one.worker, handler_scope::kind::task_or_step, one.stop.get_token()};
   running_try* const outer = std::exchange(try_here, &one);
   durable::step_end ended = durable::ended_as(v1::JournalEntry::OUTCOME_COMPLETED);
   bool may_be_cut_short = false;

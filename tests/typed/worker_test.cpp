@@ -7,6 +7,7 @@
 #include <csignal>
 #include <cstdlib>
 #include <deque>
+#include <filesystem>
 #include <mutex>
 #include <set>
 #include <thread>
@@ -256,6 +257,21 @@ TEST_CASE_METHOD(bench, "a cancel and a timeout reach a deferred task by its sto
   call.done.retry("stopped");
   CHECK_THROWS_AS(task.result(patience), hive::failure);
   CHECK(status(task.id()).state() == (is_cancel ? hive::v1::TASK_STATE_CANCELED : hive::v1::TASK_STATE_FAILED));
+}
+
+TEST_CASE_METHOD(bench, "a cancel ends a task's file transfer") {
+  mailbox<hive::error> refusals;
+  mailbox<bool> stops;
+  hive::app app{"shop", 2028, options()};
+  app.on(stuck, [&](hive::job& job) {
+    const std::stop_callback on_stop{job.stop_token(), [&] { stops.put(true); }};
+    app.handle_of(stuck, job.id()).cancel();
+    stops.take();
+    refusals.put(refusal_of([&] { std::ignore = app.upload(std::filesystem::read_symlink("/proc/self/exe")); }));
+  });
+  app.start();
+  caller.submit(stuck);
+  CHECK_THAT(refusals.take().message, Contains("stopped"));
 }
 
 TEST_CASE_METHOD(bench, "a stopping app waits for a deferred task") {
