@@ -41,6 +41,13 @@ bool is_refused_for_good(const error& failure) {
          failure.code == errc::already_exists;
 }
 
+/// An app's tasks run on any release. Only these two things need a newer one.
+error too_old_for_app(const v1::WorkerSpec& spec, const v1::HelloResponse& node) {
+  const std::string need = spec.workflows().empty() ? "the option version needs release 1.2.0"
+                                                    : "the workflows of a C++ app need release 1.3.0";
+  return {errc::failed_precondition, need + ", but the node runs " + node.version() + ": upgrade all nodes first", {}};
+}
+
 stop_cause cause_of(const v1::CancelAssignments& cancel) {
   const v1::Reason reason = cancel_reason(cancel.reason(), cancel.message());
   const bool is_timeout = reason == v1::REASON_RUN_TIMEOUT || reason == v1::REASON_TOTAL_TIMEOUT;
@@ -154,7 +161,8 @@ void worker_session::register_now() {
   if (is_release_1_1_or_older(session->hello)) request.mutable_spec()->clear_features();
   request.set_is_executor(true);
   request.mutable_call_identity()->set_sent_unix_ms(link_->log_time().now_unix_ms());
-  if (needed_level(request.spec()) > release_level(session->hello)) return on_registered(session, node_is_too_old());
+  if (needed_level(request.spec()) > release_level(session->hello))
+    return on_registered(session, app_ ? too_old_for_app(request.spec(), session->hello) : node_is_too_old());
   const auto sent = requester_->request(
       session->directory.worker_registry, caf::make_message(std::move(request)), steady_clock::now() + register_timeout,
       [weak = weak_from_this(), session, number](result<caf::message> reply) {
