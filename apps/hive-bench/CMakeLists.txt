@@ -25,6 +25,8 @@ hive_library(free_ports SOURCES nodes/free_ports.cpp)
 
 file(GLOB bench_sources CONFIGURE_DEPENDS load/*.cpp nodes/*.cpp scenarios/*_scenarios.cpp)
 list(FILTER bench_sources EXCLUDE REGEX free_ports)
+# The typed SDK has names such as `plan` and `task`, which the other scenarios use for variables.
+set_source_files_properties(scenarios/sdk_scenarios.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 hive_program(hive-bench SOURCES main.cpp scenarios.cpp ${bench_sources}
   LINKS hive::bench_parts hive::command_line hive::free_ports hive::client)
 target_compile_definitions(hive-bench PRIVATE HIVE_VERSION="${PROJECT_VERSION}")

@@ -48,6 +48,22 @@ const std::vector<scenario>& scenarios() {
        "the\n"
        "CPU time of all nodes, from create to completion. Without --rate, each task is sent when the previous one has\n"
        "ended, which keeps the threads awake and gives lower latencies than users see."},
+      {"cpp-interfaces",
+       "throughput and latency of typed tasks and actors, compared with the untyped C++ client and worker",
+       {"clients", "slots", "payload-bytes", "count", "warm-up", "in-flight", "nodes", "folder"},
+       with([](bench_options& made) {
+         made.clients = 64;
+         made.count = 50'000;
+         made.warm_up = 2'000;
+         made.in_flight = 1'000;
+       }),
+       run_cpp_interfaces,
+       {},
+       {},
+       "Each interface gets new nodes. Its callers and worker are in this process, and each call awaits its result.\n"
+       "*_tasks_per_second runs --count tasks from --clients threads. *_latency_* runs 2% as many, one at a time.\n"
+       "*_async_tasks_per_second keeps --in-flight tasks open without threads, through futures or from one actor.\n"
+       "The ratios divide by the untyped figure, and use the p50 of the latency."},
       {"steady",
        "latency, memory and file size over a long run with retries, retention, a dashboard and a backup",
        {"slots", "payload-bytes", "duration", "rate", "retention", "plot", "samples", "nodes", "folder"},

@@ -33,6 +33,8 @@ figures run_floor(const bench_options& options, const progress& tell);
 figures run_lifecycle(const bench_options& options, const progress& tell);
 figures run_create(const bench_options& options, const progress& tell);
 figures run_dispatch(const bench_options& options, const progress& tell);
+// sdk_scenarios.cpp
+figures run_cpp_interfaces(const bench_options& options, const progress& tell);
 // plan_scenarios.cpp
 figures run_forkjoin(const bench_options& options, const progress& tell);
 figures run_chain(const bench_options& options, const progress& tell);

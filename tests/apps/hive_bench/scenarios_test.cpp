@@ -34,6 +34,10 @@ const std::map<std::string, tiny_run>& tiny_runs() {
        {{"--rate", "200", "--duration", "0.5", "--warm-up", "10"},
         {"dispatch_latency_p50_us", "dispatch_latency_p99_us", "dispatch_latency_samples_count",
          "dispatch_send_delay_p50_us", "dispatch_server_cpu_us_per_task", "dispatch_worker_cpu_us_per_task"}}},
+      {"cpp-interfaces",
+       {{"--count", "40", "--warm-up", "4", "--clients", "4", "--in-flight", "10"},
+        {"typed_throughput_ratio", "typed_latency_ratio", "actor_throughput_ratio", "actor_latency_ratio",
+         "actor_async_throughput_ratio"}}},
       {"steady",
        {{"--duration", "1"},
         {"steady_top_tasks_per_second", "steady_minute_01_dispatch_p99_us", "steady_memory_growth_ratio",
@@ -133,6 +137,7 @@ nlohmann::json check_scenario(const std::string& name, const std::vector<std::st
 TEST_CASE("lifecycle runs") { check_scenario("lifecycle"); }
 TEST_CASE("create runs") { check_scenario("create"); }
 TEST_CASE("dispatch-latency runs") { check_scenario("dispatch-latency"); }
+TEST_CASE("cpp-interfaces runs") { check_scenario("cpp-interfaces"); }
 TEST_CASE("steady runs") { check_scenario("steady"); }
 TEST_CASE("array runs") { check_scenario("array"); }
 TEST_CASE("limits runs") { check_scenario("limits"); }
