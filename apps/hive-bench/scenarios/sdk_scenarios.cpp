@@ -95,7 +95,9 @@ void call_with_futures(client& connection, const v1::TaskSpec& spec, const bench
 
 void measure_untyped(const measurement& measure, const padded_input& input) {
   const bench_cluster cluster{measure.options};
-  worker_options settings{.name = "untyped", .slots = measure.options.slots, .install_signal_handling = false};
+  worker_options settings;
+  settings.name = "untyped";
+  settings.slots = measure.options.slots;
   settings.connection = bench_client_config(cluster.endpoints());
   worker serving{settings};
   serving.on(answer_task.type, [](task_context&) { return std::to_string(answer); });
