@@ -21,12 +21,12 @@
 namespace hive {
 
 /// The settings of an app. Connection settings that are empty here come from the environment (HIVE_ENDPOINT, ...), or
-/// else from the configuration file.
+/// else from the configuration file: the one that HIVE_CONFIG names, or ./hive.toml.
 struct app_options {
   /// HOST:PORT, or several nodes of a cluster separated by commas.
   std::string endpoint{};
-  /// A TOML file with a [client] section. Default: the file that HIVE_CONFIG names, or ./hive.toml if there is one.
-  std::string config_file{};
+  /// Reads neither the environment nor a configuration file, so that a test does not depend on its shell.
+  bool ignores_environment = false;
   /// The files for mutual TLS: all three, or none.
   std::string tls_certificate{};
   std::string tls_key{};
@@ -48,9 +48,9 @@ struct app_options {
   std::string version{};
   /// The worker's labels, which task_options::worker_selector can ask for.
   std::vector<std::pair<std::string, std::string>> labels{};
-  /// How long a stopping worker lets its running tasks finish.
+  /// How long a stopping worker lets its running tasks finish, at most 365 days.
   duration drain_timeout{30'000};
-  /// How long a handler has to notice a request to stop, before it can count as hung.
+  /// How long a handler has to notice a request to stop, before it can count as hung. At most 365 days.
   duration kill_grace{2'000};
   /// For tests: suspends and replays each workflow after every entry of its journal.
   bool replay_always = false;
@@ -131,7 +131,7 @@ class app {
   /// Stores a file or folder, so that an input or result can name it. Throws call_error.
   ///
   /// Both transfers block. On the thread of one of this app's tasks or steps they have the rights of that attempt, so
-  /// the worker needs no further role. A workflow must make them in a step.
+  /// the worker needs no further role, and they throw if it is asked to stop. A workflow must make them in a step.
   [[nodiscard]] file upload(const std::string& path);
   /// Copies a stored file or folder to `path`, which must not exist, and appears only when it is whole.
   void download(const file& stored, const std::string& path);
@@ -201,14 +201,13 @@ class app {
 /// the app's callback thread, and must not block.
 namespace detail {
 
-/// Ends a request or subscription. No callback of it starts afterwards. Thread-safe, also after the app's end.
-using canceler = std::function<void()>;
+/// Creates a task, and calls `done` exactly once when it has ended or was refused. Never blocks. Throws call_error
+/// instead for a wrong option, beyond app_options::requests_max or 256 MiB of unsent payloads, and after the app's end.
+void request(app_state& state, const declared& called, std::string payload, const task_options& options,
+             std::function<void(ending)> done);
 
-/// Creates a task and waits for it. Never blocks or throws. Calls `done` exactly once, unless the request is canceled
-/// first, which leaves the task running. A request that is refused at once calls `done` on the calling thread: for a
-/// wrong option, beyond app_options::requests_max or 256 MiB of unsent payloads, or after the app's end.
-canceler request(app_state& state, const declared& called, std::string payload, const task_options& options,
-                 std::function<void(ending)> done) noexcept;
+/// Ends a subscription. No callback of it starts afterwards. Thread-safe, also after the app's end.
+using canceler = std::function<void()>;
 
 /// Says that an event and all before it have been handled, which makes room in the window. Call it for every event,
 /// from any thread.

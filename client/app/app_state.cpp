@@ -18,7 +18,7 @@ constexpr std::size_t logged_warnings_max = 1'000;
 error app_destroyed() { return {errc::unavailable, "the app was destroyed", {}}; }
 
 config::client_config settings_of(const app_options& options) {
-  config::client_config settings = process_settings(options.config_file).value();
+  config::client_config settings = options.ignores_environment ? config::client_config{} : process_settings().value();
   const auto replace = [](std::string& setting, const std::string& option) {
     if (!option.empty()) setting = option;
   };
@@ -37,21 +37,10 @@ config::client_config settings_of(const app_options& options) {
 
 }  // namespace
 
-void run_users_code(const std::function<void()>& job) {
-  try {
-    job();
-  } catch (const std::exception& thrown) {
-    config::logger("client")->error("a callback has thrown an exception: {}", thrown.what());
-  } catch (...) {
-    config::logger("client")->error("a callback has thrown an exception: it is no std::exception");
-  }
-}
-
 app_state::app_state(std::string app_name, app_options chosen)
     : name(std::move(app_name)),
       options(std::move(chosen)),
-      settings(settings_of(options)),
-      connection(channel::open(settings).value()),
+      connection(channel::open(settings_of(options)).value()),
       watcher(std::make_shared<task_watcher>(connection)) {
   post([this] { callback_thread_ = std::this_thread::get_id(); });
 }
@@ -65,7 +54,13 @@ result<void> app_state::check_usable() const {
 void app_state::post(std::function<void()> job) {
   callbacks_.at(steady_time{}, [job = std::move(job)] {  // equal times keep their order
     const program_signals for_callback;
-    run_users_code(job);
+    try {
+      job();
+    } catch (const std::exception& thrown) {
+      config::logger("client")->error("a callback has thrown an exception: {}", thrown.what());
+    } catch (...) {
+      config::logger("client")->error("a callback has thrown an exception: it is no std::exception");
+    }
   });
 }
 

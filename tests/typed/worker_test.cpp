@@ -7,6 +7,7 @@
 #include <csignal>
 #include <cstdlib>
 #include <deque>
+#include <filesystem>
 #include <mutex>
 #include <set>
 #include <thread>
@@ -65,7 +66,7 @@ bool comes_true(const std::function<bool()>& condition) {
   const auto end = std::chrono::steady_clock::now() + patience;
   while (!condition()) {
     if (std::chrono::steady_clock::now() > end) return false;
-    std::this_thread::sleep_for(10ms);
+    std::this_thread::sleep_for(10ms);  // sleep-allowed: polls for what no event announces
   }
   return true;
 }
@@ -150,6 +151,9 @@ TEST_CASE_METHOD(bench, "a handler gets its input and its job, on a worker that 
 TEST_CASE_METHOD(bench, "an app refuses a second handler, a late one, and a second start") {
   hive::app app{"shop", 2028, options()};
   CHECK(refusal_of([&] { app.start(); }).field == "on");
+  hive::app_options endless = options();
+  endless.drain_timeout = hive::duration::max();
+  CHECK(refusal_of([&] { hive::app("shop", 2028, endless).start(); }).field == "drain_timeout");
   app.on(twice, doubled);
   CHECK(refusal_of([&] { app.on(twice, doubled); }).code == errc::already_exists);
   app.on(stuck, [&] { app.stop(); });
@@ -244,15 +248,35 @@ TEST_CASE_METHOD(bench, "a cancel and a timeout reach a deferred task by its sto
   app.on(later, forwarder{&calls});
   app.start();
   const bool is_cancel = GENERATE(true, false);
-  const auto task = caller.submit(later, {1}, {.max_attempts = 1, .run_timeout = is_cancel ? 0ms : 1000ms});
+  // A slow machine may not have started the handler when the time is up. The next attempt then takes its place.
+  const auto task = caller.submit(later, {1}, {.max_attempts = 1'000, .run_timeout = is_cancel ? 0ms : 200ms});
   const deferred_call call = calls.take();
   mailbox<bool> stops;
   const std::stop_callback on_stop{call.job.stop_token(), [&] { stops.put(call.job.is_canceled()); }};
   if (is_cancel) task.cancel();
   CHECK(stops.take());
   call.done.retry("stopped");
-  CHECK_THROWS_AS(task.result(patience), hive::failure);
-  CHECK(status(task.id()).state() == (is_cancel ? hive::v1::TASK_STATE_CANCELED : hive::v1::TASK_STATE_FAILED));
+  if (is_cancel) {
+    CHECK_THROWS_AS(task.result(patience), hive::failure);
+    CHECK(status(task.id()).state() == hive::v1::TASK_STATE_CANCELED);
+  } else {
+    CHECK(calls.take().job.attempt() > call.job.attempt());
+  }
+}
+
+TEST_CASE_METHOD(bench, "a cancel ends a task's file transfer") {
+  mailbox<hive::error> refusals;
+  mailbox<bool> stops;
+  hive::app app{"shop", 2028, options()};
+  app.on(stuck, [&](hive::job& job) {
+    const std::stop_callback on_stop{job.stop_token(), [&] { stops.put(true); }};
+    app.handle_of(stuck, job.id()).cancel();
+    stops.take();
+    refusals.put(refusal_of([&] { std::ignore = app.upload(std::filesystem::read_symlink("/proc/self/exe")); }));
+  });
+  app.start();
+  caller.submit(stuck);
+  CHECK_THAT(refusals.take().message, Contains("stopped"));
 }
 
 TEST_CASE_METHOD(bench, "a stopping app waits for a deferred task") {
@@ -459,17 +483,22 @@ TEST_CASE_METHOD(bench, "a task cannot wait for an unfinished task that its work
       hive::plan steps;
       return app.run(steps, steps.add("first", twice, 1));
     }
+    if (input.value == 4) {
+      hive::app_options respelled = node.options();
+      respelled.endpoint.replace(0, respelled.endpoint.find(':'), "localhost");
+      return hive::app{"same cluster", 2028, respelled}.run(twice, input);
+    }
     return app.run(later, input) + app.handle_of(twice, finished).result();
   });
   finished = caller.submit(twice, {10}).id();
   app.start();
   CHECK(caller.handle_of(twice, finished).result(patience) == 20);
-  for (const int way : {1, 2, 3}) {
+  for (const int way : {1, 2, 3, 4}) {
     const auto task = caller.submit(outer, {way});
     CHECK_THROWS_WITH(task.result(patience), Contains("ctx.call"));
     CHECK(status(task.id()).attempt() == 1);
   }
-  CHECK(caller.run(outer, {4}) == 28);
+  CHECK(caller.run(outer, {5}) == 30);
 }
 
 }  // namespace
