@@ -15,6 +15,7 @@
 #include "client/handle.hpp"
 #include "client/handlers.hpp"
 #include "client/plan.hpp"
+#include "client/rehearsal.hpp"
 #include "client/values.hpp"
 
 /// The app: a program's connection to hive, through which it calls and serves tasks and workflows.
@@ -182,6 +183,15 @@ class app {
   /// Why the worker has stopped taking tasks by itself, if it has: the node has refused it, it has too many hung
   /// handlers, or it has no task type left. The reason is also logged.
   [[nodiscard]] std::optional<error> worker_error() const;
+
+  /// Replays each unfinished run of the app's workflows against this code, and reports those that it would break. It
+  /// runs no step, records nothing and needs no worker, so the role `reader` is enough. Code outside steps does run.
+  /// Throws call_error without a workflow, and if the cluster cannot be read.
+  ///
+  ///     const hive::rehearsal found = app.rehearse();
+  ///     std::cout << to_string(found);
+  ///     return found.exit_status();
+  [[nodiscard]] rehearsal rehearse(const rehearsal_options& options = {}) const;
 
  private:
   friend const std::shared_ptr<detail::app_state>& detail::state_of(const app& owner);

@@ -9,7 +9,7 @@ namespace {
 
 using mismatch = call_matcher::mismatch;
 
-constexpr int names_told_max = 20;
+constexpr std::size_t names_told_max = 20;
 constexpr std::size_t warnings_max = 20;
 constexpr std::size_t prompt_bytes_told = 400;
 
@@ -78,6 +78,11 @@ void replayer::accept_changed_arguments() {
   accepts_changed_arguments_ = true;
 }
 
+bool replayer::has_accepted_change() const {
+  const lock_type lock(mutex_);
+  return warnings_ > 0;
+}
+
 /// After a cancel, the difference must not keep the cleanup from running.
 void replayer::check_prompt(lock_type& lock, const entry_key& key, const std::string& prompt) {
   const v1::JournalEntry& entry = copy_.at(key);
@@ -130,15 +135,28 @@ void replayer::begin_work(lock_type& lock, bool is_undo) {
   queue_blocks(lock);
 }
 
+std::vector<std::string> replayer::passed_by() const {
+  lock_type lock(mutex_);
+  return passed_by(lock);
+}
+
+std::vector<std::string> replayer::passed_by(lock_type&) const {
+  std::vector<std::string> names;
+  for (const auto& [key, entry] : matcher_.unasked()) {
+    // A rerun does some of the entries before its copies again, so copies are no sign of a change.
+    const bool is_passed_by = !entry->is_marker() && !(has_digests_ && entry->is_copied());
+    if (is_passed_by && names.size() < names_told_max) names.push_back(key.text());
+  }
+  return names;
+}
+
 void replayer::judge_code(lock_type& lock) {
   v1::JournalRecord record;
   std::vector<const v1::JournalEntry*> skipped;  // true markers
   for (const auto& [key, entry] : matcher_.unasked()) {
     if (entry->is_marker() && entry->value() == "true" && entry->position() <= position_) skipped.push_back(entry);
-    // A rerun does some of the entries before its copies again, so copies are no sign of a change.
-    const bool is_passed_by = !entry->is_marker() && !(has_digests_ && entry->is_copied());
-    if (is_passed_by && record.passed_by_size() < names_told_max) record.add_passed_by(key.text());
   }
+  for (std::string& name : passed_by(lock)) record.add_passed_by(std::move(name));
   if (record.passed_by().empty()) {
     std::erase_if(skipped, [this](const v1::JournalEntry* marker) { return !ends_lost_attempt(*marker); });
     if (skipped.empty()) return;

@@ -123,6 +123,12 @@ class replayer {
   void warn(const std::string& message);
   [[nodiscard]] const v1::TaskAssignment& assignment() const { return link_->assignment(); }
 
+  // For a rehearsal.
+  /// The first recorded entries that the code has not asked for, without markers.
+  [[nodiscard]] std::vector<std::string> passed_by() const;
+  /// Whether a call has got the result of one with other arguments.
+  [[nodiscard]] bool has_accepted_change() const;
+
   // For the session.
   /// Parks the run and throws `suspended` if another SDK has used calls or options in it that this one lacks.
   void check_supported();
@@ -184,6 +190,7 @@ class replayer {
   /// Call it before new work is sent or run.
   void begin_work(lock_type& lock, bool is_undo = false);
   void judge_code(lock_type& lock);
+  [[nodiscard]] std::vector<std::string> passed_by(lock_type& lock) const;
 
   // steps.cpp
   /// Finds the step's entry, and returns the fields that all its records have.

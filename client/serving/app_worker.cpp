@@ -150,6 +150,13 @@ std::optional<error> app_worker::worker_error() const {
   return running->refusal();
 }
 
+app_worker::handler_table app_worker::workflows() const {
+  const std::lock_guard lock(mutex_);
+  handler_table found = handlers_;
+  std::erase_if(found, [](const auto& one) { return !std::holds_alternative<detail::workflow_body>(*one.second); });
+  return found;
+}
+
 worker_session* app_worker::session() const {
   if (is_forked_child()) return nullptr;
   const std::lock_guard lock(mutex_);

@@ -15,6 +15,9 @@ namespace hive {
 /// The serving side of an app: its handlers, and the worker that runs them. See app for the calls. Thread-safe.
 class app_worker {
  public:
+  /// The worker only borrows the handlers, so that stop() destroys them even if its session outlives the app.
+  using handler_table = std::map<std::string, std::shared_ptr<const detail::handler_body>>;
+
   explicit app_worker(std::shared_ptr<detail::app_state> state) : state_(std::move(state)) {}
 
   void add(const std::string& type, detail::handler_body body);
@@ -23,13 +26,11 @@ class app_worker {
   int work();
   void stop();
   [[nodiscard]] std::optional<error> worker_error() const;
+  [[nodiscard]] handler_table workflows() const;
   /// Null until the worker has started.
   [[nodiscard]] worker_session* session() const;
 
  private:
-  /// The worker only borrows the handlers, so that stop() destroys them even if its session outlives the app.
-  using handler_table = std::map<std::string, std::shared_ptr<const detail::handler_body>>;
-
   worker& launch(bool owns_process);
   /// Returns false if a hung thread is left.
   bool close();

@@ -17,10 +17,14 @@ class channel;
 class app_attempt {
  public:
   explicit app_attempt(const task_context& running);
+  /// The attempt of a rehearsal, which has neither a session nor a task.
+  explicit app_attempt(durable::replayer& journal) : rehearsed_(&journal) {}
 
   /// Null once the worker is gone, and in a forked child.
   [[nodiscard]] std::shared_ptr<worker_session> session() const;
   [[nodiscard]] const std::shared_ptr<running_task>& task() const { return task_; }
+  /// Null except in a rehearsal.
+  [[nodiscard]] durable::replayer* rehearsed() const { return rehearsed_; }
 
   /// Call it when the workflow no longer waits for the thread of a step. That thread owns `life`, and counts as a hung
   /// handler from the end of the kill grace until it releases it.
@@ -32,6 +36,7 @@ class app_attempt {
  private:
   std::weak_ptr<worker_session> session_;
   std::shared_ptr<running_task> task_;
+  durable::replayer* rehearsed_ = nullptr;
 };
 
 /// What an exception of an app's handler or step means: its message and type, and whether and when it is retried.

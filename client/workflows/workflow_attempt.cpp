@@ -26,6 +26,7 @@ entry_failed::entry_failed(const std::string& message, const v1::JournalEntry& e
 namespace detail {
 
 std::string run_workflow(const app_attempt& attempt, const workflow_attempt::body_function& body) {
+  if (attempt.rehearsed() != nullptr) return workflow_attempt{*attempt.rehearsed(), nullptr}.run(body);
   durable::replayer& journal = attempt.session()->journal_of(attempt.task());
   try {
     return workflow_attempt{journal, std::make_shared<const app_attempt>(attempt)}.run(body);
