@@ -23,13 +23,16 @@ class app_attempt;
 /// Thrown by a handler to fail its attempt, and to choose the delay before the next one. It uses up a retry.
 class retry_later : public std::runtime_error {
  public:
-  /// `retry_after` is cut to 30 days. With 0, the task's backoff applies.
-  retry_later(const std::string& message, duration retry_after)
-      : std::runtime_error(message), retry_after_(retry_after) {}
+  /// `retry_after` is cut to 30 days. With 0, the task's backoff applies. For `hold_limits`, which is cut to an hour,
+  /// no task starts that shares one of this task's limits; only a task can ask for that, and not a step.
+  retry_later(const std::string& message, duration retry_after, duration hold_limits = {})
+      : std::runtime_error(message), retry_after_(retry_after), hold_limits_(hold_limits) {}
   [[nodiscard]] duration retry_after() const { return retry_after_; }
+  [[nodiscard]] duration hold_limits() const { return hold_limits_; }
 
  private:
   duration retry_after_;
+  duration hold_limits_;
 };
 
 /// One attempt of a task, which a handler may take as its first parameter. Thread-safe. A copy stays valid after the

@@ -55,7 +55,9 @@ task_failure failure_of(const std::exception_ptr& thrown) {
   try {
     std::rethrow_exception(thrown);
   } catch (const retry_later& error) {
-    return current_failure(error.what(), true, error.retry_after());
+    task_failure delayed = current_failure(error.what(), true, error.retry_after());
+    delayed.hold_limits = error.hold_limits();
+    return delayed;
   } catch (const task_error& error) {
     return current_failure(error.what(), error.is_retryable(), error.retry_after());
   } catch (const failure& error) {
