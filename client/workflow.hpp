@@ -107,6 +107,8 @@ struct run_canceled : failure {
 /// Is stopped by the step's timeout, by a cancel outside a shield, and when the worker stops. Throw to give up, because
 /// a value that the step returns counts as its result. A step without a result that has taken the token cannot show
 /// that it has done its work, so it counts as stopped.
+///
+/// A step that still runs 5 seconds after a cancel is hung, and the run goes on without it, except inside with_undo().
 [[nodiscard]] std::stop_token step_stop_token();
 /// Adds a line to the run's log.
 void step_log(std::string_view line);

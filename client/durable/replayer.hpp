@@ -134,6 +134,9 @@ class replayer {
   void check_supported();
   /// The node has said that a cancel is pending. Runs the stop callbacks of steps.
   void note_cancel(std::uint32_t last_number);
+  /// Ends the attempt if a step has ignored that cancel for too long, and no undo has to wait for it. Returns the step's
+  /// name. The run then goes on in a new attempt, because the step occupies the function's thread. Does not block.
+  std::optional<std::string> give_up_step();
   /// Creates the children that the handler has started just before its end, and waits for stray tries.
   void finish();
   /// The handler has let this failure pass.
@@ -223,6 +226,7 @@ class replayer {
                     time_point until = time_point::max());
   [[nodiscard]] std::chrono::milliseconds patience(const std::vector<entry_key>& keys, bool needs_all) const;
   void poll(lock_type& lock, time_point until);
+  v1::TaskReport suspension_for(const std::vector<entry_key>& keys, bool needs_all);
   [[noreturn]] void suspend(lock_type& lock, const std::vector<entry_key>& keys, bool needs_all);
 
   // scopes.cpp
@@ -285,6 +289,8 @@ class replayer {
   bool is_structured_ = false;  // false if a plain task has begun the journal
   bool accepts_changed_arguments_ = false;
   bool has_received_cancel_ = false;
+  std::string running_step_;
+  std::optional<time_point> step_canceled_at_;  // while its try runs
   const int outer_exceptions_ = std::uncaught_exceptions();
   const std::exception_ptr outer_exception_ = std::current_exception();
   std::size_t refused_calls_ = 0;  // after the cancel

@@ -19,6 +19,8 @@ namespace {
 constexpr std::size_t step_message_bytes_max = 4'000;
 /// After so many tries, a step without a limit parks its run and keeps trying.
 constexpr std::uint32_t default_tries = 10;
+/// How long after a cancel a try can still end.
+constexpr milliseconds cancel_allowance{5'000};
 /// Between two looks at a stray try, which has hung for a minute already.
 constexpr milliseconds stray_pause{50};
 constexpr const char* unknown_outcome =
@@ -216,15 +218,25 @@ void replayer::note_cancel(std::uint32_t last_number) {
   lock_type lock(mutex_);
   copy_.note_cancel(last_number);
   if (!copy_.is_cancel_pending() || running_steps_ == 0 || !shields_.empty()) return;
+  if (!step_canceled_at_) step_canceled_at_ = std::chrono::steady_clock::now();
   std::stop_source stop = step_stop_;
   lock.unlock();
   stop.request_stop();
+}
+
+std::optional<std::string> replayer::give_up_step() {
+  const lock_type lock(mutex_);
+  if (!step_canceled_at_ || ending_ || is_lost_ || blocks_.has_open()) return std::nullopt;
+  if (std::chrono::steady_clock::now() - *step_canceled_at_ < cancel_allowance) return std::nullopt;
+  ending_ = suspension_for({}, false);
+  return running_step_;
 }
 
 step_end replayer::run_try(lock_type& lock, const entry_key& key, const step_call& step) {
   if (step_stop_.stop_requested()) step_stop_ = {};  // so that the steps that undo things can run
   std::stop_source stop = step_stop_;
   ++running_steps_;
+  running_step_ = key.name;
   has_run_step_ = true;
   lock.unlock();
   const auto began = std::chrono::steady_clock::now();
@@ -239,6 +251,7 @@ step_end replayer::run_try(lock_type& lock, const entry_key& key, const step_cal
   ended.set_ran_ms((std::chrono::steady_clock::now() - began) / std::chrono::milliseconds{1});
   lock.lock();
   --running_steps_;
+  step_canceled_at_.reset();
   active_at_ = std::chrono::steady_clock::now();
   if (!stray.expired() && blocks_.has_open() && !step.undo_after) strays_.emplace_back(key, std::move(stray));
   return ended;

@@ -254,6 +254,10 @@ void replayer::poll(lock_type& lock, time_point until) {
 void replayer::suspend(lock_type& lock, const std::vector<entry_key>& keys, bool needs_all) {
   if (!keys.empty()) queue_blocks(lock);
   if (!unsent_memos_.empty()) send(lock, {});
+  end(lock, suspension_for(keys, needs_all));
+}
+
+v1::TaskReport replayer::suspension_for(const std::vector<entry_key>& keys, bool needs_all) {
   v1::TaskReport report;
   auto& suspension = *report.mutable_suspended();
   for (const auto& key : std::set<entry_key>{keys.begin(), keys.end()}) {
@@ -264,7 +268,7 @@ void replayer::suspend(lock_type& lock, const std::vector<entry_key>& keys, bool
   suspension.set_needs_all(needs_all);
   suspension.set_seen_number(seen_number_);
   if (has_digests_) suspension.set_position(position_);
-  end(lock, std::move(report));
+  return report;
 }
 
 }  // namespace hive::durable

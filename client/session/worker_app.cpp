@@ -51,6 +51,7 @@ bool worker_session::could_run(channel& calls, const v1::TaskSpec& spec) const {
 bool worker_session::leave_handler(running_task& task, task_outcome& outcome) {
   const std::lock_guard lock(mutex_);
   task.thread = {};
+  if (std::exchange(task.thread_life, nullptr)) return false;  // it has ended without this thread
   if (task.is_deferred && std::holds_alternative<task_output>(outcome.value())) {
     if (!task.early_reply) return false;
     outcome = *std::move(task.early_reply);

@@ -72,6 +72,7 @@ struct running_task {
   std::optional<steady_time> stop_seen_at;        // when the watchdog first saw that it was asked to stop
   std::optional<steady_time> hung_at;             // from then on it is dropped, and has no slot
   std::shared_ptr<worker_session> detached_from;  // keeps the session alive for a thread that has left the pool
+  std::shared_ptr<void> thread_life;              // set while a thread runs on after the end of its attempt
 
   /// 0: the task takes a slot.
   [[nodiscard]] std::uint64_t lane() const { return assignment.grant().lane(); }
@@ -252,6 +253,7 @@ class worker_session : public link_observer, public std::enable_shared_from_this
 
   // worker_watchdog.cpp: hung handlers
   void watch_handlers();
+  void give_up_steps();
   [[nodiscard]] bool is_overdue(const running_task& task, steady_time now) const;
   void mark_hung(lock_type& lock, const running_task_ptr& task, steady_time now);
   void detach_thread(running_task& task);

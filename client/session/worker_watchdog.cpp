@@ -31,6 +31,7 @@ void log_hung(const running_task& task, const std::string& step) {
 }  // namespace
 
 void worker_session::watch_handlers() {
+  give_up_steps();
   std::string reason;
   {
     lock_type lock(mutex_);
@@ -58,6 +59,32 @@ void worker_session::watch_handlers() {
   link_->shared().timers().after(watchdog_pause, [weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->watch_handlers();
   });
+}
+
+/// Ends the attempts whose steps ignore a cancel, so that the cleanup need not wait for the end of the undo period.
+void worker_session::give_up_steps() {
+  std::vector<running_task_ptr> canceled;
+  lock_type lock(mutex_);
+  for (const auto& [key, task] : held_) {
+    if (task->cancel_pending_at >= 0 && task->journal != nullptr) canceled.push_back(task);
+  }
+  lock.unlock();  // a replayer calls the session under its own lock
+  for (const auto& task : canceled) {
+    auto step = task->journal.load()->give_up_step();
+    if (!step) continue;
+    {
+      const std::lock_guard relock(mutex_);
+      if (task->has_outcome || task->is_dropped || is_closed_) continue;
+      detach_thread(*task);
+      task->thread = {};
+      task->has_outcome = true;
+      task->thread_life = std::make_shared<bool>();
+      abandoned_.push_back({task, *std::move(step), task->thread_life, std::chrono::steady_clock::now()});
+    }
+    end_attempt(task, task_canceled{}, task->started_at);  // the replayer decides what is reported
+    lock_type relock(mutex_);
+    wake_thread(relock);
+  }
 }
 
 /// Whether a handler that was asked to stop has had all its time.
