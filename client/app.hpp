@@ -152,7 +152,8 @@ class app {
   /// is a `failure` or a bad_value, such as that of an input that does not fit. See also retry_later.
   ///
   /// A handler is hung if it still runs after the node has ended its attempt for a timeout or cancel. It is logged, and
-  /// gives its slot back. When as many are hung as there are slots, but at least 4, the worker drains and ends.
+  /// gives its slot back. When as many are hung as there are slots, but at least 4, the worker takes no more tasks,
+  /// and ends once the others have finished.
   template <class Signature, bool IsWorkflow, class Handler>
   void on(const declaration<Signature, IsWorkflow>& served, Handler handler) {
     using input = typename declaration<Signature, IsWorkflow>::input;

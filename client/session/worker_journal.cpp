@@ -95,7 +95,7 @@ result<v1::GetJournalResponse> worker_session::read_journal(const v1::GetJournal
 
 bool worker_session::is_draining() const {
   const std::lock_guard lock(mutex_);
-  return is_drain_requested_ || is_drained_;
+  return is_drain_requested_ || is_drained_ || is_paused_;
 }
 
 bool worker_session::is_full() const {

@@ -258,6 +258,8 @@ class worker_session : public link_observer, public std::enable_shared_from_this
   void mark_hung(lock_type& lock, const running_task_ptr& task, steady_time now);
   void detach_thread(running_task& task);
   void add_hung(v1::HeartbeatRequest& request) const;
+  /// Whether the node gives the slots of hung handlers to other tasks, and knows blocked workers.
+  [[nodiscard]] bool knows_hung_handlers() const;
   [[nodiscard]] std::string find_reason_to_end(steady_time now) const;
   [[nodiscard]] bool has_running_handlers() const;
   [[nodiscard]] bool has_stopping_handlers() const;
@@ -307,6 +309,7 @@ class worker_session : public link_observer, public std::enable_shared_from_this
   std::vector<abandoned_thread> abandoned_;
   std::size_t starting_deferred_ = 0;  // threads of the pool that have taken a deferred task
   bool is_leaving_ = false;            // stop() or close() was called
+  bool is_paused_ = false;             // it takes no tasks, and will drain because of its hung handlers
   bool is_closed_ = false;
   // What running handlers use, whether the node still counts them or not.
   resource_book used_resources_{make_spec().resources()};

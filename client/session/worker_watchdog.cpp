@@ -51,6 +51,9 @@ void worker_session::watch_handlers() {
       if (now >= one.hung_at && !std::exchange(one.is_hung, true)) log_hung(*one.task, one.step);
     }
     reason = find_reason_to_end(now);
+    // Unlike a drain, a pause can end: the hung handlers may return before the others do.
+    is_paused_ = !reason.empty() && knows_hung_handlers() && has_running_handlers();
+    if (is_paused_) reason.clear();
   }
   settled_.notify_all();
   if (!reason.empty())
@@ -138,6 +141,7 @@ void worker_session::end_without_thread(const running_task_ptr& task) {
 }
 
 void worker_session::add_hung(v1::HeartbeatRequest& request) const {
+  request.set_is_blocked(is_paused_);
   const auto add = [&](const running_task& task, const std::string& step) {
     if (request.hung_size() >= running_max) return;
     v1::HungHandler& added = *request.add_hung();
@@ -153,6 +157,10 @@ void worker_session::add_hung(v1::HeartbeatRequest& request) const {
   }
 }
 
+bool worker_session::knows_hung_handlers() const {
+  return !link_session_ || release_level(link_session_->hello) >= level_of_release_1(4);
+}
+
 /// Empty while the worker can go on.
 std::string worker_session::find_reason_to_end(steady_time now) const {
   std::size_t hung = 0;
@@ -164,8 +172,7 @@ std::string worker_session::find_reason_to_end(steady_time now) const {
   for (const auto& task : stopping_) {
     if (task->hung_at) count(*task->hung_at);
   }
-  const bool node_frees_slots = !link_session_ || release_level(link_session_->hello) >= level_of_release_1(4);
-  if (!node_frees_slots && hung >= options_.slots) return "they keep all slots";
+  if (!knows_hung_handlers() && hung >= options_.slots) return "they keep all slots";
   for (const abandoned_thread& one : abandoned_) {
     if (one.is_hung) count(one.hung_at);
   }
