@@ -132,7 +132,8 @@ class app {
   /// Stores a file or folder, so that an input or result can name it. Throws call_error.
   ///
   /// Both transfers block. On the thread of one of this app's tasks or steps they have the rights of that attempt, so
-  /// the worker needs no further role, and they throw if it is asked to stop. A workflow must make them in a step.
+  /// the worker needs no further role. There they wait while the store is full or unreachable, and throw if the attempt
+  /// is asked to stop. A workflow must make them in a step.
   [[nodiscard]] file upload(const std::string& path);
   /// Copies a stored file or folder to `path`, which must not exist, and appears only when it is whole.
   void download(const file& stored, const std::string& path);

@@ -17,17 +17,23 @@ file_client file_client_of(detail::app_state& state, const app_worker& serving, 
   return files.for_task(task_id{assignment.task_id()}, attempt{assignment.attempt()});
 }
 
+/// A handler waits for a store that is full or unreachable, so that it keeps its finished work.
+transfer_options transfer_here() {
+  if (!handler_scope::is_in_task()) return {};
+  const job current{std::make_shared<const app_attempt>(handler_scope::current_attempt())};
+  const auto say = [current](const error& why) { current.progress(0, "waiting for the file store: " + why.message); };
+  return {.on_wait = say, .stop = handler_scope::current_stop_token(), .waits_forever = true};
+}
+
 }  // namespace
 
 file app::upload(const std::string& path) {
-  const v1::FileRef stored =
-      file_client_of(*state_, *worker_, "app.upload").put(path, {.stop = handler_scope::current_stop_token()}).value();
+  const v1::FileRef stored = file_client_of(*state_, *worker_, "app.upload").put(path, transfer_here()).value();
   return {stored.tree(), stored.bytes()};
 }
 
 void app::download(const file& stored, const std::string& path) {
-  detail::throw_if_failed(file_client_of(*state_, *worker_, "app.download")
-                              .get(stored.tree, path, {.stop = handler_scope::current_stop_token()}));
+  detail::throw_if_failed(file_client_of(*state_, *worker_, "app.download").get(stored.tree, path, transfer_here()));
 }
 
 }  // namespace hive
