@@ -134,8 +134,9 @@ class replayer {
   void check_supported();
   /// The node has said that a cancel is pending. Runs the stop callbacks of steps.
   void note_cancel(std::uint32_t last_number);
-  /// Ends the attempt if a step has ignored that cancel for too long, and no undo has to wait for it. Returns the step's
-  /// name. The run then goes on in a new attempt, because the step occupies the function's thread. Does not block.
+  /// Ends the attempt if a step has ignored that cancel for too long, and no undo has to wait for it. Returns the
+  /// step's name. The run then goes on in a new attempt, because the step occupies the function's thread. Does not
+  /// block.
   std::optional<std::string> give_up_step();
   /// Creates the children that the handler has started just before its end, and waits for stray tries.
   void finish();

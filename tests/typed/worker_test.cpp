@@ -413,12 +413,12 @@ TEST_CASE_METHOD(bench, "hung handlers give their slots back, and at their limit
     CHECK(!app.worker_error());
     task.cancel();
   }
-  REQUIRE(comes_true([&] { return worker().state() == hive::v1::WORKER_STATE_DRAINING; }));
-  CHECK_THAT(app.worker_error().value().message, Contains("hung handlers"));
+  REQUIRE(comes_true([&] { return worker().is_blocked(); }));
   CHECK(!call.job.is_canceled());
   call.done.send(5);
   CHECK(healthy.result(patience) == 5);
   CHECK(comes_true([&] { return worker().state() == hive::v1::WORKER_STATE_GONE; }));
+  CHECK_THAT(app.worker_error().value().message, Contains("hung handlers"));
   for (int hung = 0; hung < 4; ++hung) gate->put(true);
 }
 

@@ -232,6 +232,64 @@ TEST_CASE("a deployment that does not fit a run parks it, and the run goes on af
   CHECK(world.take() == texts(causes.size(), "charge"));
 }
 
+TEST_CASE("a rehearsal says which runs new code would break and why, and runs nothing") {
+  ledger world;
+  const auto price = [](ledger& to, int cents) { return to.add("charge"), cents; };
+  const auto code = [&](context& ctx, const std::string& change) {
+    if (change == "accepted") ctx.accept_changed_arguments();
+    return ctx.with_undo([&](hive::undo& undo) {
+      if (change != "no undo") undo.add("refund", price, std::ref(world), change == "refund" ? 1000 : 900);
+      if (change == "guarded" && ctx.changed("tax")) ctx.step("tax", price, std::ref(world), 1);
+      if (change != "skipped")
+        ctx.step("charge", price, std::ref(world), change == "price" || change == "accepted" ? 1000 : 900);
+      if (change == "added") ctx.step("tax", price, std::ref(world), 1);
+      if (change == "child") ctx.call(ship, {"box"});
+      return ctx.signal<std::string>("go");
+    });
+  };
+  rig shop{[&](context& ctx, const std::string&) { return code(ctx, {}); }};
+  const std::map<std::string, std::string> expected{
+      {"no undo", "bug\n  the code has changed: the run owes the undo 'refund'"},
+      {"refund", "bug\n  the undo 'refund' has other arguments (recorded: [900]; now: [1000])"},
+      {"price", "bug\n  the step 'charge' has other arguments (recorded: [900]; now: [1000])"},
+      {"submit", "bug\n  hive::call_error"},
+      {"accepted", "warning\n  the step 'charge' has other arguments"},
+      {"skipped", "warning\n  the code has changed: it waits, but has not asked for charge"},
+      {"guarded", ""},
+      {"added", ""},
+      {"child", ""}};
+  std::map<std::string, hive::handle<std::string>> runs;
+  for (const auto& one : expected)
+    shop.asks(runs.emplace(one.first, shop.app.submit(flow, {one.first})).first->second, "go");
+  const std::string journal = shop.journal(runs.at("added"));
+
+  hive::app next{"shop", 2028, shop.node.options()};
+  CHECK_THROWS_WITH(next.rehearse(), Contains("no workflow"));
+  next.on(flow, [&](context& ctx, const order& input) {
+    if (input.kind == "submit") next.submit(ship, input);
+    return code(ctx, input.kind);
+  });
+  const hive::rehearsal found = next.rehearse();
+  for (const auto& [change, lines] : expected) {
+    if (!lines.empty()) CHECK_THAT(to_string(found), Contains(runs.at(change).id() + "  flow  " + lines));
+  }
+  CHECK_THAT(to_string(found), Contains("\n9 runs checked: 4 with a bug, 2 with a warning\n"));
+  CHECK(found.exit_status() == 1);
+  CHECK(world.take() == texts(expected.size(), "charge"));
+  CHECK(shop.journal(runs.at("added")) == journal);
+  CHECK(to_string(shop.app.rehearse()) == "9 runs checked: all would continue\n");
+  CHECK(next.rehearse({.version = "other"}).checked == 0);
+
+  hive::app blocked{"shop", 2028, shop.node.options()};
+  const auto gate = std::make_shared<std::atomic<bool>>(false);
+  blocked.on(flow, [gate](context&, const order&) { return gate->wait(false), std::string{}; });
+  const hive::rehearsal stuck = blocked.rehearse({.timeout = 1ms});
+  CHECK_THAT(to_string(stuck), Contains("0 runs checked; 9 could not be checked"));
+  CHECK(stuck.exit_status() == 2);
+  *gate = true;
+  gate->notify_all();
+}
+
 TEST_CASE("an outage parks a run, until it ends, a sibling fails or an operator resolves the step") {
   ledger world;
   const auto pay = [](ledger& to) -> int {
