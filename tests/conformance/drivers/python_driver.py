@@ -30,7 +30,6 @@ from hive_orchestration import (
     TaskStoppedError,
     Worker,
     task,
-    workflow,
 )
 
 MODE = sys.argv[1]
@@ -40,6 +39,7 @@ FEATURES = [
     *("nohup", "progress", "resources", "retry_hints", "tokens", "digests", "step_arguments", "workflows"),
     *(["branches"] if MODE == "async" else []),
     *("output_globs", "messages", "typed_errors", "journal_cache"),
+    *("durable_tasks", "edition_2028", "finally", "older_editions", "parallel_steps"),
     *(["hidden_gpus", "memory_limits"] if MODE == "processes" else ["hung_handlers"]),
 ]
 POLL_SECONDS = 0.02
@@ -157,6 +157,17 @@ class Task:
         return self.context.start(method, *args, **options) if is_started else method(*args, **options)
 
     def do_step(self, step: dict[str, Any], *, is_started: bool = False) -> Any:
+        return self._with_step(self.context.step, step, is_started=is_started)
+
+    async def do_undo(self, block: dict[str, Any]) -> list[Any]:
+        undo = self._with_step(self.context.undo, block["step"], is_started=False)
+        if MODE == "async":
+            async with undo:
+                return await self.perform(block["actions"])
+        with undo:
+            return await self.perform(block["actions"])
+
+    def _with_step(self, method: Any, step: dict[str, Any], *, is_started: bool) -> Any:
         async def body(*_: Any) -> Any:
             return await self.perform(step["actions"])
 
@@ -167,7 +178,7 @@ class Task:
             options |= {"max_attempts": step["max_attempts"], "backoff": 0.01, "backoff_max": 0.01}
         if step.get("raises"):
             options["raises"] = [ServiceError]
-        return self._issue(self.context.step, step["name"], run, *arguments, is_started=is_started, **options)
+        return self._issue(method, step["name"], run, *arguments, is_started=is_started, **options)
 
     def do_signal(self, name: str, *, is_started: bool = False) -> Any:
         return self._issue(self.context.signal, name, is_started=is_started)
@@ -353,7 +364,8 @@ def new_worker(settings: dict[str, Any]) -> Worker:
         settings |= {"processes": settings.pop("slots"), "cgroup": cgroup}
     if "edition" in settings:
         app = Hive("conformance", **settings)
-        app.add(CHILD, workflow(f"{TASK_TYPE}.workflow")(HANDLER))
+        app.add(CHILD)
+        app.workflow(f"{TASK_TYPE}.workflow", prefix=False)(HANDLER)
         return app
     worker = Worker(**settings)
     (worker.workflow if is_workflow else worker.task)(TASK_TYPE)(HANDLER)

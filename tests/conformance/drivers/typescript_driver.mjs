@@ -10,7 +10,7 @@ const TASK_TYPE = "typescript";
 // Not nohup: Node.js resets ignored signals when it starts.
 const FEATURES = `certificates client cluster default_name drain file_values files http journal logs progress resources
 retry_hints tokens branches digests workflows output_globs messages typed_errors journal_cache
-hung_handlers`.split(/\s/);
+hung_handlers durable_tasks edition_2028 finally older_editions parallel_steps`.split(/\s/);
 
 function scenario({ folder, actions, code, state = [] }, ctx) {
   const handlers = {
@@ -33,12 +33,13 @@ function scenario({ folder, actions, code, state = [] }, ctx) {
     upload: (text) => ctx.files.put(Buffer.from(text)),
     publish: (name) => getClient().publish(name, { subject: ctx.taskId }),
     step({ name, actions: body, timeout_ms, max_attempts, raises }) {
-      const retry = max_attempts && { maxAttempts: max_attempts, backoff: 10, backoffMax: 10 };
+      const retry = max_attempts && { maxAttempts: max_attempts, backoff: "10ms", backoffMax: "10ms" };
       const typed = raises && { raises: [ServiceError] };
-      return ctx.step(name, () => perform(handlers, body), { timeout: timeout_ms, ...retry, ...typed });
+      const timeout = timeout_ms && `${timeout_ms}ms`;
+      return ctx.step(name, () => perform(handlers, body), { timeout, ...retry, ...typed });
     },
     signal: (name) => ctx.signal(name),
-    sleep: ({ name, ms }) => ctx.sleep(name, ms),
+    sleep: ({ name, ms }) => ctx.sleep(name, `${ms}ms`),
     call: (child) => ctx.call(TASK_TYPE, { folder, actions: child }),
     child: ({ actions: child, ...options }) => ctx.call(TASK_TYPE, { folder, actions: child }, options),
     restart: (_, rest) => ctx.restart({ folder, actions: rest }),
@@ -54,11 +55,16 @@ const { slots, resources, version, is_workflow, journal_cache_bytes, edition } =
 const tasks = [
   (is_workflow ? workflow : task)(TASK_TYPE, scenario),
   task(`${TASK_TYPE}.fail`, { onChange: "fail" }, scenario),
-  workflow(`${TASK_TYPE}.workflow`, scenario),
+  ...(edition ? [] : [workflow(`${TASK_TYPE}.workflow`, scenario)]),
   workflow(`${TASK_TYPE}.entity`, scenario),
 ];
 const options = { tasks, slots, resources, version, journalCacheBytes: journal_cache_bytes };
-const newWorker = () => (edition ? new Hive("conformance", { edition, ...options }) : new Worker(options));
+function newWorker() {
+  if (!edition) return new Worker(options);
+  const app = new Hive("conformance", { edition, ...options });
+  app.workflow(`${TASK_TYPE}.workflow`, { prefix: false }, scenario);
+  return app;
+}
 if (command === "describe") console.log(JSON.stringify({ task_type: TASK_TYPE, features: FEATURES }));
 else if (command === "rehearse") console.log(JSON.stringify((await newWorker().rehearse()).runs.map((r) => r.taskId)));
 else await newWorker().run();

@@ -38,6 +38,10 @@ export function workflowActions(ctx, folder, handlers) {
     id: (name) => handles.get(name).id(),
     send: ({ to, signal, value }) => handles.get(to).signal(signal, value),
     shield: (actions) => ctx.shield(() => run(actions)),
+    undo({ step, actions }) {
+      const undo = () => run(step.actions);
+      return ctx.undo(step.name, undo, () => run(actions));
+    },
     async try(block) {
       const [first, ...rest] = block.actions;
       try {

@@ -62,6 +62,7 @@ scenarios:
 
   - name: a step that ignores its timeout is named, and holds no slot
     needs: [hung_handlers]
+    timeout_s: 100  # the try has a minute to succeed
     steps:
       - submit:
           as: workflow
@@ -178,7 +179,7 @@ scenarios:
       - check: {notes: [began]}
 
   - name: before edition 2028, a hung task is named, and keeps its slot
-    needs: [hung_handlers]
+    needs: [hung_handlers, older_editions]
     setup: {node: *node, worker: {slots: 1}}
     steps:
       - submit: {actions: *ignoring}
@@ -190,7 +191,7 @@ scenarios:
       - expect: {task: next, state: completed, hung: []}
 
   - name: before edition 2028, a step that ignores the cancel of its workflow is named, and the workflow waits for it
-    needs: [hung_handlers]
+    needs: [hung_handlers, older_editions]
     setup: {node: *node, worker: {slots: 1}}
     steps:
       - submit: *cleaning
