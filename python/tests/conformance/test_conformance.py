@@ -13,12 +13,16 @@ from subjects import ROOT
 # What each kind of worker lacks. A driver that stops declaring a feature must not go unnoticed.
 PYTHON_LACKS = {"commands", "cpu_slots", "failure_results"}
 WORKFLOWS = {"branches", "journal_cache", "messages", "step_arguments", "typed_errors", "workflows"}
-JOURNALS = {"digests", "journal", *WORKFLOWS}
+WORKFLOWS |= {"edition_2028", "finally", "parallel_steps"}
+JOURNALS = {"digests", "durable_tasks", "journal", "older_editions", *WORKFLOWS}
 PROCESSES = {"hidden_gpus", "memory_limits"}
 LACKS = {
     "cpp": {"commands", "cpu_slots", "default_name", "http", "hung_handlers", "output_globs", "tokens"}
     | PROCESSES
     | WORKFLOWS,
+    "cpp-app": {"branches", "durable_tasks", "finally", "journal_cache", "messages", "older_editions", "parallel_steps"}
+    | {"client", "commands", "cpu_slots", "failure_results", "files", "http", "output_globs", "resources", "tokens"}
+    | {"typed_errors", *PROCESSES},
     "hive-worker": {"client", "file_values", "functions", "http", "hung_handlers", "progress", "retry_hints", "tokens"}
     | JOURNALS,
     "python-threads": PYTHON_LACKS | PROCESSES | {"branches"},
@@ -44,6 +48,7 @@ SHORT_RUN = {
     tuple(LACKS): {"files", "tasks"},
     ("cpp", "hive-worker"): {"broken_links", "containers", "credentials", "file_store", "journals", "markers"}
     | {"refusals", "resources", "restarts", "signals"},
+    ("cpp-app",): {"edition_2028"},
     ("python-async",): {"changed_code", "journal_cache", "messages", "responses", "streams", "typed_errors"}
     | {"entities", "workflow_bugs", "workflow_cancels", "workflow_ends"},
 }

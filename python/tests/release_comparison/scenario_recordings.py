@@ -19,7 +19,7 @@ _LACKS = {"plain": {"branches"}, "async": set(), "typescript": {"step_arguments"
 
 def durable_scenarios(language):
     durable = [one for one in scenarios.load() if one.needs & _DURABLE_FEATURES and not one.is_long]
-    return [one for one in durable if not one.needs & _LACKS[language]]
+    return [one for one in durable if not one.needs & {"edition_2028", *_LACKS[language]}]  # no release has it
 
 
 def _driver(language, packages, folder):

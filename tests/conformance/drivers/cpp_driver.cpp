@@ -1,4 +1,4 @@
-// The conformance driver of the C++ worker. Usage: hive_conformance_driver describe|run [SETTINGS]
+// The conformance driver of hive::worker. Usage: hive_conformance_driver describe|run [SETTINGS]
 #include <unistd.h>
 
 #include <chrono>
@@ -7,32 +7,22 @@
 #include <fstream>
 #include <iostream>
 #include <iterator>
-#include <stdexcept>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <utility>
 #include <vector>
-
-#include <nlohmann/json.hpp>
 
 #include "client/client.hpp"
 #include "client/files.hpp"
 #include "client/worker.hpp"
+#include "tests/conformance/drivers/cpp_actions.hpp"
 
 namespace {
 
-namespace fs = std::filesystem;
-using json = nlohmann::ordered_json;
+using namespace conformance;
 using std::chrono::milliseconds;
 
 constexpr const char* task_type = "cpp";
-constexpr milliseconds poll_interval{20};
-
-/// Unwinds the actions of a task that was told to stop.
-struct stopped : std::runtime_error {
-  stopped() : std::runtime_error("stopped") {}
-};
 
 /// The action `fail`. It carries more than its base can.
 struct asked_failure : hive::task_error {
@@ -45,13 +35,6 @@ struct asked_failure : hive::task_error {
   milliseconds hold;
   std::string result;
 };
-
-std::string repeated(const json& what) {
-  const auto& text = what.at("text").get_ref<const std::string&>();
-  std::string all;
-  for (int left = what.value("times", 1); left > 0; --left) all += text;
-  return all;
-}
 
 void sleep_durably(hive::task_context& task, const json& how) {
   task.sleep(how.at("name").get<std::string>(), milliseconds{how.at("ms").get<std::int64_t>()});
@@ -72,7 +55,7 @@ class attempt {
       fs::create_directories(work_);
       for (const auto& input : task_.spec().input_files())
         require(files_.get(input.file().tree(), work_ / input.path(), transfer()));
-      const json values = perform(deployed_actions());
+      const json values = perform(deployed_actions(payload_));
       return hive::task_output{values.dump(), "application/json", store_outputs(/*has_completed=*/true)};
     } catch (const stopped&) {
       return hive::task_canceled{};
@@ -93,22 +76,11 @@ class attempt {
   }
 
  private:
-  [[nodiscard]] json deployed_actions() const {
-    if (!payload_.contains("code")) return payload_.at("actions");
-    std::ifstream code{folder_ / payload_.at("code").get<std::string>()};
-    return code ? json::parse(code) : payload_.at("actions");
-  }
-
   json perform(const json& actions) {
     json values = json::array();
     for (auto at = actions.begin(); at != actions.end(); ++at) {
       if (at->contains("fail")) throw asked_failure{at->at("fail"), values};
-      if (at->contains("restart")) {
-        json rest = json::array();
-        for (const json& value : values) rest.push_back({{"value", value}});
-        rest.insert(rest.end(), std::next(at), actions.end());
-        task_.restart(payload_of(rest));
-      }
+      if (at->contains("restart")) task_.restart(payload_of(restarted_actions(values, at, actions)));
       if (json value = act(at->begin().key(), at->begin().value()); !value.is_null())
         values.push_back(std::move(value));
     }
@@ -133,9 +105,10 @@ class attempt {
       const bool is_new = task_.changed(argument.at("name").get<std::string>());
       return perform(argument.value(is_new ? "then" : "else", json::array()));
     }
-    if (name == "note") note(text);
-    if (name == "note_key") note(task_.step_key());
-    if (name == "wait" || name == "block") wait(text, /*heeds_stop=*/name == "wait");
+    if (name == "note") note(folder_, text);
+    if (name == "note_key") note(folder_, task_.step_key());
+    if (name == "wait") await_gate(folder_, text, [this] { return task_.is_canceled(); });
+    if (name == "block") await_gate(folder_, text);
     if (name == "log") task_.log(hive::v1::TaskLogChunk::STREAM_STDOUT, text + "\n");
     if (name == "progress") task_.progress(argument.at("ppm").get<double>() / 1e6, argument.at("message"));
     if (name == "write") std::ofstream{work_ / argument.at("path").get<std::string>()} << repeated(argument);
@@ -146,18 +119,6 @@ class attempt {
 
   [[nodiscard]] std::string payload_of(const json& actions) const {
     return json{{"folder", folder_.string()}, {"actions", actions}}.dump();
-  }
-
-  void note(const std::string& text) const { std::ofstream{folder_ / "notes", std::ios::app} << text + "\n"; }
-
-  void wait(const std::string& gate, bool heeds_stop) const {
-    while (!fs::exists(folder_ / gate)) {
-      if (heeds_stop && task_.is_canceled()) {
-        note("stopped");
-        throw stopped{};
-      }
-      std::this_thread::sleep_for(poll_interval);  // sleep-allowed: polls for the gate
-    }
   }
 
   [[nodiscard]] json items_of(const std::string& pool) const {

@@ -11,7 +11,10 @@ from .errors import UsageError
 from .scenarios import FEATURES
 
 ROOT = Path(__file__).resolve().parents[3]
-OWN_KINDS = ("cpp", "hive-worker", "python-threads", "python-async", "python-processes", "typescript", "http")
+OWN_KINDS = (
+    *("cpp", "cpp-app", "hive-worker"),
+    *("python-threads", "python-async", "python-processes", "typescript", "http"),
+)
 _DESCRIBE_SECONDS = 120
 
 
@@ -49,6 +52,8 @@ def describe(name: str, command: list[str]) -> Driver:
     match said:
         case {"task_type": str(task_type), "features": list(features)}:
             features = frozenset(map(str, features)) | (set() if "commands" in features else {"functions"})
+            if "journal" in features and "workflows" not in features:
+                features |= {"durable_tasks", "older_editions"}
             driver = Driver(name, command, task_type, features, said.get("command") or [])
         case _:
             form = '{"task_type": "TYPE", "features": [...]}'
@@ -65,6 +70,8 @@ def own_driver(kind: str, hived: Path) -> Driver:
     folder = ROOT / "tests/conformance/drivers"
     if kind == "cpp":
         command = [_built(hived.parents[1] / "tests/hive_conformance_driver")]
+    elif kind == "cpp-app":
+        command = [_built(hived.parents[1] / "tests/hive_conformance_app_driver")]
     elif kind == "hive-worker":
         command = [sys.executable, folder / "hive_worker_driver.py", _built(hived.with_name("hive-worker"))]
     elif kind.startswith("python-"):

@@ -25,6 +25,7 @@ ACTIONS = {
     **dict.fromkeys(["request", "reply", "reject", "publish_value", "emit", "emit_text"], "messages"),
     **dict.fromkeys(["batch", "serve", "should_restart", "loop"], "messages"),
     "raise": "typed_errors",
+    "undo": "edition_2028",
     "log": "logs",
     "progress": "progress",
     "items": "resources",
@@ -32,6 +33,7 @@ ACTIONS = {
     "upload": "file_values",
     "publish": "client",
 }
+_JOURNAL_CALLS = {"step", "signal", "sleep", "call", "restart", "changed", "child", "start", "shield", "number", "undo"}
 _STEP_OPTIONS = {
     "argument": "step_arguments",
     "timeout_ms": "workflows",
@@ -43,7 +45,7 @@ TYPE_SUFFIXES = {"fail": "digests", "workflow": "workflows", "entity": "messages
 FEATURES = {*filter(None, ACTIONS.values())} | {
     *("certificates", "cluster", "commands", "cpu_slots", "default_name", "drain", "failure_results", "functions"),
     *("http", "journal_cache", "memory_limits", "nohup", "output_globs", "retry_hints", "step_arguments", "tokens"),
-    "hung_handlers",
+    *("durable_tasks", "finally", "hung_handlers", "older_editions", "parallel_steps"),
 }
 
 
@@ -80,6 +82,8 @@ def _inner_actions(name: str, argument: Any) -> list[dict[str, Any]]:
         return list(argument)
     if name == "start":
         return [argument["action"]]
+    if name == "undo":
+        return [{"step": argument["step"]}, *argument["actions"]]
     if name in ("step", "child", "changed", "try", "branch", "loop"):
         return [one for part in ("actions", "then", "else", "catch", "finally") for one in argument.get(part, [])]
     return []
@@ -91,6 +95,26 @@ def all_actions(actions: list[dict[str, Any]]) -> Iterator[tuple[str, Any]]:
         ((name, argument),) = action.items()
         yield name, argument
         yield from all_actions(_inner_actions(name, argument))
+
+
+def uses_journal(actions: list[dict[str, Any]]) -> bool:
+    return any(name in _JOURNAL_CALLS for name, _ in all_actions(actions))
+
+
+def _features_of(action: str, argument: Any) -> set[str]:
+    features = {ACTIONS[action]}
+    if action == "step":
+        features |= {feature for option, feature in _STEP_OPTIONS.items() if option in argument}
+    if action == "start" and "step" in argument["action"]:
+        features.add("parallel_steps")
+    if action == "try" and "finally" in argument:
+        features.add("finally")
+    return features
+
+
+def _retries_journal(task: dict[str, Any]) -> bool:
+    """Whether the task's retry policy is to apply to a function with a journal, which a workflow need not allow."""
+    return uses_journal(task["actions"]) and any(one.get("fail", {}).get("is_retryable") for one in task["actions"])
 
 
 def load(folder: Path = FOLDER) -> list[Scenario]:
@@ -135,15 +159,15 @@ def _read_scenario(
     tasks += [message["start"] for step, message in flat if step == "message" and "start" in message]
     if any("inputs" in task or "outputs" in task.get("spec", {}) for task in tasks):
         features.add("files")
+    if any(map(_retries_journal, tasks)):
+        features.add("durable_tasks")
     features |= {TYPE_SUFFIXES[task["as"]] for task in tasks if "as" in task}
     features |= {_STEP_FEATURES[step] for step, _ in flat if step in _STEP_FEATURES}
     tasks += [code for step, code in flat if step in ("deploy", "message") and "actions" in code]
     for action, argument in all_actions([one for task in tasks for one in task["actions"]]):
         if action not in ACTIONS:
             raise ValueError(f"{name}: there is no action '{action}'")
-        features.add(ACTIONS[action])
-        if action == "step":
-            features |= {feature for option, feature in _STEP_OPTIONS.items() if option in argument}
+        features |= _features_of(action, argument)
     if unknown := features - FEATURES - {""}:
         raise ValueError(f"{name}: there is no feature '{min(unknown)}'")
     if not any(step in ("expect", "check") for step, _ in flat):

@@ -13,7 +13,7 @@ from .errors import StepError
 from .facts import Facts
 from .link import DIRECTIONS, Faults
 from .nodes import Nodes
-from .scenarios import all_actions
+from .scenarios import all_actions, uses_journal
 from .subject import Subject
 
 _HOLD_SECONDS = 0.5
@@ -35,7 +35,9 @@ def submit(subject: Subject, task: dict[str, Any], _deadline: float) -> None:
 def _spec(subject: Subject, name: str, task: dict[str, Any]) -> dict[str, Any]:
     inputs = [{"path": path, "file": _upload(subject, what)} for path, what in task.get("inputs", {}).items()]
     spec = subject.new_spec(name, task["actions"], task.get("process", {}))
-    if "as" in task:
+    if "durable_tasks" not in subject.driver.features and uses_journal(task["actions"]):
+        spec["type"] += ".workflow"
+    elif "as" in task:
         spec["type"] += f".{task['as']}"
     return {**spec, **task.get("spec", {}), **({"input_files": inputs} if inputs else {})}
 

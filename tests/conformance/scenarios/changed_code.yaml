@@ -16,6 +16,7 @@ x-actions:
 
 scenarios:
   - name: a journal that begins beside an older worker keeps the old step keys, and is matched by count
+    needs: [durable_tasks]
     steps:
       - old_worker: start
       - submit: {actions: [*key, *ada, *bob, *pause]}
@@ -86,6 +87,7 @@ scenarios:
       - expect: {state: completed, result: [[tax], [ada], go], notes: [ada, tax]}
 
   - name: an ambiguous match is a bug, or takes the unasked entry with a warning
+    needs: [durable_tasks]
     steps:
       - submit: {as: fail, actions: [*ada, *bob, *pause]}
       - *suspended
@@ -100,6 +102,7 @@ scenarios:
       - check: {notes: [ada, bob, ada, bob]}
 
   - name: a call with a changed argument runs nothing, and logs a warning
+    needs: [durable_tasks]
     steps:
       - submit: {as: fail, actions: [*ada, *pause]}
       - *suspended
@@ -108,6 +111,7 @@ scenarios:
       - expect: {state: completed, result: [[ada], go], notes: [ada], warnings: {contains: "${type}"}}
 
   - name: swapped results are a bug
+    needs: [durable_tasks]
     steps:
       - submit: {as: fail, actions: [*ada, *pause]}
       - *suspended
@@ -116,6 +120,7 @@ scenarios:
       - expect: {state: failed, message: {contains: "${type}"}, notes: [ada], children: [completed]}
 
   - name: a plain task logs swapped results, and matches by count
+    needs: [durable_tasks]
     steps:
       - submit: {actions: [*ada, *pause]}
       - *suspended
@@ -124,6 +129,7 @@ scenarios:
       - expect: {state: completed, result: [[ada], [ada], go], notes: [ada, ada], warnings: {contains: "${type}"}}
 
   - name: a call with a name of its own can be added before a recorded one
+    needs: [durable_tasks]
     steps:
       - submit: {actions: [*ada, *pause]}
       - *suspended
@@ -145,6 +151,7 @@ scenarios:
       - expect: {step_keys: {contains: "SEED3/0/pay#1"}}
 
   - name: a workflow opens a step before its body runs, and a plain task does not
+    needs: [durable_tasks]
     steps:
       - submit: {as: workflow, actions: [*paying]}
       - submit: {task: plain, actions: [*paying]}
@@ -172,6 +179,7 @@ scenarios:
           flags: [step behind inserted, step behind marker, step beyond marker]
 
   - name: a guard is true beyond a step that was removed earlier
+    needs: [durable_tasks]
     steps:
       - submit: {actions: [*old, *last, *pause]}
       - *suspended
@@ -238,6 +246,7 @@ scenarios:
       - expect: {state: completed, notes: [new, last], warnings: ""}
 
   - name: old code that meets a newer run is a bug, or logs a warning
+    needs: [durable_tasks]
     steps:
       - submit: {as: fail, actions: [*guard, *pause]}
       - *suspended
@@ -325,6 +334,7 @@ scenarios:
       - expect: {state: failed, message: {contains: declined}, notes: [old, last], parking: null}
 
   - name: after a crash, a step keeps its key, and old code does not take the other branch
+    needs: [durable_tasks]
     steps:
       - submit: {task: keyed, actions: [*paying]}
       - expect: {step_keys: ["SEED1/0/pay#1"]}
@@ -388,6 +398,7 @@ scenarios:
       - *lose_before_guard
 
   - name: a run that began as a plain task takes only its bug handling from a workflow
+    needs: [durable_tasks]
     steps:
       - submit: {actions: [{try: {actions: [*pause]}}, *last]}
       - submit: {task: buggy, actions: [*pause, {throw: a typo}]}

@@ -32,6 +32,16 @@ scenarios:
       - store: mount
       - expect: {state: completed, attempt: 1, result: [{file: "value ${id}"}], notes: [ran]}
 
+  - name: a task without inputs waits to store a file
+    steps:
+      - submit: {task: first, actions: [{upload: "first ${id}"}]}
+      - expect: {task: first, state: completed}
+      - store: unmount
+      - submit: {actions: [{upload: "${id}"}]}
+      - *waits
+      - store: mount
+      - expect: {state: completed, attempt: 1, result: [{file: "${id}"}]}
+
   - name: an input waits for a store that is unreachable
     steps:
       - submit: {inputs: {in: "${id}"}, actions: [{read: in}], spec: {delay_ms: 3600000}}

@@ -27,6 +27,7 @@ scenarios:
       - expect: {task: withdrawal, state: failed, journal: {contains: sleep nap withdrawn}}
 
   - name: an exception in a plain task uses the retry policy
+    needs: [durable_tasks]
     steps:
       - submit: {actions: [*first, {throw: a typo}]}
       - expect: {state: scheduled, failures: 1, parking: null, message: {contains: a typo}}
@@ -130,6 +131,7 @@ scenarios:
       - expect: {state: completed, result: [1, go, 3]}
 
   - name: a workflow keeps its limit while it waits, and a plain task does not
+    needs: [durable_tasks]
     steps:
       - request: [POST, /limits, {name: "${id}", max_running: 1}]
       - submit: {task: plain, actions: [{signal: never}], spec: &limited {limits: [{name: "${id}"}]}}

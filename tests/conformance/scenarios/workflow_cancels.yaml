@@ -21,6 +21,7 @@ scenarios:
       - expect: {state: completed, failures: 0, result: [[timed out], [1]], notes: [stopped, stopped]}
 
   - name: a step that ignores its timeout is abandoned, and its result is dropped
+    needs: [older_editions]
     steps:
       - submit:
           actions:
@@ -77,6 +78,22 @@ scenarios:
           state: completed
           result: [go, [canceled], [canceled], [canceled], 1, []]
           notes: [began, began, stopped, stopped, last]
+
+  - name: a withdrawn child is canceled, and stays withdrawn in a replay
+    steps:
+      - submit:
+          as: workflow
+          actions:
+            - start: {as: kid, action: {child: {name: kid, actions: [{note: began}, {wait: never}]}}}
+            - *pause
+            - {cancel: kid}
+            - try: {actions: [{await: kid}]}
+            - signal: again
+      - expect: {notes: [began]}
+      - *go
+      - expect: {reason: suspended, open: [signal again], children: [canceled]}
+      - request: [POST, "/tasks/${main}/signals/again", {value: 1}]
+      - expect: {state: completed, result: [go, [canceled], 1], notes: [began, stopped]}
 
   - name: a canceled step that still returns keeps its result
     steps:
@@ -186,6 +203,7 @@ scenarios:
       - expect: {state: canceled, notes: [refund]}
 
   - name: a plain task meets a cancel once, and can complete
+    needs: [durable_tasks]
     steps:
       - submit: {actions: [{try: {actions: [*pause]}}, *last]}
       - expect: {reason: suspended}
@@ -291,11 +309,13 @@ scenarios:
       - expect: {task: failing, state: failed, message: {contains: stuck}, notes: []}
 
   - name: a plain task's restart skips the cleanup around it, and names the call
+    needs: [durable_tasks]
     steps:
       - submit: {actions: [{try: {actions: [{restart: true}, *last], finally: [*refund]}}]}
       - expect: {state: completed, notes: [last], warnings: {contains: refund}}
 
   - name: a plain task's end waits for a running step
+    needs: [durable_tasks]
     steps:
       - submit:
           actions:

@@ -136,6 +136,7 @@ scenarios:
       - expect: {state: completed, notes: [debit, last]}
 
   - name: a failed workflow keeps its limit until its child has cleaned up
+    needs: [durable_tasks]
     steps:
       - request: [POST, /limits, {name: "${id}", max_running: 1}]
       - submit:
@@ -160,6 +161,7 @@ scenarios:
       - expect: {task: next, state: completed, notes: [debit, undoing, undone, next]}
 
   - name: a failed workflow keeps its serial key until its child has cleaned up
+    needs: [durable_tasks]
     steps:
       - submit:
           as: workflow
@@ -171,6 +173,25 @@ scenarios:
       - expect: {reason: suspended, notes: [debit, undoing]}
       - open: end
       - expect: {task: next, state: completed, notes: [debit, undoing, undone, next]}
+
+  - name: a workflow keeps its limit while it waits, and after its failure until its child has left a shield
+    steps:
+      - request: [POST, /limits, {name: "${id}", max_running: 1}]
+      - submit:
+          as: workflow
+          spec: *limited
+          actions:
+            - start: {as: kid, action: {call: [{shield: [{step: {name: pay, actions: [{note: began}, {wait: end}]}}]}]}}
+            - *pause
+            - *declined
+      - expect: {reason: suspended, notes: [began]}
+      - submit: {task: next, actions: [{note: next}], spec: *limited}
+      - *go
+      - expect: {reason: suspended, journal: {contains: step pay failed}}
+      - check: {task: next, state: queued}
+      - open: end
+      - expect: {state: failed, message: {contains: declined}}
+      - expect: {task: next, state: completed, notes: [began, next]}
 
   - name: a retry repeats a workflow's failed refund, and not the failure that led to it
     steps:

@@ -1,0 +1,123 @@
+# What edition 2028 adds to workflows: recorded undo blocks, and outages that park a run instead of failing it.
+setup: {worker: {edition: 2028}}
+x-suspended: &suspended {expect: {reason: suspended, open: [signal go]}}
+x-go: &go {request: [POST, "/tasks/${main}/signals/go", {value: go}]}
+x-cancel: &cancel {request: [POST, "/tasks/${main}/cancel", {}]}
+x-actions:
+  - &pause {signal: go}
+  - &charge {step: {name: charge, actions: [{note: charge}]}}
+  - &refund {name: refund, actions: [{note: refund}]}
+  - &declined {step: {name: ship, actions: [{fail: {message: declined}}]}}
+  - &down {step: {name: ship, actions: [{throw: the courier is down}]}}
+  - &outage {undo: {step: *refund, actions: [*charge, *down]}}
+  - &paid {undo: {step: *refund, actions: [*charge, *pause]}}
+
+scenarios:
+  - name: a failure runs the undos in reverse order, also after a replay
+    steps:
+      - submit:
+          as: workflow
+          actions:
+            - undo:
+                step: *refund
+                actions: [*charge, {undo: {step: {name: free, actions: [{note: free}]}, actions: [*pause, *declined]}}]
+      - *suspended
+      - *go
+      - expect: {state: failed, message: {contains: declined}, notes: [charge, free, refund]}
+
+  - name: a cancel runs the undos of open blocks only
+    steps:
+      - submit: {as: workflow, actions: [{undo: {step: {name: early, actions: [{note: early}]}, actions: []}}, *paid]}
+      - *suspended
+      - *cancel
+      - expect: {state: canceled, notes: [charge, refund]}
+
+  - name: a bug in an undo block parks the run, and undoes nothing
+    steps:
+      - submit: {as: workflow, actions: [{undo: {step: *refund, actions: [*charge, {throw: a typo}]}}]}
+      - expect: {parking: {contains: a typo}}
+      - deploy: {actions: [{undo: {step: *refund, actions: [*charge]}}]}
+      - expect: {state: completed, notes: [charge]}
+
+  - name: an undo waits until the block's child has cleaned up
+    steps:
+      - submit:
+          as: workflow
+          actions:
+            - undo:
+                step: *refund
+                actions:
+                  - start: {as: kid, action: {call: [{note: began}, {linger: end}, {note: ended}]}}
+                  - *pause
+                  - *declined
+      - expect: {notes: [began]}
+      - *go
+      - expect: {notes: [began, stopped]}
+      - open: end
+      - expect: {state: failed, notes: [began, stopped, ended, refund]}
+
+  - name: code that drops an open undo block fails its rehearsal, and parks the run
+    steps:
+      - submit: {as: workflow, actions: [*paid]}
+      - *suspended
+      - rehearse: []
+      - deploy: {actions: [*charge, *pause]}
+      - rehearse: [main]
+      - *go
+      - expect: {parking: {contains: refund}}
+      - deploy: {actions: [*paid]}
+      - expect: {state: completed, notes: [charge]}
+
+  - name: a step with other arguments fails its rehearsal, and parks the run
+    needs: [edition_2028]
+    steps:
+      - submit: {as: workflow, actions: [{step: {name: pay, argument: {to: ada}, actions: []}}, *pause]}
+      - *suspended
+      - deploy: {actions: [{step: {name: pay, argument: {to: bob}, actions: [{note: bob}]}}, *pause]}
+      - rehearse: [main]
+      - *go
+      - expect: {parking: {contains: pay}, notes: []}
+
+  - name: a rehearsal accepts a guard, and resolves the markers of a plan's step
+    needs: [edition_2028, functions]
+    steps:
+      - submit:
+          as: workflow
+          after: {first: {actions: [{value: 1}]}}
+          actions: [{call: [{value: {hive_result_of: first}}]}, *pause]
+      - submit: {as: workflow, task: guarded, actions: [*charge, *pause]}
+      - *suspended
+      - expect: {task: guarded, reason: suspended}
+      - deploy: {task: guarded, actions: [{changed: {name: early, then: [*declined]}}, *charge, *pause]}
+      - rehearse: []
+      - check: {task: guarded, journal: [step charge completed]}
+
+  - name: an outage parks a run instead of undoing it, and the step keeps trying
+    steps:
+      - submit: {as: workflow, actions: [*outage], spec: {retry: {backoff_initial_ms: 2, backoff_max_ms: 3000}}}
+      - expect: {parking: {contains: the courier is down}, notes: [charge]}
+      - deploy: {actions: [{undo: {step: *refund, actions: [*charge, {step: {name: ship, actions: [{value: 1}]}}]}}]}
+      - expect: {state: completed, result: [[[], [1]]], notes: [charge]}
+
+  - name: an operator gives a step that waits for its next try its result
+    steps:
+      - submit: {as: workflow, actions: [*outage]}
+      - expect: {state: {one_of: [scheduled, blocked]}, open: [step ship]}
+      - request: [POST, "/tasks/${main}/resolve", {step: ship, result: [by hand]}]
+      - expect: {state: completed, result: [[[], [by hand]]], notes: [charge]}
+
+  - name: an operator fails a step that waits for its next try, which runs the undo
+    steps:
+      - submit: {as: workflow, actions: [*outage]}
+      - expect: {state: {one_of: [scheduled, blocked]}, open: [step ship]}
+      - request: [POST, "/tasks/${main}/resolve", {step: ship, fail: no courier}]
+      - expect: {state: failed, message: {contains: no courier}, notes: [charge, refund]}
+
+  - name: a step with one try does not run again after a crash
+    needs: [edition_2028]
+    steps:
+      - submit: {as: workflow, actions: [{step: {name: wire, max_attempts: 1, actions: [{note: wire}, {wait: end}]}}]}
+      - expect: {notes: [wire]}
+      - worker: crash
+      - worker: start
+      - expect: {state: failed, journal: [step wire failed], notes: [wire]}
