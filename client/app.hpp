@@ -154,7 +154,8 @@ class app {
   ///
   /// A handler is hung if it still runs after the node has ended its attempt for a timeout or cancel. It is logged, and
   /// gives its slot back. When as many are hung as there are slots, but at least 4, the worker takes no more tasks,
-  /// and ends once the others have finished.
+  /// and ends once the others have finished. Beside a task that outlasts app_options::drain_timeout, it logs that task
+  /// and keeps working, until one more handler is hung for each slot.
   template <class Signature, bool IsWorkflow, class Handler>
   void on(const declaration<Signature, IsWorkflow>& served, Handler handler) {
     using input = typename declaration<Signature, IsWorkflow>::input;

@@ -67,6 +67,7 @@ struct running_task {
   bool is_deferred = false;                       // it has started, and ends by complete()
   bool has_outcome = false;                       // its end is decided
   bool is_lost = false;                           // it was dropped before anybody had asked it to stop
+  bool is_named_as_long = false; // it was logged beside a hung handler
   std::thread::id thread;                         // set while its handler runs
   std::optional<task_outcome> early_reply;        // came before its handler had returned
   std::optional<steady_time> stop_seen_at;        // when the watchdog first saw that it was asked to stop
@@ -260,7 +261,8 @@ class worker_session : public link_observer, public std::enable_shared_from_this
   void add_hung(v1::HeartbeatRequest& request) const;
   /// Whether the node gives the slots of hung handlers to other tasks, and knows blocked workers.
   [[nodiscard]] bool knows_hung_handlers() const;
-  [[nodiscard]] std::string find_reason_to_end(steady_time now) const;
+  std::string judge_hung(steady_time now);
+  bool name_long_tasks(steady_time now);
   [[nodiscard]] bool has_running_handlers() const;
   [[nodiscard]] bool has_stopping_handlers() const;
 

@@ -50,10 +50,7 @@ void worker_session::watch_handlers() {
     for (abandoned_thread& one : abandoned_) {
       if (now >= one.hung_at && !std::exchange(one.is_hung, true)) log_hung(*one.task, one.step);
     }
-    reason = find_reason_to_end(now);
-    // Unlike a drain, a pause can end: the hung handlers may return before the others do.
-    is_paused_ = !reason.empty() && knows_hung_handlers() && has_running_handlers();
-    if (is_paused_) reason.clear();
+    reason = judge_hung(now);
   }
   settled_.notify_all();
   if (!reason.empty())
@@ -161,8 +158,9 @@ bool worker_session::knows_hung_handlers() const {
   return !link_session_ || release_level(link_session_->hello) >= level_of_release_1(4);
 }
 
-/// Empty while the worker can go on.
-std::string worker_session::find_reason_to_end(steady_time now) const {
+/// Decides whether the worker pauses. Returns why it must drain, or an empty text.
+std::string worker_session::judge_hung(steady_time now) {
+  is_paused_ = false;
   std::size_t hung = 0;
   steady_time oldest = now;
   const auto count = [&](steady_time since) {
@@ -176,13 +174,29 @@ std::string worker_session::find_reason_to_end(steady_time now) const {
   for (const abandoned_thread& one : abandoned_) {
     if (one.is_hung) count(one.hung_at);
   }
-  if (hung >= std::max<std::size_t>(options_.slots, hung_limit_min)) return "they have reached their limit";
-  if (!app_->owns_process || now - oldest < hung_stay_max) return {};
-  // A drain would leave the other slots idle until a long task has ended.
-  const bool has_long_task = std::ranges::any_of(held_, [&](const auto& one) {
-    return one.second->is_started && now - one.second->started_at > options_.drain_timeout;
-  });
-  return has_long_task ? "" : "one has not ended in time";
+  const std::size_t limit = std::max<std::size_t>(options_.slots, hung_limit_min);
+  if (hung < limit && now - oldest < hung_stay_max) return {};
+  const bool has_long_task = name_long_tasks(now);
+  if (hung < limit && !app_->owns_process) return {};
+  // A pause would leave the other slots idle until that task has ended. Hung threads must not pile up either.
+  if (has_long_task && hung < limit + options_.slots) return {};
+  // Unlike a drain, a pause can end: the hung handlers may return before the others do.
+  is_paused_ = knows_hung_handlers() && has_running_handlers();
+  if (is_paused_) return {};
+  return hung < limit ? "one has not ended in time" : "they have reached their limit";
+}
+
+/// Returns whether a task has outlasted the drain timeout. Logs each such task once, unless a timeout will end it.
+bool worker_session::name_long_tasks(steady_time now) {
+  bool is_found = false;
+  for (const auto& [key, task] : held_) {
+    if (!task->is_started || task->is_ended || now - task->started_at <= options_.drain_timeout) continue;
+    is_found = true;
+    if (task->deadline() || std::exchange(task->is_named_as_long, true)) continue;
+    config::logger("worker")->warn("a task may be waiting for a hung handler task={} type={} attempt={}",
+                                   to_string(task_id{key.first}), task->assignment.spec().type(), key.second);
+  }
+  return is_found;
 }
 
 /// Whether a handler runs that a stopping worker must wait for.
