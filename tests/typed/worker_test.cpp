@@ -17,6 +17,7 @@
 #include "client/app.hpp"
 #include "client/app/app_state.hpp"
 #include "client/client.hpp"
+#include "client/log.hpp"
 #include "client/plan.hpp"
 #include "client/session/app_attempt.hpp"
 #include "client/test_node.hpp"
@@ -394,10 +395,19 @@ TEST_CASE_METHOD(bench, "a workflow is registered as guarded, and its body canno
 }
 
 TEST_CASE_METHOD(bench, "hung handlers give their slots back, and at their limit end the worker but no healthy task") {
+  // Beside a task that outlasts the drain timeout, the worker goes on until one more is hung for each slot.
+  const bool is_long = GENERATE(false, true);
+  const int limit = is_long ? 6 : 4;
   const auto gate = std::make_shared<mailbox<bool>>();
   const auto starts = std::make_shared<mailbox<bool>>();
+  const auto named = std::make_shared<mailbox<std::string>>();
+  hive::set_log_callback([named](hive::log_level, std::string_view line) {
+    if (line.starts_with("a task may be waiting")) named->put(std::string{line});
+  });
   mailbox<deferred_call> calls;
-  hive::app app{"shop", 2028, options(2)};
+  hive::app_options chosen = options(2);
+  if (!is_long) chosen.drain_timeout = 1h;
+  hive::app app{"shop", 2028, chosen};
   app.on(later, forwarder{&calls});
   app.on(stuck, [gate, starts] {
     starts->put(true);
@@ -406,20 +416,22 @@ TEST_CASE_METHOD(bench, "hung handlers give their slots back, and at their limit
   app.start();
   const auto healthy = caller.submit(later, {1});
   const deferred_call call = calls.take();
-  for (int hung = 0; hung < 4; ++hung) {
+  for (int hung = 0; hung < limit; ++hung) {
     const auto task = caller.submit(stuck);
     starts->take();  // in the one free slot
     CHECK(worker().hung_handlers_size() == hung);
     CHECK(!app.worker_error());
     task.cancel();
   }
-  REQUIRE(comes_true([&] { return worker().is_blocked(); }));
+  CHECK(comes_true([&] { return worker().is_blocked(); }));
+  if (is_long) CHECK_THAT(named->take(), Contains(healthy.id()));
+  hive::set_log_callback({});
   CHECK(!call.job.is_canceled());
   call.done.send(5);
   CHECK(healthy.result(patience) == 5);
   CHECK(comes_true([&] { return worker().state() == hive::v1::WORKER_STATE_GONE; }));
   CHECK_THAT(app.worker_error().value().message, Contains("hung handlers"));
-  for (int hung = 0; hung < 4; ++hung) gate->put(true);
+  for (int hung = 0; hung < limit; ++hung) gate->put(true);
 }
 
 TEST_CASE_METHOD(bench, "work() finishes the running task after SIGTERM, and returns 0") {
