@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "client/job.hpp"
+#include "client/handlers.hpp"
 #include "client/worker.hpp"
 
 namespace hive {

@@ -38,7 +38,7 @@ namespace detail {
 /// What the copies of a reply share.
 class untyped_reply::state {
  public:
-  explicit state(app_attempt attempt) : attempt_(std::move(attempt)) {}
+  explicit state(app_attempt running) : attempt_(std::move(running)) {}
   ~state() { end(task_failure{"the handler dropped its reply without an answer", /*is_retryable=*/true, {}, {}}); }
   state(const state&) = delete;
   state& operator=(const state&) = delete;

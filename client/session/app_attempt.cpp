@@ -73,8 +73,8 @@ task_failure failure_of(const std::exception_ptr& thrown) {
   }
 }
 
-handler_scope::handler_scope(app_attempt attempt, kind what, std::stop_token stop)
-    : attempt_(std::move(attempt)), kind_(what), stop_(std::move(stop)), outer_(std::exchange(innermost_scope, this)) {}
+handler_scope::handler_scope(app_attempt running, kind what, std::stop_token stop)
+    : attempt_(std::move(running)), kind_(what), stop_(std::move(stop)), outer_(std::exchange(innermost_scope, this)) {}
 
 handler_scope::~handler_scope() { innermost_scope = outer_; }
 

@@ -47,7 +47,7 @@ class handler_scope {
  public:
   enum class kind : std::uint8_t { task_or_step, workflow };
 
-  handler_scope(app_attempt attempt, kind what, std::stop_token stop = {});
+  handler_scope(app_attempt running, kind what, std::stop_token stop = {});
   ~handler_scope();
   handler_scope(const handler_scope&) = delete;
   handler_scope& operator=(const handler_scope&) = delete;
