@@ -1,3 +1,5 @@
+#include <spdlog/logger.h>
+
 #include "client/app/app_state.hpp"
 #include "client/caf_serving.hpp"
 #include "config/logging.hpp"
