@@ -88,7 +88,8 @@ struct rig {
 
   template <class Condition>
   hive::v1::JournalStatus await(hive::task_id id, Condition condition) {
-    for (const auto end = std::chrono::steady_clock::now() + patience;; std::this_thread::sleep_for(10ms)) {
+    const auto end = std::chrono::steady_clock::now() + patience;
+    for (;; std::this_thread::sleep_for(10ms)) {  // sleep-allowed: polls for what no event announces
       const hive::v1::TaskStatus status = client.get_task(id)->status();
       if (condition(status)) return status.journal();
       if (std::chrono::steady_clock::now() > end) FAIL(status.DebugString());
@@ -424,10 +425,10 @@ TEST_CASE("a journal call from a destructor, a step or another thread, or an end
   };
   rig shop{[](context& ctx, const std::string& kind) {
     hideout hidden{ctx};
-    if (kind == "thread") std::thread{[&] { ctx.sleep("nap", 1ms); }}.join();
+    if (kind == "thread") std::thread{[&] { ctx.sleep("nap", 1ms); }}.join();  // sleep-allowed: a journal call
     if (kind == "step")
       ctx.step(
-          "outer", [](hideout& from) { from.ctx.sleep("nap", 1ms); }, std::ref(hidden));
+          "outer", [](hideout& from) { from.ctx.sleep("nap", 1ms); }, std::ref(hidden));  // sleep-allowed: the same
     if (kind == "cancel") ctx.with_undo([&](hive::undo& undo) { undo.add("refund", [] {}), swallow_cancels(ctx); });
     const guard refund{ctx};
     return ctx.signal<std::string>("go");
