@@ -15,6 +15,7 @@
 #include "client/handle.hpp"
 #include "client/handlers.hpp"
 #include "client/plan.hpp"
+#include "client/rehearsal.hpp"
 #include "client/values.hpp"
 
 /// The app: a program's connection to hive, through which it calls and serves tasks and workflows.
@@ -131,7 +132,8 @@ class app {
   /// Stores a file or folder, so that an input or result can name it. Throws call_error.
   ///
   /// Both transfers block. On the thread of one of this app's tasks or steps they have the rights of that attempt, so
-  /// the worker needs no further role, and they throw if it is asked to stop. A workflow must make them in a step.
+  /// the worker needs no further role. There they wait while the store is full or unreachable, and throw if the attempt
+  /// is asked to stop. A workflow must make them in a step.
   [[nodiscard]] file upload(const std::string& path);
   /// Copies a stored file or folder to `path`, which must not exist, and appears only when it is whole.
   void download(const file& stored, const std::string& path);
@@ -151,7 +153,9 @@ class app {
   /// is a `failure` or a bad_value, such as that of an input that does not fit. See also retry_later.
   ///
   /// A handler is hung if it still runs after the node has ended its attempt for a timeout or cancel. It is logged, and
-  /// gives its slot back. When as many are hung as there are slots, but at least 4, the worker drains and ends.
+  /// gives its slot back. When as many are hung as there are slots, but at least 4, the worker takes no more tasks,
+  /// and ends once the others have finished. Beside a task that outlasts app_options::drain_timeout, it logs that task
+  /// and keeps working, until one more handler is hung for each slot.
   template <class Signature, bool IsWorkflow, class Handler>
   void on(const declaration<Signature, IsWorkflow>& served, Handler handler) {
     using input = typename declaration<Signature, IsWorkflow>::input;
@@ -182,6 +186,15 @@ class app {
   /// Why the worker has stopped taking tasks by itself, if it has: the node has refused it, it has too many hung
   /// handlers, or it has no task type left. The reason is also logged.
   [[nodiscard]] std::optional<error> worker_error() const;
+
+  /// Replays each unfinished run of the app's workflows against this code, and reports those that it would break. It
+  /// runs no step, records nothing and needs no worker, so the role `reader` is enough. Code outside steps does run.
+  /// Throws call_error without a workflow, and if the cluster cannot be read.
+  ///
+  ///     const hive::rehearsal found = app.rehearse();
+  ///     std::cout << to_string(found);
+  ///     return found.exit_status();
+  [[nodiscard]] rehearsal rehearse(const rehearsal_options& options = {}) const;
 
  private:
   friend const std::shared_ptr<detail::app_state>& detail::state_of(const app& owner);

@@ -123,11 +123,21 @@ class replayer {
   void warn(const std::string& message);
   [[nodiscard]] const v1::TaskAssignment& assignment() const { return link_->assignment(); }
 
+  // For a rehearsal.
+  /// The first recorded entries that the code has not asked for, without markers.
+  [[nodiscard]] std::vector<std::string> passed_by() const;
+  /// Whether a call has got the result of one with other arguments.
+  [[nodiscard]] bool has_accepted_change() const;
+
   // For the session.
   /// Parks the run and throws `suspended` if another SDK has used calls or options in it that this one lacks.
   void check_supported();
   /// The node has said that a cancel is pending. Runs the stop callbacks of steps.
   void note_cancel(std::uint32_t last_number);
+  /// Ends the attempt if a step has ignored that cancel for too long, and no undo has to wait for it. Returns the
+  /// step's name. The run then goes on in a new attempt, because the step occupies the function's thread. Does not
+  /// block.
+  std::optional<std::string> give_up_step();
   /// Creates the children that the handler has started just before its end, and waits for stray tries.
   void finish();
   /// The handler has let this failure pass.
@@ -184,6 +194,7 @@ class replayer {
   /// Call it before new work is sent or run.
   void begin_work(lock_type& lock, bool is_undo = false);
   void judge_code(lock_type& lock);
+  [[nodiscard]] std::vector<std::string> passed_by(lock_type& lock) const;
 
   // steps.cpp
   /// Finds the step's entry, and returns the fields that all its records have.
@@ -216,6 +227,7 @@ class replayer {
                     time_point until = time_point::max());
   [[nodiscard]] std::chrono::milliseconds patience(const std::vector<entry_key>& keys, bool needs_all) const;
   void poll(lock_type& lock, time_point until);
+  v1::TaskReport suspension_for(const std::vector<entry_key>& keys, bool needs_all);
   [[noreturn]] void suspend(lock_type& lock, const std::vector<entry_key>& keys, bool needs_all);
 
   // scopes.cpp
@@ -278,6 +290,8 @@ class replayer {
   bool is_structured_ = false;  // false if a plain task has begun the journal
   bool accepts_changed_arguments_ = false;
   bool has_received_cancel_ = false;
+  std::string running_step_;
+  std::optional<time_point> step_canceled_at_;  // while its try runs
   const int outer_exceptions_ = std::uncaught_exceptions();
   const std::exception_ptr outer_exception_ = std::current_exception();
   std::size_t refused_calls_ = 0;  // after the cancel

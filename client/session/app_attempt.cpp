@@ -55,7 +55,9 @@ task_failure failure_of(const std::exception_ptr& thrown) {
   try {
     std::rethrow_exception(thrown);
   } catch (const retry_later& error) {
-    return current_failure(error.what(), true, error.retry_after());
+    task_failure delayed = current_failure(error.what(), true, error.retry_after());
+    delayed.hold_limits = error.hold_limits();
+    return delayed;
   } catch (const task_error& error) {
     return current_failure(error.what(), error.is_retryable(), error.retry_after());
   } catch (const failure& error) {
@@ -71,8 +73,8 @@ task_failure failure_of(const std::exception_ptr& thrown) {
   }
 }
 
-handler_scope::handler_scope(app_attempt attempt, kind what, std::stop_token stop)
-    : attempt_(std::move(attempt)), kind_(what), stop_(std::move(stop)), outer_(std::exchange(innermost_scope, this)) {}
+handler_scope::handler_scope(app_attempt running, kind what, std::stop_token stop)
+    : attempt_(std::move(running)), kind_(what), stop_(std::move(stop)), outer_(std::exchange(innermost_scope, this)) {}
 
 handler_scope::~handler_scope() { innermost_scope = outer_; }
 

@@ -67,11 +67,13 @@ struct running_task {
   bool is_deferred = false;                       // it has started, and ends by complete()
   bool has_outcome = false;                       // its end is decided
   bool is_lost = false;                           // it was dropped before anybody had asked it to stop
+  bool is_named_as_long = false; // it was logged beside a hung handler
   std::thread::id thread;                         // set while its handler runs
   std::optional<task_outcome> early_reply;        // came before its handler had returned
   std::optional<steady_time> stop_seen_at;        // when the watchdog first saw that it was asked to stop
   std::optional<steady_time> hung_at;             // from then on it is dropped, and has no slot
   std::shared_ptr<worker_session> detached_from;  // keeps the session alive for a thread that has left the pool
+  std::shared_ptr<void> thread_life;              // set while a thread runs on after the end of its attempt
 
   /// 0: the task takes a slot.
   [[nodiscard]] std::uint64_t lane() const { return assignment.grant().lane(); }
@@ -252,11 +254,15 @@ class worker_session : public link_observer, public std::enable_shared_from_this
 
   // worker_watchdog.cpp: hung handlers
   void watch_handlers();
+  void give_up_steps();
   [[nodiscard]] bool is_overdue(const running_task& task, steady_time now) const;
   void mark_hung(lock_type& lock, const running_task_ptr& task, steady_time now);
   void detach_thread(running_task& task);
   void add_hung(v1::HeartbeatRequest& request) const;
-  [[nodiscard]] std::string find_reason_to_end(steady_time now) const;
+  /// Whether the node gives the slots of hung handlers to other tasks, and knows blocked workers.
+  [[nodiscard]] bool knows_hung_handlers() const;
+  std::string judge_hung(steady_time now);
+  bool name_long_tasks(steady_time now);
   [[nodiscard]] bool has_running_handlers() const;
   [[nodiscard]] bool has_stopping_handlers() const;
 
@@ -305,6 +311,7 @@ class worker_session : public link_observer, public std::enable_shared_from_this
   std::vector<abandoned_thread> abandoned_;
   std::size_t starting_deferred_ = 0;  // threads of the pool that have taken a deferred task
   bool is_leaving_ = false;            // stop() or close() was called
+  bool is_paused_ = false;             // it takes no tasks, and will drain because of its hung handlers
   bool is_closed_ = false;
   // What running handlers use, whether the node still counts them or not.
   resource_book used_resources_{make_spec().resources()};

@@ -31,6 +31,7 @@ void log_hung(const running_task& task, const std::string& step) {
 }  // namespace
 
 void worker_session::watch_handlers() {
+  give_up_steps();
   std::string reason;
   {
     lock_type lock(mutex_);
@@ -49,7 +50,7 @@ void worker_session::watch_handlers() {
     for (abandoned_thread& one : abandoned_) {
       if (now >= one.hung_at && !std::exchange(one.is_hung, true)) log_hung(*one.task, one.step);
     }
-    reason = find_reason_to_end(now);
+    reason = judge_hung(now);
   }
   settled_.notify_all();
   if (!reason.empty())
@@ -58,6 +59,32 @@ void worker_session::watch_handlers() {
   link_->shared().timers().after(watchdog_pause, [weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->watch_handlers();
   });
+}
+
+/// Ends the attempts whose steps ignore a cancel, so that the cleanup need not wait for the end of the undo period.
+void worker_session::give_up_steps() {
+  std::vector<running_task_ptr> canceled;
+  lock_type lock(mutex_);
+  for (const auto& [key, task] : held_) {
+    if (task->cancel_pending_at >= 0 && task->journal != nullptr) canceled.push_back(task);
+  }
+  lock.unlock();  // a replayer calls the session under its own lock
+  for (const auto& task : canceled) {
+    auto step = task->journal.load()->give_up_step();
+    if (!step) continue;
+    {
+      const std::lock_guard relock(mutex_);
+      if (task->has_outcome || task->is_dropped || is_closed_) continue;
+      detach_thread(*task);
+      task->thread = {};
+      task->has_outcome = true;
+      task->thread_life = std::make_shared<bool>();
+      abandoned_.push_back({task, *std::move(step), task->thread_life, std::chrono::steady_clock::now()});
+    }
+    end_attempt(task, task_canceled{}, task->started_at);  // the replayer decides what is reported
+    lock_type relock(mutex_);
+    wake_thread(relock);
+  }
 }
 
 /// Whether a handler that was asked to stop has had all its time.
@@ -111,6 +138,7 @@ void worker_session::end_without_thread(const running_task_ptr& task) {
 }
 
 void worker_session::add_hung(v1::HeartbeatRequest& request) const {
+  request.set_is_blocked(is_paused_);
   const auto add = [&](const running_task& task, const std::string& step) {
     if (request.hung_size() >= running_max) return;
     v1::HungHandler& added = *request.add_hung();
@@ -126,8 +154,13 @@ void worker_session::add_hung(v1::HeartbeatRequest& request) const {
   }
 }
 
-/// Empty while the worker can go on.
-std::string worker_session::find_reason_to_end(steady_time now) const {
+bool worker_session::knows_hung_handlers() const {
+  return !link_session_ || release_level(link_session_->hello) >= level_of_release_1(4);
+}
+
+/// Decides whether the worker pauses. Returns why it must drain, or an empty text.
+std::string worker_session::judge_hung(steady_time now) {
+  is_paused_ = false;
   std::size_t hung = 0;
   steady_time oldest = now;
   const auto count = [&](steady_time since) {
@@ -137,18 +170,33 @@ std::string worker_session::find_reason_to_end(steady_time now) const {
   for (const auto& task : stopping_) {
     if (task->hung_at) count(*task->hung_at);
   }
-  const bool node_frees_slots = !link_session_ || release_level(link_session_->hello) >= level_of_release_1(4);
-  if (!node_frees_slots && hung >= options_.slots) return "they keep all slots";
+  if (!knows_hung_handlers() && hung >= options_.slots) return "they keep all slots";
   for (const abandoned_thread& one : abandoned_) {
     if (one.is_hung) count(one.hung_at);
   }
-  if (hung >= std::max<std::size_t>(options_.slots, hung_limit_min)) return "they have reached their limit";
-  if (!app_->owns_process || now - oldest < hung_stay_max) return {};
-  // A drain would leave the other slots idle until a long task has ended.
-  const bool has_long_task = std::ranges::any_of(held_, [&](const auto& one) {
-    return one.second->is_started && now - one.second->started_at > options_.drain_timeout;
-  });
-  return has_long_task ? "" : "one has not ended in time";
+  const std::size_t limit = std::max<std::size_t>(options_.slots, hung_limit_min);
+  if (hung < limit && now - oldest < hung_stay_max) return {};
+  const bool has_long_task = name_long_tasks(now);
+  if (hung < limit && !app_->owns_process) return {};
+  // A pause would leave the other slots idle until that task has ended. Hung threads must not pile up either.
+  if (has_long_task && hung < limit + options_.slots) return {};
+  // Unlike a drain, a pause can end: the hung handlers may return before the others do.
+  is_paused_ = knows_hung_handlers() && has_running_handlers();
+  if (is_paused_) return {};
+  return hung < limit ? "one has not ended in time" : "they have reached their limit";
+}
+
+/// Returns whether a task has outlasted the drain timeout. Logs each such task once, unless a timeout will end it.
+bool worker_session::name_long_tasks(steady_time now) {
+  bool is_found = false;
+  for (const auto& [key, task] : held_) {
+    if (!task->is_started || task->is_ended || now - task->started_at <= options_.drain_timeout) continue;
+    is_found = true;
+    if (task->deadline() || std::exchange(task->is_named_as_long, true)) continue;
+    config::logger("worker")->warn("a task may be waiting for a hung handler task={} type={} attempt={}",
+                                   to_string(task_id{key.first}), task->assignment.spec().type(), key.second);
+  }
+  return is_found;
 }
 
 /// Whether a handler runs that a stopping worker must wait for.
