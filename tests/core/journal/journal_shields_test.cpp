@@ -64,7 +64,9 @@ TEST_CASE_METHOD(handles_fixture, "a rerun cannot begin in the cleanup of a canc
 
   v1::Command command = rerun_command(id, "charge");
   command.mutable_rerun_task()->set_dry_run(true);
-  CHECK(applied(command).warning() == "completed work would run again, with new step keys: step charge");
+  CHECK(applied(command).warning() ==
+        "completed work would run again, with new step keys: step charge; "
+        "the rerun repeats step refund, which may have had its effect already");
   command.mutable_rerun_task()->set_from("address");
   CHECK_THAT(applied(command).warning(), Catch::StartsWith("the kept steps count as done"));
 }
@@ -77,9 +79,10 @@ TEST_CASE_METHOD(handles_fixture, "a rerun warns if it keeps a step that the ear
   if (has_compensated) do_step(id, "refund");
   give_up(id, GENERATE_COPY(failed.number(), 0U));  // 0: the function has raised an error of its own
   const std::string warning = applied(rerun_command(id, "ship")).warning();
-  CHECK(warning == (has_compensated ? "the kept steps count as done, although the earlier task may have undone them: "
-                                      "if it did, rerun from the first step that it undid"
-                                    : ""));
+  const std::string kept =
+      "the kept steps count as done, although the earlier task may have undone them: "
+      "if it did, rerun from the first step that it undid; ";
+  CHECK_THAT(warning, Catch::StartsWith((has_compensated ? kept : "") + "the rerun repeats step ship"));
 }
 
 TEST_CASE_METHOD(handles_fixture, "the rerun of a completed run warns only if it drops a shielded step") {
