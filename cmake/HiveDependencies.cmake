@@ -27,7 +27,7 @@ find_program(PYTHON3_PROGRAM python3)
 if(NOT PYTHON3_PROGRAM)
   string(APPEND hive_missing "  python3 (python3)\n")
 endif()
-block(PROPAGATE hive_missing)
+block(PROPAGATE hive_missing CAF_VERSION)
   set(CMAKE_FIND_PACKAGE_TARGETS_GLOBAL ON)  # a parent project links its actors with CAF::core
   hive_find("libcaf-dev 0.17" CAF)
 endblock()
