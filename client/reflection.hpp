@@ -70,32 +70,6 @@ constexpr bool has_base(std::index_sequence<Index...> /*all*/) {
   return ((Index == 0 && requires { T{any_base<T>{}}; }) || ...);
 }
 
-template <class>
-inline constexpr bool never = false;
-
-/// Whether T is a plain struct. If not, the compiler reports one error, which says why.
-template <class T>
-constexpr bool check_struct() {
-  if constexpr (std::is_pointer_v<T> || std::is_array_v<T>) {
-    static_assert(never<T>, "hive cannot store a pointer or a C array: use a value, std::optional or std::array");
-  } else if constexpr (!std::is_class_v<T> || !std::is_aggregate_v<T>) {
-    static_assert(never<T>,
-                  "hive cannot store this type: use a struct without constructors or private members, "
-                  "or specialize hive::codec");
-  } else if constexpr (!std::is_move_assignable_v<T>) {
-    static_assert(never<T>, "hive cannot store a struct with a reference or const member: use plain values");
-  } else if constexpr (member_count<T> > members_max) {
-    static_assert(never<T>, "hive stores at most 32 members and no C array: use nested structs or std::array");
-  } else if constexpr (has_base<T>(member_indices<T>{})) {
-    static_assert(never<T>, "hive cannot store a struct with a base class: make the base a member");
-  } else if constexpr (has_c_array<T>(member_indices<T>{})) {
-    static_assert(never<T>, "hive cannot store a C array: use std::array or std::string");
-  } else {
-    return true;
-  }
-  return false;
-}
-
 template <std::size_t Count>
 using count_tag = std::integral_constant<std::size_t, Count>;
 
@@ -193,6 +167,34 @@ constexpr std::array<std::string_view, sizeof...(Index)> name_members(std::index
 
 template <class T>
 inline constexpr auto member_names = name_members<T>(member_indices<T>{});
+
+template <class>
+inline constexpr bool never = false;
+
+/// Whether T is a plain struct. If not, the compiler reports one error, which says why.
+template <class T>
+constexpr bool check_struct() {
+  if constexpr (std::is_pointer_v<T> || std::is_array_v<T>) {
+    static_assert(never<T>, "hive cannot store a pointer or a C array: use a value, std::optional or std::array");
+  } else if constexpr (!std::is_class_v<T> || !std::is_aggregate_v<T>) {
+    static_assert(never<T>,
+                  "hive cannot store this type: specialize hive::codec for it, or use a type that values.hpp lists");
+  } else if constexpr (!std::is_move_assignable_v<T>) {
+    static_assert(never<T>, "hive cannot store a struct with a reference or const member: use plain values");
+  } else if constexpr (member_count<T> > members_max) {
+    static_assert(never<T>, "hive stores at most 32 members and no C array: use nested structs or std::array");
+  } else if constexpr (has_base<T>(member_indices<T>{})) {
+    static_assert(never<T>, "hive cannot store a struct with a base class: make the base a member");
+  } else if constexpr (has_c_array<T>(member_indices<T>{})) {
+    static_assert(never<T>, "hive cannot store a C array: use std::array or std::string");
+  } else if constexpr (!requires { typename std::bool_constant<(members_of(sample<T>.value), true)>; }) {
+    static_assert(never<T>,
+                  "hive cannot store a bit-field or packed member: use a plain one, or specialize hive::codec");
+  } else {
+    return true;
+  }
+  return false;
+}
 
 struct self_test {
   int first;

@@ -16,6 +16,8 @@
 ///   std::string                       a string; it must be UTF-8         str
 ///   std::optional                     null; an empty member is left out  X | None = None
 ///   std::vector, std::array           a list                             list
+///   std::set                          a list, in the set's order         set
+///   std::pair, std::tuple             a list                             tuple
 ///   std::map, std::unordered_map      an object, in a stable order       dict
 ///   an enum class                     the name of its value              an Enum whose values are those names
 ///   std::chrono::duration             "P2DT3.5S"                         timedelta
@@ -115,6 +117,10 @@ template <class T>
 concept unique_map = requires(T map, typename T::key_type key) {
   map.try_emplace(key, std::move(map.at(key)));
 };
+
+/// A hash set is left out, because a replay compares the order of its items.
+template <class T>
+concept ordered_set = std::is_same_v<typename T::key_compare, typename T::value_compare>;
 
 /// Whether T becomes an object with a field for each member.
 template <class T>
@@ -229,7 +235,15 @@ void write_list(json_writer& to, const List& list) {
   to.open('[');
   std::size_t index = 0;
   try {
-    for (; index < list.size(); ++index) write_value<typename List::value_type>(to, list[index]);
+    const auto write_item = [&](const auto& item) {
+      detail::write_value(to, item);
+      ++index;
+    };
+    if constexpr (is_a<List, std::pair> || is_a<List, std::tuple>) {
+      std::apply([&](const auto&... items) { (write_item(items), ...); }, list);
+    } else {
+      for (const typename List::value_type& item : list) write_item(item);
+    }
   } catch (const bad_value&) {
     rethrow_in_item(index);
   }
@@ -275,7 +289,8 @@ void write_value(json_writer& to, const T& value) {
   } else if constexpr (is_a<T, std::optional>) {
     static_assert(!is_a<typename T::value_type, std::optional>, "JSON has only one null: use one std::optional");
     value ? detail::write_value(to, *value) : to.literal("null");
-  } else if constexpr (is_a<T, std::vector> || is_std_array<T>) {
+  } else if constexpr (is_a<T, std::vector> || is_std_array<T> || ordered_set<T> || is_a<T, std::pair> ||
+                       is_a<T, std::tuple>) {
     detail::write_list(to, value);
   } else if constexpr (unique_map<T>) {
     detail::write_map(to, value);
@@ -325,7 +340,8 @@ List read_list(json_reader& from) {
         if (index == list.size()) refuse("is one item too many");
         list[index] = read_value<typename List::value_type>(from);
       } else {
-        list.push_back(read_value<typename List::value_type>(from));
+        list.insert(list.end(), read_value<typename List::value_type>(from));
+        if (list.size() == index) refuse("is given twice");
       }
     }
     if (index < list.size()) refuse("is missing");
@@ -333,6 +349,25 @@ List read_list(json_reader& from) {
     rethrow_in_item(index);
   }
   return list;
+}
+
+template <class Tuple, std::size_t... Index>
+Tuple read_tuple(json_reader& from, std::index_sequence<Index...> /*all*/) {
+  std::size_t index = 0;
+  [[maybe_unused]] const auto at_item = [&](std::size_t next) -> json_reader& {
+    index = next;
+    if (!from.has_item()) refuse("is missing");
+    return from;
+  };
+  from.open_list();
+  try {
+    Tuple items{read_value<std::tuple_element_t<Index, Tuple>>(at_item(Index))...};
+    index = sizeof...(Index);
+    if (from.has_item()) refuse("is one item too many");
+    return items;
+  } catch (const bad_value&) {
+    rethrow_in_item(index);
+  }
 }
 
 template <class Map>
@@ -386,8 +421,10 @@ T read_value(json_reader& from) {
   } else if constexpr (is_a<T, std::optional>) {
     static_assert(!is_a<typename T::value_type, std::optional>, "JSON has only one null: use one std::optional");
     return from.take_null() ? T{} : T{std::in_place, read_value<typename T::value_type>(from)};
-  } else if constexpr (is_a<T, std::vector> || is_std_array<T>) {
+  } else if constexpr (is_a<T, std::vector> || is_std_array<T> || ordered_set<T>) {
     return read_list<T>(from);
+  } else if constexpr (is_a<T, std::pair> || is_a<T, std::tuple>) {
+    return read_tuple<T>(from, std::make_index_sequence<std::tuple_size_v<T>>{});
   } else if constexpr (unique_map<T>) {
     return read_map<T>(from);
   } else if constexpr (check_struct<T>()) {

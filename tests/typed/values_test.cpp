@@ -6,6 +6,7 @@
 #include <cmath>
 #include <cstdlib>
 #include <random>
+#include <set>
 
 #include "base/utf8.hpp"
 #include "client/values/file_references.hpp"
@@ -231,6 +232,23 @@ TEST_CASE("members are counted through optionals and nested structs, up to 32") 
   CHECK(hive::detail::member_count<nested> == 4);
   CHECK(encode(hive::decode_input<nothing>("")) == "{}");
   CHECK_THAT(encode(wide{}), Catch::EndsWith(R"("ae":0,"größe":0})"));
+}
+
+TEST_CASE("sets, pairs and tuples are lists") {
+  struct lists {
+    std::set<int> set;
+    std::pair<int, std::string> pair;
+    std::tuple<bool> single;
+    std::tuple<> none;
+  };
+  const std::string text = R"({"set":[1,2],"pair":[3,"a"],"single":[true],"none":[]})";
+  CHECK(encode(lists{{2, 1}, {3, "a"}, {true}, {}}) == text);
+  CHECK(encode(decode<lists>(text)) == text);
+  using pair = std::pair<int, int>;
+  CHECK_THROWS_WITH(decode<std::set<int>>("[2,1,2]"), "value[2]: is given twice");
+  CHECK_THROWS_WITH(decode<pair>("[1]"), "value[1]: is missing");
+  CHECK_THROWS_WITH(decode<pair>("[1,2,3]"), "value[2]: is one item too many");
+  CHECK_THROWS_WITH(decode<pair>("[1,2.5]"), StartsWith("value[1]: must be an integer"));
 }
 
 TEST_CASE("each file that a value names is listed once") {
