@@ -9,6 +9,7 @@
 #include <variant>
 
 #include "client/job.hpp"
+#include "client/narrowing.hpp"
 #include "client/values.hpp"
 #include "client/workflow.hpp"
 
@@ -48,10 +49,9 @@ concept handler_for = requires {
   typename handler_result<Handler, Context, Arguments...>;
 };
 
-/// Whether a returned value becomes the declared result without a loss, such as that of a fraction.
 template <class Returned, class Out>
 concept result_for = std::is_same_v<std::remove_cvref_t<Returned>, Out> ||
-    (std::is_convertible_v<Returned, Out> && (!std::is_arithmetic_v<Out> || requires(Returned value) { Out{value}; }));
+    (std::is_convertible_v<Returned, Out> && !narrows<std::remove_cvref_t<Returned>, Out>);
 
 /// The input of a declaration without one. It refuses a payload with members, which would otherwise be ignored.
 struct no_members {};
@@ -60,6 +60,8 @@ struct no_members {};
 /// A result is copied if it is a reference, because it may refer to the input.
 template <class... Input, class Handler, class Context, class... Rest>
 auto invoke_with_input(const Handler& handler, Context& current, std::string_view input, Rest... rest) {
+  static_assert(!narrowing_call<Handler, Context&, Input..., Rest...> && !narrowing_call<Handler, Input..., Rest...>,
+                "the handler's parameter would narrow the input: give it the type in the declaration");
   if constexpr (sizeof...(Input) == 0) decode_input<no_members>(input);
   return detail::invoke_handler(handler, current, decode_input<Input>(input)..., std::move(rest)...);
 }
@@ -78,7 +80,8 @@ handler_body make_body(const std::shared_ptr<Handler>& handler) {
     static_assert(is_task, "a workflow's handler takes (hive::context&, input), and is not mutable");
     return {};
   } else if constexpr (!result_for<handler_result<Handler, Context, Input...>, Out>) {
-    static_assert(sizeof(Handler) == 0, "the handler must return the result type of its declaration");
+    static_assert(sizeof(Handler) == 0,
+                  "the handler must return the result type of its declaration, without narrowing");
     return {};
   } else {
     std::function<std::string(Context&, std::string_view)> body = [handler](Context& current, std::string_view input) {

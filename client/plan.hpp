@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "client/declarations.hpp"
+#include "client/narrowing.hpp"
 #include "client/values.hpp"
 
 /// Plans: graphs of tasks and workflows, which the node runs as soon as their inputs are ready.
@@ -83,8 +84,9 @@ void write_argument(json_writer& to, std::vector<any_step>& used, const Argument
   } else if constexpr (is_integer<Argument> && is_integer<plain>) {
     // A literal is an int, so only its value can show whether it fits.
     detail::write_value(to, hive::decode<plain>(std::to_string(argument), ""));
-  } else if constexpr (std::is_convertible_v<const Argument&, T> &&
-                       (!std::is_integral_v<plain> || is_one_of<Argument, T, plain, std::nullopt_t>)) {
+  } else if constexpr (std::is_convertible_v<const Argument&, T>) {
+    static_assert(!narrows<std::decay_t<const Argument>, T>,
+                  "this argument would be narrowed: give it the type of its member");
     detail::write_value(to, static_cast<const T&>(argument));
   } else {
     static_assert(never<T>, "this argument has another type than the member of the input that it fills");
@@ -108,14 +110,34 @@ void write_arguments(json_writer& to, std::vector<any_step>& used, std::index_se
   to.close('}');
 }
 
+/// Passes a result as a whole input. An input refuses a member that the earlier task has gained, so this names each
+/// member, as Python does. A marker fails for an absent member, so a struct with an optional one is passed whole.
+template <class In, std::size_t... Index>
+void write_result(json_writer& to, std::vector<any_step>& used, std::index_sequence<Index...> /*all*/,
+                  const plan_step<In>& step) {
+  if constexpr (sizeof...(Index) == 0 || (is_a<member_type<In, Index>, std::optional> || ...)) {
+    write_argument<In>(to, used, step);
+  } else {
+    to.open('{');
+    for (const std::string_view name : member_names<In>) {
+      used.push_back(step);
+      to.key(name);
+      to.literal("{\"hive_result_of\":" + hive::encode(step.name()) + ",\"path\":[" + hive::encode(name) + "]}");
+    }
+    to.close('}');
+  }
+}
+
 template <class In, class... Args>
 std::string step_payload(std::vector<any_step>& used, const Args&... args) try {
   json_writer to;
   if constexpr (std::is_void_v<In>) {
     static_assert(sizeof...(Args) == 0, "this task takes no input");
     to.literal(no_input);
-  } else if constexpr (!is_stored_by_member<In> ||
-                       (sizeof...(Args) == 1 && (is_one_of<Args, In, plan_step<In>> && ...))) {
+  } else if constexpr (is_stored_by_member<In> && sizeof...(Args) == 1 &&
+                       (std::is_same_v<Args, plan_step<In>> && ...)) {
+    if constexpr (check_struct<In>()) write_result<In>(to, used, member_indices<In>{}, args...);
+  } else if constexpr (!is_stored_by_member<In> || (sizeof...(Args) == 1 && (std::is_same_v<Args, In> && ...))) {
     static_assert(sizeof...(Args) == 1, "give one argument: the task's input");
     (write_argument<In>(to, used, args), ...);
   } else if constexpr (check_struct<In>() && sizeof...(Args) == member_count<In>) {

@@ -16,6 +16,7 @@
 
 #include "client/declarations.hpp"
 #include "client/durable.hpp"
+#include "client/narrowing.hpp"
 #include "client/values.hpp"
 
 /// Workflows: functions that record their progress in a journal on the node. After a wait or a crash, the function runs
@@ -157,6 +158,10 @@ constexpr bool check_step() {
   static_assert(!has_context, "a step cannot use the context: call hive::step_key() or hive::step_log() instead");
   static_assert(has_state || has_pointer || has_context || fits,
                 "a step's arguments must fit its function, which takes data by value or by const reference");
+  if constexpr (fits) {
+    static_assert(!narrowing_call<Function, passed_to_step<Args>...>,
+                  "a step's argument would be narrowed: give it the type of the function's parameter");
+  }
   return !has_state && !has_pointer && !has_context && fits;
 }
 
