@@ -55,6 +55,11 @@ struct app_options {
   duration kill_grace{2'000};
   /// For tests: suspends and replays each workflow after every entry of its journal.
   bool replay_always = false;
+  /// The pools that the worker offers, each "NAME=POOL", such as "memory=64GiB" or "gpus=[0,1]". Tasks that ask for
+  /// resources take no slot: up to 256 run at a time, as the pools allow.
+  std::vector<std::string> resources{};
+  /// What the worker can do, which task_options::required_capabilities can ask for.
+  std::vector<std::string> capabilities{};
 };
 
 class app;
@@ -123,6 +128,11 @@ class app {
   handle<Out> submit(const plan& steps, const plan_step<Out>& result, std::string idempotency_key = {}) {
     return {state_, steps.submit(*state_, result, std::move(idempotency_key)), {}};
   }
+  /// Like handle_of(), for a plan whose result is an Out.
+  template <class Out>
+  handle<Out> handle_of_plan(std::string_view id) {
+    return {state_, parse_id(id), "plan"};
+  }
   /// Starts a plan, and blocks for its result.
   template <class Out>
   Out run(const plan& steps, const plan_step<Out>& result) {
@@ -171,6 +181,13 @@ class app {
     if constexpr (requires { shared->set_withdrawal(withdraw); }) shared->set_withdrawal(withdraw);
   }
 
+  /// Like on(), but replaces the type's handler, for example by a mock in a test. Throws call_error if it has none.
+  template <class Signature, bool IsWorkflow, class Handler>
+  void replace(const declaration<Signature, IsWorkflow>& served, Handler handler) {
+    remove(served);
+    on(served, std::move(handler));
+  }
+
   /// Starts the worker in the background, without waiting for a node. Touches no signal, and never ends the process.
   /// Throws call_error for a wrong option, without a handler, and if the worker has been started or stopped before.
   void start();
@@ -203,6 +220,7 @@ class app {
   detail::ending create_and_wait(const detail::declared& called, std::string payload, const task_options& options);
   static std::uint64_t parse_id(std::string_view id);
   detail::withdrawal add(const detail::declared& served, detail::handler_body body);
+  void remove(const detail::declared& served);
   [[nodiscard]] std::shared_ptr<app_worker> make_worker() const;
   void stop_worker();
 

@@ -53,6 +53,8 @@ struct task_defaults {
   std::optional<duration> total_timeout{};
   std::optional<duration> retention{};
   std::array<std::string_view, 8> limits{};
+  std::array<std::string_view, 8> resources{};
+  std::array<std::string_view, 8> required_capabilities{};
 };
 
 /// Allows only one task with a key at a time.
@@ -119,6 +121,11 @@ struct task_options {
   std::vector<std::pair<std::string, std::string>> labels{};
   /// Labels that the worker must have, all with the same values.
   std::vector<std::pair<std::string, std::string>> worker_selector{};
+  /// What the task needs from its worker's pools, each "NAME=AMOUNT", such as "memory=4GiB" or "gpus=0.5". They are
+  /// added to the declared ones, and replace those of the same name.
+  std::vector<std::string> resources{};
+  /// Capabilities that the worker must have, besides the declared ones.
+  std::vector<std::string> required_capabilities{};
 };
 
 namespace detail {

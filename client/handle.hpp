@@ -40,7 +40,7 @@ class untyped_handle {
   untyped_handle(std::shared_ptr<app_state> state, std::uint64_t id, std::string type)
       : state_(std::move(state)), id_(id), type_(std::move(type)) {}
 
-  /// The task's id, such as "task-0000000000g5m". app::handle_of() takes it, in any process.
+  /// The task's id, such as "task-0000000000g5m". app::handle_of() or handle_of_plan() takes it, in any process.
   [[nodiscard]] std::string id() const;
 
   /// Cancels the task. A waiting task ends at once, and a running one is asked to stop. Does not wait for the end.

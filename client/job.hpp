@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "client/declarations.hpp"
 #include "client/values.hpp"
@@ -33,6 +34,14 @@ class retry_later : public std::runtime_error {
  private:
   duration retry_after_;
   duration hold_limits_;
+};
+
+/// The part of one of the worker's pools that an attempt may use. hive does not enforce it.
+struct resource_share {
+  /// Memory is counted in bytes.
+  double amount = 0;
+  /// The items of an indexed pool, such as the numbers of GPUs. If the amount has a fraction, the last one is shared.
+  std::vector<std::string> items{};
 };
 
 /// One attempt of a task, which a handler may take as its first parameter. Thread-safe. A copy stays valid after the
@@ -61,6 +70,8 @@ class job {
   [[nodiscard]] std::stop_token stop_token() const;
   /// When the attempt times out, if the task has a run timeout or a total timeout.
   [[nodiscard]] std::optional<std::chrono::steady_clock::time_point> deadline() const;
+  /// This attempt's share of a pool, if its task has asked for that resource.
+  [[nodiscard]] std::optional<resource_share> resource(std::string_view name) const;
 
  private:
   std::shared_ptr<const app_attempt> attempt_;

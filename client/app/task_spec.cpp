@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <set>
 #include <string_view>
 
 #include "base/hex_text.hpp"
@@ -107,6 +108,22 @@ void put_limits(v1::TaskSpec& spec, const task_options& given, const task_defaul
   for (v1::LimitUse& use : added) *spec.add_limits() = std::move(use);
 }
 
+void put_needs(v1::TaskSpec& spec, const task_options& given, const task_defaults& defaults) {
+  std::set<std::string> given_names;
+  for (const std::string& text : given.resources) given_names.insert(split_resource(text).first);
+  for (const std::string_view text : defaults.resources) {
+    if (text.empty()) continue;
+    const auto [name, amount] = split_resource(text);
+    if (!given_names.contains(name)) *spec.add_resources() = make_label(name, amount);
+  }
+  for (const std::string& text : given.resources) *spec.add_resources() = std::apply(make_label, split_resource(text));
+  for (const std::string_view name : defaults.required_capabilities) {
+    if (!name.empty() && std::ranges::count(given.required_capabilities, name) == 0)
+      spec.add_required_capabilities(std::string{name});
+  }
+  for (const std::string& name : given.required_capabilities) spec.add_required_capabilities(name);
+}
+
 v1::Unique unique_of(const unique_options& given, const declared& called) {
   // In the order of the options' enums. A default is not sent, as in Python, because it counts for an idempotency key.
   constexpr std::array spans{v1::Unique::WAITING, v1::Unique::WHILE_UNSPECIFIED, v1::Unique::ALWAYS};
@@ -125,6 +142,13 @@ v1::Unique unique_of(const unique_options& given, const declared& called) {
 
 }  // namespace
 
+std::pair<std::string, std::string> split_resource(std::string_view text) {
+  const std::size_t equals = text.find('=');
+  if (equals == std::string_view::npos)
+    refuse_option("resources", "'" + std::string{text} + "' must have a name and an amount, as in \"memory=4GiB\"");
+  return {std::string{text.substr(0, equals)}, std::string{text.substr(equals + 1)}};
+}
+
 result<v1::TaskSpec> make_spec(const declared& called, std::string payload, const task_options& options) try {
   if (called.type == nullptr || *called.type == '\0') refuse_option("type", "must not be empty");
   const task_defaults& defaults = called.defaults;
@@ -135,6 +159,7 @@ result<v1::TaskSpec> make_spec(const declared& called, std::string payload, cons
   *spec.mutable_retry() = retry_of(options, defaults);
   put_times(spec, options, defaults);
   put_limits(spec, options, defaults);
+  put_needs(spec, options, defaults);
   *spec.mutable_files() = files_in(spec.payload());
   if (options.unique) *spec.mutable_unique() = unique_of(*options.unique, called);
   if (!options.fair_key.empty()) {

@@ -12,6 +12,7 @@
 #include "base/hex_text.hpp"
 #include "base/utf8.hpp"
 #include "client/app/app_state.hpp"
+#include "client/app/task_spec.hpp"
 #include "client/network/forks.hpp"
 #include "client/serving/handler_call.hpp"
 #include "client/session/app_attempt.hpp"
@@ -47,6 +48,8 @@ worker_options worker_options_of(const detail::app_state& state) {
   worker_options options;
   options.name = chosen.worker_name.empty() ? make_worker_name(state.name) : chosen.worker_name;
   options.labels = chosen.labels;
+  for (const std::string& pool : chosen.resources) options.resources.push_back(detail::split_resource(pool));
+  options.capabilities = chosen.capabilities;
   options.queues = chosen.queues;
   options.slots = chosen.slots;
   options.connection = state.connection->settings();
@@ -67,12 +70,22 @@ worker_options worker_options_of(const detail::app_state& state) {
 
 }  // namespace
 
-void app_worker::add(const std::string& type, detail::handler_body body) {
+std::weak_ptr<const void> app_worker::add(const std::string& type, detail::handler_body body) {
   detail::throw_if_failed(state_->check_usable());
   const std::lock_guard lock(mutex_);
   if (worker_ || is_stopped_) refuse_call("cannot add a handler for " + type + ": call on() before start() or work()");
-  if (handlers_.contains(type)) throw_call_error({errc::already_exists, type + " already has a handler", "type"});
-  handlers_[type] = std::make_shared<const detail::handler_body>(std::move(body));
+  if (handlers_.contains(type))
+    throw_call_error({errc::already_exists, type + " already has a handler; to mock it, call replace()", "type"});
+  return handlers_[type] = std::make_shared<const detail::handler_body>(std::move(body));
+}
+
+void app_worker::remove(const std::string& type) {
+  detail::throw_if_failed(state_->check_usable());
+  handler_table::node_type removed;  // destroyed without the lock
+  const std::lock_guard lock(mutex_);
+  if (worker_ || is_stopped_) refuse_call("cannot replace the handler of " + type + " after start() or work()");
+  removed = handlers_.extract(type);
+  if (!removed) throw_call_error({errc::not_found, type + " has no handler to replace", "type"});
 }
 
 void app_worker::withdraw(const std::string& type, const std::string& why) {
@@ -166,12 +179,13 @@ worker_session* app_worker::session() const {
 std::shared_ptr<app_worker> app::make_worker() const { return make_shared_in_parent<app_worker>(state_); }
 
 detail::withdrawal app::add(const detail::declared& served, detail::handler_body body) {
-  worker_->add(served.type, std::move(body));
-  return [weak = std::weak_ptr{worker_}, type = std::string{served.type}](const std::string& why) {
-    if (const auto serving = weak.lock()) serving->withdraw(type, why);
+  const auto added = worker_->add(served.type, std::move(body));
+  return [weak = std::weak_ptr{worker_}, added, type = std::string{served.type}](const std::string& why) {
+    if (const auto serving = weak.lock(); serving && !added.expired()) serving->withdraw(type, why);
   };
 }
 
+void app::remove(const detail::declared& served) { worker_->remove(served.type); }
 void app::start() { worker_->start(); }
 int app::work() { return worker_->work(); }
 void app::stop_worker() { worker_->stop(); }

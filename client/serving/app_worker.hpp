@@ -20,7 +20,9 @@ class app_worker {
 
   explicit app_worker(std::shared_ptr<detail::app_state> state) : state_(std::move(state)) {}
 
-  void add(const std::string& type, detail::handler_body body);
+  /// The returned pointer expires when the handler is replaced.
+  std::weak_ptr<const void> add(const std::string& type, detail::handler_body body);
+  void remove(const std::string& type);
   void withdraw(const std::string& type, const std::string& why);
   void start();
   int work();

@@ -11,6 +11,13 @@ std::uint32_t job::attempt() const { return attempt_->task()->assignment.attempt
 std::string job::step_key() const { return id(); }
 std::optional<std::chrono::steady_clock::time_point> job::deadline() const { return attempt_->task()->deadline(); }
 
+std::optional<resource_share> job::resource(std::string_view name) const {
+  for (const v1::ResourceShare& share : attempt_->task()->assignment.grant().shares()) {
+    if (share.name() == name) return {{decode<double>(share.amount()), {share.items().begin(), share.items().end()}}};
+  }
+  return std::nullopt;
+}
+
 void job::progress(double fraction, std::string message) const {
   if (const auto session = attempt_->session())
     session->report_progress(attempt_->task(), fraction, std::move(message));

@@ -36,10 +36,15 @@ bool worker_session::could_run(channel& calls, const v1::TaskSpec& spec) const {
   const link_session_ptr theirs = calls.connection().current();
   const bool is_same_node = ours && theirs && ours->hello.incarnation() == theirs->hello.incarnation();
   if (!is_same_node && calls.settings().endpoint != calls_->settings().endpoint) return false;
-  // An app has neither capabilities nor pools.
-  const auto is_nothing = [](const v1::Label& request) { return request.value() == "0"; };
-  if (!spec.required_capabilities().empty() || !std::ranges::all_of(spec.resources(), is_nothing)) return false;
   const auto has = [](const auto& list, const auto& one) { return std::ranges::find(list, one) != list.end(); };
+  const auto is_capable = [&](const std::string& name) { return has(options_.capabilities, name); };
+  const auto is_offered = [&](const v1::Label& request) {
+    const auto is_its_pool = [&](const auto& pool) { return pool.first == request.key(); };
+    return request.value() == "0" || std::ranges::any_of(options_.resources, is_its_pool);
+  };
+  if (!std::ranges::all_of(spec.required_capabilities(), is_capable) ||
+      !std::ranges::all_of(spec.resources(), is_offered))
+    return false;
   const auto has_label = [&](const v1::Label& one) { return has(options_.labels, std::pair{one.key(), one.value()}); };
   const std::lock_guard lock(mutex_);
   return handlers_.contains(spec.type()) && !withdrawn_.contains(spec.type()) &&

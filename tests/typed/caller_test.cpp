@@ -2,6 +2,7 @@
 #include <deque>
 #include <mutex>
 #include <set>
+#include <thread>
 
 #include <catch2/catch.hpp>
 
@@ -127,8 +128,9 @@ struct site {
 
 /// A node with an app whose connection can be cut, and with a client that is not affected.
 struct relayed_site {
-  explicit relayed_site(std::optional<hive::duration> call_timeout = {})
-      : app{"calls", 2028, {.endpoint = "127.0.0.1:" + std::to_string(relay.port()), .call_timeout = call_timeout}} {
+  explicit relayed_site(std::optional<hive::duration> call_timeout = {}, std::vector<std::string> arguments = {})
+      : node{{.skip_time = false, .arguments = std::move(arguments)}},
+        app{"calls", 2028, {.endpoint = "127.0.0.1:" + std::to_string(relay.port()), .call_timeout = call_timeout}} {
     hive::config::client_config settings;
     settings.endpoint = endpoint;
     // With the process's runtime, the app would use the client's connection.
@@ -140,7 +142,7 @@ struct relayed_site {
     return client->create_task(std::move(spec))->id;
   }
 
-  hive::test_node node{{.skip_time = false}};
+  hive::test_node node;
   const std::string endpoint = node.options().endpoint;
   hive::test::tcp_relay relay{static_cast<std::uint16_t>(std::stoi(endpoint.substr(endpoint.rfind(':') + 1)))};
   hive::app app;
@@ -271,6 +273,51 @@ TEST_CASE("a task may wait only for tasks that its worker cannot run, or that ha
   CHECK(failure_of([&] { app.run(broken, {.max_attempts = 1}); }).error_type() == "std::out_of_range");
 }
 
+TEST_CASE("only replace() gives a type another handler") {
+  site here;
+  hive::app& app = *here.app;
+  const auto mock = [](number) { return number{42}; };
+  CHECK(refusal_of([&] { app.replace(echo, mock); }).code == errc::not_found);
+  struct withdrawing {
+    hive::detail::withdrawal* kept;
+    void set_withdrawal(const hive::detail::withdrawal& withdraw) const { *kept = withdraw; }
+    number operator()(number given) const { return given; }
+  };
+  hive::detail::withdrawal withdraw;
+  app.on(echo, withdrawing{&withdraw});
+  CHECK(refusal_of([&] { app.on(echo, mock); }).code == errc::already_exists);
+  app.replace(echo, mock);
+  withdraw("the actor of the old handler has ended");
+  app.start();
+  CHECK(app.run(echo, {1}).value == 42);
+  CHECK(refusal_of([&] { app.replace(echo, mock); }).code == errc::failed_precondition);
+}
+
+TEST_CASE("a task asks for resources and capabilities, and sees its grant") {
+  constexpr hive::task<std::string()> train{
+      "calls.train", {.resources = {"gpus=2", "memory=1KiB"}, .required_capabilities = {"cuda"}}};
+  constexpr hive::task<std::string(std::string)> waits{"calls.waits"};
+  const hive::task_options less{.resources = {"gpus=0.5"}, .required_capabilities = {"cuda", "fast"}};
+  CHECK_THAT(spec_text(train, less),
+             Catch::Contains(R"("calls.train" required_capabilities: "cuda" required_capabilities: "fast")"));
+  CHECK(spec_text(train, {.resources = {"gpus"}}) == "resources");
+  const hive::test_node node{{.skip_time = false}};
+  hive::app_options options = node.options();
+  options.resources = {"gpus=[7]", "memory=1GiB"};
+  options.capabilities = {"cuda", "fast"};
+  hive::app app{"calls", 2028, options};
+  app.on(train, [](hive::job& job) {
+    return hive::encode(
+        std::tuple{job.resource("gpus"), job.resource("memory").value().amount == 1024, job.resource("cpus")});
+  });
+  app.on(waits, [&](const std::string& need) { return app.submit(train, {.resources = {need}}).result(1ms); });
+  app.start();
+  CHECK(app.run(train, less) == R"([{"amount":0.5,"items":["7"]},true,null])");
+  const auto wait_with = [&](const char* need) { return app.run(waits, need, {.max_attempts = 1}); };
+  CHECK_THROWS_WITH(wait_with("disks=1"), Catch::Contains("has not ended in time"));
+  CHECK_THROWS_WITH(wait_with("gpus=2"), Catch::Contains("use ctx.call"));
+}
+
 TEST_CASE("thousands of waits share a few subscriptions, and each gets its own result") {
   constexpr int count = 2'000;
   site here;
@@ -370,6 +417,30 @@ TEST_CASE("waits outlast an outage that is longer than the call timeout") {
   std::set<std::string> seen;
   for (std::size_t i = 0; i < ids.size(); ++i) seen.insert(messages.take());
   for (const hive::task_id id : ids) CHECK(seen.contains("calls.unserved (" + to_string(id) + "): gone"));
+}
+
+TEST_CASE("a wait ends although the event of its task's end was purged during an outage") {
+  mailbox<std::string> messages;
+  relayed_site here{{}, {"--set", "events.retention_ms=1000"}};
+  const auto await = [](const auto& condition) {
+    while (!condition()) std::this_thread::sleep_for(20ms);  // sleep-allowed: no event tells of these
+  };
+  const hive::task_id id = here.create();
+  here.app.handle_of(unserved, to_string(id)).then([&](const hive::outcome<number>& ended) {
+    messages.put(failure_of([&] { ended.get(); }).what());
+  });
+  await([&] { return here.client->status()->subscribers() == 1; });
+  here.app.submit(unserved, {0});  // its answer travels behind the subscription's
+  here.relay.swallow_answers();
+  hive::v1::ReadEventsRequest missed;
+  missed.set_after_seq(here.client->read_events({})->last_seq());
+  REQUIRE(here.client->cancel_task(id, "gone"));
+  here.create();
+  await([&] { return !here.client->read_events(missed); });
+  CHECK(here.client->read_events(missed).failure().field == "after_seq");
+  CHECK(messages.size() == 0);
+  here.relay.cut();
+  CHECK_THAT(messages.take(), Catch::EndsWith("gone"));
 }
 
 TEST_CASE("events come whole, in order and once, and a window holds them back through a lost connection") {

@@ -53,6 +53,21 @@ TEST_CASE_METHOD(calculator, "the steps of a plan get values and earlier results
   const auto submitted = app.submit(plan, six, "once");
   CHECK(app.submit(plan, six, "once").id() == submitted.id());
   CHECK(submitted.result() == 6);
+  CHECK(app.handle_of_plan<int>(submitted.id()).result() == 6);
+  CHECK_THROWS_WITH(app.handle_of_plan<int>(app.submit(add, {1, 2}).id()).result(), Contains("not 'plan'"));
+}
+
+TEST_CASE_METHOD(calculator, "a result that is the next step's whole input may gain a member") {
+  struct three {
+    int left;
+    int right;
+    int extra;
+  };
+  app.replace(hive::task<three(int)>{twice.type}, [](int number) { return three{number, number, 1}; });
+  app.start();
+  hive::plan plan;
+  const auto sum = plan.add("sum", add, plan.add("pair", twice, 4));
+  CHECK(app.handle_of_plan<int>(app.submit(plan, sum).id()).result() == 8);
 }
 
 TEST_CASE_METHOD(calculator, "a plan fails with the error of its step, and can be canceled") {
