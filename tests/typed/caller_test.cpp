@@ -421,20 +421,21 @@ TEST_CASE("waits outlast an outage that is longer than the call timeout") {
 
 TEST_CASE("a wait ends although the event of its task's end was purged during an outage") {
   mailbox<std::string> messages;
-  relayed_site here{{}, {"--set", "events.retention_ms=1000"}};
+  relayed_site here{{}, {"--set", "events.retention_ms=1000", "--set", "events.ack_timeout_ms=1000"}};
   const auto await = [](const auto& condition) {
     while (!condition()) std::this_thread::sleep_for(20ms);  // sleep-allowed: no event tells of these
   };
-  const hive::task_id id = here.create();
-  here.app.handle_of(unserved, to_string(id)).then([&](const hive::outcome<number>& ended) {
-    messages.put(failure_of([&] { ended.get(); }).what());
-  });
+  const auto waiting = here.app.submit(unserved, {0});
+  waiting.then([&](const hive::outcome<number>& ended) { messages.put(failure_of([&] { ended.get(); }).what()); });
   await([&] { return here.client->status()->subscribers() == 1; });
-  here.app.submit(unserved, {0});  // its answer travels behind the subscription's
+  // These reads travel behind the subscription's answer and the wait's own read, whose retry would find the end.
+  for (int i = 0; i < 3; ++i) CHECK(refusal_of([&] { waiting.result(0s); }).code == errc::deadline_exceeded);
   here.relay.swallow_answers();
   hive::v1::ReadEventsRequest missed;
   missed.set_after_seq(here.client->read_events({})->last_seq());
-  REQUIRE(here.client->cancel_task(id, "gone"));
+  REQUIRE(here.client->cancel_task(*hive::parse_task_id(waiting.id()), "gone"));
+  // The node keeps recent events in memory, until one comes that has no subscriber.
+  await([&] { return here.client->status()->subscribers() == 0; });
   here.create();
   await([&] { return !here.client->read_events(missed); });
   CHECK(here.client->read_events(missed).failure().field == "after_seq");
