@@ -4,6 +4,7 @@
 #include <array>
 
 #include "base/json_scanner.hpp"
+#include "base/text.hpp"
 #include "base/utf8.hpp"
 
 namespace hive::durable {
@@ -53,11 +54,12 @@ void skip_value(json_scanner& from, std::size_t depth) {
   while (from.depth() > depth) from.next();
 }
 
-/// Copies the value that begins with `token`. The JSON must be valid. Returns whether the value names a secret.
-bool show_value(json_scanner& from, json_token token, const shown_limits& limits, std::string& to) {
+/// Copies the value that begins with `token`. The JSON must be valid. `has_name`: it is inside an object. Returns
+/// whether the value names a secret.
+bool show_value(json_scanner& from, json_token token, bool has_name, const shown_limits& limits, std::string& to) {
   if (token == json_token::string) {
     const std::string text = json_string_value(from.token());
-    show_text(text, limits.text_bytes, to);
+    show_text(has_name ? text : "<" + plural(text.size(), "byte") + ">", limits.text_bytes, to);
     return text.size() <= label_bytes_max && text.find(' ') == std::string::npos && is_secret_name(text);
   }
   const bool is_object = token == json_token::begin_object;
@@ -84,7 +86,7 @@ bool show_value(json_scanner& from, json_token token, const shown_limits& limits
       token = from.next();
     }
     if (is_secret) to += R"("***")";
-    is_secret = !is_secret && show_value(from, token, limits, to);
+    is_secret = !is_secret && show_value(from, token, has_name || is_object, limits, to);
     skip_value(from, depth);
   }
   to += is_object ? '}' : ']';
@@ -98,7 +100,7 @@ std::string shown_arguments(std::string_view arguments) {
   for (const shown_limits& limits : shown_passes) {
     std::string shown;
     json_scanner from{arguments};
-    show_value(from, from.next(), limits, shown);
+    show_value(from, from.next(), /*has_name=*/false, limits, shown);
     if (shown.size() <= shown_bytes_max) return shown;
   }
   return R"(["..."])";
