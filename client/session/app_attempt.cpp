@@ -7,6 +7,7 @@
 #include <typeinfo>
 #include <utility>
 
+#include "base/utf8.hpp"
 #include "client/job.hpp"
 #include "client/network/forks.hpp"
 #include "client/session/worker_session.hpp"
@@ -25,8 +26,9 @@ std::string current_exception_name() {
   return name ? name.get() : type->name();
 }
 
-task_failure current_failure(std::string message, bool is_retryable, milliseconds retry_after = {}) {
-  return {.message = std::move(message),
+task_failure current_failure(std::string_view message, bool is_retryable, milliseconds retry_after = {}) {
+  constexpr std::size_t message_bytes_max = 4'096;  // all that a node keeps; it refuses a huge report
+  return {.message = std::string{cut_utf8(message, message_bytes_max)},
           .is_retryable = is_retryable,
           .result = {},
           .retry_after = retry_after,
