@@ -10,7 +10,7 @@ namespace hive {
 
 struct test_node_options {
   /// The node's clock jumps to its next timer whenever no task is queued or running, so a wait of days ends at once.
-  /// Turn it off if the test sends a signal to a wait that has a timeout, because the timeout could come first.
+  /// Turn it off if the test cancels or signals a run that sleeps or waits with a timeout, which could end first.
   bool skip_time = true;
   /// Further arguments of hived, such as {"--set", "workers.grace_ms=500"}.
   std::vector<std::string> arguments{};
@@ -35,7 +35,10 @@ class test_node {
   test_node& operator=(const test_node&) = delete;
 
   /// The options of an app that uses this node, whatever the environment says. Its worker replays each workflow after
-  /// every entry of the journal, so that code which is not deterministic fails the test.
+  /// every entry of the journal, so code that makes other calls or passes other data in a replay parks its run.
+  ///
+  /// If a bug parks a run or its child, `run` and `result` throw call_error with the reason, instead of waiting for a
+  /// fix. So they do if a step or child keeps failing for 20 more tries. A callback of `then` keeps waiting.
   [[nodiscard]] app_options options() const;
   /// The address of the HTTP API, for programs in other languages.
   [[nodiscard]] const std::string& url() const;

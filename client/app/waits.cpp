@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <future>
+#include <map>
 #include <utility>
 
 #include "base/text.hpp"
@@ -16,8 +17,12 @@ namespace {
 constexpr std::size_t unsent_bytes_max = std::size_t{256} << 20U;
 /// The first read may outlast a shorter timeout. Otherwise a short wait would miss a task that has already ended.
 constexpr duration first_read_time{1'000};
-/// A longer timeout counts as none, because the clock's arithmetic would overflow.
+/// A longer timeout is cut to this, because the clock's arithmetic would overflow.
 constexpr duration timeout_max = std::chrono::years{100};
+/// How often a wait in a test looks for parked runs.
+constexpr duration parking_check_pause{100};
+/// A test may contain an outage that ends, so its waits outlast this many failed tries.
+constexpr std::uint32_t outage_tries_max = 20;
 
 failure failure_of_task(const v1::Task& task) {
   const v1::TaskStatus& status = task.status();
@@ -29,7 +34,8 @@ failure failure_of_task(const v1::Task& task) {
   const std::string& why = status.reason_text().empty() ? reason : status.reason_text();
   // The status keeps the error of an earlier attempt.
   const bool has_error = state == final_state::failed && status.error().attempt() == status.attempt();
-  return failure{title + " (" + to_string(task_id{task.id()}) + "): " + why, has_error ? status.error().type() : "",
+  const char* const verb = state == final_state::canceled ? ") was canceled: " : "): ";
+  return failure{title + " (" + to_string(task_id{task.id()}) + verb + why, has_error ? status.error().type() : "",
                  state};
 }
 
@@ -42,16 +48,57 @@ ending ending_of(result<v1::Task> task) {
 
 error not_ended(task_id id) { return {errc::deadline_exceeded, to_string(id) + " has not ended in time", {}}; }
 
+/// Whether `awaited` is this task, or waits for it as its plan or ancestor.
+bool depends_on(client& node, task_id awaited, const v1::Task& task) {
+  if (task.id() == awaited.value || task.status().plan_id() == awaited.value) return true;
+  const v1::ParentLink& link = task.status().parent();
+  if (link.task_id() == 0 || link.is_detached()) return false;
+  const auto parent = node.get_task(task_id{link.task_id()});
+  return parent && depends_on(node, awaited, *parent);
+}
+
+/// Names a parked run that would hang a test's wait. `first_counts` keeps each run's failures at the first look.
+std::optional<error> find_parked(app_state& state, task_id awaited,
+                                 std::map<std::uint64_t, std::uint32_t>& first_counts) {
+  client node{state.connection};
+  v1::ListTasksRequest request;
+  request.set_is_parked(true);
+  request.set_limit(1'000);
+  const auto parked = node.list_tasks(request);
+  if (!parked) return std::nullopt;
+  for (const v1::Task& run : parked->tasks()) {
+    const v1::JournalStatus& journal = run.status().journal();
+    const std::uint32_t first = first_counts.try_emplace(run.id(), journal.parking().count()).first->second;
+    // A run stays parked while it is retried, perhaps with a fix. With skipped time, it hardly ever rests.
+    const bool rests = run.status().state() != v1::TASK_STATE_QUEUED && run.status().state() != v1::TASK_STATE_RUNNING;
+    const bool is_stuck = journal.parking().cause() == v1::JournalStatus::Parking::CAUSE_STEP
+                              ? journal.stalled_steps() > 0 || journal.parking().count() >= first + outage_tries_max
+                              : rests || journal.parking().count() > first;
+    if (!is_stuck || !depends_on(node, awaited, run)) continue;
+    return error{
+        errc::failed_precondition,
+        run.spec().type() + " (" + to_string(task_id{run.id()}) + ") is parked: " + journal.parking().message(),
+        {}};
+  }
+  return std::nullopt;
+}
+
 /// Blocks for one wait, which `begin` starts: task_watcher::follow or task_watcher::read_once.
-result<v1::Task> block_on(task_watcher& watcher, decltype(&task_watcher::follow) begin, task_id id,
-                          const std::string& type, std::optional<duration> timeout) {
+result<v1::Task> block_on(app_state& state, decltype(&task_watcher::follow) begin, task_id id, const std::string& type,
+                          std::optional<duration> timeout) {
+  task_watcher& watcher = *state.watcher;
   const auto promise = std::make_shared<std::promise<result<v1::Task>>>();
   auto future = promise->get_future();
   const auto number = watcher.open([promise](result<v1::Task> task) { promise->set_value(std::move(task)); });
   if (!number) return number.failure();
   (watcher.*begin)(*number, id, type);
-  if (timeout && *timeout < timeout_max && future.wait_for(*timeout) == std::future_status::timeout)
-    watcher.finish(*number, not_ended(id));
+  const auto end = std::chrono::steady_clock::now() + std::clamp(timeout.value_or(timeout_max), {}, timeout_max);
+  std::map<std::uint64_t, std::uint32_t> first_counts;
+  while (state.options.replay_always && std::chrono::steady_clock::now() + parking_check_pause < end &&
+         future.wait_for(parking_check_pause) == std::future_status::timeout) {
+    if (auto parked = find_parked(state, id, first_counts)) watcher.finish(*number, *std::move(parked));
+  }
+  if (future.wait_until(end) == std::future_status::timeout) watcher.finish(*number, not_ended(id));
   return future.get();
 }
 
@@ -116,13 +163,13 @@ const std::string& ending::result_or_throw() const {
 }
 
 ending wait_for_end(app_state& state, task_id id, const std::string& type, std::optional<duration> timeout) {
-  return ending_of(block_on(*state.watcher, &task_watcher::follow, id, type, timeout));
+  return ending_of(block_on(state, &task_watcher::follow, id, type, timeout));
 }
 
 ending read_or_wait_for_end(app_state& state, task_id id, const std::string& type, std::optional<duration> timeout) {
   const auto began = std::chrono::steady_clock::now();
   const auto read_timeout = timeout ? std::optional{std::max(*timeout, first_read_time)} : std::nullopt;
-  auto task = block_on(*state.watcher, &task_watcher::read_once, id, type, read_timeout);
+  auto task = block_on(state, &task_watcher::read_once, id, type, read_timeout);
   if (!task || is_final(task->status().state())) return ending_of(std::move(task));
   if (timeout && *timeout <= duration{}) return {.refused = not_ended(id)};
   check_may_wait(state, *task);
