@@ -24,7 +24,8 @@
 /// into steps.
 ///
 /// A hive::failure that leaves the function fails the run. Any other exception is a bug, and so is code that does not
-/// fit its journal. A bug parks the run, which continues once you deploy a fix.
+/// fit its journal. A bug parks the run, which continues once you deploy a fix. Until the journal has an entry, the run
+/// can still fail as a task does: by bad_value, or at a `max_attempts` that you have set.
 namespace hive {
 
 namespace v1 {
@@ -120,6 +121,36 @@ class context;
 namespace detail {
 
 class workflow_attempt;
+
+/// Whether this program evaluates the arguments of a function from right to left.
+inline bool evaluates_backwards() {
+  int count = 0;
+  const auto next = [&count] { return ++count; };
+  return std::greater<int>{}(next(), next());
+}
+
+/// Identifies the statement that makes a call: as a temporary, it lives until that statement ends.
+struct call_site {
+  // NOLINTNEXTLINE(google-explicit-constructor): it is made from {}
+  call_site(const char* in_file = __builtin_FILE(), const char* in_function = __builtin_FUNCTION())
+      : file(in_file), function(in_function) {}
+
+  const char* file;
+  const char* function;
+  bool is_backwards = evaluates_backwards();
+  mutable std::shared_ptr<const std::string> call;  // set by workflow_attempt::twin_of()
+};
+
+/// The name of a call. Pass any kind of string.
+struct call_name : call_site {
+  template <class Text>
+  requires std::is_convertible_v<const Text&, std::string_view>
+  // NOLINTNEXTLINE(google-explicit-constructor)
+  call_name(const Text& name, const char* in_file = __builtin_FILE(), const char* in_function = __builtin_FUNCTION())
+      : call_site(in_file, in_function), text(name) {}
+
+  std::string_view text;
+};
 
 /// Runs a workflow's body for one attempt, and returns its result as JSON. For any other ending, it throws
 /// durable::suspended, and the replayer amends the report. The session must not call check_supported() for it.
@@ -222,7 +253,7 @@ template <class T>
 class pending : public any_pending {
  public:
   /// Waits for the result. Throws as the blocking call does, or call_withdrawn after cancel().
-  T result() const;  // NOLINT(modernize-use-nodiscard): callers may only want to wait
+  T result(const detail::call_site& site = {}) const;  // NOLINT(modernize-use-nodiscard): callers may only wait
 
  protected:
   friend class context;
@@ -286,8 +317,16 @@ class undo {
 /// thread, from a step, or from a destructor while an exception unwinds. It then returns an empty value, or in a step
 /// it throws.
 ///
-/// A name has 1 to 128 bytes and no '#'. Any call may throw run_canceled.
+/// Compilers evaluate arguments in different orders, so they could swap equal calls in one statement. Two waits of the
+/// same kind and name there park the run. Two steps, values or children with the same name and data work, but park a
+/// run that moves to a program with the other order. Separate statements or names avoid both.
+///
+/// A name is any kind of string, with 1 to 128 bytes and no '#'. Any call may throw run_canceled.
 class context {
+  // Callers pass a string for the first, and nothing for the second.
+  using call_name = detail::call_name;
+  using call_site = detail::call_site;
+
  public:
   context(const context&) = delete;
   context& operator=(const context&) = delete;
@@ -304,47 +343,50 @@ class context {
   /// the result cannot be encoded or is too large, and the function then does not run again.
   ///
   /// `function` must capture nothing, because a replay skips it. Its arguments are of two kinds:
-  /// - Data is copied. A replay with other data parks the run. The journal shows up to 1 KiB of it, and masks members
-  ///   that are named as a key, token, secret or password. Pass a secret in such a member, or in a service.
+  /// - Data is copied. A replay with other data parks the run. The journal shows up to 1 KiB of it. It masks
+  ///   members that are named as a key, token, secret or password, and shows only the length of a text that is in no
+  ///   struct or map. Numbers and all other members are stored as they are.
   /// - A service is passed as std::ref(service) or in a std::shared_ptr, and is neither compared nor shown.
   ///
   ///     const auto payment = ctx.step("charge", &bank::charge, std::ref(payments), id, cents);
   template <class Function, class... Args>
-  auto step(std::string name, const step_options& options, Function function, Args&&... args) {
+  auto step(const call_name& name, const step_options& options, Function function, Args&&... args) {
     if constexpr (detail::check_step<Function, Args...>()) {
       using result_type = detail::step_result_of<Function, Args...>;
-      return read<result_type>(run_step(detail::bind_step<!std::is_void_v<result_type>>(
-          std::move(name), options, function, detail::step_argument<Args>(std::forward<Args>(args))...)));
+      return read<result_type>(run_step(name, detail::bind_step<!std::is_void_v<result_type>>(
+                                                  std::string{name.text}, options, function,
+                                                  detail::step_argument<Args>(std::forward<Args>(args))...)));
     }
   }
   template <class Function, class... Args>
-  requires(!std::is_same_v<Function, step_options>) auto step(std::string name, Function function, Args&&... args) {
-    return step(std::move(name), step_options{}, function, std::forward<Args>(args)...);
+  requires(!std::is_same_v<Function, step_options>) auto step(const call_name& name, Function function,
+                                                              Args&&... args) {
+    return step(name, step_options{}, function, std::forward<Args>(args)...);
   }
 
   // These values are the same in every replay. To add a call before a recorded one, give it another name.
 
   /// A random UUID.
-  [[nodiscard]] std::string uuid(std::string_view name = "uuid");
+  [[nodiscard]] std::string uuid(const call_name& name = "uuid");
   /// The time on the node's clock, which also ends sleeps.
-  [[nodiscard]] std::chrono::sys_time<duration> now(std::string_view name = "now");
+  [[nodiscard]] std::chrono::sys_time<duration> now(const call_name& name = "now");
   /// A random number from 0 up to, but not including, 1.
-  [[nodiscard]] double random(std::string_view name = "random");
+  [[nodiscard]] double random(const call_name& name = "random");
 
   // ---- waits -----------------------------------------------------------------------------------
 
   /// Waits without holding a slot. The end is fixed when the sleep begins.
-  void sleep(std::string_view name, duration length) { start_sleep(name, length).result(); }
+  void sleep(const call_name& name, duration length) { start_sleep(name, length).result(); }
 
   /// Takes the next signal of this name, or throws signal_timeout. A value that is no T throws bad_value. If you do not
   /// catch that, the signal is rejected, and the run waits for the next one.
   template <class T = void>
-  T signal(std::string_view name, std::optional<duration> timeout = {}) {
-    return start_signal<T>(name, timeout).result();
+  T signal(const call_name& name, std::optional<duration> timeout = {}) {
+    return start_signal<T>(name, timeout).result(name);
   }
 
   /// Waits for a person's answer, or for the timeout in `options`. A replay with another prompt parks the run.
-  [[nodiscard]] approval_answer approval(std::string_view name, const approval_options& options = {}) {
+  [[nodiscard]] approval_answer approval(const call_name& name, const approval_options& options = {}) {
     return start_approval(name, options).result();
   }
 
@@ -352,12 +394,13 @@ class context {
   /// attempts on errors parks this run, and keeps trying. A replay with another input parks the run.
   template <class Out, class In, bool IsWorkflow>
   Out call(const declaration<Out(In), IsWorkflow>& called, const std::type_identity_t<In>& input,
-           const child_options& options = {}) {
-    return start(called, input, options).result();
+           const child_options& options = {}, const call_site& site = {}) {
+    return start(called, input, options, site).result();
   }
   template <class Out, bool IsWorkflow>
-  Out call(const declaration<Out(), IsWorkflow>& called, const child_options& options = {}) {
-    return start(called, options).result();
+  Out call(const declaration<Out(), IsWorkflow>& called, const child_options& options = {},
+           const call_site& site = {}) {
+    return start(called, options, site).result();
   }
 
   // ---- waiting for several things --------------------------------------------------------------
@@ -366,22 +409,23 @@ class context {
   /// it waits for the children that you have neither awaited, canceled nor detached, and their failure fails it.
   template <class Out, class In, bool IsWorkflow>
   pending_child<Out> start(const declaration<Out(In), IsWorkflow>& called, const std::type_identity_t<In>& input,
-                           const child_options& options = {}) {
-    return pending_child<Out>{start_child(called, hive::encode(input, "payload"), options)};
+                           const child_options& options = {}, const call_site& site = {}) {
+    return pending_child<Out>{start_child(called, hive::encode(input, "payload"), options, site)};
   }
   template <class Out, bool IsWorkflow>
-  pending_child<Out> start(const declaration<Out(), IsWorkflow>& called, const child_options& options = {}) {
-    return pending_child<Out>{start_child(called, detail::no_input, options)};
+  pending_child<Out> start(const declaration<Out(), IsWorkflow>& called, const child_options& options = {},
+                           const call_site& site = {}) {
+    return pending_child<Out>{start_child(called, detail::no_input, options, site)};
   }
 
   /// Like sleep(), signal() and approval(), but these do not wait.
-  [[nodiscard]] pending<void> start_sleep(std::string_view name, duration length);
+  [[nodiscard]] pending<void> start_sleep(const call_name& name, duration length);
   template <class T = void>
-  [[nodiscard]] pending<T> start_signal(std::string_view name, std::optional<duration> timeout = {}) {
+  [[nodiscard]] pending<T> start_signal(const call_name& name, std::optional<duration> timeout = {}) {
     const auto check = [](std::string_view value) { static_cast<void>(hive::decode<T>(value, "signal")); };
     return pending<T>{open_signal(name, timeout, check)};
   }
-  [[nodiscard]] pending<approval_answer> start_approval(std::string_view name, const approval_options& options = {});
+  [[nodiscard]] pending<approval_answer> start_approval(const call_name& name, const approval_options& options = {});
 
   /// Waits until all calls have ended, and throws the earliest failure. Once one has failed, the children that only
   /// keep trying are canceled. Returns a tuple of the results that are not void.
@@ -417,7 +461,8 @@ class context {
 
   /// Runs `block(undo&)`, and returns its result. If a hive::failure or a cancel ends the block, its unfinished calls
   /// are canceled, the steps that it has added to the `undo` run in reverse order, and the exception goes on. Any other
-  /// exception parks the run and undoes nothing. The block's end waits for its children, as the run's end does.
+  /// exception parks the run and undoes nothing. The block's end waits for its children, as the run's end does. A
+  /// block that has succeeded is never undone, even if a block around it fails.
   ///
   ///     ctx.with_undo([&](hive::undo& undo) {
   ///       undo.add("refund", &bank::refund, std::ref(payments), id);
@@ -467,13 +512,15 @@ class context {
   explicit context(detail::workflow_attempt& running) : attempt_(running) {}
 
   // A null entry means that the call was refused without an exception.
-  const v1::JournalEntry* run_step(const detail::bound_step& step);
+  const v1::JournalEntry* run_step(const call_site& site, const detail::bound_step& step);
+  void check_signal_order(const any_pending& call, const call_site& site);
   const v1::JournalEntry* wait_for(const any_pending& call);
   const v1::JournalEntry* send_to(const any_pending& child, std::optional<std::string_view> signal,
                                   const std::string& value);
   approval_answer answer_of(const any_pending& call);
-  any_pending start_child(const detail::declared& called, std::string payload, const child_options& options);
-  any_pending open_signal(std::string_view name, std::optional<duration> timeout, void (*check)(std::string_view));
+  any_pending start_child(const detail::declared& called, std::string payload, const child_options& options,
+                          const call_site& site);
+  any_pending open_signal(const call_name& name, std::optional<duration> timeout, void (*check)(std::string_view));
   void wait_all(const std::vector<any_pending>& calls);
   std::size_t wait_first(const std::vector<any_pending>& calls);
   void run_undoable(undo& steps, const std::function<void()>& block);
@@ -513,7 +560,8 @@ class context {
 };
 
 template <class T>
-T pending<T>::result() const {
+T pending<T>::result(const detail::call_site& site) const {
+  owner_->check_signal_order(*this, site);
   if constexpr (std::is_same_v<T, approval_answer>) {
     return owner_->answer_of(*this);
   } else {

@@ -50,6 +50,13 @@ void replayer::check_supported() {
   end(lock, std::move(report));
 }
 
+/// Equal calls take their entries in order. So those that run from right to left get other digests, which fit neither
+/// the other order nor separate statements.
+call_matcher::match replayer::match_work(kind what, std::string_view name, const std::string& fingerprint, twin order) {
+  has_twins_ = has_twins_ || order != twin::none;
+  return matcher_.by_arguments(what, std::string{name}, order == twin::backwards ? fingerprint + "<" : fingerprint);
+}
+
 void replayer::decide_deferred(lock_type& lock) {
   for (auto& [place, record] : std::exchange(deferred_, {})) {
     waits_[place].key = matcher_.decide(waits_[place].key);
@@ -60,7 +67,11 @@ void replayer::decide_deferred(lock_type& lock) {
 
 void replayer::tell_mismatches(lock_type& lock) {
   for (const mismatch& found : matcher_.take_mismatches()) {
-    const std::string text = mismatch_text(found);
+    std::string text = mismatch_text(found);
+    if (has_twins_)
+      text +=
+          "; if the compiler has changed, go back to the old one, because a statement makes equal calls that could be "
+          "swapped";
     const bool is_bug = found.why != mismatch::cause::other_arguments;
     if (is_bug && fails_on_change_) fail(lock, text);
     if (has_edition_ && !accepts_changed_arguments_)

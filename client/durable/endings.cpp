@@ -148,13 +148,14 @@ std::optional<std::string> replayer::bug() const {
 }
 
 void replayer::note_bug(v1::JournalParking bug) {
-  const lock_type lock(mutex_);
+  lock_type lock(mutex_);
   if (ending_ || is_lost_ || link_->is_over()) return;
   if (last_resolved_ != nullptr)
     *bug.mutable_message() +=
         "; to correct the result of " + describe_entry(*last_resolved_) + ", run hivectl task resolve --result again";
   *ending_.emplace().mutable_parked() = std::move(bug);
   if (misfit_signal_) *ending_->mutable_journal()->mutable_rejected_signal() = misfit_signal_->message();
+  if (ending_->parked().is_retryable() && seen_number_ == 0 && chosen_tries({}) == 0) use_journal(lock);
 }
 
 }  // namespace hive::durable

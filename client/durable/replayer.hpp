@@ -34,6 +34,9 @@ using step_end = v1::JournalRecord::Step;
 step_end ended_as(v1::JournalEntry::Outcome outcome);
 step_end failed_try(const std::string& message, bool is_retryable, const std::string& error_type = {});
 
+/// Whether a call follows an equal one in the same statement, and if so, how the program evaluates arguments.
+enum class twin : std::uint8_t { none, forwards, backwards };
+
 /// A step, as the replayer sees it.
 struct step_call {
   /// Runs one try, and does not throw. If the try is left running, it sets `stray` to something that its thread owns.
@@ -45,6 +48,7 @@ struct step_call {
   v1::RetryPolicy retry{};
   /// For an undo: the highest number that the function had received when its block began.
   std::optional<std::uint32_t> undo_after{};
+  twin order = twin::none;
   /// Instead of `run_try`, for a step without code: the body of its only record.
   v1::JournalRecord record{};
 };
@@ -64,7 +68,8 @@ class replayer {
   [[nodiscard]] std::string step_key() const;
   /// Starts a wait or a call. A wait for a signal has the kind TIMEOUT, and a record without a body if it has none.
   /// `check` gets the signal's value as soon as the wait takes it, and throws if that does not fit.
-  handle start(kind what, std::string_view name, v1::JournalRecord record, void (*check)(std::string_view) = nullptr);
+  handle start(kind what, std::string_view name, v1::JournalRecord record, void (*check)(std::string_view) = nullptr,
+               twin order = twin::none);
   /// Waits for the entry. Throws if it was canceled or has failed.
   const v1::JournalEntry& outcome(const handle& started);
   void wait_all(const std::vector<handle>& handles);
@@ -85,6 +90,8 @@ class replayer {
   /// Records a step that the node performs on a child: it sends a signal, or gives the id if `signal` is empty.
   const v1::JournalEntry& send_to(const handle& child, std::string_view signal, const std::string& value);
   const v1::JournalEntry& entry_of(const handle& started);
+  /// The name of the signal, if this is a wait for one and has not ended.
+  std::optional<std::string> untaken_signal(const handle& started);
   /// Waits for all. Returns the earliest entry that is canceled, failed, withdrawn or a signal's timeout, or null.
   const v1::JournalEntry* first_failure(const std::vector<handle>& handles);
   void withdraw(const handle& started);
@@ -116,6 +123,8 @@ class replayer {
   [[noreturn]] void end_by_cancel();
   /// `number`: the entry that has failed, or 0.
   [[noreturn]] void end_by_failure(const std::string& message, const std::string& error_type, std::uint32_t number);
+  /// Parks the run, even if it has recorded nothing, and unwinds the function.
+  [[noreturn]] void park(const std::string& message);
   /// Parks the run, unless the attempt has an ending. If the last signal did not fit, the node rejects it.
   void note_bug(v1::JournalParking bug);
   /// Why this attempt parks the run, if it does.
@@ -181,6 +190,7 @@ class replayer {
   const v1::JournalEntry& checked(lock_type& lock, const v1::JournalEntry& entry);
 
   // changes.cpp
+  call_matcher::match match_work(kind what, std::string_view name, const std::string& fingerprint, twin order);
   /// Chooses the entries of deferred calls. Call it before the function receives a result or starts work.
   void decide_deferred(lock_type& lock);
   void tell_mismatches(lock_type& lock);
@@ -233,6 +243,8 @@ class replayer {
   // scopes.cpp
   /// Parks the run even if the attempt has another ending.
   void park_instead(lock_type& lock, const std::string& message);
+  /// The node fails a run that has never used its journal, instead of parking it.
+  void use_journal(lock_type& lock);
   /// Counts a call after the attempt's end, and retires the thread of a function that never lets that end pass.
   void note_late_call(lock_type& lock);
   void check_not_canceled(lock_type& lock, const std::string& what);
@@ -289,6 +301,7 @@ class replayer {
   bool has_edition_ = false;
   bool is_structured_ = false;  // false if a plain task has begun the journal
   bool accepts_changed_arguments_ = false;
+  bool has_twins_ = false;
   bool has_received_cancel_ = false;
   std::string running_step_;
   std::optional<time_point> step_canceled_at_;  // while its try runs

@@ -36,7 +36,17 @@ bool replayer::admits_caller() {
 void replayer::park_instead(lock_type& lock, const std::string& message) {
   if (is_lost_ || link_->is_over() || (ending_ && ending_->has_parked())) return;
   ending_.emplace().mutable_parked()->set_message(message);
-  // The node fails a run that has never used its journal, and this ending may replace the first suspension.
+  use_journal(lock);  // this ending may replace the first suspension
+}
+
+void replayer::park(const std::string& message) {
+  lock_type lock(mutex_);
+  check_not_over(lock);
+  park_instead(lock, message);
+  throw suspended{};
+}
+
+void replayer::use_journal(lock_type& lock) {
   std::vector<v1::TaskReport> use(1);
   use[0].mutable_record()->set_is_quiet(true);
   lock.unlock();

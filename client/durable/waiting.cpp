@@ -10,6 +10,8 @@ namespace {
 /// How long a handler may keep its slot while it only waits.
 constexpr milliseconds linger{1'000};
 constexpr milliseconds signal_linger{250};
+/// Each poll looks at all that is awaited, so waiting in place for more calls would take quadratic time.
+constexpr std::size_t linger_calls_max = 1'000;
 /// After a poll has failed.
 constexpr milliseconds poll_pause{20};
 
@@ -36,6 +38,14 @@ const v1::JournalEntry& replayer::entry_of(const handle& started) {
   wait_first({started});
   lock_type lock(mutex_);
   return *wait_of(lock, started).entry;
+}
+
+std::optional<std::string> replayer::untaken_signal(const handle& started) {
+  lock_type lock(mutex_);
+  check_not_over(lock);
+  const wait& one = wait_of(lock, started);
+  if (one.key.kind != v1::JournalKey::KIND_TIMEOUT || one.entry != nullptr) return std::nullopt;
+  return one.key.name;
 }
 
 void replayer::wait_all(const std::vector<handle>& handles) {
@@ -223,6 +233,7 @@ void replayer::await_change(lock_type& lock, const std::vector<entry_key>& keys,
 milliseconds replayer::patience(const std::vector<entry_key>& keys, bool needs_all) const {
   if (copy_.is_cancel_pending()) return {};
   if (is_threaded_) return linger;  // another thread may be between two steps
+  if (needs_all && keys.size() > linger_calls_max) return {};
   if (replays_always_ || !link_->assignment().spec().limits().empty() || link_->is_full() || link_->is_draining())
     return {};
   milliseconds longest{0};

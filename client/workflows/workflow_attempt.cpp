@@ -1,5 +1,7 @@
 #include "client/workflows/workflow_attempt.hpp"
 
+#include <algorithm>
+
 #include <spdlog/logger.h>
 
 #include "base/utf8.hpp"
@@ -68,8 +70,8 @@ void workflow_attempt::end_by(const failure& thrown) {
   journal.close_calls(0, durable::replayer::closing::function, /*has_failed=*/true);
   if (dynamic_cast<const run_canceled*>(&thrown) != nullptr && journal.has_met_cancel()) journal.end_by_cancel();
   const auto* const recorded = dynamic_cast<const entry_failed*>(&thrown);
-  journal.end_by_failure(thrown.what(), failure_of(std::current_exception()).error_type,
-                         recorded == nullptr ? 0 : recorded->number());
+  const task_failure told = failure_of(std::current_exception());
+  journal.end_by_failure(told.message, told.error_type, recorded == nullptr ? 0 : recorded->number());
 }
 
 void workflow_attempt::note_bug() {
@@ -106,13 +108,32 @@ const v1::JournalEntry* workflow_attempt::checked(const v1::JournalEntry* entry)
   throw child_failed{message, *entry};
 }
 
-const v1::JournalEntry* workflow_attempt::run_step(const bound_step& step, std::optional<std::uint32_t> undo_after) {
+const v1::JournalEntry* workflow_attempt::run_step(const bound_step& step, std::optional<std::uint32_t> undo_after,
+                                                   durable::twin order) {
   const auto run_try = [&](const std::stop_token& stop, std::weak_ptr<void>& stray) {
     return try_step(step, journal.step_key(), worker, stop, stray);
   };
   return checked(call_or<const v1::JournalEntry*>(nullptr, [&] {
-    return &journal.run_step({step.name, step.arguments, run_try, retry_of(step), undo_after});
+    return &journal.run_step({step.name, step.arguments, run_try, retry_of(step), undo_after, order});
   }));
+}
+
+durable::twin workflow_attempt::twin_of(const call_site& site, std::string_view call) {
+  if (!admits_caller()) return durable::twin::none;
+  // The function counts, because a helper's statements run while that of its caller is unfinished.
+  site.call = std::make_shared<const std::string>(std::string{site.file} + '\0' + site.function + '\0' += call);
+  std::erase_if(calls_in_statements_, [](const auto& one) { return one.expired(); });
+  const bool is_twin =
+      std::ranges::any_of(calls_in_statements_, [&](const auto& one) { return *one.lock() == *site.call; });
+  calls_in_statements_.push_back(site.call);
+  if (!is_twin) return durable::twin::none;
+  return site.is_backwards ? durable::twin::backwards : durable::twin::forwards;
+}
+
+void workflow_attempt::refuse_twin(const call_site& site, const std::string& act) {
+  if (twin_of(site, act) == durable::twin::none) return;
+  journal.park(as_utf8("a statement in " + std::string{site.file} + " " + act +
+                       " twice, in an order that depends on the compiler; use separate statements or names"));
 }
 
 }  // namespace detail

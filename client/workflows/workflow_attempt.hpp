@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "client/durable/replayer.hpp"
 #include "client/session/app_attempt.hpp"
@@ -39,7 +40,12 @@ class workflow_attempt {
 
   /// Returns the entry, or throws the failure that it stands for. Null passes.
   const v1::JournalEntry* checked(const v1::JournalEntry* entry) const;
-  const v1::JournalEntry* run_step(const bound_step& step, std::optional<std::uint32_t> undo_after = {});
+  const v1::JournalEntry* run_step(const bound_step& step, std::optional<std::uint32_t> undo_after = {},
+                                   durable::twin order = durable::twin::none);
+  /// Notes a call, and says whether its statement has made an equal one. `call` holds all that tells calls apart.
+  durable::twin twin_of(const call_site& site, std::string_view call);
+  /// Parks the run if the statement has made an equal call. It is for waits, whose entries have no digests.
+  void refuse_twin(const call_site& site, const std::string& act);
   /// Awaits the function's children, and ends the attempt unless the function may end here. `act` says how it ends.
   void close(const std::string& act);
   /// Parks the run because of the exception that is being handled.
@@ -51,6 +57,8 @@ class workflow_attempt {
 
  private:
   [[noreturn]] void end_by(const failure& thrown);
+
+  std::vector<std::weak_ptr<const std::string>> calls_in_statements_;
 };
 
 }  // namespace hive::detail
