@@ -11,6 +11,7 @@
 
 #include "client/app/app_state.hpp"
 #include "client/client.hpp"
+#include "client/durable/replayer.hpp"
 #include "client/durable/shown_arguments.hpp"
 #include "client/hive.hpp"
 #include "client/test_node.hpp"
@@ -71,9 +72,14 @@ void await_stop() {
   }
 }
 
+std::string two(const std::string& from, const std::string& to) { return from + ">" + to; }
+std::string with_id(context& ctx, const std::string& first) { return two(first, ctx.uuid()); }
+std::string with_signal(context& ctx, const std::string& first) { return two(first, ctx.signal<std::string>("to")); }
+
 /// A node, and an app that serves `flow` with the given code.
 struct rig {
-  explicit rig(std::function<std::string(context&, const std::string&)> code) {
+  explicit rig(std::function<std::string(context&, const std::string&)> code, bool skip_time = false)
+      : node{{.skip_time = skip_time}} {
     app.on(flow, [code = std::move(code)](context& ctx, const order& input) { return code(ctx, input.kind); });
     app.on(echo, [](context& ctx) { return ctx.signal<std::string>("say"); });
     app.on(ship, [this](const order& input) {
@@ -132,9 +138,14 @@ struct rig {
   }
   /// Makes a parked run try again now, unless it is doing so already.
   void wake(const hive::handle<std::string>& run) { static_cast<void>(client.retry_task(id_of(run))); }
+  /// Waits as an app outside tests does, because an attempt from before the fix may park the run once more.
+  std::string result_after_fix(const hive::handle<std::string>& run) const {
+    hive::app caller{"caller", 2028, {.endpoint = node.options().endpoint, .ignores_environment = true}};
+    return caller.handle_of(flow, run.id()).result(patience);
+  }
 
   std::atomic<bool> is_down = true;
-  hive::test_node node{{.skip_time = false}};
+  hive::test_node node;
   hive::app app{"shop", 2028, node.options()};
   hive::client client{hive::detail::state_of(app)->connection};
 };
@@ -171,7 +182,7 @@ TEST_CASE("a failure or a cancel undoes a block in reverse order, and a retry re
   shop.asks(canceled, "address");
   CHECK_THAT(shop.journal(canceled), Contains(R"(ctx.undo:refund {"open":1} [{"cents":1,"api_token":"***"}])"));
   canceled.cancel();
-  CHECK_THROWS_AS(canceled.result(patience), hive::failure);
+  CHECK_THROWS_WITH(canceled.result(patience), Contains(canceled.id() + ") was canceled"));
   CHECK(shop.client.get_task(rig::id_of(canceled))->status().state() == hive::v1::TASK_STATE_CANCELED);
   texts expected{"charge", "unbook"};
   expected.insert(expected.end(), 12, "refund 1");
@@ -229,7 +240,7 @@ TEST_CASE("a deployment that does not fit a run parks it, and the run goes on af
   CHECK_THAT(shop.log(runs.at("price")), Contains("(recorded: [900]; now: [1000])"));
   is_deployed = false;
   for (const auto& [kind, run] : runs) shop.wake(run);
-  for (const auto& [kind, run] : runs) CHECK(run.result(patience) == "fine");
+  for (const auto& [kind, run] : runs) CHECK(shop.result_after_fix(run) == "fine");
   CHECK(world.take() == texts(causes.size(), "charge"));
 }
 
@@ -318,7 +329,7 @@ TEST_CASE("an outage parks a run, until it ends, a sibling fails or an operator 
       return false;  // a worker is trying the run again
     }
   });
-  CHECK(completed.result(patience) == "7");
+  CHECK(shop.result_after_fix(completed) == "7");
 
   const auto failed = shop.app.submit(flow, {"step"});
   shop.parked(failed);
@@ -442,6 +453,112 @@ TEST_CASE("a journal call from a destructor, a step or another thread, or an end
   CHECK_THAT(shop.parked(canceled), Contains("keeps swallowing the run's cancel"));
 }
 
+TEST_CASE("equal calls in one statement are never swapped") {
+  std::atomic<bool> is_backwards = true;
+  const auto as_compiled = [&](hive::detail::call_name name) { return name.is_backwards = is_backwards, name; };
+  rig shop{[&](context& ctx, const std::string& kind) {
+    const auto same = [](int number) { return std::to_string(number); };
+    if (kind == "signals") return two(ctx.signal<std::string>("to"), ctx.signal<std::string>("to"));
+    if (kind == "sleeps") ctx.first(ctx.start_sleep("nap", 1h), ctx.start_sleep("nap", 2h));
+    if (kind == "helper") return with_signal(ctx, ctx.signal<std::string>("to"));
+    if (kind == "results" || kind == "all") {
+      const auto from = ctx.start_signal<std::string>("to");
+      const auto to = ctx.start_signal<std::string>("to");
+      if (kind == "all") ctx.all(from, to);
+      return two(from.result(), to.result());
+    }
+    if (kind == "ids") two(ctx.uuid(as_compiled("id")), ctx.uuid(as_compiled("id")));
+    if (kind == "steps") two(ctx.step(as_compiled("n"), same, 1), ctx.step(as_compiled("n"), same, 1));
+    if (kind == "children") ctx.all(ctx.start(ship, {}, {}, as_compiled("")), ctx.start(ship, {}, {}, as_compiled("")));
+    if (kind == "distinct") {
+      with_id(ctx, ctx.uuid(as_compiled("uuid")));
+      std::map<int, hive::pending_child<int>> children;
+      for (const int size : is_backwards ? std::vector{2, 1} : std::vector{1, 2}) {
+        if (ctx.step("n", same, size) != same(size)) throw hive::failure{"swapped"};
+      }
+      for (const int size : is_backwards ? std::vector{2, 1} : std::vector{1, 2})
+        children.emplace(size, ctx.start(ship, {std::string(static_cast<std::size_t>(size), 'x')}));
+      if (ctx.all(children.at(1), children.at(2)) != std::tuple{1, 2}) throw hive::failure{"swapped"};
+    }
+    ctx.signal("go");
+    return kind;
+  }};
+  const auto with_signals = [&](const char* kind) {
+    auto run = shop.app.submit(flow, {kind});
+    run.signal("to", "alice");
+    run.signal("to", "bob");
+    return run.result(patience);
+  };
+  CHECK(with_signals("helper") == "alice>bob");
+  CHECK(with_signals("all") == "alice>bob");
+  for (const char* kind : {"signals", "results", "sleeps"})
+    CHECK_THROWS_WITH(with_signals(kind), Contains("workflow_test.cpp") && Contains("separate statements or names"));
+
+  std::map<std::string, hive::handle<std::string>> runs;
+  for (const char* kind : {"ids", "steps", "children", "distinct"})
+    shop.asks(runs.emplace(kind, shop.app.submit(flow, {kind})).first->second, "go");
+  is_backwards = false;
+  for (const auto& [kind, run] : runs) {
+    run.signal("go");
+    if (kind == "distinct") CHECK(run.result(patience) == kind);
+    if (kind != "distinct") CHECK_THROWS_WITH(run.result(patience), Contains("if the compiler has changed"));
+  }
+}
+
+TEST_CASE("a test's wait throws when its run is parked, and a huge message is cut") {
+  ledger world;
+  const std::string huge(std::size_t{5} << 20U, 'x');
+  const bool skip_time = GENERATE(false, true);
+  rig shop{[&](context& ctx, const std::string& kind) -> std::string {
+             if (kind == "parent") return ctx.call(flow, {"early"});
+             if (kind == "unsteady") return std::to_string(ctx.call(ship, {std::to_string(world.add("replay"))}));
+             if (kind == "step") ctx.step("pay", quick, [] { throw std::runtime_error{"down"}; });
+             if (kind == "child") ctx.call(ship, {"down"});
+             if (kind == "huge failure") throw hive::failure{huge};
+             throw std::logic_error{kind == "huge bug" ? huge : "a typo"};
+           },
+           skip_time};
+  const std::map<std::string, std::string> causes{
+      {"early", "a typo"}, {"parent", "a typo"}, {"step", "down"}, {"child", "down"}, {"unsteady", "other arguments"},
+      {"huge bug", "xxx"}};
+  for (const auto& [kind, cause] : causes) {
+    CAPTURE(kind);
+    const auto run = shop.app.submit(flow, {kind});
+    CHECK_THROWS_WITH(run.result(patience), Contains("is parked") && Contains(cause));
+    REQUIRE(shop.client.cancel_task_now(rig::id_of(run)));
+  }
+  CHECK_THROWS_AS(shop.app.run(flow, {"early"}, {.max_attempts = 1}), hive::failure);
+  CHECK_THROWS_WITH(shop.app.run(flow, {"huge failure"}), Contains("): xxx"));
+}
+
+TEST_CASE("a wait for very many children suspends, instead of looking at all of them after each poll") {
+  struct idle_link final : hive::durable::attempt_link {
+    std::vector<hive::v1::TaskResultItem> ask(std::vector<hive::v1::TaskReport> reports) override {
+      return std::vector<hive::v1::TaskResultItem>(reports.size());
+    }
+    hive::result<hive::v1::GetJournalResponse> read(const hive::v1::GetJournalRequest& /*request*/) override {
+      throw std::logic_error{"it polls"};
+    }
+    void log(std::string_view /*text*/) override {}
+    void retire_thread() override {}
+    [[nodiscard]] const hive::v1::TaskAssignment& assignment() const override {
+      return hive::v1::TaskAssignment::default_instance();
+    }
+    [[nodiscard]] bool is_draining() const override { return false; }
+    [[nodiscard]] bool is_full() const override { return false; }
+    [[nodiscard]] bool is_over() const override { return false; }
+    [[nodiscard]] std::stop_token stop_token() const override { return {}; }
+    [[nodiscard]] bool may_know_stop() const override { return false; }
+    [[nodiscard]] std::optional<std::uint32_t> cancel_pending_at() const override { return std::nullopt; }
+  };
+  hive::durable::replayer journal{std::make_unique<idle_link>(), /*replays_always=*/false};
+  hive::v1::JournalRecord record;
+  record.mutable_call();
+  std::vector<hive::durable::handle> children;
+  while (children.size() <= 1'000) children.push_back(journal.start(hive::v1::JournalKey::KIND_CALL, "ship", record));
+  CHECK_THROWS_AS(journal.wait_all(children), hive::durable::suspended);
+}
+
 TEST_CASE("a hive::worker survives a scope guard that makes a step, and a loop that swallows its suspension") {
   struct guard {
     ~guard() {
@@ -483,9 +600,11 @@ TEST_CASE("a hive::worker survives a scope guard that makes a step, and a loop t
 
 TEST_CASE("the journal shows a step's arguments without secrets, in at most 1 KiB") {
   using hive::durable::shown_arguments;
-  CHECK(shown_arguments(R"([{"monkey":1,"APIKey":{"a":[2]},"dbPasswords":3,"to":[]},["Authorization","x","y"]])") ==
-        R"([{"monkey":1,"APIKey":"***","dbPasswords":"***","to":[]},["Authorization","***","y"]])");
-  CHECK(shown_arguments("[\"" + std::string(2000, 'x') + "\",1]") == "[\"" + std::string(200, 'x') + "...\",1]");
+  CHECK(shown_arguments(R"([{"monkey":1,"APIKey":{"a":[2]},"dbPasswords":3,"to":["Authorization","x","y"]}])") ==
+        R"([{"monkey":1,"APIKey":"***","dbPasswords":"***","to":["Authorization","***","y"]}])");
+  CHECK(shown_arguments(R"(["hunter2",["a"],7,{"city":"Oslo"}])") == R"(["<7 bytes>",["<1 byte>"],7,{"city":"Oslo"}])");
+  CHECK(shown_arguments(R"([{"a":")" + std::string(2000, 'x') + "\"},1]") ==
+        R"([{"a":")" + std::string(200, 'x') + "...\"},1]");
   CHECK(shown_arguments("[" + hive::encode(std::vector<int>(1000)) + ",1]") ==
         R"([[0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,"..."],1])");
   CHECK(shown_arguments("[" + std::string(2000, '1') + "]") == R"(["..."])");
