@@ -416,7 +416,7 @@ TEST_CASE("waits outlast an outage that is longer than the call timeout") {
   here.relay.cut();
   std::set<std::string> seen;
   for (std::size_t i = 0; i < ids.size(); ++i) seen.insert(messages.take());
-  for (const hive::task_id id : ids) CHECK(seen.contains("calls.unserved (" + to_string(id) + "): gone"));
+  for (const hive::task_id id : ids) CHECK(seen.contains("calls.unserved (" + to_string(id) + ") was canceled: gone"));
 }
 
 TEST_CASE("a wait ends although the event of its task's end was purged during an outage") {
