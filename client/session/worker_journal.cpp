@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <future>
+#include <iterator>
 #include <limits>
 #include <utility>
 
@@ -23,7 +24,14 @@ class session_link final : public durable::attempt_link {
   [[nodiscard]] const v1::TaskAssignment& assignment() const override { return task_.assignment; }
   std::vector<v1::TaskResultItem> ask(std::vector<v1::TaskReport> reports) override {
     refuse_forked_child();
-    return session_.ask(shared_.lock(), std::move(reports));
+    // The session looks through its whole queue for each message, so a long list would take quadratic time.
+    constexpr std::ptrdiff_t queued_max = 200;
+    std::vector<v1::TaskResultItem> items;
+    for (auto next = std::move_iterator{reports.begin()}; next.base() != reports.end();) {
+      const auto first = std::exchange(next, next + std::min(queued_max, reports.end() - next.base()));
+      std::ranges::move(session_.ask(shared_.lock(), {first, next}), std::back_inserter(items));
+    }
+    return items;
   }
   result<v1::GetJournalResponse> read(const v1::GetJournalRequest& request) override {
     return session_.read_journal(request);

@@ -531,6 +531,19 @@ TEST_CASE("a test's wait throws when its run is parked, and a huge message is cu
   CHECK_THROWS_WITH(shop.app.run(flow, {"huge failure"}), Contains("): xxx"));
 }
 
+TEST_CASE("children whose records need several messages all get their own results") {
+  rig shop{[](context& ctx, const std::string&) {
+    std::vector<hive::pending_child<int>> children;
+    while (children.size() < 401) children.push_back(ctx.start(ship, {std::string(children.size(), 'x')}));
+    int expected = 0;
+    for (const int size : ctx.all(children)) {
+      if (size != expected++) throw hive::failure{"swapped"};
+    }
+    return std::to_string(expected);
+  }};
+  CHECK(shop.app.submit(flow, {}).result(patience) == "401");
+}
+
 TEST_CASE("a wait for very many children suspends, instead of looking at all of them after each poll") {
   struct idle_link final : hive::durable::attempt_link {
     std::vector<hive::v1::TaskResultItem> ask(std::vector<hive::v1::TaskReport> reports) override {
