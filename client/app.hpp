@@ -92,11 +92,11 @@ class app {
   template <class Out, class In, bool IsWorkflow>
   handle<Out> submit(const declaration<Out(In), IsWorkflow>& called, const std::type_identity_t<In>& input,
                      const task_options& options = {}) {
-    return {state_, create(called, encode(input, "payload"), options), called.type};
+    return {state_, create(called, encode(input, "payload"), options)};
   }
   template <class Out, bool IsWorkflow>
   handle<Out> submit(const declaration<Out(), IsWorkflow>& called, const task_options& options = {}) {
-    return {state_, create(called, detail::no_input, options), called.type};
+    return {state_, create(called, detail::no_input, options)};
   }
 
   /// Creates a task or workflow, and blocks for its result. Throws what submit() and handle::result() throw.
@@ -114,7 +114,7 @@ class app {
   /// of another type fails with invalid_argument.
   template <class Signature, bool IsWorkflow>
   auto handle_of(const declaration<Signature, IsWorkflow>& called, std::string_view id) {
-    return handle<typename declaration<Signature, IsWorkflow>::output>{state_, parse_id(id), called.type};
+    return handle<typename declaration<Signature, IsWorkflow>::output>{state_, {parse_id(id), called.type}};
   }
 
   // ---- plans and files -------------------------------------------------------------------------
@@ -126,12 +126,12 @@ class app {
   /// Calls with the same `idempotency_key` start only one plan. Throws call_error as submit() does.
   template <class Out>
   handle<Out> submit(const plan& steps, const plan_step<Out>& result, std::string idempotency_key = {}) {
-    return {state_, steps.submit(*state_, result, std::move(idempotency_key)), {}};
+    return {state_, {steps.submit(*state_, result, std::move(idempotency_key))}};
   }
   /// Like handle_of(), for a plan whose result is an Out.
   template <class Out>
   handle<Out> handle_of_plan(std::string_view id) {
-    return {state_, parse_id(id), "plan"};
+    return {state_, {parse_id(id), "plan"}};
   }
   /// Starts a plan, and blocks for its result.
   template <class Out>
@@ -151,6 +151,7 @@ class app {
   // ---- serving ---------------------------------------------------------------------------------
 
   /// Makes `handler` serve a task or workflow. Throws call_error if the type has a handler, or the worker has started.
+  /// Only a deferred handler, such as that of an actor, can be replaced by another one while the worker runs.
   ///
   ///     app.on(ship, [](parcel p) { return receipt{...}; });                    // holds a slot and a thread
   ///     app.on(ship, [](parcel p, hive::reply<receipt> done) { ... });          // deferred: holds only a slot
@@ -179,6 +180,7 @@ class app {
       withdraw = add(served, detail::make_body<output, first, input>(shared));
     }
     if constexpr (requires { shared->set_withdrawal(withdraw); }) shared->set_withdrawal(withdraw);
+    if constexpr (requires { shared->check_lifetime(*state_); }) shared->check_lifetime(*state_);
   }
 
   /// Like on(), but replaces the type's handler, for example by a mock in a test. Throws call_error if it has none.
@@ -201,7 +203,7 @@ class app {
   /// run afterwards. The destructor does this too. Throws call_error if a handler calls it.
   void stop();
   /// Why the worker has stopped taking tasks by itself, if it has: the node has refused it, it has too many hung
-  /// handlers, or it has no task type left. The reason is also logged.
+  /// handlers, or the actor of a type has ended and has not been replaced. The reason is also logged.
   [[nodiscard]] std::optional<error> worker_error() const;
 
   /// Replays each unfinished run of the app's workflows against this code, and reports those that it would break. It
@@ -216,7 +218,7 @@ class app {
  private:
   friend const std::shared_ptr<detail::app_state>& detail::state_of(const app& owner);
 
-  std::uint64_t create(const detail::declared& called, std::string payload, const task_options& options);
+  detail::known_task create(const detail::declared& called, std::string payload, const task_options& options);
   detail::ending create_and_wait(const detail::declared& called, std::string payload, const task_options& options);
   static std::uint64_t parse_id(std::string_view id);
   detail::withdrawal add(const detail::declared& served, detail::handler_body body);

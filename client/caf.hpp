@@ -21,7 +21,8 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(hive::task_options)
 /// Tasks, workflows and events as messages in the program's own actor system (CAF 0.17).
 ///
 /// Inputs and results are the program's own types, which it announces to CAF as usual. The input of a declaration
-/// without one is caf::unit. Every call here is thread-safe. The app and the system may be destroyed in either order.
+/// without one is caf::unit. Every call here is thread-safe. Declare the system before the app, which must end first:
+/// the system's destructor waits for a busy worker actor, and nothing tells the app that it has begun.
 ///
 /// Like a monitor, hive does not keep the program's actors alive. Keep the handle of each worker and listener.
 namespace hive {
@@ -76,7 +77,7 @@ caf::message message_or_error(const Make& make) noexcept {
 template <class Out>
 caf::message response_of(const ending& ended) {
   if (ended.refused) return caf::make_message(make_error(*ended.refused));
-  if (ended.failed) return caf::make_message(error_of_task(*ended.failed, ended.reason_text));
+  if (ended.failed) return caf::make_message(error_of_task(ended));
   if constexpr (std::is_void_v<Out>) {
     return {};
   } else {
@@ -97,6 +98,12 @@ caf::message start_task(app_state& state, const declared& called, const caf::mes
   request(state, called, std::move(payload), has_options ? asked.get_as<task_options>(1) : defaults,
           [respond](const ending& ended) { respond(message_or_error([&] { return response_of<Out>(ended); })); });
   return {};
+}
+
+inline void check_is_local(const caf::actor_addr& actor, const char* field) {
+  if (actor.node() != actor.home_system().node())
+    throw_call_error(
+        {errc::invalid_argument, "must not be a remote actor, because events and jobs cannot be serialized", field});
 }
 
 /// Any handle of a listener that the program keeps.
@@ -142,7 +149,8 @@ auto spawn_client(caf::actor_system& system, app& owner, const declaration<Signa
 /// task_actor or a job_actor, and may have further handlers. It gets up to app_options::slots tasks at a time, and may
 /// answer later through a response promise. An error is retried, unless it comes from without_retry().
 ///
-/// When the actor ends, the attempts that it holds fail and are retried, and the app takes no more tasks of this type.
+/// When the actor ends, the attempts that it has begun fail and are retried, and those in its mailbox go back
+/// uncounted. The app takes no more tasks of this type until app::on() gives it a new actor.
 template <class Signature, class... Interface>
 auto to_actor(caf::actor_system& system, const task<Signature>&, const caf::typed_actor<Interface...>& worker) {
   using out = typename task<Signature>::output;
@@ -153,6 +161,7 @@ auto to_actor(caf::actor_system& system, const task<Signature>&, const caf::type
       takes_job || detail::is_among<detail::task_signature<out, in>, Interface...>,
       "the worker of a hive::task<Out(In)> must be a hive::task_actor<Out, In> or a hive::job_actor<Out, In>");
   if (!worker) throw_call_error({errc::invalid_argument, "must be the handle of an actor", "worker"});
+  if constexpr (takes_job) detail::check_is_local(worker.address(), "worker");
   if constexpr (std::is_void_v<in>) {
     return detail::actor_handler<takes_job, out>{system, worker.address()};
   } else {
@@ -175,6 +184,7 @@ auto to_actor(caf::actor_system& system, const task<Signature>& served, caf::typ
 inline void subscribe(caf::actor_system& system, app& owner, const event_options& options,
                       const detail::kept_listener& listener) {
   if (!listener.address) throw_call_error({errc::invalid_argument, "must be the handle of an actor", "listener"});
+  detail::check_is_local(listener.address, "listener");
   const auto& state = detail::state_of(owner);
   auto* const to = caf::actor_cast<detail::listener_bridge*>(
       system.spawn<detail::listener_bridge, caf::hidden>(listener.address, state));

@@ -1,14 +1,18 @@
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <exception>
 #include <functional>
+#include <map>
 #include <memory>
 #include <stop_token>
 #include <string>
 #include <type_traits>
 #include <utility>
 
+#include <caf/mailbox_element.hpp>
 #include <caf/send.hpp>
 
 #include "client/app.hpp"
@@ -24,7 +28,8 @@ struct job_canceled {
   hive::job job;
 };
 
-/// The last message to a listener: the app was destroyed, or the events behind its cursor have been purged.
+/// The last message to a listener: the app was destroyed, the events behind its cursor have been purged, or the cluster
+/// has lost events that it had sent, as after a restore.
 struct subscription_ended {
   error why;
 };
@@ -57,6 +62,14 @@ class serving_bridge : public bridge {
   }
   virtual void on_death(const caf::error& reason) = 0;
 
+  /// Calls `complain` in a second, and quits. A program that is ending drops its handles too, and is gone by then.
+  void quit_after_dropped_handle(const std::function<void()>& complain) {
+    delayed_send(this, std::chrono::seconds{1}, bridge_call{[this, complain] {
+                   complain();
+                   quit();
+                 }});
+  }
+
   void release() override { self_ = nullptr; }
 
  private:
@@ -65,6 +78,43 @@ class serving_bridge : public bridge {
 };
 
 inline constexpr const char* handle_was_dropped = "the program has dropped the last handle of its actor";
+
+/// An attempt on its way to a worker actor. If it is dropped before the actor has read it, it goes back uncounted.
+struct passage {
+  explicit passage(untyped_reply given) : answer(std::move(given)) {}
+  ~passage() { give_back_if_unread(); }
+  passage(const passage&) = delete;
+  passage& operator=(const passage&) = delete;
+
+  void give_back_if_unread() const {
+    if (!*was_read) answer.give_back("the task's actor has ended before it began the task");
+  }
+
+  const untyped_reply answer;
+  const std::shared_ptr<std::atomic<bool>> was_read = std::make_shared<std::atomic<bool>>(false);
+};
+
+/// A request that notes when its content is first read. That CAF bounces a request does not prove that it was never
+/// begun, because the actor may have delegated it to one that has ended.
+class watched_request final : public caf::mailbox_element {
+ public:
+  watched_request(caf::strong_actor_ptr from, caf::message_id id, caf::message task, const passage& way)
+      : mailbox_element(std::move(from), id, {}), task_(std::move(task)), was_read_(way.was_read) {}
+
+  caf::type_erased_tuple& content() override { return read().content(); }
+  [[nodiscard]] const caf::type_erased_tuple& content() const override { return read().content(); }
+  caf::message move_content_to_message() override { return std::move(read()); }
+  [[nodiscard]] caf::message copy_content_to_message() const override { return read(); }
+
+ private:
+  caf::message& read() const {
+    *was_read_ = true;
+    return task_;
+  }
+
+  mutable caf::message task_;
+  const std::shared_ptr<std::atomic<bool>> was_read_;
+};
 
 /// Passes the tasks of one type to a worker actor.
 class worker_bridge final : public serving_bridge {
@@ -77,17 +127,25 @@ class worker_bridge final : public serving_bridge {
   }
 
   template <class Out>
-  void pass(caf::message task, const job& attempt, bool tells_cancel, const reply<Out>& answer) {
+  void pass(caf::message task, const job& attempt, bool tells_cancel, const std::shared_ptr<passage>& way) {
     const auto worker = served();
-    if (!worker) return answer.give_back("the task's actor has ended");
-    const auto on_error = [this, answer, until = tells_cancel ? tell_cancel(attempt) : nullptr](caf::error& why) {
-      fail(answer, why);
+    if (!worker) return;
+    const caf::message_id id = new_request_id(caf::message_priority::normal);
+    open_.emplace(id, way);
+    worker->enqueue(caf::mailbox_element_ptr{new watched_request{ctrl(), id, std::move(task), *way}}, context());
+    const caf::response_handle<caf::event_based_actor, caf::message, false> asked{id.response_id(), this};
+    const auto on_error = [this, id, way, until = tells_cancel ? tell_cancel(attempt) : nullptr](caf::error& why) {
+      open_.erase(id);
+      fail(*way, why);
     };
-    const auto asked = request(worker, caf::infinite, std::move(task));
+    const auto on_result = [this, id, answer = reply<Out>{way->answer}](const auto&... result) {
+      open_.erase(id);
+      answer.send(result...);
+    };
     if constexpr (std::is_void_v<Out>) {
-      asked.then([answer] { answer.send(); }, on_error);
+      asked.then([on_result] { on_result(); }, on_error);
     } else {
-      asked.then([answer](const Out& result) { answer.send(result); }, on_error);
+      asked.then([on_result](const Out& result) { on_result(result); }, on_error);
     }
   }
 
@@ -99,18 +157,23 @@ class worker_bridge final : public serving_bridge {
                                                                        [way = port, tell] { way->post(tell); });
   }
 
-  void fail(const untyped_reply& answer, const caf::error& why) {
-    if (why.category() != retry_category || !why.context().match_elements<caf::error, std::int64_t>())
-      return answer.retry(task_message(system(), why));
-    const std::string message = task_message(system(), why.context().get_as<caf::error>(0));
-    const duration delay{why.context().get_as<std::int64_t>(1)};
-    delay.count() < 0 ? answer.fail(message) : answer.retry(message, delay);
+  void fail(const passage& way, const caf::error& why) {
+    way.give_back_if_unread();  // only the first answer counts
+    const bool is_wrapped =
+        why.category() == retry_category && why.context().match_elements<caf::error, std::int64_t>();
+    const failure failed = failure_of_actor(system(), is_wrapped ? why.context().get_as<caf::error>(0) : why);
+    const duration delay{is_wrapped ? why.context().get_as<std::int64_t>(1) : 0};
+    way.answer.fail(delay.count() < 0
+                        ? std::make_exception_ptr(failed)
+                        : std::make_exception_ptr(typed_retry{failed.what(), failed.error_type(), delay}));
   }
 
   void on_death(const caf::error& reason) override {
-    stop_serving(reason == caf::exit_reason::unreachable
-                     ? handle_was_dropped
-                     : "its actor has ended: " + (reason ? system().render(reason) : "it has quit"));
+    if (reason == caf::exit_reason::unreachable) {
+      fail_open(handle_was_dropped);
+      return quit_after_dropped_handle([this] { stop_serving(handle_was_dropped); });
+    }
+    stop_serving("its actor has ended: " + (reason ? system().render(reason) : "it has quit"));
     quit();
   }
 
@@ -120,27 +183,40 @@ class worker_bridge final : public serving_bridge {
   }
 
   void stop_serving(const std::string& why) {
-    if (const auto withdraw = std::exchange(withdraw_, nullptr)) withdraw(to_string(error{errc::unavailable, why, {}}));
+    if (const auto withdraw = std::exchange(withdraw_, nullptr)) withdraw(why);
+    fail_open(why);
+  }
+
+  void fail_open(const std::string& why) {
+    for (const auto& [id, way] : std::exchange(open_, {})) fail(*way, make_error(errc::unavailable, why));
   }
 
   withdrawal withdraw_;
+  std::map<caf::message_id, std::shared_ptr<passage>> open_;
 };
+
+/// Logs a warning if the app was created before the system, and will therefore probably be destroyed after it.
+void warn_if_app_is_older(const app_state& state, caf::actor_system& system);
 
 /// What to_actor() returns. `Input` is the task's input, or nothing.
 template <bool TakesJob, class Out, class... Input>
 class actor_handler {
  public:
   actor_handler(caf::actor_system& system, const caf::actor_addr& worker)
-      : bridge_(caf::actor_cast<worker_bridge*>(system.spawn<worker_bridge, caf::hidden>(worker))),
+      : system_(&system),
+        bridge_(caf::actor_cast<worker_bridge*>(system.spawn<worker_bridge, caf::hidden>(worker))),
         port_(bridge_->port) {}
 
   void set_withdrawal(const withdrawal& withdraw) const {
     port_->post([to = bridge_, withdraw] { to->serve(withdraw); });
   }
 
+  void check_lifetime(const app_state& state) const { warn_if_app_is_older(state, *system_); }
+
   void operator()(job& attempt, Input... input, const reply<Out>& answer) const {
-    port_->post([to = bridge_, task = pack(attempt, std::move(input)...), attempt, answer]() mutable {
-      to->pass(std::move(task), attempt, TakesJob, answer);
+    port_->post([to = bridge_, task = pack(attempt, std::move(input)...), attempt,
+                 way = std::make_shared<passage>(answer)]() mutable {
+      to->template pass<Out>(std::move(task), attempt, TakesJob, way);
     });
   }
 
@@ -151,6 +227,7 @@ class actor_handler {
     return caf::make_message(std::move(input));
   }
 
+  caf::actor_system* system_;
   worker_bridge* bridge_;  // valid only in the calls that `port_` runs
   std::shared_ptr<bridge_port> port_;
 };
@@ -186,12 +263,7 @@ class listener_bridge final : public serving_bridge {
   void on_death(const caf::error& reason) override {
     subscription_ = nullptr;
     if (reason != caf::exit_reason::unreachable) return quit();
-    // A program that is ending drops its handles too, and should get no warning.
-    const auto warn = [this] {
-      warn_of_lost_listener(*state_);
-      quit();
-    };
-    delayed_send(this, std::chrono::seconds{1}, bridge_call{warn});
+    quit_after_dropped_handle([this] { warn_of_lost_listener(*state_); });
   }
 
   void release() override {

@@ -35,7 +35,7 @@ struct event {
 
 /// Which events a subscription gets, and where it starts. An event must match every list that is not empty.
 struct event_options {
-  /// A name that ends in a star is a prefix, as in "task.*".
+  /// A name that ends in a star is a prefix, as in "task.*". A likely misspelling is logged as a warning.
   std::vector<std::string> names{};
   std::vector<std::string> task_types{};
   std::vector<std::string> task_ids{};

@@ -17,12 +17,20 @@ namespace detail {
 
 class app_state;
 
+/// A task, and what is known of it. A node that has lost its data gives the same id to another task.
+struct known_task {
+  std::uint64_t id = 0;
+  std::string type{};                // empty: any
+  std::string idempotency_key{};     // empty: any
+  std::int64_t created_unix_ms = 0;  // 0: any
+};
+
 /// How a wait has ended. At most one of `failed` and `refused` is set.
 struct ending {
-  std::string result{};             // JSON, if the task has completed
-  std::optional<failure> failed{};  // the task has ended without a result
-  std::string reason_text{};        // with `failed`: its message without the task's name
-  std::optional<error> refused{};   // a call was refused, or the wait ended before the task
+  std::string result{};                          // JSON, if the task has completed
+  std::optional<failure> failed{};               // the task has ended without a result
+  std::optional<std::string> handler_message{};  // with `failed`, if the handler's own error has ended the task
+  std::optional<error> refused{};                // a call was refused, or the wait ended before the task
 
   /// Returns `result`, or throws failure or call_error.
   [[nodiscard]] const std::string& result_or_throw() const;
@@ -36,9 +44,8 @@ struct ending {
 /// The part of a handle that does not depend on the type of its result.
 class untyped_handle {
  public:
-  /// `type`: the type that the task must have; empty for any.
-  untyped_handle(std::shared_ptr<app_state> state, std::uint64_t id, std::string type)
-      : state_(std::move(state)), id_(id), type_(std::move(type)) {}
+  untyped_handle(std::shared_ptr<app_state> state, known_task task)
+      : state_(std::move(state)), task_(std::move(task)) {}
 
   /// The task's id, such as "task-0000000000g5m". app::handle_of() or handle_of_plan() takes it, in any process.
   [[nodiscard]] std::string id() const;
@@ -95,8 +102,7 @@ class untyped_handle {
   [[nodiscard]] app_state& usable_state() const;
 
   std::shared_ptr<app_state> state_;
-  std::uint64_t id_;
-  std::string type_;
+  known_task task_;
 };
 
 }  // namespace detail
@@ -129,7 +135,8 @@ class handle : public detail::untyped_handle {
   /// Blocks until the task has ended, and returns its result. The wait outlasts any outage of the cluster.
   ///
   /// Throws `failure` if the task has failed or was canceled, and bad_value if its result is no T. Throws call_error
-  /// with deadline_exceeded after `timeout`; the task then goes on. A timeout of 0 only checks.
+  /// with deadline_exceeded after `timeout`; the task then goes on. A timeout of 0 only checks. Throws call_error with
+  /// not_found if the cluster no longer has the task, as after a restore.
   ///
   /// A task that waits keeps its slot, so it could deadlock its worker. In a task, waiting for an unfinished task that
   /// the same worker could run therefore throws `failure`. Use a workflow and `ctx.call` instead.

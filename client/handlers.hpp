@@ -22,10 +22,17 @@ using deferred_body = std::function<void(job&, std::string_view input, untyped_r
 using workflow_body = std::function<std::string(const app_attempt&)>;
 using handler_body = std::variant<task_body, deferred_body, workflow_body>;
 
-/// Makes a worker stop serving one type, for example because the actor behind it has died. Its deferred tasks fail as
-/// retryable with `why`, its blocking ones finish, and those that have not started go back uncounted. Other types are
-/// not disturbed. Without a type left, the worker ends; see app::worker_error(). Thread-safe, never blocks, and does
-/// nothing once the app is gone. app::on() passes one to a handler that has a member `set_withdrawal`.
+/// A retry_later that names the type of its error, as a `failure` can.
+struct typed_retry : retry_later {
+  typed_retry(const std::string& message, std::string type, duration delay)
+      : retry_later(message, delay), error_type(std::move(type)) {}
+  std::string error_type;
+};
+
+/// Makes a worker stop serving one type, for example because the actor behind it has died, until app::on() replaces the
+/// handler. Tasks that have not started go back uncounted, and the handler must still end those that it has. Other
+/// types are not disturbed. Thread-safe, never blocks, and does nothing once the handler is replaced or the app is
+/// gone. app::on() passes one to a handler that has a member `set_withdrawal`.
 using withdrawal = std::function<void(const std::string& why)>;
 
 /// Calls a handler with its context if it takes one.

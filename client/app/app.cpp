@@ -24,10 +24,12 @@ std::shared_ptr<detail::app_state> open_app(std::string name, int edition, app_o
   return make_shared_in_parent<detail::app_state>(std::move(name), std::move(options));
 }
 
-task_id create_task_of(detail::app_state& state, v1::TaskSpec spec) {
+detail::known_task create_task_of(detail::app_state& state, v1::TaskSpec spec) {
+  detail::known_task task = detail::identify(spec);
   const task_change created = async_client{state.connection}.create_task(std::move(spec)).get().value();
   state.log_warning(created.id.value, created.warning);
-  return created.id;
+  task.id = created.id.value;
+  return task;
 }
 
 }  // namespace
@@ -42,10 +44,10 @@ app::~app() {
   state_->close();
 }
 
-std::uint64_t app::create(const detail::declared& called, std::string payload, const task_options& options) {
+detail::known_task app::create(const detail::declared& called, std::string payload, const task_options& options) {
   detail::throw_if_failed(state_->check_usable());
   handler_scope::check_outside_workflow("app.submit");
-  return create_task_of(*state_, detail::make_spec(called, std::move(payload), options).value()).value;
+  return create_task_of(*state_, detail::make_spec(called, std::move(payload), options).value());
 }
 
 detail::ending app::create_and_wait(const detail::declared& called, std::string payload, const task_options& options) {
@@ -55,10 +57,10 @@ detail::ending app::create_and_wait(const detail::declared& called, std::string 
   v1::TaskSpec spec = detail::make_spec(called, std::move(payload), options).value();
   // Before the task exists, so that the error leaves none behind.
   handler_scope::check_wait(*state->connection, {}, spec);
-  const task_id id = create_task_of(*state, std::move(spec));
+  const detail::known_task task = create_task_of(*state, std::move(spec));
   // This checks again, because only a connected app knows for certain whether it shares its cluster with the worker.
-  if (handler_scope::is_in_task()) return detail::read_or_wait_for_end(*state, id, called.type, std::nullopt);
-  return detail::wait_for_end(*state, id, called.type, std::nullopt);
+  if (handler_scope::is_in_task()) return detail::read_or_wait_for_end(*state, task, std::nullopt);
+  return detail::wait_for_end(*state, task, std::nullopt);
 }
 
 std::uint64_t app::parse_id(std::string_view id) { return parse_task_id(id, "id").value().value; }

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <cstddef>
 #include <functional>
 #include <map>
@@ -41,6 +42,7 @@ class app_state : public std::enable_shared_from_this<app_state> {
 
   const std::string name;
   const app_options options;
+  const std::chrono::system_clock::time_point created_at = std::chrono::system_clock::now();
   /// `hive::client{connection}` has the blocking calls.
   const std::shared_ptr<channel> connection;
   const std::shared_ptr<task_watcher> watcher;

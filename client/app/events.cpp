@@ -1,14 +1,19 @@
 #include <future>
+#include <iterator>
+#include <sstream>
 #include <utility>
 
 #include <google/protobuf/text_format.h>
+#include <spdlog/logger.h>
 
+#include "base/nearest_name.hpp"
 #include "base/text.hpp"
 #include "base/time_text.hpp"
 #include "client/app/app_state.hpp"
 #include "client/calls/subscriber.hpp"
 #include "client/calls/text_rules.hpp"
 #include "client/network/forks.hpp"
+#include "config/logging.hpp"
 
 namespace hive::detail {
 namespace {
@@ -79,6 +84,32 @@ event to_plain_event(const v1::Event& stored) {
   return plain;
 }
 
+/// The names in docs/reference/events.md.
+constexpr const char* built_in_events =
+    "task.created task.queued task.blocked task.leased task.started task.progressed task.logged task.returned "
+    "task.retry_scheduled task.repeated task.answered task.moved task.cancel_requested task.timed_out task.annotated "
+    "task.recorded task.signaled task.signals_dropped task.signal_rejected task.approval_requested task.suspended "
+    "task.parked task.resolved task.cleanup_failed task.message_dropped task.restarted task.diverged "
+    "task.journal_large task.completed task.failed task.canceled task.skipped task.purged plan.created plan.started "
+    "plan.paused plan.resumed plan.failing plan.canceling plan.retried plan.completed plan.failed plan.canceled "
+    "worker.registered worker.draining worker.undrained worker.lost worker.deregistered worker.purged token.created "
+    "token.revoked token.expired limit.set limit.held limit.released limit.deleted queue.set queue.paused "
+    "queue.resumed queue.deleted schedule.created schedule.changed schedule.paused schedule.resumed schedule.fired "
+    "schedule.skipped schedule.ended schedule.deleted hold.created hold.released webhook.set webhook.paused "
+    "webhook.resumed webhook.deleted rule.failed definition.set definition.deleted ";
+
+/// Programs publish events under names of their own, so only one that is nearly a built-in name is suspect.
+void warn_of_misspellings(const std::vector<std::string>& names) {
+  constexpr std::size_t typos_max = 2;
+  std::istringstream words{built_in_events};
+  const std::vector<std::string> known{std::istream_iterator<std::string>{words}, {}};
+  for (const std::string& name : names) {
+    const std::string meant = nearest_name(name, known);
+    if (name.ends_with('*') || meant.empty() || meant == name || edit_distance(name, meant) > typos_max) continue;
+    config::logger("client")->warn("a subscription names an unknown event name={}: did you mean '{}'?", name, meant);
+  }
+}
+
 subscribe_options to_subscribe_options(const event_options& given) {
   if (given.window == 0) throw_call_error({errc::invalid_argument, "must be 1 to 10000", "window"});
   subscribe_options options;
@@ -92,6 +123,7 @@ subscribe_options to_subscribe_options(const event_options& given) {
   throw_if_failed(check_texts(filter));
   if (given.after) options.after = event_seq{*given.after};
   options.window = given.window;
+  warn_of_misspellings(given.names);
   return options;
 }
 
@@ -146,6 +178,7 @@ canceler subscribe(app_state& state, const event_options& options, std::function
                                      owner.post([self, stored] { self->deliver(stored); });
                                    }));
   listener->source->await_acknowledgments();
+  listener->source->check_history_with(state.watcher->linearizable());
   const auto first = std::make_shared<std::promise<result<void>>>();
   listener->source->start([first](result<void> outcome) { first->set_value(std::move(outcome)); },
                           if_alive([](app_state& owner, const auto& self, const error& why) {

@@ -41,9 +41,12 @@ failure failure_of_task(const v1::Task& task) {
 
 ending ending_of(result<v1::Task> task) {
   if (!task) return {.refused = task.failure()};
-  if (task->status().state() != v1::TASK_STATE_COMPLETED)
-    return {.failed = failure_of_task(*task), .reason_text = task->status().reason_text()};
-  return {.result = std::move(*task->mutable_result()->mutable_payload())};
+  const v1::TaskStatus& status = task->status();
+  if (status.state() == v1::TASK_STATE_COMPLETED)
+    return {.result = std::move(*task->mutable_result()->mutable_payload())};
+  ending ended{.failed = failure_of_task(*task)};
+  if (status.reason() == v1::REASON_HANDLER_ERROR) ended.handler_message = status.reason_text();
+  return ended;
 }
 
 error not_ended(task_id id) { return {errc::deadline_exceeded, to_string(id) + " has not ended in time", {}}; }
@@ -84,14 +87,15 @@ std::optional<error> find_parked(app_state& state, task_id awaited,
 }
 
 /// Blocks for one wait, which `begin` starts: task_watcher::follow or task_watcher::read_once.
-result<v1::Task> block_on(app_state& state, decltype(&task_watcher::follow) begin, task_id id, const std::string& type,
+result<v1::Task> block_on(app_state& state, decltype(&task_watcher::follow) begin, const known_task& awaited,
                           std::optional<duration> timeout) {
   task_watcher& watcher = *state.watcher;
+  const task_id id{awaited.id};
   const auto promise = std::make_shared<std::promise<result<v1::Task>>>();
   auto future = promise->get_future();
   const auto number = watcher.open([promise](result<v1::Task> task) { promise->set_value(std::move(task)); });
   if (!number) return number.failure();
-  (watcher.*begin)(*number, id, type);
+  (watcher.*begin)(*number, awaited);
   const auto end = std::chrono::steady_clock::now() + std::clamp(timeout.value_or(timeout_max), {}, timeout_max);
   std::map<std::uint64_t, std::uint32_t> first_counts;
   while (state.options.replay_always && std::chrono::steady_clock::now() + parking_check_pause < end &&
@@ -140,15 +144,16 @@ task_watcher::wait_number open_request(app_state& state, std::function<void(endi
 
 /// Creates the task of a request, and then follows it.
 void create_and_follow(app_state& state, task_watcher::wait_number number, v1::TaskSpec spec) {
-  if (spec.idempotency_key().empty()) spec.set_idempotency_key(unique_key());
-  auto on_created = [weak = state.weak_from_this(), number, type = spec.type(),
-                     bytes = spec.payload().size()](const result<v1::TaskResultItem>& created) {
+  known_task task = identify(spec);
+  auto on_created = [weak = state.weak_from_this(), number, task = std::move(task),
+                     bytes = spec.payload().size()](const result<v1::TaskResultItem>& created) mutable {
     const auto alive = weak.lock();
     if (!alive) return;
     alive->unsent_bytes -= bytes;
     if (!created) return alive->watcher->finish(number, created.failure());
     alive->log_warning(created->task_id(), created->warning());
-    alive->watcher->follow(number, task_id{created->task_id()}, type);
+    task.id = created->task_id();
+    alive->watcher->follow(number, std::move(task));
   };
   state.unsent_bytes += spec.payload().size();
   state.connection->batched().create->add(std::move(spec), std::move(on_created));
@@ -162,23 +167,30 @@ const std::string& ending::result_or_throw() const {
   return result;
 }
 
-ending wait_for_end(app_state& state, task_id id, const std::string& type, std::optional<duration> timeout) {
-  return ending_of(block_on(state, &task_watcher::follow, id, type, timeout));
+known_task identify(v1::TaskSpec& spec) {
+  if (spec.idempotency_key().empty()) spec.set_idempotency_key(unique_key());
+  // A unique key can lead to the task of an earlier call.
+  return {.type = spec.type(), .idempotency_key = spec.has_unique() ? "" : spec.idempotency_key()};
 }
 
-ending read_or_wait_for_end(app_state& state, task_id id, const std::string& type, std::optional<duration> timeout) {
+ending wait_for_end(app_state& state, const known_task& awaited, std::optional<duration> timeout) {
+  return ending_of(block_on(state, &task_watcher::follow, awaited, timeout));
+}
+
+ending read_or_wait_for_end(app_state& state, const known_task& awaited, std::optional<duration> timeout) {
   const auto began = std::chrono::steady_clock::now();
   const auto read_timeout = timeout ? std::optional{std::max(*timeout, first_read_time)} : std::nullopt;
-  auto task = block_on(state, &task_watcher::read_once, id, type, read_timeout);
+  auto task = block_on(state, &task_watcher::read_once, awaited, read_timeout);
   if (!task || is_final(task->status().state())) return ending_of(std::move(task));
-  if (timeout && *timeout <= duration{}) return {.refused = not_ended(id)};
+  if (timeout && *timeout <= duration{}) return {.refused = not_ended(task_id{awaited.id})};
   check_may_wait(state, *task);
   if (timeout) *timeout -= std::chrono::floor<duration>(std::chrono::steady_clock::now() - began);
-  return wait_for_end(state, id, task->spec().type(), timeout);
+  return wait_for_end(
+      state, {awaited.id, task->spec().type(), awaited.idempotency_key, task->status().created_unix_ms()}, timeout);
 }
 
-void call_at_end(app_state& state, task_id id, const std::string& type, std::function<void(ending)> done) {
-  state.watcher->follow(open_request(state, std::move(done)), id, type);
+void call_at_end(app_state& state, const known_task& awaited, std::function<void(ending)> done) {
+  state.watcher->follow(open_request(state, std::move(done)), awaited);
 }
 
 void request(app_state& state, const declared& called, std::string payload, const task_options& options,

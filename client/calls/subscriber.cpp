@@ -99,6 +99,7 @@ void subscriber::subscribe() {
   if (!session) return;
   if (needed_level(options_.filter) > release_level(session->hello)) return end(node_is_too_old());
   if (is_release_1_1_or_older(session->hello) && caller_.has_scope()) return end(scopes_are_unknown());
+  if (begin_history_check(*session)) return;
   v1::SubscribeRequest request;
   set_request_caller(request, caller_);
   std::uint64_t number = 0;
@@ -151,6 +152,7 @@ void subscriber::on_subscribed(std::uint64_t number, const link_session_ptr& ses
     return subscribe_after(resubscribe_pause);
   }
   report_first({});
+  find_landmark();
   for (const auto& batch : early) on_batch(batch);
   // The link may have left the node while the answer was on its way, and have said so before there was a subscription.
   if (owner_->connection().current() == session) return;
@@ -159,6 +161,52 @@ void subscriber::on_subscribed(std::uint64_t number, const link_session_ptr& ses
     if (number == attempt_) subscription_id_ = 0;
   }
   subscribe();
+}
+
+bool subscriber::begin_history_check(const link_session& session) {
+  std::unique_lock lock(mutex_);
+  if (!history_ || ended_ || landmark_.seq == 0 || checked_generation_ == session.generation) return false;
+  const landmark known = landmark_;
+  lock.unlock();
+  read_event(known.seq, [known, generation = session.generation](subscriber& self, const auto& page) {
+    if (!page && is_passing(page.failure().code)) return self.subscribe_after(resubscribe_pause);
+    const bool is_there = page && !page->events().empty() && page->events(0).seq() == known.seq;
+    // A read of a purged event is refused, except that of the first one, which begins with what is kept.
+    const bool may_be_purged = !page || (known.seq == 1 && page->last_seq() != 0);
+    if (is_there ? page->events(0).time_unix_ms() != known.time_unix_ms : !may_be_purged) {
+      return self.end({errc::failed_precondition,
+                       "the cluster has lost event " + std::to_string(known.seq) +
+                           ": it was restored from a backup, or has started with other data", "after_seq"});
+    }
+    std::unique_lock checked(self.mutex_);
+    self.checked_generation_ = generation;
+    checked.unlock();
+    self.subscribe();
+  });
+  return true;
+}
+
+void subscriber::find_landmark() {
+  if (!history_) return;
+  std::unique_lock lock(mutex_);
+  const std::uint64_t seq = received_.value_or(0);
+  if (landmark_.seq != 0 || seq == 0) return;
+  lock.unlock();
+  read_event(seq, [](subscriber& self, const auto& page) {
+    const std::lock_guard found(self.mutex_);
+    if (page && !page->events().empty() && self.landmark_.seq == 0)
+      self.landmark_ = {page->events(0).seq(), page->events(0).time_unix_ms()};
+  });
+}
+
+void subscriber::read_event(std::uint64_t seq, std::function<void(subscriber&, const result<v1::ReadEventsResponse>&)> done) {
+  v1::ReadEventsRequest request;
+  request.set_after_seq(seq - 1);
+  request.set_limit(1);
+  history_->start(std::move(request), repeat::always,
+                  [weak = weak_from_this(), done = std::move(done)](const result<v1::ReadEventsResponse>& page) {
+                    if (const auto self = weak.lock()) done(*self, page);
+                  });
 }
 
 void subscriber::subscribe_after(milliseconds pause) {
@@ -193,6 +241,7 @@ void subscriber::on_batch(const v1::EventBatch& batch) {
     for (const auto& event : batch.events()) {
       if (event.seq() <= *received_) continue;
       received_ = event.seq();
+      landmark_ = {event.seq(), event.time_unix_ms()};
       if (awaits_acknowledgments_) delivered_ = event.seq();
       if (direct_)
         fresh.push_back(&event);
@@ -210,6 +259,7 @@ void subscriber::on_batch(const v1::EventBatch& batch) {
   }
   changed_.notify_all();
   for (const auto* event : fresh) direct_(*event);
+  find_landmark();
 }
 
 void subscriber::on_ended(const v1::SubscriptionEnded& ended) {

@@ -37,6 +37,9 @@ class subscriber : public link_observer, public std::enable_shared_from_this<sub
   /// Makes the events that the sink has taken count against the window until acknowledge_through(). Call it first.
   void await_acknowledgments() { awaits_acknowledgments_ = true; }
   void acknowledge_through(event_seq handled);
+  /// Makes the subscription end if, after a reconnect, the log no longer has an event that it once had, as after a
+  /// restore. `reads` must be linearizable, because a new leader can lag. Call it first.
+  void check_history_with(std::shared_ptr<channel> reads) { history_ = std::move(reads); }
   void stop();
   /// stop(), then waits for a callback that is running, unless this is its thread.
   void close();
@@ -54,7 +57,18 @@ class subscriber : public link_observer, public std::enable_shared_from_this<sub
   void on_link_down(const error& why) override;
 
  private:
+  /// An event that the log has had. Its time tells it from another event with the same number.
+  struct landmark {
+    std::uint64_t seq = 0;
+    std::int64_t time_unix_ms = 0;
+  };
+
   void subscribe();
+  /// Returns true if the history must be checked first. subscribe() is then called again.
+  bool begin_history_check(const link_session& session);
+  /// Takes the event at the cursor as the landmark, while the filter has let none through.
+  void find_landmark();
+  void read_event(std::uint64_t seq, std::function<void(subscriber&, const result<v1::ReadEventsResponse>&)> done);
   void unsubscribe(const caf::strong_actor_ptr& bus, std::uint64_t id);
   void on_subscribed(std::uint64_t number, const link_session_ptr& session, result<v1::SubscribeResponse> reply);
   void on_push(const caf::message& content);
@@ -81,6 +95,9 @@ class subscriber : public link_observer, public std::enable_shared_from_this<sub
   std::uint64_t subscription_id_ = 0;  // 0: not subscribed now
   std::uint64_t attempt_ = 0;          // tells a late answer from the current one
   std::uint64_t delivered_ = 0;        // the newest event that the sink has taken, if it acknowledges them itself
+  std::shared_ptr<channel> history_;
+  landmark landmark_;
+  std::optional<std::uint64_t> checked_generation_;  // of the link's session that has the landmark
   bool awaits_acknowledgments_ = false;
   bool is_asking_ = false;
   bool is_stopped_ = false;  // by its owner

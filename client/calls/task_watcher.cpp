@@ -20,6 +20,21 @@ std::shared_ptr<channel> with_linearizable_reads(channel& connection) {
   return channel::open(settings, connection.connection().shared_ptr()).value();  // shares the link
 }
 
+/// Checks that `found` is the task that is known, and notes when it was created.
+result<void> recognize(detail::known_task& known, const v1::Task& found) {
+  if (known.created_unix_ms == 0) known.created_unix_ms = found.status().created_unix_ms();
+  const bool has_key = known.idempotency_key.empty() || known.idempotency_key == found.spec().idempotency_key();
+  if (!has_key || known.created_unix_ms != found.status().created_unix_ms()) {
+    return error{errc::not_found,
+                 "the cluster has lost " + to_string(task_id{known.id}) + ", and has given its id to another task",
+                 "id"};
+  }
+  if (known.type.empty() || found.spec().type() == known.type) return {};
+  return error{errc::invalid_argument,
+               to_string(task_id{known.id}) + " has the type '" + found.spec().type() + "', not '" + known.type + "'",
+               "id"};
+}
+
 }  // namespace
 
 task_watcher::task_watcher(std::shared_ptr<channel> connection)
@@ -32,23 +47,24 @@ result<task_watcher::wait_number> task_watcher::open(callback done) {
   return last_number_;
 }
 
-void task_watcher::follow(wait_number number, task_id id, std::string type) {
+void task_watcher::follow(wait_number number, detail::known_task task) {
+  std::call_once(observes_link_, [this] { connection_->connection().observe(weak_from_this()); });
+  const task_id id{task.id};
   std::unique_lock lock(mutex_);
   const auto found = waits_.find(number);
   if (found == waits_.end()) return;
-  const auto shared = type_feeds_.find(type);
+  const auto shared = type_feeds_.find(task.type);
   const bool is_new = shared == type_feeds_.end();
   const feed_ptr source = is_new ? std::make_shared<feed>() : shared->second;
   if (is_new && task_feeds_ < task_feeds_max) {
     source->only = id;
     ++task_feeds_;
   } else if (is_new) {
-    source->type = type;
-    type_feeds_.emplace(type, source);
+    source->type = task.type;
+    type_feeds_.emplace(task.type, source);
   }
   source->waits.emplace(id, number);
-  found->second.id = id;
-  found->second.type = std::move(type);
+  found->second.task = std::move(task);
   found->second.source = source;
   const bool is_confirmed = source->is_confirmed;
   lock.unlock();
@@ -56,13 +72,12 @@ void task_watcher::follow(wait_number number, task_id id, std::string type) {
   if (is_confirmed) read(number);
 }
 
-void task_watcher::read_once(wait_number number, task_id id, std::string type) {
+void task_watcher::read_once(wait_number number, detail::known_task task) {
   {
     const std::lock_guard lock(mutex_);
     const auto found = waits_.find(number);
     if (found == waits_.end()) return;
-    found->second.id = id;
-    found->second.type = std::move(type);
+    found->second.task = std::move(task);
   }
   read(number);
 }
@@ -75,6 +90,17 @@ void task_watcher::close(const error& why) {
     for (const auto& [number, unused] : waits_) numbers.push_back(number);
   }
   for (const wait_number number : numbers) finish(number, why);
+}
+
+void task_watcher::on_link_up(const link_session_ptr&) {
+  std::vector<wait_number> numbers;
+  {
+    const std::lock_guard lock(mutex_);
+    for (const auto& [number, one] : waits_) {
+      if (one.source) numbers.push_back(number);
+    }
+  }
+  for (const wait_number number : numbers) read(number, reading::linearizable);
 }
 
 void task_watcher::subscribe(const feed_ptr& source) {
@@ -144,7 +170,7 @@ void task_watcher::read(wait_number number, reading how) {
   if (found == waits_.end()) return;
   found->second.must_read_again = std::exchange(found->second.is_reading, true);
   if (found->second.must_read_again) return;
-  get_item wanted{.id = found->second.id.value, .with_result = true};
+  get_item wanted{.id = found->second.task.id, .with_result = true};
   lock.unlock();
   channel& through = how == reading::local ? *connection_ : *linearizable_;
   through.batched().get->add(std::move(wanted), [weak = weak_from_this(), number, how](result<v1::GetTaskItem> reply) {
@@ -162,10 +188,8 @@ void task_watcher::on_read(wait_number number, reading how, result<v1::GetTaskIt
   const bool must_read_again = one.must_read_again;
   const bool wants_any_state = one.source == nullptr;
   const bool is_same_node = one.source && session && session == one.source->first_session;
-  if (reply && !one.type.empty() && reply->task().spec().type() != one.type) {
-    reply =
-        error{errc::invalid_argument,
-              to_string(one.id) + " has the type '" + reply->task().spec().type() + "', not '" + one.type + "'", "id"};
+  if (reply) {
+    if (const auto same = recognize(one.task, reply->task()); !same) reply = same.failure();
   }
   lock.unlock();
   if (reply && (wants_any_state || is_final(reply->task().status().state())))
@@ -189,7 +213,7 @@ void task_watcher::finish(wait_number number, result<v1::Task> outcome) {
   const wait& one = removed.mapped();
   one.done(std::move(outcome));
   std::shared_ptr<subscriber> unused;
-  if (one.source) one.source->waits.erase({one.id, number});
+  if (one.source) one.source->waits.erase({task_id{one.task.id}, number});
   if (one.source && one.source->waits.empty()) {
     unused = std::exchange(one.source->events, nullptr);
     if (one.source->only.is_set())

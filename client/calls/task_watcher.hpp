@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "client/calls/channel.hpp"
+#include "client/handle.hpp"
 #include "client/types.hpp"
 
 namespace hive {
@@ -26,7 +27,10 @@ class subscriber;
 /// A wait reads its task once the feed is confirmed, and again at each event about it. The first read sees an earlier
 /// end, and the feed reports a later one, because it resumes at its cursor after a failover. A new leader can lag
 /// behind the node that has served the feed, so an unfinished task is then read again behind a barrier.
-class task_watcher : public std::enable_shared_from_this<task_watcher> {
+///
+/// No event tells of a task that a restore or a lost data directory has taken away. So each wait also reads its task
+/// after every reconnect, and fails with not_found unless it is still the same task.
+class task_watcher : public link_observer, public std::enable_shared_from_this<task_watcher> {
  public:
   /// Gets the task with its result. It is called under the watcher's lock, so it must only pass its argument on.
   using callback = std::function<void(result<v1::Task>)>;
@@ -36,14 +40,19 @@ class task_watcher : public std::enable_shared_from_this<task_watcher> {
 
   /// Begins a wait, whose task may not exist yet. Calls `done` exactly once.
   result<wait_number> open(callback done);
-  /// Ends the wait when this task is final. `type` is the type that the task must have; empty for any.
-  void follow(wait_number number, task_id id, std::string type);
+  /// Ends the wait when this task is final.
+  void follow(wait_number number, detail::known_task task);
   /// Ends the wait as soon as this task has been read, in any state.
-  void read_once(wait_number number, task_id id, std::string type);
+  void read_once(wait_number number, detail::known_task task);
   /// Ends the wait with this outcome, unless it has ended.
   void finish(wait_number number, result<v1::Task> outcome);
   /// Fails all waits, and makes open() fail.
   void close(const error& why);
+  /// The same connection, for reads that must see everything that has been acknowledged.
+  [[nodiscard]] const std::shared_ptr<channel>& linearizable() const { return linearizable_; }
+
+  void on_link_up(const link_session_ptr& session) override;
+  void on_link_down(const error&) override {}
 
  private:
   struct feed {
@@ -58,8 +67,7 @@ class task_watcher : public std::enable_shared_from_this<task_watcher> {
 
   struct wait {
     callback done;
-    task_id id{};
-    std::string type{};
+    detail::known_task task{};
     feed_ptr source{};  // null: it reads only once
     bool is_reading = false;
     bool must_read_again = false;
@@ -76,6 +84,7 @@ class task_watcher : public std::enable_shared_from_this<task_watcher> {
 
   const std::shared_ptr<channel> connection_;
   const std::shared_ptr<channel> linearizable_;
+  std::once_flag observes_link_;
   std::mutex mutex_;
   std::unordered_map<wait_number, wait> waits_;
   std::map<std::string, feed_ptr> type_feeds_;

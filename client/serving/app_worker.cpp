@@ -70,13 +70,27 @@ worker_options worker_options_of(const detail::app_state& state) {
 
 }  // namespace
 
-std::weak_ptr<const void> app_worker::add(const std::string& type, detail::handler_body body) {
+app_worker::borrowed_handler app_worker::add(const std::string& type, detail::handler_body body) {
   detail::throw_if_failed(state_->check_usable());
+  auto handler = std::make_shared<const detail::handler_body>(std::move(body));  // destroyed without the lock
   const std::lock_guard lock(mutex_);
-  if (worker_ || is_stopped_) refuse_call("cannot add a handler for " + type + ": call on() before start() or work()");
-  if (handlers_.contains(type))
+  const auto is_deferred = [](const auto& one) { return std::holds_alternative<detail::deferred_body>(*one); };
+  // The old one need not be withdrawn yet, because a supervisor can learn of an actor's end before the app does.
+  const bool replaces = worker_ && handlers_.contains(type) && is_deferred(handlers_[type]) && is_deferred(handler);
+  if (is_stopped_ || (worker_ && !replaces))
+    refuse_call("cannot add a handler for " + type + ": call on() before start() or work()");
+  if (!replaces && handlers_.contains(type))
     throw_call_error({errc::already_exists, type + " already has a handler; to mock it, call replace()", "type"});
-  return handlers_[type] = std::make_shared<const detail::handler_body>(std::move(body));
+  if (replaces && worker_->session()->refusal().code != errc::none) throw_call_error(worker_->session()->refusal());
+  handlers_[type].swap(handler);
+  withdrawn_.erase(type);
+  if (replaces) {
+    std::unique_lock in_slot(slots_[type]->mutex);
+    slots_[type]->handler = handlers_[type];
+    in_slot.unlock();
+    worker_->session()->resume(type);
+  }
+  return handlers_[type];
 }
 
 void app_worker::remove(const std::string& type) {
@@ -88,16 +102,14 @@ void app_worker::remove(const std::string& type) {
   if (!removed) throw_call_error({errc::not_found, type + " has no handler to replace", "type"});
 }
 
-void app_worker::withdraw(const std::string& type, const std::string& why) {
+void app_worker::withdraw(const std::string& type, const borrowed_handler& handler, const std::string& why) {
   if (is_forked_child()) return;
-  handler_table::node_type removed;  // destroyed without the lock
-  std::unique_lock lock(mutex_);
-  if (!handlers_.contains(type)) return;
-  if (worker_) {
-    lock.unlock();
-    return session()->withdraw(type, why);
-  }
-  removed = handlers_.extract(type);
+  const auto withdrawn = handler.lock();  // destroyed without the lock
+  const std::lock_guard lock(mutex_);
+  if (!handlers_.contains(type) || handlers_[type] != withdrawn) return;
+  withdrawn_.emplace(type, why);
+  if (worker_) return worker_->session()->withdraw(type, why);
+  handlers_.erase(type);
   config::logger("worker")->warn("the worker takes no more tasks of a type type={}: {}", type, why);
 }
 
@@ -113,8 +125,12 @@ worker& app_worker::launch(bool owns_process) {
   for (const auto& [type, body] : handlers_) {
     if (std::holds_alternative<detail::workflow_body>(*body)) rules->workflows.insert(type);
     if (std::holds_alternative<detail::deferred_body>(*body)) rules->deferred.insert(type);
-    made->on(type, [borrowed = std::weak_ptr{body}](task_context& running) -> task_outcome {
-      const auto handler = borrowed.lock();
+    const auto current = slots_[type] = std::make_shared<slot>();
+    current->handler = body;
+    made->on(type, [current](task_context& running) -> task_outcome {
+      std::unique_lock in_slot(current->mutex);
+      const auto handler = current->handler.lock();
+      in_slot.unlock();
       return handler ? call_app_handler(*handler, running) : task_returned{"the worker was stopped"};
     });
   }
@@ -159,8 +175,12 @@ bool app_worker::close() {
 
 std::optional<error> app_worker::worker_error() const {
   const worker_session* const running = session();
-  if (running == nullptr || running->refusal().code == errc::none) return std::nullopt;
-  return running->refusal();
+  if (running != nullptr && running->refusal().code != errc::none) return running->refusal();
+  if (is_forked_child()) return std::nullopt;
+  const std::lock_guard lock(mutex_);
+  if (withdrawn_.empty()) return std::nullopt;
+  const auto& [type, why] = *withdrawn_.begin();
+  return error{errc::failed_precondition, "the worker takes no tasks of the type " + type + ": " + why, "task_types"};
 }
 
 app_worker::handler_table app_worker::workflows() const {
@@ -181,7 +201,7 @@ std::shared_ptr<app_worker> app::make_worker() const { return make_shared_in_par
 detail::withdrawal app::add(const detail::declared& served, detail::handler_body body) {
   const auto added = worker_->add(served.type, std::move(body));
   return [weak = std::weak_ptr{worker_}, added, type = std::string{served.type}](const std::string& why) {
-    if (const auto serving = weak.lock(); serving && !added.expired()) serving->withdraw(type, why);
+    if (const auto serving = weak.lock()) serving->withdraw(type, added, why);
   };
 }
 

@@ -20,10 +20,12 @@ class app_worker {
 
   explicit app_worker(std::shared_ptr<detail::app_state> state) : state_(std::move(state)) {}
 
-  /// The returned pointer expires when the handler is replaced.
-  std::weak_ptr<const void> add(const std::string& type, detail::handler_body body);
+  using borrowed_handler = std::weak_ptr<const detail::handler_body>;
+
+  borrowed_handler add(const std::string& type, detail::handler_body body);
   void remove(const std::string& type);
-  void withdraw(const std::string& type, const std::string& why);
+  /// Does nothing if `handler` no longer serves the type.
+  void withdraw(const std::string& type, const borrowed_handler& handler, const std::string& why);
   void start();
   int work();
   void stop();
@@ -33,6 +35,12 @@ class app_worker {
   [[nodiscard]] worker_session* session() const;
 
  private:
+  /// Where the worker's threads find the handler of a type, which add() can replace.
+  struct slot {
+    std::mutex mutex;
+    borrowed_handler handler;
+  };
+
   worker& launch(bool owns_process);
   /// Returns false if a hung thread is left.
   bool close();
@@ -40,7 +48,9 @@ class app_worker {
   const std::shared_ptr<detail::app_state> state_;
   mutable std::mutex mutex_;
   handler_table handlers_;
-  std::unique_ptr<worker> worker_;  // set once
+  std::map<std::string, std::shared_ptr<slot>> slots_;
+  std::map<std::string, std::string> withdrawn_;  // why, by type
+  std::unique_ptr<worker> worker_;                // set once
   bool is_stopped_ = false;
 };
 

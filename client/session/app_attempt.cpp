@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/utf8.hpp"
+#include "client/handlers.hpp"
 #include "client/job.hpp"
 #include "client/network/forks.hpp"
 #include "client/session/worker_session.hpp"
@@ -59,6 +60,8 @@ task_failure failure_of(const std::exception_ptr& thrown) {
   } catch (const retry_later& error) {
     task_failure delayed = current_failure(error.what(), true, error.retry_after());
     delayed.hold_limits = error.hold_limits();
+    if (const auto* const typed = dynamic_cast<const detail::typed_retry*>(&error))
+      delayed.error_type = typed->error_type;
     return delayed;
   } catch (const task_error& error) {
     return current_failure(error.what(), error.is_retryable(), error.retry_after());

@@ -79,16 +79,19 @@ void worker_session::complete(const running_task_ptr& task, task_outcome outcome
 }
 
 void worker_session::withdraw(const std::string& type, const std::string& why) {
-  std::vector<running_task_ptr> unanswered;
   bool is_last = false;
+  std::uint64_t resumptions = 0;
   {
     lock_type lock(mutex_);
     if (status_ == worker_status::stopped || withdrawn_.contains(type)) return;
     withdrawn_.insert(type);
-    is_last = withdrawn_.size() == handlers_.size();
+    is_last = has_no_type_left();
+    resumptions = resumptions_;
+    // An offer without types would mean any type, so the worker rests instead.
+    if (is_last) is_resting_ = true;
+    if (is_last) must_undrain_ = false;
     const auto release = [&](const running_task_ptr& task) {
       if (task->assignment.spec().type() != type) return;
-      if (task->is_deferred) unanswered.push_back(task);
       if (!task->is_started && waiting_.remove(task)) give_back(lock, {task}, type_withdrawn);
     };
     for (const auto& [key, task] : held_) release(task);
@@ -96,17 +99,34 @@ void worker_session::withdraw(const std::string& type, const std::string& why) {
   }
   config::logger("worker")->warn("the worker takes no more tasks of a type name=\"{}\" type={}: {}", options_.name,
                                  type, why);
-  if (is_last) give_up({errc::failed_precondition, "no task type is left: " + why, "task_types"});
-  for (const auto& task : unanswered) complete(task, task_failure{why, /*is_retryable=*/true, {}, {}});
   send_reports();
+  if (!is_last) return renew_offer();
+  request_drain();
+  if (!app_->owns_process) return;
+  constexpr std::chrono::seconds time_to_respawn{5};
+  link_->shared().timers().after(time_to_respawn, [weak = weak_from_this(), resumptions, why] {
+    const auto self = weak.lock();
+    if (self && self->resumptions_ == resumptions)
+      self->give_up({errc::failed_precondition, "no task type is left: " + why, "task_types"});
+  });
+}
+
+void worker_session::resume(const std::string& type) {
+  lock_type lock(mutex_);
+  const bool was_resting = has_no_type_left();
+  if (withdrawn_.erase(type) == 0) return;
+  ++resumptions_;
+  lock.unlock();
+  if (was_resting) end_rest();
   renew_offer();
 }
 
-/// Registers again if the node still offers a withdrawn type. The new session keeps the tasks of the old one.
+/// Registers again if the node has other types than the worker serves. The new session keeps the tasks of the old one.
 void worker_session::renew_offer() {
   {
     const std::lock_guard lock(mutex_);
-    if (!link_session_ || is_drain_requested_ || withdrawn_when_registering_ == withdrawn_.size()) return;
+    if (!link_session_ || is_drain_requested_ || has_no_type_left() || withdrawn_when_registering_ == withdrawn_)
+      return;
     link_session_ = nullptr;
     status_ = worker_status::connecting;
   }

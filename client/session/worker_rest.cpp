@@ -35,6 +35,7 @@ void worker_session::begin_rest(lock_type& lock, const std::string& why) {
 void worker_session::end_rest() {
   {
     const std::lock_guard lock(mutex_);
+    if (has_no_type_left()) return;
     is_resting_ = false;
     if (is_drain_requested_ || is_drained_) return;
     must_undrain_ = true;

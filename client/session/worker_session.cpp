@@ -154,7 +154,7 @@ void worker_session::register_now() {
     early_.clear();
     add_running(*request.mutable_running());
     *request.mutable_spec() = make_spec();
-    withdrawn_when_registering_ = withdrawn_.size();
+    withdrawn_when_registering_ = withdrawn_;
   }
   if (!app_ && options_.has_durable_functions && !is_release_1_1_or_older(session->hello))
     request.mutable_spec()->set_journal_level(durable::declared_journal_level);

@@ -160,6 +160,8 @@ class worker_session : public link_observer, public std::enable_shared_from_this
   void complete(const running_task_ptr& task, task_outcome outcome);
   /// See app::withdraw. The worker must have a handler for `type`.
   void withdraw(const std::string& type, const std::string& why);
+  /// Undoes withdraw(), if it has been called for `type`.
+  void resume(const std::string& type);
 
   // For an app, in worker_watchdog.cpp. See app_attempt for the first two.
   void watch_abandoned(running_task_ptr task, std::string step, std::weak_ptr<void> life);
@@ -250,6 +252,7 @@ class worker_session : public link_observer, public std::enable_shared_from_this
   void add_app_fields(v1::WorkerSpec& spec) const;
   bool leave_handler(running_task& task, task_outcome& outcome);
   void renew_offer();
+  [[nodiscard]] bool has_no_type_left() const { return !withdrawn_.empty() && withdrawn_.size() == handlers_.size(); }
   void give_up(const error& why);
 
   // worker_watchdog.cpp: hung handlers
@@ -307,7 +310,8 @@ class worker_session : public link_observer, public std::enable_shared_from_this
   std::vector<running_task_ptr> stopping_;  // dropped, and their handlers still run
   std::vector<running_task_ptr> stopped_;   // dropped, and the report of their end is not answered yet
   app_rules::type_set withdrawn_;
-  std::size_t withdrawn_when_registering_ = 0;
+  app_rules::type_set withdrawn_when_registering_;
+  std::atomic<std::uint64_t> resumptions_{0};
   std::vector<abandoned_thread> abandoned_;
   std::size_t starting_deferred_ = 0;  // threads of the pool that have taken a deferred task
   bool is_leaving_ = false;            // stop() or close() was called

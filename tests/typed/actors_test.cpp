@@ -1,13 +1,15 @@
 // docs/clients/actors.md quotes lines of this file.
 #include <chrono>
-#include <future>
+#include <condition_variable>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include <google/protobuf/empty.pb.h>
+#include <caf/io/middleman.hpp>
 #include <catch2/catch.hpp>
 #include <hive/caf.hpp>
 #include <hive/caf_operations.hpp>
@@ -59,6 +61,33 @@ struct scene {
   caf::actor_system system{config};
   std::optional<hive::app> owner;
 };
+
+/// Collects the library's log while it lives.
+class log_lines {
+ public:
+  log_lines() {
+    hive::set_log_callback([this](hive::log_level, std::string_view line) {
+      const std::lock_guard lock{mutex_};
+      text_ += line;
+      changed_.notify_all();
+    });
+  }
+  ~log_lines() { hive::set_log_callback({}); }
+
+  bool has(std::string_view part, std::chrono::seconds patience = {}) {
+    std::unique_lock lock{mutex_};
+    return changed_.wait_for(lock, patience, [&] { return text_.find(part) != std::string::npos; });
+  }
+
+ private:
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  std::string text_;
+};
+
+std::uint16_t port_of(const hive::test_node& node) {
+  return static_cast<std::uint16_t>(std::stoi(node.options().endpoint.substr(sizeof "127.0.0.1")));
+}
 
 /// Waits for the response to a request.
 template <class Response, class Asked>
@@ -216,20 +245,132 @@ TEST_CASE("each listener has its own cursor and window, and learns when its subs
   CHECK(next<hive::subscription_ended>(mailer).why.code == errc::unavailable);
 }
 
-TEST_CASE("the library warns when a listener's last handle is dropped") {
+TEST_CASE("the library warns of a dropped listener and of a misspelled event") {
+  log_lines log;
   scene here;
-  std::promise<void> warned;
-  hive::set_log_callback([&](hive::log_level, std::string_view text) {
-    if (text.find("dropped the last handle") != std::string_view::npos) warned.set_value();
-  });
   auto listener = here.system.spawn([]() -> caf::behavior { return {[](const hive::event&) {}}; });
-  hive::broadcast(here.system, *here.owner, {"task.*"}, {listener});
+  hive::broadcast(here.system, *here.owner, {"task.*", "task.failed", "task.invoiced"}, {listener});
+  CHECK_FALSE(log.has("unknown event"));
+  hive::broadcast(here.system, *here.owner, {"task.complete"}, {listener});
+  CHECK(log.has("did you mean 'task.completed'?"));
   listener = nullptr;
-  CHECK(warned.get_future().wait_for(1min) == std::future_status::ready);
-  hive::set_log_callback({});
+  CHECK(log.has("dropped the last handle", 1min));
 }
 
-TEST_CASE("the actor system can end before the app") {
+TEST_CASE("a program that declares the system, the app and its worker in this order gets no warning") {
+  log_lines log;
+  {
+    scene here;
+    const auto worker = here.system.spawn(shipping);
+    here.owner->on(ship, hive::to_actor(here.system, ship, worker));
+    here.owner->start();
+    here.owner->run(ship, {"a book"});
+  }
+  CHECK_FALSE(log.has("dropped the last handle"));
+  CHECK_FALSE(log.has("older than the actor system"));
+}
+
+TEST_CASE("a remote listener is refused") {
+  struct networked : small_config {
+    networked() { load<caf::io::middleman>(); }
+  };
+  scene here;
+  networked near_config;
+  networked far_config;
+  caf::actor_system near{near_config};
+  caf::actor_system far{far_config};
+  const caf::scoped_actor listener{far};
+  const auto port = far.middleman().publish(caf::actor{listener}, 0, "127.0.0.1");
+  REQUIRE(port);
+  const auto remote = near.middleman().remote_actor("127.0.0.1", *port);
+  REQUIRE(remote);
+  CHECK_THROWS_WITH(hive::subscribe(near, *here.owner, {}, *remote), Catch::Contains("remote actor"));
+}
+
+TEST_CASE("the text of a failure is never taken for an error code") {
+  scene here;
+  caf::scoped_actor self{here.system};
+  here.owner->on(ship, [](const parcel& given) -> receipt { throw hive::failure{given.item}; });
+  here.owner->start();
+  const auto client = hive::spawn_client(here.system, *here.owner, ship);
+  for (const char* text : {"Invoice #42: already paid", "unavailable: sold out"}) {
+    const auto why = hive::to_error(error_of(self->request(client, 1min, parcel{text})));
+    CHECK(why.code == errc::failed_precondition);
+    CHECK(why.field == "task.failed");
+    CHECK_THAT(why.message, Catch::EndsWith(text));
+  }
+}
+
+TEST_CASE("a new actor takes over the tasks that the old one never began") {
+  scene here;
+  auto& system = here.system;
+  auto& app = *here.owner;
+  caf::scoped_actor self{system};
+  caf::scoped_actor doomed{system};
+  const auto old = caf::actor_cast<shipper>(doomed);
+  app.on(ship, hive::to_actor(system, ship, old));
+  app.start();
+  const auto begun = app.submit(ship, {"a vase"}, {.max_attempts = 1});
+  doomed->receive([&](const parcel&) { return doomed->make_response_promise(); });
+  const auto unread = app.submit(ship, {"a book"}, {.max_attempts = 1});
+  doomed->await_data();
+  doomed->cleanup(caf::exit_reason::kill, nullptr);
+  CHECK_THROWS_WITH(begun.result(1min), Catch::Contains("its actor has ended"));
+  CHECK(app.worker_error().has_value());
+
+  const auto worker = system.spawn(shipping);
+  app.on(ship, hive::to_actor(system, ship, worker));
+  CHECK(unread.result(1min).tracking == "a book 0");
+  CHECK_FALSE(app.worker_error().has_value());
+}
+
+TEST_CASE("a task that an actor has delegated to an ended one counts as begun") {
+  scene here;
+  const auto ended = here.system.spawn(shipping);
+  caf::anon_send_exit(ended, caf::exit_reason::kill);
+  caf::scoped_actor { here.system } -> wait_for(ended);
+  const auto worker = here.system.spawn([ended](shipper::pointer self) -> shipper::behavior_type {
+    return {[=](const parcel& given) { return self->delegate(ended, given); }};
+  });
+  here.owner->on(ship, hive::to_actor(here.system, ship, worker));
+  here.owner->start();
+  CHECK_THROWS_AS(here.owner->submit(ship, {"a book"}).result(1min), hive::failure);
+}
+
+TEST_CASE("waits and subscriptions end with an error when the node has lost its data") {
+  std::optional<hive::test_node> node{std::in_place, hive::test_node_options{.skip_time = false}};
+  auto options = node->options();
+  const std::string address = options.endpoint;
+  hive::test::tcp_relay relay{port_of(*node)};
+  options.endpoint = "127.0.0.1:" + std::to_string(relay.port());
+  small_config config;
+  caf::actor_system system{config};
+  hive::app app{"shop", 2028, options};
+  caf::scoped_actor self{system};
+  caf::scoped_actor listener{system};
+  hive::broadcast(system, app, {"task.created"}, {listener});
+  const auto submitted = app.submit(ship, {"a book"});
+  const auto open = self->request(hive::spawn_client(system, app, ship), 1min, parcel{"a pen"});
+  next<hive::event>(listener);
+  next<hive::event>(listener);
+  app.submit(ping);  // the answer to the request's creation has come before this one
+  next<hive::event>(listener);
+
+  relay.hold_answers(true);
+  node.emplace(hive::test_node_options{.skip_time = false, .arguments = {"--listen", address}});
+  hive::app other{"other", 2028, node->options()};
+  other.on(ship, [](const parcel& given) { return receipt{given.item}; });
+  other.start();
+  for (int i = 0; i < 2; ++i) other.run(ship, {"a stranger's"});
+  relay.hold_answers(false);
+
+  CHECK((error_of(open) == errc::not_found));
+  CHECK_THROWS_WITH(submitted.result(1min), Catch::Contains("has given its id to another task"));
+  CHECK_THAT(next<hive::subscription_ended>(listener).why.message, Catch::Contains("has lost event"));
+}
+
+TEST_CASE("an actor system with idle workers can end before the app, which warns of that order") {
+  log_lines log;
   const hive::test_node node{{.skip_time = false}};
   hive::app app{"shop", 2028, node.options()};
   const auto delayed = hive::task_options{.delay = 1h, .idempotency_key = "open"};
@@ -240,6 +381,7 @@ TEST_CASE("the actor system can end before the app") {
     const auto worker = system.spawn(shipping);
     const auto listener = system.spawn([]() -> caf::behavior { return {[](const hive::event&) {}}; });
     app.on(ship, hive::to_actor(system, ship, worker));
+    CHECK(log.has("older than the actor system"));
     app.start();
     hive::broadcast(system, app, {"task.*"}, std::vector{listener});
     const auto client = hive::spawn_client(system, app, ship);
@@ -308,7 +450,7 @@ TEST_CASE("an operation outlasts a lost connection, and counts against the bound
   namespace v1 = hive::v1;
   const hive::test_node node{{.skip_time = false}};
   auto options = node.options();
-  hive::test::tcp_relay relay{static_cast<std::uint16_t>(std::stoi(options.endpoint.substr(sizeof "127.0.0.1")))};
+  hive::test::tcp_relay relay{port_of(node)};
   options.endpoint = "127.0.0.1:" + std::to_string(relay.port());
   options.requests_max = 1;
   hive::app app{"shop", 2028, options};

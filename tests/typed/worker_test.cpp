@@ -327,7 +327,7 @@ TEST_CASE_METHOD(bench, "an app gives back what outlasts its drain, and a reply 
   }
 }
 
-TEST_CASE_METHOD(bench, "a withdrawn type fails its attempts and gets no more, while other tasks go on") {
+TEST_CASE_METHOD(bench, "a withdrawn type gets no more tasks, while other tasks go on") {
   mailbox<deferred_call> calls;
   hive::detail::withdrawal withdraw_later;
   hive::detail::withdrawal withdraw_twice;
@@ -340,6 +340,7 @@ TEST_CASE_METHOD(bench, "a withdrawn type fails its attempts and gets no more, w
   const std::string held = caller.submit(later, {2}).id();
   const deferred_call orphan = calls.take();
   withdraw_later("the actor has died");
+  orphan.done.retry("the actor has died");
   REQUIRE(comes_true([&] { return worker().spec().task_types_size() == 1 && status(held).failures() == 1; }));
   const std::string unwanted = caller.submit(later, {3}).id();
   const auto wanted = caller.submit(twice, {4});
@@ -352,11 +353,16 @@ TEST_CASE_METHOD(bench, "a withdrawn type fails its attempts and gets no more, w
   CHECK(wanted.result(patience) == 8);
   CHECK(status(other.id()).attempt() == 1);
   CHECK(status(unwanted).attempt() == 0);
-  CHECK(!app.worker_error());
+  CHECK_THAT(app.worker_error().value().message, Contains("the actor has died"));
 
   withdraw_twice("the other actor has died");
-  CHECK_THAT(app.worker_error().value().message, Contains("no task type is left: the other actor has died"));
-  CHECK(comes_true([&] { return worker().state() == hive::v1::WORKER_STATE_GONE; }));
+  CHECK(comes_true([&] { return worker().state() == hive::v1::WORKER_STATE_DRAINING; }));
+
+  app.on(twice, forwarder{&calls});
+  withdraw_twice("this handler has been replaced");
+  const auto resumed = caller.submit(twice, {5});
+  calls.take().done.send(10);
+  CHECK(resumed.result(patience) == 10);
 }
 
 TEST_CASE_METHOD(bench, "withdrawing a type from a busy worker repeats no task of another type") {
