@@ -1,10 +1,11 @@
 #include "client/worker.hpp"
 
 #include <array>
-#include <cerrno>
+#include <atomic>
 #include <csignal>
+#include <cstdlib>
+#include <mutex>
 
-#include <sys/eventfd.h>
 #include <unistd.h>
 
 #include "base/worker_features.hpp"
@@ -22,21 +23,15 @@ constexpr std::uint32_t slots_max = 4096;
 /// How soon a signal is noticed.
 constexpr milliseconds signal_slice{50};
 
-int signal_event = -1;  // written by the handler: the one thing that it may do
-
-void on_signal(int) {
-  const int saved = errno;
-  const std::uint64_t one = 1;
-  [[maybe_unused]] auto written = ::write(signal_event, &one, sizeof one);
-  errno = saved;
-}
-
-/// SIGTERM, SIGINT and SIGHUP counted while it lives; SIGHUP stays ignored where it was (nohup). A handler and not
-/// sigwait, because threads that were started before may have the signals unblocked.
+/// Counts SIGTERM, SIGINT and SIGHUP for all workers of the process, while any watch lives. SIGHUP stays ignored where
+/// it was (nohup). A handler and not sigwait, because threads that were started before may have the signals unblocked.
 class signal_watch {
  public:
   signal_watch() {
-    signal_event = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    const std::lock_guard lock(mutex_);
+    if (watches_++ > 0) return;
+    received_ = 0;
+    owner_ = ::getpid();
     struct sigaction action {};
     action.sa_handler = on_signal;
     action.sa_flags = SA_RESTART;
@@ -46,24 +41,43 @@ class signal_watch {
     }
   }
   ~signal_watch() {
-    for (std::size_t i = 0; i < signals.size(); ++i) ::sigaction(signals[i], &old_[i], nullptr);
-    ::close(signal_event);
-    signal_event = -1;
+    const std::lock_guard lock(mutex_);
+    if (--watches_ == 0) restore();
   }
   signal_watch(const signal_watch&) = delete;
   signal_watch& operator=(const signal_watch&) = delete;
 
-  /// How many came since the last call.
-  std::uint64_t take() {
-    std::uint64_t count = 0;
-    return ::read(signal_event, &count, sizeof count) == sizeof count ? count : 0;
-  }
+  static unsigned received() { return received_; }
 
  private:
+  static void restore() {
+    for (std::size_t i = 0; i < signals.size(); ++i) ::sigaction(signals[i], &old_[i], nullptr);
+  }
+
+  static void on_signal(int number) {
+    ++received_;
+    if (::getpid() == owner_) return;
+    // A forked child has no worker, so the signal does what it would do without one.
+    restore();
+    ::raise(number);
+  }
+
   static constexpr std::array<int, 3> signals{SIGTERM, SIGINT, SIGHUP};
-  std::array<struct sigaction, 3> old_{};
+  static inline std::mutex mutex_;
+  static inline int watches_ = 0;
+  static inline std::array<struct sigaction, 3> old_{};
+  static inline std::atomic<pid_t> owner_{0};
+  static inline std::atomic<unsigned> received_{0};
   const program_signals unblocked_;  // the program may have blocked them since, and no thread of ours takes them
 };
+
+/// The thread that has called exit(), or 0.
+std::atomic<pid_t> exiting_thread{0};
+
+/// Blocks the main thread for ever if another one is in exit(). Returning from main() would replace its exit status.
+void yield_to_exit() {
+  while (::gettid() == ::getpid() && exiting_thread != 0 && exiting_thread != ::gettid()) ::pause();
+}
 
 /// What of the options the node reads as text.
 v1::WorkerSpec texts_of(const worker_options& options) {
@@ -170,24 +184,29 @@ result<void> worker::run() {
 }
 
 result<void> worker::run_started(bool handles_signals, const std::function<result<worker*>()>& begin) {
+  if (is_forked_child()) return forked_child_error();
+  // Registered after a static worker was constructed, so it runs before that worker's destructor.
+  [[maybe_unused]] static const int registered = std::atexit([] { exiting_thread = ::gettid(); });
   std::optional<signal_watch> signals;
   if (handles_signals) signals.emplace();
   const result<worker*> started = begin();
   if (!started) return started.failure();
-  worker_session& running = *(*started)->session_;
-  std::uint64_t signals_received = 0;
+  const auto kept = (*started)->session_;  // exit() on another thread may destroy the worker
+  worker_session& running = *kept;
+  const milliseconds drain_timeout = (*started)->options_.drain_timeout;
   std::optional<std::chrono::steady_clock::time_point> give_up;
   while (!running.wait(signal_slice)) {
-    if (signals) signals_received += signals->take();
+    const unsigned signals_received = signals ? signal_watch::received() : 0;
     if (signals_received > 0) running.drain();
     // Also without a connection, when a drain does not get far. A worker that retires lets its tasks finish first.
     const bool is_draining = running.status() == worker_status::draining;
     const bool is_leaving =
         signals_received > 0 || (running.is_retiring() ? running.running_count() == 0 : is_draining);
-    if (is_leaving && !give_up) give_up = std::chrono::steady_clock::now() + (*started)->options_.drain_timeout;
+    if (is_leaving && !give_up) give_up = std::chrono::steady_clock::now() + drain_timeout;
     const bool is_late = give_up && std::chrono::steady_clock::now() >= *give_up;
     if (signals_received > 1 || is_late) running.stop();
   }
+  yield_to_exit();
   const error refusal = running.refusal();
   if (refusal.code != errc::none) return refusal;
   return {};
