@@ -2,9 +2,14 @@
 
 #include <array>
 #include <atomic>
+#include <cerrno>
 #include <exception>
 #include <random>
 #include <string_view>
+#include <vector>
+
+#include <fcntl.h>
+#include <unistd.h>
 
 #include <caf/io/basp_broker.hpp>
 #include <caf/io/middleman.hpp>
@@ -34,6 +39,23 @@ class calling_thread final : public caf::execution_unit {
     intrusive_ptr_release(job);
   }
 };
+
+/// Throws call_error unless the descriptors that CAF needs are free, because CAF would end the process. Also fills
+/// closed standard descriptors with ones that can be neither read nor written: the program's output would otherwise
+/// go into a pipe or socket of the library.
+void prepare_descriptors() {
+  constexpr std::size_t needed = 3;  // an epoll and a pipe
+  std::vector<int> spare;
+  int failure = 0;
+  while (spare.size() < needed && failure == 0) {
+    const int opened = ::open("/", O_PATH | O_CLOEXEC);
+    if (opened < 0) failure = errno;
+    if (opened > STDERR_FILENO) spare.push_back(opened);
+  }
+  for (const int one : spare) ::close(one);
+  if (failure == EMFILE || failure == ENFILE)
+    throw call_error({errc::resource_exhausted, "hive cannot start, because too many files are open", {}});
+}
 
 }  // namespace
 
@@ -71,6 +93,7 @@ runtime::~runtime() {
 
 caf::actor_system& runtime::system() {
   std::call_once(system_once_, [this] {
+    prepare_descriptors();
     const blocked_signals inherited_by_caf_threads;
     config_ = std::make_unique<system_config>(2);
     system_ = std::make_unique<caf::actor_system>(*config_);
