@@ -18,7 +18,7 @@ namespace {
 /// Warns once per variable, because a program may load its settings several times.
 void warn_of(const std::vector<unknown_variable>& variables) {
   static std::mutex mutex;
-  static std::set<std::string> warned;
+  static auto& warned = *new std::set<std::string>;  // a static destructor may load settings
   const std::lock_guard lock(mutex);
   for (const unknown_variable& variable : variables) {
     if (warned.insert(variable.name).second)

@@ -134,18 +134,19 @@ result<spdlog::sink_ptr> open_sink(const log_config& log) {
 }  // namespace
 
 const std::vector<std::string>& log_components() {
-  static const std::vector<std::string> names{
-      "hived",           "node",        "ledger",          "task_manager", "dispatcher",
-      "worker_registry", "event_bus",   "plan_supervisor", "timekeeper",   "persistence",
-      "metrics",         "config",      "client",          "worker",       "executor",
-      "hivectl",         "gate",        "cluster",         "replicator",   "clock",
-      "cluster_manager", "copy_server", "plan_intake",     "pulse",        "purger",
-      "scheduler",       "tracer",      "webhook_sender",  "files"};
+  // Never destroyed, like the levels, because a static destructor may load settings.
+  static const auto& names =
+      *new std::vector<std::string>{"hived",           "node",        "ledger",          "task_manager", "dispatcher",
+                                    "worker_registry", "event_bus",   "plan_supervisor", "timekeeper",   "persistence",
+                                    "metrics",         "config",      "client",          "worker",       "executor",
+                                    "hivectl",         "gate",        "cluster",         "replicator",   "clock",
+                                    "cluster_manager", "copy_server", "plan_intake",     "pulse",        "purger",
+                                    "scheduler",       "tracer",      "webhook_sender",  "files"};
   return names;
 }
 
 const std::vector<std::string>& log_levels() {
-  static const std::vector<std::string> names{"trace", "debug", "info", "warn", "error", "off"};
+  static const auto& names = *new std::vector<std::string>{"trace", "debug", "info", "warn", "error", "off"};
   return names;
 }
 

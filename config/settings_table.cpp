@@ -128,7 +128,7 @@ result<void> check_polling(const std::string& text, const std::string& name) {
   return check_one_of(text, name, {"auto", "on", "off"});
 }
 
-const std::string allowed_components = "COMPONENT=LEVEL; components: ";
+constexpr const char* allowed_components = "COMPONENT=LEVEL; components: ";
 
 std::vector<setting> log_settings(log_config& log, const std::string& section, const std::string& prefix) {
   return {

@@ -24,7 +24,8 @@ constexpr std::size_t queued_calls_max = 10'000;
 constexpr milliseconds retry_pause_min{10};
 constexpr milliseconds retry_pause_max{500};
 
-const error closed{errc::unavailable, "the client was closed", {}};
+// Never destroyed, because a static client may be destroyed later.
+const error& closed = *new error{errc::unavailable, "the client was closed", {}};
 
 const google::protobuf::Descriptor& request_type(const channel::call& one) {
   return *view_message(one.content)->GetDescriptor();

@@ -1,6 +1,7 @@
 #include "client/calls/text_rules.hpp"
 
 #include <algorithm>
+#include <mutex>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -62,7 +63,11 @@ std::string find_bad_text_in(const Message& message, const Reflection& reflectio
 /// Those of a type in which text may stand, itself or below. Looked up once a thread: a plan has a hundred thousand
 /// messages of one type.
 const std::vector<const FieldDescriptor*>& text_fields_of(const google::protobuf::Descriptor& type) {
-  thread_local std::unordered_map<const google::protobuf::Descriptor*, std::vector<const FieldDescriptor*>> known;
+  // Never destroyed, and not thread-local either, because a static destructor may make calls.
+  static auto& known =
+      *new std::unordered_map<const google::protobuf::Descriptor*, std::vector<const FieldDescriptor*>>;
+  static std::mutex mutex;
+  const std::lock_guard lock(mutex);
   const auto [found, is_new] = known.try_emplace(&type);
   for (int i = 0; is_new && i < type.field_count(); ++i) {
     const auto* field = type.field(i);

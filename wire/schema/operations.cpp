@@ -34,16 +34,17 @@ std::vector<operation> read_services() {
 }  // namespace
 
 const std::vector<operation>& operations() {
-  static const auto all = read_services();
+  // Never destroyed, like the map below, because a client may make calls while its process exits.
+  static const auto& all = *new auto(read_services());
   return all;
 }
 
 const operation* find_operation(const google::protobuf::Descriptor& request) {
-  static const auto by_request = [] {
+  static const auto& by_request = *new auto([] {
     std::map<const google::protobuf::Descriptor*, const operation*> map;
     for (const auto& one : operations()) map.emplace(one.request, &one);
     return map;
-  }();
+  }());
   const auto found = by_request.find(&request);
   return found == by_request.end() ? nullptr : found->second;
 }
