@@ -1,5 +1,5 @@
 # What `cmake --install` puts where.
-#   component sdk:      libraries and headers of the client side, the package for find_package(hive), and hive.pc
+#   component sdk:      libraries and headers of the client side, the package for find_package(hive), and the pkg-config files
 #   component programs: hived, hivectl, hive-worker, the sample configuration
 #   component wheel:    the programs inside the Python package hive_orchestration_server; only when named
 # Headers lie under include/hive, and only those that users are to include (cmake/HivePublicHeaders.cmake). Inside of them
@@ -19,6 +19,19 @@ endforeach()
 # Programs written against release 0.1.0 include "client/client.hpp".
 target_include_directories(hive_base INTERFACE $<INSTALL_INTERFACE:${hive_header_folder}>)
 install(TARGETS ${sdk_targets} EXPORT hive ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT sdk)
+
+# hive::shared: the same objects as one shared library, for a process in which several modules use hive. The ABI changes
+# with every release, so the library has the full version in its name, and a folder of its own.
+list(TRANSFORM sdk_targets REPLACE ".+" "$<TARGET_OBJECTS:\\0>" OUTPUT_VARIABLE sdk_objects)
+list(FILTER sdk_objects EXCLUDE REGEX hive_proto)  # it is made of other targets' objects, so its archive is linked
+add_library(hive_shared SHARED ${sdk_objects})
+set_target_properties(hive_shared PROPERTIES OUTPUT_NAME hive EXPORT_NAME shared VERSION ${PROJECT_VERSION} LINKER_LANGUAGE CXX)
+target_compile_features(hive_shared INTERFACE cxx_std_20)
+target_include_directories(hive_shared INTERFACE $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
+target_link_libraries(hive_shared PUBLIC protobuf::libprotobuf CAF::core CAF::io spdlog::spdlog fmt::fmt Threads::Threads
+                                  PRIVATE $<LINK_LIBRARY:WHOLE_ARCHIVE,hive_proto> tomlplusplus::tomlplusplus OpenSSL::SSL)
+target_link_options(hive_shared PRIVATE LINKER:-z,nodelete)  # its threads outlive a dlclose
+install(TARGETS hive_shared EXPORT hive LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR}/hive COMPONENT sdk)
 install(EXPORT hive NAMESPACE hive:: FILE hiveTargets.cmake DESTINATION ${hive_package_folder} COMPONENT sdk)
 
 foreach(name IN LISTS hive_public_messages)
@@ -44,7 +57,10 @@ list(REVERSE sdk_targets)  # the linker needs each library before those that it 
 list(TRANSFORM sdk_targets PREPEND -l OUTPUT_VARIABLE hive_pkg_config_libraries)
 list(JOIN hive_pkg_config_libraries " " hive_pkg_config_libraries)
 configure_file(${CMAKE_CURRENT_LIST_DIR}/hive.pc.in hive.pc @ONLY)
-install(FILES ${PROJECT_BINARY_DIR}/hive.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT sdk)
+set(hive_pkg_config_libraries "-L\${libdir}/hive -Wl,-rpath,\${libdir}/hive -lhive")
+configure_file(${CMAKE_CURRENT_LIST_DIR}/hive.pc.in hive-shared.pc @ONLY)
+install(FILES ${PROJECT_BINARY_DIR}/hive.pc ${PROJECT_BINARY_DIR}/hive-shared.pc
+        DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT sdk)
 
 foreach(program IN ITEMS hived hivectl hive-worker hive-bench)
   if(TARGET ${program})

@@ -37,6 +37,13 @@ separate_arguments(arguments UNIX_COMMAND "${sanitizers} ${output}")
 run(${COMPILER} -std=c++20 ${CMAKE_CURRENT_LIST_DIR}/consumer/main.cpp ${arguments} -o ${work}/with-pkg-config)
 run(${work}/with-pkg-config)
 
+# Two plugins in one process: one linked by CMake, one by pkg-config.
+file(GLOB_RECURSE description ${prefix}/hive-shared.pc)
+run(pkg-config --cflags --libs ${description})
+separate_arguments(arguments UNIX_COMMAND "${sanitizers} ${output}")
+run(${COMPILER} -std=c++20 -shared -fPIC ${CMAKE_CURRENT_LIST_DIR}/consumer/plugin.cpp ${arguments} -o ${work}/second.so)
+run(${work}/consumer/host ${work}/second.so ${work}/consumer/libplugin.so)
+
 file(GLOB release_programs ${work}/consumer/release-*)
 if(NOT release_programs)
   message(FATAL_ERROR "no program of tests/releases was built")

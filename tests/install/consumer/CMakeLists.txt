@@ -4,6 +4,10 @@ find_package(hive 0.1 REQUIRED)
 add_executable(consumer main.cpp)
 target_link_libraries(consumer PRIVATE hive::client hive::worker CAF::core CAF::io)
 
+add_library(plugin MODULE plugin.cpp)
+target_link_libraries(plugin PRIVATE hive::shared)
+add_executable(host host.cpp)
+
 # The program of each release, which asks for the package by that release's number.
 # The source tree must stay off the include path, or its headers would hide the installed ones.
 file(COPY ../../releases DESTINATION include/tests FILES_MATCHING PATTERN *.hpp PATTERN *.inc)
