@@ -14,6 +14,7 @@
 #include "client/app/app_state.hpp"
 #include "client/app/task_spec.hpp"
 #include "client/network/forks.hpp"
+#include "client/network/threads.hpp"
 #include "client/serving/handler_call.hpp"
 #include "client/session/app_attempt.hpp"
 #include "client/session/worker_session.hpp"
@@ -207,8 +208,16 @@ detail::withdrawal app::add(const detail::declared& served, detail::handler_body
 
 void app::remove(const detail::declared& served) { worker_->remove(served.type); }
 void app::start() { worker_->start(); }
-int app::work() { return worker_->work(); }
-void app::stop_worker() { worker_->stop(); }
+int app::work() {
+  return std::shared_ptr { worker_ } -> work();
+}  // a copy, because the app may be destroyed meanwhile
+
+void app::stop_worker() {
+  if (!handler_scope::is_in_handler_of(worker_->session())) return worker_->stop();
+  // A handler destroys its own app, as exit() does to a static one, and cannot wait for itself.
+  start_thread([serving = worker_] { serving->stop(); }).detach();
+}
+
 std::optional<error> app::worker_error() const { return worker_->worker_error(); }
 
 void app::stop() {

@@ -1,4 +1,6 @@
 // What the library shares with its program: signals, forks and the log.
+#include <fcntl.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -220,6 +222,100 @@ TEST_CASE(early_fork, "[.]") {
 TEST_CASE("a program that forks before its first use of the library can use it in both processes") {
   CHECK(run_in_new_process(early_fork) == 0);
 }
+
+TEST_CASE("a signal stops every worker of its process, and none of the parent process") {
+  const hive::test_node node;
+  hive::app first{"first", 2028, node.options()};
+  hive::app second{"second", 2028, node.options()};
+  first.on(answer, [] {
+    const pid_t child = ::fork();
+    if (child == 0) ::_exit(::raise(SIGTERM));
+    int status = 0;
+    ::waitpid(child, &status, 0);
+    return WIFSIGNALED(status) ? WTERMSIG(status) : 0;
+  });
+  constexpr hive::task<int()> other{"process.other"};
+  second.on(other, [] { return 42; });
+  const auto before = std::signal(SIGTERM, SIG_DFL);  // Catch2 would report the child's end
+  int statuses = 0;
+  {
+    const std::jthread one{[&] { statuses = first.work(); }};
+    const std::jthread two{[&] { second.work(); }};
+    CHECK(first.run(answer) == SIGTERM);
+    CHECK(second.run(other) == 42);
+    CHECK(first.run(answer) == SIGTERM);
+    ::raise(SIGTERM);
+  }
+  CHECK(statuses == 0);
+  CHECK(std::signal(SIGTERM, before) == SIG_DFL);
+}
+
+constexpr const char* few_descriptors = "the descriptors of a new process";
+
+TEST_CASE(few_descriptors, "[.]") {
+  const hive::test_node node;
+  const auto without_standard_descriptors = [&] {
+    for (const int one : {0, 1, 2}) ::close(one);
+    hive::app app{"process", 2028, node.options()};
+    app.on(answer, [] {
+      return first_failed({::write(0, "x", 1) < 0, ::write(1, "x", 1) < 0, ::write(2, "x", 1) < 0});
+    });
+    app.start();
+    return app.run(answer);
+  };
+  CHECK(run_in_child(without_standard_descriptors) == 0);
+
+  const auto without_free_descriptors = [&] {
+    const rlimit limit{64, 64};
+    ::setrlimit(RLIMIT_NOFILE, &limit);
+    int last = 0;
+    for (int opened = 0; opened >= 0; opened = ::open("/dev/null", O_RDONLY)) last = opened;
+    ::close(last);
+    ::close(last - 1);
+    try {
+      const hive::app app{"process", 2028, node.options()};
+    } catch (const hive::call_error& thrown) {
+      return thrown.cause().code == hive::errc::resource_exhausted ? 42 : 0;
+    }
+    return 0;
+  };
+  CHECK(run_in_child(without_free_descriptors) == 42);
+}
+
+TEST_CASE("an app works without standard descriptors, and throws without free ones") {
+  CHECK(run_in_new_process(few_descriptors) == 0);
+}
+
+constexpr const char* exits = "the exit of a new process";
+
+TEST_CASE(exits, "[.]") {
+  const hive::test_node node;
+  const auto use_library = [&] {
+    hive::app app{"process", 2028, node.options()};
+    app.on(answer, [] { return 42; });
+    app.start();
+    return app.run(answer);
+  };
+  const auto use_in_static_destructor = [&] {
+    static const std::function<int()> use = use_library;
+    std::atexit([] { ::_exit(use()); });  // runs after the destructors of the statics that the next line constructs
+    return use_library() - 42;
+  };
+  CHECK(run_in_child(use_in_static_destructor) == 42);
+
+  const auto exit_in_handler = [&] {
+    hive::app_options options = node.options();
+    options.drain_timeout = 1h;
+    static hive::app app{"process", 2028, options};
+    constexpr hive::task<int()> quit{"process.quit"};
+    app.on(quit, []() -> int { std::exit(3); });
+    app.submit(quit);
+    return app.work();
+  };
+  CHECK(run_in_child(exit_in_handler) == 3);
+}
+
+TEST_CASE("the library can be used while its process exits") { CHECK(run_in_new_process(exits) == 0); }
 
 constexpr const char* log_routing = "the log of a new process";
 
