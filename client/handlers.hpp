@@ -9,6 +9,7 @@
 #include <variant>
 
 #include "client/job.hpp"
+#include "client/narrowing.hpp"
 #include "client/values.hpp"
 #include "client/workflow.hpp"
 
@@ -21,10 +22,17 @@ using deferred_body = std::function<void(job&, std::string_view input, untyped_r
 using workflow_body = std::function<std::string(const app_attempt&)>;
 using handler_body = std::variant<task_body, deferred_body, workflow_body>;
 
-/// Makes a worker stop serving one type, for example because the actor behind it has died. Its deferred tasks fail as
-/// retryable with `why`, its blocking ones finish, and those that have not started go back uncounted. Other types are
-/// not disturbed. Without a type left, the worker ends; see app::worker_error(). Thread-safe, never blocks, and does
-/// nothing once the app is gone. app::on() passes one to a handler that has a member `set_withdrawal`.
+/// A retry_later that names the type of its error, as a `failure` can.
+struct typed_retry : retry_later {
+  typed_retry(const std::string& message, std::string type, duration delay)
+      : retry_later(message, delay), error_type(std::move(type)) {}
+  std::string error_type;
+};
+
+/// Makes a worker stop serving one type, for example because the actor behind it has died, until app::on() replaces the
+/// handler. Tasks that have not started go back uncounted, and the handler must still end those that it has. Other
+/// types are not disturbed. Thread-safe, never blocks, and does nothing once the handler is replaced or the app is
+/// gone. app::on() passes one to a handler that has a member `set_withdrawal`.
 using withdrawal = std::function<void(const std::string& why)>;
 
 /// Calls a handler with its context if it takes one.
@@ -48,10 +56,9 @@ concept handler_for = requires {
   typename handler_result<Handler, Context, Arguments...>;
 };
 
-/// Whether a returned value becomes the declared result without a loss, such as that of a fraction.
 template <class Returned, class Out>
 concept result_for = std::is_same_v<std::remove_cvref_t<Returned>, Out> ||
-    (std::is_convertible_v<Returned, Out> && (!std::is_arithmetic_v<Out> || requires(Returned value) { Out{value}; }));
+    (std::is_convertible_v<Returned, Out> && !narrows<std::remove_cvref_t<Returned>, Out>);
 
 /// The input of a declaration without one. It refuses a payload with members, which would otherwise be ignored.
 struct no_members {};
@@ -60,6 +67,8 @@ struct no_members {};
 /// A result is copied if it is a reference, because it may refer to the input.
 template <class... Input, class Handler, class Context, class... Rest>
 auto invoke_with_input(const Handler& handler, Context& current, std::string_view input, Rest... rest) {
+  static_assert(!narrowing_call<Handler, Context&, Input..., Rest...> && !narrowing_call<Handler, Input..., Rest...>,
+                "the handler's parameter would narrow the input: give it the type in the declaration");
   if constexpr (sizeof...(Input) == 0) decode_input<no_members>(input);
   return detail::invoke_handler(handler, current, decode_input<Input>(input)..., std::move(rest)...);
 }
@@ -78,7 +87,8 @@ handler_body make_body(const std::shared_ptr<Handler>& handler) {
     static_assert(is_task, "a workflow's handler takes (hive::context&, input), and is not mutable");
     return {};
   } else if constexpr (!result_for<handler_result<Handler, Context, Input...>, Out>) {
-    static_assert(sizeof(Handler) == 0, "the handler must return the result type of its declaration");
+    static_assert(sizeof(Handler) == 0,
+                  "the handler must return the result type of its declaration, without narrowing");
     return {};
   } else {
     std::function<std::string(Context&, std::string_view)> body = [handler](Context& current, std::string_view input) {

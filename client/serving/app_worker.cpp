@@ -12,7 +12,9 @@
 #include "base/hex_text.hpp"
 #include "base/utf8.hpp"
 #include "client/app/app_state.hpp"
+#include "client/app/task_spec.hpp"
 #include "client/network/forks.hpp"
+#include "client/network/threads.hpp"
 #include "client/serving/handler_call.hpp"
 #include "client/session/app_attempt.hpp"
 #include "client/session/worker_session.hpp"
@@ -47,6 +49,8 @@ worker_options worker_options_of(const detail::app_state& state) {
   worker_options options;
   options.name = chosen.worker_name.empty() ? make_worker_name(state.name) : chosen.worker_name;
   options.labels = chosen.labels;
+  for (const std::string& pool : chosen.resources) options.resources.push_back(detail::split_resource(pool));
+  options.capabilities = chosen.capabilities;
   options.queues = chosen.queues;
   options.slots = chosen.slots;
   options.connection = state.connection->settings();
@@ -67,24 +71,46 @@ worker_options worker_options_of(const detail::app_state& state) {
 
 }  // namespace
 
-void app_worker::add(const std::string& type, detail::handler_body body) {
+app_worker::borrowed_handler app_worker::add(const std::string& type, detail::handler_body body) {
   detail::throw_if_failed(state_->check_usable());
+  auto handler = std::make_shared<const detail::handler_body>(std::move(body));  // destroyed without the lock
   const std::lock_guard lock(mutex_);
-  if (worker_ || is_stopped_) refuse_call("cannot add a handler for " + type + ": call on() before start() or work()");
-  if (handlers_.contains(type)) throw_call_error({errc::already_exists, type + " already has a handler", "type"});
-  handlers_[type] = std::make_shared<const detail::handler_body>(std::move(body));
+  const auto is_deferred = [](const auto& one) { return std::holds_alternative<detail::deferred_body>(*one); };
+  // The old one need not be withdrawn yet, because a supervisor can learn of an actor's end before the app does.
+  const bool replaces = worker_ && handlers_.contains(type) && is_deferred(handlers_[type]) && is_deferred(handler);
+  if (is_stopped_ || (worker_ && !replaces))
+    refuse_call("cannot add a handler for " + type + ": call on() before start() or work()");
+  if (!replaces && handlers_.contains(type))
+    throw_call_error({errc::already_exists, type + " already has a handler; to mock it, call replace()", "type"});
+  if (replaces && worker_->session()->refusal().code != errc::none) throw_call_error(worker_->session()->refusal());
+  handlers_[type].swap(handler);
+  withdrawn_.erase(type);
+  if (replaces) {
+    std::unique_lock in_slot(slots_[type]->mutex);
+    slots_[type]->handler = handlers_[type];
+    in_slot.unlock();
+    worker_->session()->resume(type);
+  }
+  return handlers_[type];
 }
 
-void app_worker::withdraw(const std::string& type, const std::string& why) {
-  if (is_forked_child()) return;
+void app_worker::remove(const std::string& type) {
+  detail::throw_if_failed(state_->check_usable());
   handler_table::node_type removed;  // destroyed without the lock
-  std::unique_lock lock(mutex_);
-  if (!handlers_.contains(type)) return;
-  if (worker_) {
-    lock.unlock();
-    return session()->withdraw(type, why);
-  }
+  const std::lock_guard lock(mutex_);
+  if (worker_ || is_stopped_) refuse_call("cannot replace the handler of " + type + " after start() or work()");
   removed = handlers_.extract(type);
+  if (!removed) throw_call_error({errc::not_found, type + " has no handler to replace", "type"});
+}
+
+void app_worker::withdraw(const std::string& type, const borrowed_handler& handler, const std::string& why) {
+  if (is_forked_child()) return;
+  const auto withdrawn = handler.lock();  // destroyed without the lock
+  const std::lock_guard lock(mutex_);
+  if (!handlers_.contains(type) || handlers_[type] != withdrawn) return;
+  withdrawn_.emplace(type, why);
+  if (worker_) return worker_->session()->withdraw(type, why);
+  handlers_.erase(type);
   config::logger("worker")->warn("the worker takes no more tasks of a type type={}: {}", type, why);
 }
 
@@ -100,8 +126,12 @@ worker& app_worker::launch(bool owns_process) {
   for (const auto& [type, body] : handlers_) {
     if (std::holds_alternative<detail::workflow_body>(*body)) rules->workflows.insert(type);
     if (std::holds_alternative<detail::deferred_body>(*body)) rules->deferred.insert(type);
-    made->on(type, [borrowed = std::weak_ptr{body}](task_context& running) -> task_outcome {
-      const auto handler = borrowed.lock();
+    const auto current = slots_[type] = std::make_shared<slot>();
+    current->handler = body;
+    made->on(type, [current](task_context& running) -> task_outcome {
+      std::unique_lock in_slot(current->mutex);
+      const auto handler = current->handler.lock();
+      in_slot.unlock();
       return handler ? call_app_handler(*handler, running) : task_returned{"the worker was stopped"};
     });
   }
@@ -146,8 +176,12 @@ bool app_worker::close() {
 
 std::optional<error> app_worker::worker_error() const {
   const worker_session* const running = session();
-  if (running == nullptr || running->refusal().code == errc::none) return std::nullopt;
-  return running->refusal();
+  if (running != nullptr && running->refusal().code != errc::none) return running->refusal();
+  if (is_forked_child()) return std::nullopt;
+  const std::lock_guard lock(mutex_);
+  if (withdrawn_.empty()) return std::nullopt;
+  const auto& [type, why] = *withdrawn_.begin();
+  return error{errc::failed_precondition, "the worker takes no tasks of the type " + type + ": " + why, "task_types"};
 }
 
 app_worker::handler_table app_worker::workflows() const {
@@ -166,15 +200,24 @@ worker_session* app_worker::session() const {
 std::shared_ptr<app_worker> app::make_worker() const { return make_shared_in_parent<app_worker>(state_); }
 
 detail::withdrawal app::add(const detail::declared& served, detail::handler_body body) {
-  worker_->add(served.type, std::move(body));
-  return [weak = std::weak_ptr{worker_}, type = std::string{served.type}](const std::string& why) {
-    if (const auto serving = weak.lock()) serving->withdraw(type, why);
+  const auto added = worker_->add(served.type, std::move(body));
+  return [weak = std::weak_ptr{worker_}, added, type = std::string{served.type}](const std::string& why) {
+    if (const auto serving = weak.lock()) serving->withdraw(type, added, why);
   };
 }
 
+void app::remove(const detail::declared& served) { worker_->remove(served.type); }
 void app::start() { worker_->start(); }
-int app::work() { return worker_->work(); }
-void app::stop_worker() { worker_->stop(); }
+int app::work() {
+  return std::shared_ptr { worker_ } -> work();
+}  // a copy, because the app may be destroyed meanwhile
+
+void app::stop_worker() {
+  if (!handler_scope::is_in_handler_of(worker_->session())) return worker_->stop();
+  // A handler destroys its own app, as exit() does to a static one, and cannot wait for itself.
+  start_thread([serving = worker_] { serving->stop(); }).detach();
+}
+
 std::optional<error> app::worker_error() const { return worker_->worker_error(); }
 
 void app::stop() {

@@ -7,6 +7,8 @@
 #include <typeinfo>
 #include <utility>
 
+#include "base/utf8.hpp"
+#include "client/handlers.hpp"
 #include "client/job.hpp"
 #include "client/network/forks.hpp"
 #include "client/session/worker_session.hpp"
@@ -25,8 +27,9 @@ std::string current_exception_name() {
   return name ? name.get() : type->name();
 }
 
-task_failure current_failure(std::string message, bool is_retryable, milliseconds retry_after = {}) {
-  return {.message = std::move(message),
+task_failure current_failure(std::string_view message, bool is_retryable, milliseconds retry_after = {}) {
+  constexpr std::size_t message_bytes_max = 4'096;  // all that a node keeps; it refuses a huge report
+  return {.message = std::string{cut_utf8(message, message_bytes_max)},
           .is_retryable = is_retryable,
           .result = {},
           .retry_after = retry_after,
@@ -57,6 +60,8 @@ task_failure failure_of(const std::exception_ptr& thrown) {
   } catch (const retry_later& error) {
     task_failure delayed = current_failure(error.what(), true, error.retry_after());
     delayed.hold_limits = error.hold_limits();
+    if (const auto* const typed = dynamic_cast<const detail::typed_retry*>(&error))
+      delayed.error_type = typed->error_type;
     return delayed;
   } catch (const task_error& error) {
     return current_failure(error.what(), error.is_retryable(), error.retry_after());
