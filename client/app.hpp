@@ -175,9 +175,9 @@ class app {
     const auto shared = std::make_shared<Handler>(std::move(handler));
     detail::withdrawal withdraw;
     if constexpr (std::is_void_v<input>) {
-      withdraw = add(served, detail::make_body<output, first>(shared));
+      withdraw = add(served, detail::make_body<output, first>(shared), detail::check_input<input>);
     } else {
-      withdraw = add(served, detail::make_body<output, first, input>(shared));
+      withdraw = add(served, detail::make_body<output, first, input>(shared), detail::check_input<input>);
     }
     if constexpr (requires { shared->set_withdrawal(withdraw); }) shared->set_withdrawal(withdraw);
     if constexpr (requires { shared->check_lifetime(*state_); }) shared->check_lifetime(*state_);
@@ -221,7 +221,7 @@ class app {
   detail::known_task create(const detail::declared& called, std::string payload, const task_options& options);
   detail::ending create_and_wait(const detail::declared& called, std::string payload, const task_options& options);
   static std::uint64_t parse_id(std::string_view id);
-  detail::withdrawal add(const detail::declared& served, detail::handler_body body);
+  detail::withdrawal add(const detail::declared& served, detail::handler_body body, detail::input_check check);
   void remove(const detail::declared& served);
   [[nodiscard]] std::shared_ptr<app_worker> make_worker() const;
   void stop_worker();

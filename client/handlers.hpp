@@ -63,6 +63,14 @@ concept result_for = std::is_same_v<std::remove_cvref_t<Returned>, Out> ||
 /// The input of a declaration without one. It refuses a payload with members, which would otherwise be ignored.
 struct no_members {};
 
+/// Throws bad_value if a payload does not fit a declaration's input.
+using input_check = void (*)(std::string_view payload);
+
+template <class Input>
+void check_input(std::string_view payload) {
+  static_cast<void>(decode_input<std::conditional_t<std::is_void_v<Input>, no_members, Input>>(payload));
+}
+
 /// Decodes the input, and calls a handler with it and `rest`. `Input` is the declaration's input, or nothing.
 /// A result is copied if it is a reference, because it may refer to the input.
 template <class... Input, class Handler, class Context, class... Rest>

@@ -25,9 +25,9 @@ struct rehearsal_options {
 /// A run that the code would not continue cleanly.
 struct rehearsed_run {
   enum class verdict : std::uint8_t {
-    bug,        // the run would be parked
-    warning,    // it would go on with changed arguments, or has skipped an entry before it waits
-    unchecked,  // it could not be replayed
+    bug,        // the run would be parked, or has an open child that cannot start
+    warning,    // it would accept changed arguments, skip an entry, stay asleep, or meet an unfit value
+    unchecked,  // it could not be replayed, for example because its workflow was renamed
   };
 
   std::string task_id;

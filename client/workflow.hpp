@@ -157,6 +157,12 @@ struct call_name : call_site {
 std::string run_workflow(const app_attempt& attempt,
                          const std::function<std::string(context&, std::string_view input)>& body);
 
+/// Throws bad_value unless a child's result is a T.
+template <class T>
+void check_result([[maybe_unused]] std::string_view value) {
+  if constexpr (!std::is_void_v<T>) static_cast<void>(hive::decode<T>(value, "result"));
+}
+
 /// A step with its arguments. `run` owns copies of them, and returns the result as JSON.
 struct bound_step {
   std::string name;
@@ -410,12 +416,13 @@ class context {
   template <class Out, class In, bool IsWorkflow>
   pending_child<Out> start(const declaration<Out(In), IsWorkflow>& called, const std::type_identity_t<In>& input,
                            const child_options& options = {}, const call_site& site = {}) {
-    return pending_child<Out>{start_child(called, hive::encode(input, "payload"), options, site)};
+    return pending_child<Out>{
+        start_child(called, hive::encode(input, "payload"), options, site, detail::check_result<Out>)};
   }
   template <class Out, bool IsWorkflow>
   pending_child<Out> start(const declaration<Out(), IsWorkflow>& called, const child_options& options = {},
                            const call_site& site = {}) {
-    return pending_child<Out>{start_child(called, detail::no_input, options, site)};
+    return pending_child<Out>{start_child(called, detail::no_input, options, site, detail::check_result<Out>)};
   }
 
   /// Like sleep(), signal() and approval(), but these do not wait.
@@ -519,7 +526,7 @@ class context {
                                   const std::string& value);
   approval_answer answer_of(const any_pending& call);
   any_pending start_child(const detail::declared& called, std::string payload, const child_options& options,
-                          const call_site& site);
+                          const call_site& site, void (*check)(std::string_view));
   any_pending open_signal(const call_name& name, std::optional<duration> timeout, void (*check)(std::string_view));
   void wait_all(const std::vector<any_pending>& calls);
   std::size_t wait_first(const std::vector<any_pending>& calls);

@@ -67,7 +67,8 @@ class replayer {
   bool changed(std::string_view name);
   [[nodiscard]] std::string step_key() const;
   /// Starts a wait or a call. A wait for a signal has the kind TIMEOUT, and a record without a body if it has none.
-  /// `check` gets the signal's value as soon as the wait takes it, and throws if that does not fit.
+  /// `check` gets the signal's value as soon as the wait takes it, and throws if that does not fit. That of a
+  /// child is only for find_misfit().
   handle start(kind what, std::string_view name, v1::JournalRecord record, void (*check)(std::string_view) = nullptr,
                twin order = twin::none);
   /// Waits for the entry. Throws if it was canceled or has failed.
@@ -137,6 +138,8 @@ class replayer {
   [[nodiscard]] std::vector<std::string> passed_by() const;
   /// Whether a call has got the result of one with other arguments.
   [[nodiscard]] bool has_accepted_change() const;
+  /// Describes a child's result or an untaken signal that does not fit the call that has been started for it.
+  [[nodiscard]] std::optional<std::string> find_misfit() const;
 
   // For the session.
   /// Parks the run and throws `suspended` if another SDK has used calls or options in it that this one lacks.

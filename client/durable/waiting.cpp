@@ -201,6 +201,21 @@ void replayer::take(lock_type& lock, wait& one, const v1::JournalEntry& entry) {
   misfit_signal_.reset();
 }
 
+std::optional<std::string> replayer::find_misfit() const {
+  const lock_type lock(mutex_);
+  for (const wait& one : waits_) {
+    const v1::JournalEntry* const entry = find(one);
+    const bool is_taken_signal = one.entry != nullptr && one.key.kind == v1::JournalKey::KIND_TIMEOUT;
+    if (one.check == nullptr || entry == nullptr || is_failure(*entry) || is_taken_signal) continue;
+    try {
+      one.check(entry->value());
+    } catch (const std::exception& misfit) {
+      return "the stored value of " + describe_entry(*entry) + " does not fit its type: " + misfit.what();
+    }
+  }
+  return std::nullopt;
+}
+
 void replayer::add_keys(const wait& one, std::vector<entry_key>& keys) {
   const bool is_signal = one.key.kind == v1::JournalKey::KIND_TIMEOUT && !withdrawn_.contains(one.key);
   if (is_signal) keys.push_back(next_signal(one.key.name));

@@ -1,5 +1,6 @@
 #include "client/rehearsal/dry_run.hpp"
 
+#include <algorithm>
 #include <future>
 #include <thread>
 #include <utility>
@@ -14,13 +15,16 @@ namespace {
 
 using verdict = rehearsed_run::verdict;
 
+/// How many waits a rehearsal passes in search of the code that takes a stored signal.
+constexpr int waits_ahead_max = 8;
+
 /// Stands in for a node and a worker. The worker is draining and full, so that no step runs and no wait lingers.
 class dry_link final : public durable::attempt_link {
  public:
   dry_link(v1::TaskAssignment assignment, std::vector<std::string>& log)
       : assignment_(std::move(assignment)), last_number_(assignment_.journal().last_number()), log_(log) {}
 
-  /// Takes markers, which code needs in order to go on. Any other entry is new work, and so ends the replay.
+  /// Takes markers and opens waits and calls, so that the code gets to its next wait. Anything else ends the replay.
   std::vector<v1::TaskResultItem> ask(std::vector<v1::TaskReport> reports) override {
     std::vector<v1::TaskResultItem> items(reports.size());
     for (std::size_t i = 0; i < reports.size(); ++i) {
@@ -28,6 +32,8 @@ class dry_link final : public durable::attempt_link {
       // A journal without digests has no flag for them, but no other step gets as far as its end.
       if (record.step().outcome() == v1::JournalEntry::OUTCOME_COMPLETED) {
         *items[i].mutable_journal()->mutable_entry() = close_marker(record);
+      } else if (record.has_wait() || record.has_call()) {
+        *items[i].mutable_journal()->mutable_entry()->mutable_key() = record.key();
       } else if (record.has_key()) {
         *items[i].mutable_status() = to_status(error{errc::failed_precondition, "this is a rehearsal", {}});
         items[i].mutable_advice()->set_action(v1::ReportAdvice::ACTION_STOP_ATTEMPT);
@@ -73,9 +79,8 @@ class dry_link final : public durable::attempt_link {
   std::vector<std::string>& log_;
 };
 
-findings replay(const workflow_body& workflow, v1::TaskAssignment assignment) {
-  findings found;
-  durable::replayer journal{std::make_unique<dry_link>(std::move(assignment), found.messages), false};
+/// Returns how the attempt would end; an empty report if the function returns.
+v1::TaskReport play(const workflow_body& workflow, durable::replayer& journal) {
   const app_attempt attempt{journal};
   v1::TaskReport ending;
   try {
@@ -84,6 +89,46 @@ findings replay(const workflow_body& workflow, v1::TaskAssignment assignment) {
   } catch (const durable::suspended&) {
     journal.amend(ending, /*has_stopped=*/false);
   }
+  return ending;
+}
+
+/// Ends the sleep that the code waits for, or sends it its signal without a value, and so on, to find a stored signal
+/// that the code behind those waits would reject.
+std::optional<std::string> look_ahead(const workflow_body& workflow, v1::TaskAssignment run, v1::TaskReport ending) {
+  v1::JournalPage& page = *run.mutable_journal();
+  for (int waits = 0; waits < waits_ahead_max && !ending.suspended().awaited().empty(); ++waits) {
+    const v1::JournalKey next = ending.suspended().awaited(0);
+    if (next.kind() != v1::JournalKey::KIND_SLEEP && next.kind() != v1::JournalKey::KIND_SIGNAL) break;
+    v1::JournalEntry& invented = *page.add_entries();
+    *invented.mutable_key() = next;
+    invented.set_outcome(v1::JournalEntry::OUTCOME_COMPLETED);
+    invented.set_value("null");
+    invented.set_number(page.last_number() + 1);
+    page.set_last_number(invented.number());
+    std::vector<std::string> log;
+    durable::replayer journal{std::make_unique<dry_link>(run, log), false};
+    ending = play(workflow, journal);
+    const auto rejected = durable::entry_key::of(ending.journal().rejected_signal());
+    if (ending.journal().has_rejected_signal() && rejected != durable::entry_key::of(next))
+      return "the stored signal '" + rejected.text() + "' would be rejected: " + ending.parked().message();
+    if (auto misfit = journal.find_misfit()) return misfit;
+  }
+  return std::nullopt;
+}
+
+/// Whether the code ends, or waits for none of the signals that would wake the run.
+bool is_stranded(const stored_run& run, const v1::TaskReport& ending) {
+  const auto& awaited = ending.suspended().awaited();
+  const bool has_reached_work = ending.has_canceled() || (ending.has_suspended() && awaited.empty());
+  if (run.awaited_signals.empty() || has_reached_work) return false;
+  using durable::entry_key;
+  return std::ranges::find_first_of(awaited, run.awaited_signals, {}, entry_key::of, entry_key::of) == awaited.end();
+}
+
+findings replay(const workflow_body& workflow, const stored_run& run) {
+  findings found;
+  durable::replayer journal{std::make_unique<dry_link>(run.assignment, found.messages), false};
+  const v1::TaskReport ending = play(workflow, journal);
   if (ending.has_parked()) {
     found.outcome = verdict::bug;
     found.messages.push_back(ending.parked().message());
@@ -96,16 +141,23 @@ findings replay(const workflow_body& workflow, v1::TaskAssignment assignment) {
   if (!skipped.empty() && !ending.suspended().awaited().empty())
     found.messages.push_back("the code has changed: it waits, but has not asked for " + skipped +
                              "; unless it does so before any new work, the run is parked when it wakes");
+  if (is_stranded(run, ending))
+    found.messages.push_back(
+        "the code has changed: the run sleeps until the signal '" + run.awaited_signals.front().name() +
+        "' comes, but the code does not wait for that here; restore the code, or guard the change with changed()");
+  auto misfit = journal.find_misfit();
+  if (!misfit && run.has_untaken_signals) misfit = look_ahead(workflow, run.assignment, ending);
+  if (misfit) found.messages.push_back(*std::move(misfit));
   return found;
 }
 
 }  // namespace
 
-findings dry_run(std::shared_ptr<const handler_body> workflow, v1::TaskAssignment assignment, duration timeout) {
-  std::packaged_task<findings()> job{[body = std::move(workflow), run = std::move(assignment)]() mutable -> findings {
+findings dry_run(std::shared_ptr<const handler_body> workflow, stored_run run, duration timeout) {
+  std::packaged_task<findings()> job{[body = std::move(workflow), stored = std::move(run)]() -> findings {
     const program_signals unblocked;
     try {
-      return replay(std::get<workflow_body>(*body), std::move(run));
+      return replay(std::get<workflow_body>(*body), stored);
     } catch (const std::exception& thrown) {
       return {verdict::unchecked, {std::string{"the journal cannot be replayed: "} + thrown.what()}};
     }

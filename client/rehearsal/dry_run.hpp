@@ -16,8 +16,16 @@ struct findings {
   std::vector<std::string> messages{};
 };
 
+/// An unfinished run, as the node has it.
+struct stored_run {
+  v1::TaskAssignment assignment{};
+  /// The signals that it is suspended for.
+  std::vector<v1::JournalKey> awaited_signals{};
+  bool has_untaken_signals = false;
+};
+
 /// Runs a workflow's handler as far as the assignment's journal goes, which must be whole. No step runs, and nothing
 /// is sent. Throws std::system_error if the system has no thread for it.
-findings dry_run(std::shared_ptr<const handler_body> workflow, v1::TaskAssignment assignment, duration timeout);
+findings dry_run(std::shared_ptr<const handler_body> workflow, stored_run run, duration timeout);
 
 }  // namespace hive::detail

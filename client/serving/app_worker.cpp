@@ -71,7 +71,8 @@ worker_options worker_options_of(const detail::app_state& state) {
 
 }  // namespace
 
-app_worker::borrowed_handler app_worker::add(const std::string& type, detail::handler_body body) {
+app_worker::borrowed_handler app_worker::add(const std::string& type, detail::handler_body body,
+                                             detail::input_check check) {
   detail::throw_if_failed(state_->check_usable());
   auto handler = std::make_shared<const detail::handler_body>(std::move(body));  // destroyed without the lock
   const std::lock_guard lock(mutex_);
@@ -84,6 +85,7 @@ app_worker::borrowed_handler app_worker::add(const std::string& type, detail::ha
     throw_call_error({errc::already_exists, type + " already has a handler; to mock it, call replace()", "type"});
   if (replaces && worker_->session()->refusal().code != errc::none) throw_call_error(worker_->session()->refusal());
   handlers_[type].swap(handler);
+  input_checks_[type] = check;
   withdrawn_.erase(type);
   if (replaces) {
     std::unique_lock in_slot(slots_[type]->mutex);
@@ -191,6 +193,11 @@ app_worker::handler_table app_worker::workflows() const {
   return found;
 }
 
+std::map<std::string, detail::input_check> app_worker::input_checks() const {
+  const std::lock_guard lock(mutex_);
+  return input_checks_;
+}
+
 worker_session* app_worker::session() const {
   if (is_forked_child()) return nullptr;
   const std::lock_guard lock(mutex_);
@@ -199,8 +206,8 @@ worker_session* app_worker::session() const {
 
 std::shared_ptr<app_worker> app::make_worker() const { return make_shared_in_parent<app_worker>(state_); }
 
-detail::withdrawal app::add(const detail::declared& served, detail::handler_body body) {
-  const auto added = worker_->add(served.type, std::move(body));
+detail::withdrawal app::add(const detail::declared& served, detail::handler_body body, detail::input_check check) {
+  const auto added = worker_->add(served.type, std::move(body), check);
   return [weak = std::weak_ptr{worker_}, added, type = std::string{served.type}](const std::string& why) {
     if (const auto serving = weak.lock()) serving->withdraw(type, added, why);
   };

@@ -22,7 +22,7 @@ class app_worker {
 
   using borrowed_handler = std::weak_ptr<const detail::handler_body>;
 
-  borrowed_handler add(const std::string& type, detail::handler_body body);
+  borrowed_handler add(const std::string& type, detail::handler_body body, detail::input_check check);
   void remove(const std::string& type);
   /// Does nothing if `handler` no longer serves the type.
   void withdraw(const std::string& type, const borrowed_handler& handler, const std::string& why);
@@ -31,6 +31,8 @@ class app_worker {
   void stop();
   [[nodiscard]] std::optional<error> worker_error() const;
   [[nodiscard]] handler_table workflows() const;
+  /// For each type that has a handler.
+  [[nodiscard]] std::map<std::string, detail::input_check> input_checks() const;
   /// Null until the worker has started.
   [[nodiscard]] worker_session* session() const;
 
@@ -48,6 +50,7 @@ class app_worker {
   const std::shared_ptr<detail::app_state> state_;
   mutable std::mutex mutex_;
   handler_table handlers_;
+  std::map<std::string, detail::input_check> input_checks_;
   std::map<std::string, std::shared_ptr<slot>> slots_;
   std::map<std::string, std::string> withdrawn_;  // why, by type
   std::unique_ptr<worker> worker_;                // set once

@@ -93,7 +93,7 @@ pending<approval_answer> context::start_approval(const call_name& name, const ap
 }
 
 any_pending context::start_child(const detail::declared& called, std::string payload, const child_options& options,
-                                 const call_site& site) {
+                                 const call_site& site, void (*check)(std::string_view)) {
   v1::JournalRecord record;
   v1::JournalRecord::Call& call = *record.mutable_call();
   *call.mutable_task() = detail::make_spec(called, std::move(payload), options.task).value();
@@ -102,7 +102,7 @@ any_pending context::start_child(const detail::declared& called, std::string pay
   const std::string name = options.name.empty() ? called.type : options.name;
   const durable::twin order = attempt_.twin_of(site, "call " + name + "#" + call.task().payload());
   return {*this, attempt_.call_or(durable::handle{attempt_.journal, 0}, [&] {
-            return attempt_.journal.start(v1::JournalKey::KIND_CALL, name, std::move(record), nullptr, order);
+            return attempt_.journal.start(v1::JournalKey::KIND_CALL, name, std::move(record), check, order);
           })};
 }
 

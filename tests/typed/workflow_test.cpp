@@ -269,7 +269,7 @@ TEST_CASE("a rehearsal says which runs new code would break and why, and runs no
       {"skipped", "warning\n  the code has changed: it waits, but has not asked for charge"},
       {"guarded", ""},
       {"added", ""},
-      {"child", ""}};
+      {"child", "warning\n  the code has changed: the run sleeps until the signal 'go' comes"}};
   std::map<std::string, hive::handle<std::string>> runs;
   for (const auto& one : expected)
     shop.asks(runs.emplace(one.first, shop.app.submit(flow, {one.first})).first->second, "go");
@@ -285,7 +285,7 @@ TEST_CASE("a rehearsal says which runs new code would break and why, and runs no
   for (const auto& [change, lines] : expected) {
     if (!lines.empty()) CHECK_THAT(to_string(found), Contains(runs.at(change).id() + "  flow  " + lines));
   }
-  CHECK_THAT(to_string(found), Contains("\n9 runs checked: 4 with a bug, 2 with a warning\n"));
+  CHECK_THAT(to_string(found), Contains("\n9 runs checked: 4 with a bug, 3 with a warning\n"));
   CHECK(found.exit_status() == 1);
   CHECK(world.take() == texts(expected.size(), "charge"));
   CHECK(shop.journal(runs.at("added")) == journal);
@@ -300,6 +300,72 @@ TEST_CASE("a rehearsal says which runs new code would break and why, and runs no
   CHECK(stuck.exit_status() == 2);
   *gate = true;
   gate->notify_all();
+}
+
+TEST_CASE("a rehearsal finds runs that would stay asleep, values that do not fit, and dropped types") {
+  static constexpr hive::task<int(order)> pack{"pack"};
+  static constexpr hive::task<int(order)> gone{"gone"};
+  static constexpr hive::task<int(order)> foreign{"mail.send"};
+  rig shop{[](context& ctx, const std::string& kind) {
+    if (kind == "result") ctx.all(std::vector<hive::any_pending>{ctx.start(ship, {"box"})});
+    if (kind == "input") ctx.start(pack, {"box"});
+    if (kind == "gone") ctx.start(gone, {"box"});
+    if (kind == "foreign") ctx.start(foreign, {"box"});
+    ctx.signal("go");
+    return std::string{};
+  }};
+  const std::string asleep = "warning\n  the code has changed: the run sleeps until the signal 'go' comes";
+  const std::map<std::string, std::string> expected{
+      {"renamed", asleep},
+      {"sleep", asleep},
+      {"removed", asleep},
+      {"later", "warning\n  the stored signal 'card' would be rejected"},
+      {"started", "warning\n  the stored value of the signal 'card' does not fit"},
+      {"result", "warning\n  the stored value of the call 'ship' does not fit"},
+      {"input", "bug\n  its child task-"},
+      {"gone", "bug\n  its child task-"},
+      {"foreign", ""},
+      {"timeout", ""},
+      {"fits", ""}};
+  std::map<std::string, hive::handle<std::string>> runs;
+  for (const auto& one : expected) {
+    const auto& run = runs.emplace(one.first, shop.app.submit(flow, {one.first})).first->second;
+    shop.asks(run, "go");
+    run.signal("card", order{"visa"});
+  }
+  const auto dropped = shop.app.submit(echo);
+  shop.asks(dropped, "say");
+
+  hive::app next{"shop", 2028, shop.node.options()};
+  next.on(hive::task<int(card)>{"pack"}, [](const card& given) { return given.cents; });
+  next.on(flow, [](context& ctx, const order& input) {
+    const std::string& kind = input.kind;
+    if (kind == "result") ctx.start(hive::task<card(order)>{"ship"}, {"box"});
+    if (kind == "input") ctx.start(pack, {"box"});
+    if (kind == "gone") ctx.start(gone, {"box"});
+    if (kind == "foreign") ctx.start(foreign, {"box"});
+    if (kind == "started") static_cast<void>(ctx.start_signal<card>("card"));
+    if (kind == "removed") return kind;
+    if (kind == "sleep") ctx.start_sleep("go", 1s).result();
+    ctx.signal(kind == "renamed" ? "start" : "go", kind == "timeout" ? std::optional{1h} : std::nullopt);
+    ctx.start_sleep("pause", 1h).result();
+    return kind == "later" ? ctx.signal<card>("card").api_token : ctx.signal<order>("card").kind;
+  });
+  const std::string report = to_string(next.rehearse());
+  for (const auto& [kind, lines] : expected) {
+    if (!lines.empty()) CHECK_THAT(report, Contains(runs.at(kind).id() + "  flow  " + lines));
+  }
+  CHECK_THAT(report, Contains("cannot start: payload") && Contains("cannot start: the app has no handler for gone"));
+  CHECK_THAT(report, Contains(dropped.id() + "  echo  unchecked\n  the app has no handler for echo"));
+  CHECK_THAT(report, Contains("\n11 runs checked: 2 with a bug, 6 with a warning; 1 could not be checked\n"));
+
+  hive::app_options elsewhere = shop.node.options();
+  elsewhere.queues = {"other"};
+  hive::app other{"packer", 2028, elsewhere};
+  other.on(gone, [](const order&) { return 1; });
+  other.start();
+  other.run(gone, {"box"}, {.queue = "other"});
+  CHECK_THAT(to_string(next.rehearse()), !Contains("no handler for gone"));
 }
 
 TEST_CASE("an outage parks a run, until it ends, a sibling fails or an operator resolves the step") {
