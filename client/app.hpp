@@ -173,6 +173,7 @@ class app {
     using output = typename declaration<Signature, IsWorkflow>::output;
     using first = std::conditional_t<IsWorkflow, context, job>;
     const auto shared = std::make_shared<Handler>(std::move(handler));
+    if constexpr (requires { shared->join_app(state_); }) shared->join_app(state_);
     detail::withdrawal withdraw;
     if constexpr (std::is_void_v<input>) {
       withdraw = add(served, detail::make_body<output, first>(shared), detail::check_input<input>);
@@ -180,7 +181,6 @@ class app {
       withdraw = add(served, detail::make_body<output, first, input>(shared), detail::check_input<input>);
     }
     if constexpr (requires { shared->set_withdrawal(withdraw); }) shared->set_withdrawal(withdraw);
-    if constexpr (requires { shared->check_lifetime(*state_); }) shared->check_lifetime(*state_);
   }
 
   /// Like on(), but replaces the type's handler, for example by a mock in a test. Throws call_error if it has none.

@@ -150,7 +150,8 @@ auto spawn_client(caf::actor_system& system, app& owner, const declaration<Signa
 /// answer later through a response promise. An error is retried, unless it comes from without_retry().
 ///
 /// When the actor ends, the attempts that it has begun fail and are retried, and those in its mailbox go back
-/// uncounted. The app takes no more tasks of this type until app::on() gives it a new actor.
+/// uncounted. The app takes no more tasks of this type until app::on() gives it a new actor. That one gets each of
+/// those retries alone, so that a task that kills actors uses up only its own attempts.
 template <class Signature, class... Interface>
 auto to_actor(caf::actor_system& system, const task<Signature>&, const caf::typed_actor<Interface...>& worker) {
   using out = typename task<Signature>::output;

@@ -3,6 +3,7 @@
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <deque>
 #include <exception>
 #include <functional>
 #include <map>
@@ -81,7 +82,7 @@ inline constexpr const char* handle_was_dropped = "the program has dropped the l
 
 /// An attempt on its way to a worker actor. If it is dropped before the actor has read it, it goes back uncounted.
 struct passage {
-  explicit passage(untyped_reply given) : answer(std::move(given)) {}
+  passage(std::string id, untyped_reply given) : task_id(std::move(id)), answer(std::move(given)) {}
   ~passage() { give_back_if_unread(); }
   passage(const passage&) = delete;
   passage& operator=(const passage&) = delete;
@@ -90,6 +91,7 @@ struct passage {
     if (!*was_read) answer.give_back("the task's actor has ended before it began the task");
   }
 
+  const std::string task_id;
   const untyped_reply answer;
   const std::shared_ptr<std::atomic<bool>> was_read = std::make_shared<std::atomic<bool>>(false);
 };
@@ -116,10 +118,16 @@ class watched_request final : public caf::mailbox_element {
   const std::shared_ptr<std::atomic<bool>> was_read_;
 };
 
-/// Passes the tasks of one type to a worker actor.
+/// Notes whether a task is a suspect: an actor of this app has died after it began the task, and none has answered it.
+void set_suspect(app_state& state, const std::string& id, bool is_suspected);
+bool is_suspect(app_state& state, const std::string& id);
+
+/// Passes the tasks of one type to a worker actor. A suspect goes alone, so that it takes no other task down with it.
 class worker_bridge final : public serving_bridge {
  public:
   using serving_bridge::serving_bridge;
+
+  void join(std::shared_ptr<app_state> state) { state_ = std::move(state); }
 
   void serve(withdrawal withdraw) {
     withdraw_ = std::move(withdraw);
@@ -128,6 +136,44 @@ class worker_bridge final : public serving_bridge {
 
   template <class Out>
   void pass(caf::message task, const job& attempt, bool tells_cancel, const std::shared_ptr<passage>& way) {
+    waiting_.push_back({state_ && is_suspect(*state_, way->task_id),
+                        [this, task = std::move(task), attempt, tells_cancel, way]() mutable {
+                          send_task<Out>(std::move(task), attempt, tells_cancel, way);
+                        }});
+    send_waiting();
+  }
+
+ private:
+  struct waiting_task {
+    bool needs_solitude;
+    std::function<void()> send;
+  };
+
+  /// An actor may answer only once it has further tasks, so the next one goes anyway if none has for a while.
+  void send_waiting(bool is_overdue = false) {
+    while (!waiting_.empty() &&
+           (std::exchange(is_overdue, false) || open_.empty() || !(has_suspect_ || waiting_.front().needs_solitude))) {
+      const waiting_task next = std::move(waiting_.front());
+      waiting_.pop_front();
+      has_suspect_ = next.needs_solitude;
+      ++sent_;
+      next.send();
+    }
+    if (waiting_.empty() || std::exchange(has_timer_, true)) return;
+    delayed_send(this, std::chrono::seconds{30}, bridge_call{[this, before = sent_] {
+                   has_timer_ = false;
+                   send_waiting(sent_ == before);
+                 }});
+  }
+
+  void note_answer(caf::message_id id, bool was_begun) {
+    const auto answered = open_.extract(id);
+    if (answered && was_begun && state_) set_suspect(*state_, answered.mapped()->task_id, false);
+    send_waiting();
+  }
+
+  template <class Out>
+  void send_task(caf::message task, const job& attempt, bool tells_cancel, const std::shared_ptr<passage>& way) {
     const auto worker = served();
     if (!worker) return;
     const caf::message_id id = new_request_id(caf::message_priority::normal);
@@ -135,11 +181,11 @@ class worker_bridge final : public serving_bridge {
     worker->enqueue(caf::mailbox_element_ptr{new watched_request{ctrl(), id, std::move(task), *way}}, context());
     const caf::response_handle<caf::event_based_actor, caf::message, false> asked{id.response_id(), this};
     const auto on_error = [this, id, way, until = tells_cancel ? tell_cancel(attempt) : nullptr](caf::error& why) {
-      open_.erase(id);
+      note_answer(id, *way->was_read);
       fail(*way, why);
     };
     const auto on_result = [this, id, answer = reply<Out>{way->answer}](const auto&... result) {
-      open_.erase(id);
+      note_answer(id, /*was_begun=*/true);
       answer.send(result...);
     };
     if constexpr (std::is_void_v<Out>) {
@@ -149,7 +195,6 @@ class worker_bridge final : public serving_bridge {
     }
   }
 
- private:
   /// Sends job_canceled when the attempt is canceled, as long as the returned pointer lives.
   std::shared_ptr<void> tell_cancel(const job& attempt) {
     const auto tell = [this, attempt] { caf::anon_send(served(), job_canceled{attempt}); };
@@ -179,6 +224,7 @@ class worker_bridge final : public serving_bridge {
 
   void release() override {
     stop_serving("its actor system has ended");
+    state_ = nullptr;
     serving_bridge::release();
   }
 
@@ -188,10 +234,19 @@ class worker_bridge final : public serving_bridge {
   }
 
   void fail_open(const std::string& why) {
-    for (const auto& [id, way] : std::exchange(open_, {})) fail(*way, make_error(errc::unavailable, why));
+    for (const auto& [id, way] : std::exchange(open_, {})) {
+      if (*way->was_read && state_) set_suspect(*state_, way->task_id, true);
+      fail(*way, make_error(errc::unavailable, why));
+    }
+    waiting_.clear();
   }
 
+  std::shared_ptr<app_state> state_;  // null if the program has wrapped the handler in one of its own
   withdrawal withdraw_;
+  std::deque<waiting_task> waiting_;
+  std::uint64_t sent_ = 0;
+  bool has_suspect_ = false;  // the latest task that was sent is one
+  bool has_timer_ = false;
   std::map<caf::message_id, std::shared_ptr<passage>> open_;
 };
 
@@ -211,11 +266,15 @@ class actor_handler {
     port_->post([to = bridge_, withdraw] { to->serve(withdraw); });
   }
 
-  void check_lifetime(const app_state& state) const { warn_if_app_is_older(state, *system_); }
+  /// Comes before the first task.
+  void join_app(const std::shared_ptr<app_state>& state) const {
+    warn_if_app_is_older(*state, *system_);
+    port_->post([to = bridge_, state] { to->join(state); });
+  }
 
   void operator()(job& attempt, Input... input, const reply<Out>& answer) const {
     port_->post([to = bridge_, task = pack(attempt, std::move(input)...), attempt,
-                 way = std::make_shared<passage>(answer)]() mutable {
+                 way = std::make_shared<passage>(attempt.id(), answer)]() mutable {
       to->template pass<Out>(std::move(task), attempt, TakesJob, way);
     });
   }

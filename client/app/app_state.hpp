@@ -49,6 +49,9 @@ class app_state : public std::enable_shared_from_this<app_state> {
   /// The requests whose callbacks have not started, and the bytes of their payloads that no node has taken yet.
   std::atomic<std::size_t> open_requests{0};
   std::atomic<std::size_t> unsent_bytes{0};
+  /// The ids of the tasks that worker actors had begun when they died. See set_suspect().
+  std::set<std::string> suspects;
+  std::mutex suspects_mutex;
 
  private:
   void finish_callbacks();

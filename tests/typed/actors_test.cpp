@@ -324,6 +324,38 @@ TEST_CASE("a new actor takes over the tasks that the old one never began") {
   CHECK_FALSE(app.worker_error().has_value());
 }
 
+TEST_CASE("the tasks that an actor had begun when it died go to its successor one at a time") {
+  scene here;
+  auto& app = *here.owner;
+  caf::scoped_actor doomed{here.system};
+  const auto old = caf::actor_cast<shipper>(doomed);
+  app.on(ship, hive::to_actor(here.system, ship, old));
+  app.start();
+  std::vector<hive::handle<receipt>> tasks;
+  std::vector<caf::response_promise> held;
+  for (const char* item : {"a book", "a pen", "a lamp"}) {
+    tasks.push_back(app.submit(ship, {item}));
+    doomed->receive([&](const parcel&) { return held.emplace_back(doomed->make_response_promise()); });
+  }
+  doomed->cleanup(caf::exit_reason::kill, nullptr);
+
+  caf::scoped_actor successor{here.system};
+  const auto worker = caf::actor_cast<shipper>(successor);
+  app.on(ship, hive::to_actor(here.system, ship, worker));
+  for (std::size_t i = 0; i < tasks.size(); ++i) {
+    receipt answer;
+    successor->receive([&](const parcel& given) {
+      answer.tracking = given.item;
+      return held.emplace_back(successor->make_response_promise());
+    });
+    successor->receive([](const parcel&) { FAIL("a retry has not come alone"); }, caf::after(100ms) >> [] {});
+    held.back().deliver(answer);
+  }
+  CHECK(tasks[0].result(1min).tracking == "a book");
+  CHECK(tasks[1].result(1min).tracking == "a pen");
+  CHECK(tasks[2].result(1min).tracking == "a lamp");
+}
+
 TEST_CASE("a task that an actor has delegated to an ended one counts as begun") {
   scene here;
   const auto ended = here.system.spawn(shipping);
