@@ -14,6 +14,8 @@
 #include <utility>
 
 #include <caf/mailbox_element.hpp>
+#include <caf/make_actor.hpp>
+#include <caf/monitorable_actor.hpp>
 #include <caf/send.hpp>
 
 #include "client/app.hpp"
@@ -118,6 +120,28 @@ class watched_request final : public caf::mailbox_element {
   const std::shared_ptr<std::atomic<bool>> was_read_;
 };
 
+/// The sender of one request, which passes its response on. CAF does not report a dropped response promise, but only
+/// the request and its promises refer to this actor, so that it is destroyed with the last of them.
+class sole_requester final : public caf::monitorable_actor {
+ public:
+  sole_requester(caf::actor_config& config, caf::strong_actor_ptr receiver, std::function<void()> on_drop)
+      : monitorable_actor(config), receiver_(std::move(receiver)), on_drop_(std::move(on_drop)) {}
+
+  void enqueue(caf::mailbox_element_ptr message, caf::execution_unit* host) override {
+    const bool is_response = message->mid.is_response();
+    receiver_->enqueue(std::move(message), host);
+    if (is_response) cleanup({}, host);  // the registry keeps the sender of a remote request until it ends
+  }
+
+  void on_destroy() override {
+    if (cleanup({}, nullptr)) on_drop_();
+  }
+
+ private:
+  const caf::strong_actor_ptr receiver_;
+  const std::function<void()> on_drop_;
+};
+
 /// Notes whether a task is a suspect: an actor of this app has died after it began the task, and none has answered it.
 void set_suspect(app_state& state, const std::string& id, bool is_suspected);
 bool is_suspect(app_state& state, const std::string& id);
@@ -178,7 +202,12 @@ class worker_bridge final : public serving_bridge {
     if (!worker) return;
     const caf::message_id id = new_request_id(caf::message_priority::normal);
     open_.emplace(id, way);
-    worker->enqueue(caf::mailbox_element_ptr{new watched_request{ctrl(), id, std::move(task), *way}}, context());
+    caf::actor_config config;
+    auto sender = caf::make_actor<sole_requester, caf::strong_actor_ptr>(
+        system().next_actor_id(), node(), &system(), config, ctrl(),
+        [this, id, to = port] { to->post([this, id] { fail_dropped(id); }); });
+    worker->enqueue(caf::mailbox_element_ptr{new watched_request{std::move(sender), id, std::move(task), *way}},
+                    context());
     const caf::response_handle<caf::event_based_actor, caf::message, false> asked{id.response_id(), this};
     const auto on_error = [this, id, way, until = tells_cancel ? tell_cancel(attempt) : nullptr](caf::error& why) {
       note_answer(id, *way->was_read);
@@ -193,6 +222,14 @@ class worker_bridge final : public serving_bridge {
     } else {
       asked.then([on_result](const Out& result) { on_result(result); }, on_error);
     }
+  }
+
+  /// Waits a second, because an actor that dies drops its promises before it tells its monitors.
+  void fail_dropped(caf::message_id id) {
+    const auto why = make_error(errc::internal, "the actor dropped its response promise without an answer");
+    delayed_send(this, std::chrono::seconds{1}, bridge_call{[this, id, why] {
+                   if (open_.contains(id)) eq_impl(id.response_id(), nullptr, context(), why);
+                 }});
   }
 
   /// Sends job_canceled when the attempt is canceled, as long as the returned pointer lives.

@@ -270,7 +270,7 @@ TEST_CASE("a program that declares the system, the app and its worker in this or
   CHECK_FALSE(log.has("older than the actor system"));
 }
 
-TEST_CASE("a remote listener is refused") {
+TEST_CASE("a remote actor serves tasks, but is refused as a listener") {
   struct networked : small_config {
     networked() { load<caf::io::middleman>(); }
   };
@@ -285,6 +285,15 @@ TEST_CASE("a remote listener is refused") {
   const auto remote = near.middleman().remote_actor("127.0.0.1", *port);
   REQUIRE(remote);
   CHECK_THROWS_WITH(hive::subscribe(near, *here.owner, {}, *remote), Catch::Contains("remote actor"));
+
+  constexpr hive::task<int(int)> negate{"negate"};
+  const auto worker = caf::actor_cast<hive::task_actor<int, int>>(*remote);
+  here.owner->on(negate, hive::to_actor(near, negate, worker));
+  here.owner->start();
+  const auto task = here.owner->submit(negate, 7);
+  listener->receive([](int given) { return -given; });
+  CHECK(task.result(1min) == -7);
+  here.owner->stop();
 }
 
 TEST_CASE("the text of a failure is never taken for an error code") {
@@ -354,6 +363,18 @@ TEST_CASE("the tasks that an actor had begun when it died go to its successor on
   CHECK(tasks[0].result(1min).tracking == "a book");
   CHECK(tasks[1].result(1min).tracking == "a pen");
   CHECK(tasks[2].result(1min).tracking == "a lamp");
+}
+
+TEST_CASE("a dropped response promise fails its attempt") {
+  scene here;
+  const auto worker = here.system.spawn([](shipper::pointer self) -> shipper::behavior_type {
+    return {[=](const parcel&) { return self->make_response_promise<receipt>(); }};
+  });
+  here.owner->on(ship, hive::to_actor(here.system, ship, worker));
+  here.owner->start();
+  const auto task = here.owner->submit(ship, {"a book"}, {.max_attempts = 1});
+  CHECK_THROWS_WITH(task.result(1min), Catch::Contains("dropped its response promise"));
+  CHECK_FALSE(here.owner->worker_error().has_value());
 }
 
 TEST_CASE("a task that an actor has delegated to an ended one counts as begun") {
