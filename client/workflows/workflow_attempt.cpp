@@ -103,7 +103,9 @@ const v1::JournalEntry* workflow_attempt::checked(const v1::JournalEntry* entry)
     return entry;
   }
   const std::string child = entry->child_task_id() == 0 ? "" : " (" + to_string(task_id{entry->child_task_id()}) + ")";
-  const std::string message = durable::describe_entry(*entry) + child + " failed: " + entry->message();
+  const char* const verb = state_of_entry(*entry) == final_state::canceled ? " was canceled" : " failed";
+  const std::string message =
+      durable::describe_entry(*entry) + child + verb + (entry->message().empty() ? "" : ": ") + entry->message();
   if (kind == v1::JournalKey::KIND_STEP) throw step_failed{message, *entry};
   throw child_failed{message, *entry};
 }

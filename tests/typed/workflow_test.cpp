@@ -368,6 +368,22 @@ TEST_CASE("a rehearsal finds runs that would stay asleep, values that do not fit
   CHECK_THAT(to_string(next.rehearse()), !Contains("no handler for gone"));
 }
 
+TEST_CASE("a child that somebody else cancels says so") {
+  rig shop{[](context& ctx, const std::string&) {
+    const auto child = ctx.start(echo);
+    ctx.signal("go");
+    return child.result();
+  }};
+  const auto run = shop.app.submit(flow, {});
+  shop.asks(run, "go");
+  hive::v1::ListTasksRequest children;
+  children.set_parent_task_id(rig::id_of(run).value);
+  const std::string child = to_string(hive::task_id{shop.client.list_tasks(children)->tasks(0).id()});
+  shop.app.handle_of(echo, child).cancel();
+  run.signal("go");
+  CHECK_THROWS_WITH(run.result(patience), Catch::EndsWith("(" + child + ") was canceled"));
+}
+
 TEST_CASE("an outage parks a run, until it ends, a sibling fails or an operator resolves the step") {
   ledger world;
   const auto pay = [](ledger& to) -> int {
