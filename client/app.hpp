@@ -145,7 +145,8 @@ class app {
   /// the worker needs no further role. There they wait while the store is full or unreachable, and throw if the attempt
   /// is asked to stop. A workflow must make them in a step.
   [[nodiscard]] file upload(const std::string& path);
-  /// Copies a stored file or folder to `path`, which must not exist, and appears only when it is whole.
+  /// Copies a stored file or folder to `path`, which appears only when it is whole. If `path` exists, it must have the
+  /// same content, as after an earlier attempt.
   void download(const file& stored, const std::string& path);
 
   // ---- serving ---------------------------------------------------------------------------------

@@ -33,7 +33,12 @@ file app::upload(const std::string& path) {
 }
 
 void app::download(const file& stored, const std::string& path) {
-  detail::throw_if_failed(file_client_of(*state_, *worker_, "app.download").get(stored.tree, path, transfer_here()));
+  const auto done = file_client_of(*state_, *worker_, "app.download").get(stored.tree, path, transfer_here());
+  if (!done && done.failure().code == errc::already_exists) {
+    const auto present = file_client::scan(path, transfer_here());
+    if (present && present->reference.tree() == stored.tree) return;
+  }
+  detail::throw_if_failed(done);
 }
 
 }  // namespace hive

@@ -8,6 +8,7 @@
 #include <cstdlib>
 #include <deque>
 #include <filesystem>
+#include <fstream>
 #include <mutex>
 #include <set>
 #include <thread>
@@ -278,6 +279,19 @@ TEST_CASE_METHOD(bench, "a cancel ends a task's file transfer") {
   app.start();
   caller.submit(stuck);
   CHECK_THAT(refusals.take().message, Contains("stopped"));
+}
+
+TEST_CASE_METHOD(bench, "a download can be repeated, but replaces no other content") {
+  std::string folder = std::filesystem::temp_directory_path() / "hive-download-XXXXXX";
+  REQUIRE(::mkdtemp(folder.data()) != nullptr);
+  std::ofstream{folder + "/source"} << "first";
+  const hive::file stored = caller.upload(folder + "/source");
+  const auto download = [&] { caller.download(stored, folder + "/copy"); };
+  CHECK_NOTHROW(download());
+  CHECK_NOTHROW(download());
+  std::ofstream{folder + "/copy"} << "other";
+  CHECK(refusal_of(download).code == errc::already_exists);
+  std::filesystem::remove_all(folder);
 }
 
 TEST_CASE_METHOD(bench, "a stopping app waits for a deferred task") {
