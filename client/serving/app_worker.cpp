@@ -79,8 +79,8 @@ app_worker::borrowed_handler app_worker::add(const std::string& type, detail::ha
   const auto is_deferred = [](const auto& one) { return std::holds_alternative<detail::deferred_body>(*one); };
   // The old one need not be withdrawn yet, because a supervisor can learn of an actor's end before the app does.
   const bool replaces = worker_ && handlers_.contains(type) && is_deferred(handlers_[type]) && is_deferred(handler);
-  if (is_stopped_ || (worker_ && !replaces))
-    refuse_call("cannot add a handler for " + type + ": call on() before start() or work()");
+  if (is_stopped_) refuse_call("cannot add a handler for " + type + ": the app has been stopped");
+  if (worker_ && !replaces) refuse_call("cannot add a handler for " + type + ": call on() before start() or work()");
   if (!replaces && handlers_.contains(type))
     throw_call_error({errc::already_exists, type + " already has a handler; to mock it, call replace()", "type"});
   if (replaces && worker_->session()->refusal().code != errc::none) throw_call_error(worker_->session()->refusal());

@@ -161,6 +161,9 @@ TEST_CASE_METHOD(bench, "an app refuses a second handler, a late one, and a seco
   app.on(stuck, [&] { app.stop(); });
   app.start();
   CHECK_THAT(refusal_of([&] { app.on(later, doubled); }).message, Contains("before start()"));
+  hive::app stopped{"shop", 2028, options()};
+  stopped.stop();
+  CHECK_THAT(refusal_of([&] { stopped.on(later, doubled); }).message, Contains("has been stopped"));
   CHECK_THAT(refusal_of([&] { app.start(); }).message, Contains("only once"));
   CHECK_THROWS_WITH(caller.run(stuck), Contains("a handler cannot call stop()"));
 }
