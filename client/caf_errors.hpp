@@ -30,17 +30,21 @@ error to_error(const caf::error& failure);  // NOLINT(readability-redundant-decl
 namespace detail {
 /// Errors of this category hold a worker's real error, and the milliseconds until the retry; -1 for no retry.
 inline constexpr caf::atom_value retry_category = caf::atom("hive_retry");
+
+inline caf::error with_retry_delay(caf::error why, std::int64_t delay_ms) {
+  const bool is_wrapped = why.category() == retry_category && why.context().match_elements<caf::error, std::int64_t>();
+  return {1, retry_category,
+          caf::make_message(is_wrapped ? why.context().get_as<caf::error>(0) : std::move(why), delay_ms)};
+}
 }  // namespace detail
 
 /// A worker actor answers with this to fail its task for good. The requester gets `why`. Other errors are retried.
-inline caf::error without_retry(caf::error why) {
-  return {1, detail::retry_category, caf::make_message(std::move(why), std::int64_t{-1})};
-}
+inline caf::error without_retry(caf::error why) { return detail::with_retry_delay(std::move(why), -1); }
 
-/// A worker actor answers with this to choose the delay before the next attempt.
+/// A worker actor answers with this to choose the delay before the next attempt. Around without_retry(), or inside it,
+/// the outer one counts.
 inline caf::error retry_after(caf::error why, duration delay) {
-  const std::int64_t delay_ms = delay.count() < 0 ? 0 : delay.count();
-  return {1, detail::retry_category, caf::make_message(std::move(why), delay_ms)};
+  return detail::with_retry_delay(std::move(why), delay.count() < 0 ? 0 : delay.count());
 }
 
 namespace detail {

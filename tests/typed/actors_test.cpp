@@ -115,6 +115,7 @@ Message next(caf::scoped_actor& self) {
 shipper::behavior_type shipping() {
   return {[tries = 0](const parcel& given) mutable -> caf::result<receipt> {
     if (given.item == "a ghost") return hive::without_retry(hive::make_error(errc::not_found, "no such item", "item"));
+    if (given.item == "a fad") return hive::without_retry(hive::retry_after(hive::make_error(errc::not_found), 1h));
     if (given.item == "a cake") return caf::error{7, caf::atom("shop"), caf::make_message("too soft")};
     if (given.item == "a clock" && ++tries == 1) return hive::retry_after(hive::make_error(errc::unavailable), 5ms);
     return receipt{given.item + " " + std::to_string(tries)};
@@ -165,6 +166,7 @@ TEST_CASE("actors request and serve tasks, and errors keep their codes") {
   CHECK((missing == errc::not_found));
   CHECK(hive::to_error(missing).message == "no such item");
   CHECK(hive::to_error(missing).field == "item");
+  CHECK((error_of(self->request(client, 1min, parcel{"a fad"})) == errc::not_found));
   const auto own = error_of(self->request(client, 1min, parcel{"a cake"}));
   CHECK(own.compare(7, caf::atom("shop")) == 0);
   CHECK(own.context().get_as<std::string>(0) == "too soft");
