@@ -146,9 +146,9 @@ auto spawn_client(caf::actor_system& system, app& owner, const declaration<Signa
 }
 
 /// Returns a handler for app::on() that sends each task to `worker`, whose answer ends the attempt. `worker` is a
-/// task_actor or a job_actor, and may have further handlers. It gets up to app_options::slots tasks at a time, and may
-/// answer later through a response promise. An error is retried, unless it comes from without_retry(). So is an attempt
-/// whose promise is dropped without an answer.
+/// task_actor or a job_actor, and may have further handlers. It gets up to app_options::slots tasks at a time, and
+/// besides them those that ask for resources. It may answer later through a response promise. An error is retried,
+/// unless it comes from without_retry(). So is an attempt whose promise is dropped without an answer.
 ///
 /// When the actor ends, the attempts that it has begun fail and are retried, and those in its mailbox go back
 /// uncounted. The app takes no more tasks of this type until app::on() gives it a new actor. That one gets each of
