@@ -83,3 +83,10 @@ def test_ids_times_and_durations_may_differ_from_those_shown():
     assert match(shown, actual) == {"task-0000000000001": "task-0000000000002"}
     assert match(shown, actual.replace("completed", "failed")) is None
     assert match("one", "one\ntwo") is None
+
+
+def test_the_cpp_sdk_knows_the_documented_events():
+    source = (REPOSITORY / "client/app/events.cpp").read_text()
+    known = source.partition("built_in_events =")[2].partition(";")[0].replace('"', " ").split()
+    documented = re.findall(r"^\| `(\w+\.\w+)` \|", (DOCS / "reference/events.md").read_text(), re.MULTILINE)
+    assert sorted(known) == sorted(documented)
