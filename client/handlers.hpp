@@ -66,11 +66,11 @@ struct no_members {};
 /// Decodes the input, and calls a handler with it and `rest`. `Input` is the declaration's input, or nothing.
 /// A result is copied if it is a reference, because it may refer to the input.
 template <class... Input, class Handler, class Context, class... Rest>
-auto invoke_with_input(const Handler& handler, Context& current, std::string_view input, Rest... rest) {
+auto invoke_with_input(const Handler& handler, Context& current, std::string_view input, Rest&&... rest) {
   static_assert(!narrowing_call<Handler, Context&, Input..., Rest...> && !narrowing_call<Handler, Input..., Rest...>,
                 "the handler's parameter would narrow the input: give it the type in the declaration");
   if constexpr (sizeof...(Input) == 0) decode_input<no_members>(input);
-  return detail::invoke_handler(handler, current, decode_input<Input>(input)..., std::move(rest)...);
+  return detail::invoke_handler(handler, current, decode_input<Input>(input)..., std::forward<Rest>(rest)...);
 }
 
 template <class Out, class Context, class... Input, class Handler>
