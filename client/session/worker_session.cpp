@@ -137,7 +137,10 @@ void worker_session::on_link_down(const error& why) {
     config::logger(component)->warn("lost the connection to a node endpoint={}: {}; trying again", node, why.message);
   changed_.notify_all();
   requester_->fail_all({errc::unavailable, why.message, {}});
-  if (link_->last_trouble().is_refused) finish();
+  if (!link_->last_trouble().is_refused) return;
+  if (app_)  // worker::run() returns the error instead
+    config::logger(component)->error("the node has refused the worker name=\"{}\": {}", options_.name, to_string(why));
+  finish();
 }
 
 void worker_session::register_now() {
