@@ -242,7 +242,7 @@ class Caller:
             await driver.finish(end, is_canceled=is_canceled or machine.has_met_final_cancel)
         finally:
             self.close_drivers()
-        if failure is None and not machine.is_canceled:
+        if failure is None and not machine.is_canceled and self.replayer.policy.has_edition:
             driver.listeners.warn_of_unread()
         return end.outcome()
 
