@@ -176,7 +176,8 @@ bool subscriber::begin_history_check(const link_session& session) {
     if (is_there ? page->events(0).time_unix_ms() != known.time_unix_ms : !may_be_purged) {
       return self.end({errc::failed_precondition,
                        "the cluster has lost event " + std::to_string(known.seq) +
-                           ": it was restored from a backup, or has started with other data", "after_seq"});
+                           ": it was restored from a backup, or has started with other data",
+                       "after_seq"});
     }
     std::unique_lock checked(self.mutex_);
     self.checked_generation_ = generation;
@@ -199,7 +200,8 @@ void subscriber::find_landmark() {
   });
 }
 
-void subscriber::read_event(std::uint64_t seq, std::function<void(subscriber&, const result<v1::ReadEventsResponse>&)> done) {
+void subscriber::read_event(std::uint64_t seq,
+                            std::function<void(subscriber&, const result<v1::ReadEventsResponse>&)> done) {
   v1::ReadEventsRequest request;
   request.set_after_seq(seq - 1);
   request.set_limit(1);

@@ -60,7 +60,7 @@ std::string find_bad_text_in(const Message& message, const Reflection& reflectio
   return is_utf8(text) ? std::string{} : place_of(field, item);
 }
 
-/// Those of a type in which text may stand, itself or below. Looked up once a thread: a plan has a hundred thousand
+/// Those of a type in which text may stand, itself or below. Looked up only once: a plan has a hundred thousand
 /// messages of one type.
 const std::vector<const FieldDescriptor*>& text_fields_of(const google::protobuf::Descriptor& type) {
   // Never destroyed, and not thread-local either, because a static destructor may make calls.

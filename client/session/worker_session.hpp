@@ -67,7 +67,7 @@ struct running_task {
   bool is_deferred = false;                       // it has started, and ends by complete()
   bool has_outcome = false;                       // its end is decided
   bool is_lost = false;                           // it was dropped before anybody had asked it to stop
-  bool is_named_as_long = false; // it was logged beside a hung handler
+  bool is_named_as_long = false;                  // it was logged beside a hung handler
   std::thread::id thread;                         // set while its handler runs
   std::optional<task_outcome> early_reply;        // came before its handler had returned
   std::optional<steady_time> stop_seen_at;        // when the watchdog first saw that it was asked to stop
