@@ -8,6 +8,8 @@ namespace {
 
 constexpr std::int64_t us_per_ms = 1'000;
 constexpr std::int64_t period_tolerance_divisor = 10;
+/// A longer pause between two turns is an outage.
+constexpr std::int64_t outage_us = 1'000 * us_per_ms;
 
 std::string name_of(const attempt& one) {
   return "attempt " + std::to_string(one.number) + " of task " + std::to_string(one.task);
@@ -17,6 +19,10 @@ struct turn {
   std::string group;
   std::int64_t start_us = 0;
   std::int64_t length_us = 0;
+  std::int64_t run_us = 0;
+
+  /// Leaves out an outage after the run. The node may have charged it to nobody, or to a lease that never started.
+  [[nodiscard]] std::int64_t charged_us() const { return length_us - run_us > outage_us ? run_us : length_us; }
 };
 
 std::vector<turn> turns_of(const std::vector<attempt>& attempts, const std::vector<tenant>& tenants) {
@@ -25,7 +31,7 @@ std::vector<turn> turns_of(const std::vector<attempt>& attempts, const std::vect
     if (std::none_of(tenants.begin(), tenants.end(), [&](const tenant& each) { return each.group == one.group; }))
       continue;
     if (!turns.empty()) turns.back().length_us = one.start_us - turns.back().start_us;
-    turns.push_back({one.group, one.start_us, one.end_us - one.start_us});
+    turns.push_back({one.group, one.start_us, one.end_us - one.start_us, one.end_us - one.start_us});
   }
   return turns;
 }
@@ -38,9 +44,9 @@ std::string find_unfair_period(const std::vector<turn>& turns, const tenant& ahe
   std::int64_t since_us = both_busy_us;
   for (const auto& one : turns) {
     if (one.start_us < both_busy_us) continue;
-    if (one.group == ahead.group) excess_us += one.length_us / ahead.weight;
-    if (one.group == behind.group) excess_us -= one.length_us / behind.weight;
-    excess_us -= one.length_us / period_tolerance_divisor;
+    if (one.group == ahead.group) excess_us += one.charged_us() / ahead.weight;
+    if (one.group == behind.group) excess_us -= one.charged_us() / behind.weight;
+    excess_us -= one.charged_us() / period_tolerance_divisor;
     const std::int64_t end_us = one.start_us + one.length_us;
     if (excess_us <= 0) {
       excess_us = 0;

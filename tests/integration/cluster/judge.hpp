@@ -55,6 +55,7 @@ struct tenant {
 
 /// Tenants that share one slot got time in proportion to their weights, over every period in which both were busy.
 /// A turn lasts from its start to the next one. The tolerance is twice the longest turn, plus a tenth of the period.
+/// An outage at the end of a turn counts only towards the longest turn.
 std::vector<std::string> check_shares(const std::vector<attempt>& attempts, const std::vector<tenant>& tenants);
 
 /// A time that fired, or `count` consecutive times that were skipped.

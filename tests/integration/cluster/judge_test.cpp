@@ -66,6 +66,17 @@ TEST_CASE("the judge finds a newcomer that starves the other tenants") {
                                                       "n got over 270 ms more than its share beside b within 300 ms"});
 }
 
+TEST_CASE("the judge does not charge outages to the tenant that happened to run before them") {
+  std::vector<judge::attempt> attempts;
+  add_turns(attempts, "abb", 5);
+  for (std::size_t turn = 1; turn < attempts.size(); ++turn) {
+    const auto outages_us = static_cast<std::int64_t>((turn + 2) / 3) * 4'000'000;  // one after each turn of a
+    attempts[turn].start_us += outages_us;
+    attempts[turn].end_us += outages_us;
+  }
+  CHECK(judge::check_shares(attempts, {{"a", 1, 0}, {"b", 2, 0}}).empty());
+}
+
 TEST_CASE("the judge finds a scheduled time that is missing or repeated") {
   CHECK(judge::check_firings("s", {{5'000, 1}, {1'000, 1}, {2'000, 3}}, 1'000).empty());
   CHECK(judge::check_firings("s", {{1'000, 1}, {3'000, 1}}, 1'000) == lines{"s neither fired nor skipped 2000"});
