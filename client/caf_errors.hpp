@@ -32,9 +32,9 @@ namespace detail {
 inline constexpr caf::atom_value retry_category = caf::atom("hive_retry");
 
 inline caf::error with_retry_delay(caf::error why, std::int64_t delay_ms) {
-  const bool is_wrapped = why.category() == retry_category && why.context().match_elements<caf::error, std::int64_t>();
-  return {1, retry_category,
-          caf::make_message(is_wrapped ? why.context().get_as<caf::error>(0) : std::move(why), delay_ms)};
+  if (why.category() == retry_category && why.context().match_elements<caf::error, std::int64_t>())
+    return {1, retry_category, caf::make_message(why.context().get_as<caf::error>(0), delay_ms)};
+  return {1, retry_category, caf::make_message(std::move(why), delay_ms)};
 }
 }  // namespace detail
 
