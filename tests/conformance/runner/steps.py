@@ -110,7 +110,7 @@ def expect(subject: Subject, expected: dict[str, Any], deadline: float) -> None:
         has_exited = subject.processes[-1].poll() is not None and not subject.is_disturbed
         facts = Facts(subject, task)
         problem = facts.find_mismatch(expected)
-        if problem and has_exited and set(expected) != {"workers"}:  # a monitor deregisters it after the exit
+        if problem and has_exited and expected != {"workers": []}:  # a monitor deregisters it after the exit
             raise StepError(f"the worker has exited with status {subject.processes[-1].returncode}, and {problem}")
         if problem and facts.has_ended_otherwise(expected):
             raise StepError(problem)
