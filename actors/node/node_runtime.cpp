@@ -110,6 +110,7 @@ result<void> node_runtime::start_ledger(bool is_threaded) {
   if (auto alone = check_standalone(*context_->store); !alone) return alone;
   auto machine = std::make_shared<entry_machine>(context_);
   if (auto loaded = machine->load(); !loaded) return loaded;
+  machine->keep_time(true);  // before any actor runs, because the first client's greeting asks for the time
   copies_ = spawn_copy_server(system_, context_, is_threaded);
   writer_ = spawn_writer<ledger_actor, sole_writer_state>(
       system_, context_, is_threaded,

@@ -56,7 +56,6 @@ ledger_actor::behavior_type sole_writer(ledger_actor::stateful_pointer<sole_writ
   auto& state = self->state;
   state.self = self;
   state.context = std::move(context);
-  machine->keep_time(true);
   state.requests.emplace(sole_writer_state::name, state.context, std::move(machine), state, wake_ups_of(self));
   state.requests->lead(entry_maker::commitment::with_cycle);
   return {

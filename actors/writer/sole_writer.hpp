@@ -45,7 +45,7 @@ struct sole_writer_state : ordering {
   config::repeated_line failure_line;
 };
 
-/// `machine` must be loaded.
+/// `machine` must be loaded, and must keep the time as a leader.
 ledger_actor::behavior_type sole_writer(ledger_actor::stateful_pointer<sole_writer_state> self,
                                         service_context_ptr context, std::shared_ptr<entry_machine> machine);
 

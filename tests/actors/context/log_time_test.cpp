@@ -27,6 +27,13 @@ struct clock_fixture : node_fixture {
 
 }  // namespace
 
+TEST_CASE_METHOD(clock_fixture, "a node without a cluster knows the log's time before its writer has run") {
+  auto started = node_runtime::start(system, context, false);
+  REQUIRE(started);
+  runtime = std::move(*started);
+  CHECK(log_now_unix_ms(*context) == now_unix_ms());
+}
+
 TEST_CASE_METHOD(clock_fixture, "one command while the clock is a day ahead stops no timer") {
   start();
   const auto waiting = create_later(2'000);
