@@ -1,6 +1,5 @@
 // Compares the code with its journal: which entry a call takes, what lies ahead of it, and whether the two diverge.
 #include <algorithm>
-#include <functional>
 
 #include "base/utf8.hpp"
 #include "client/durable/replayer.hpp"
@@ -146,20 +145,26 @@ bool replayer::ends_lost_attempt(const v1::JournalEntry& marker) const {
   return marker.number() > recorded_position_;
 }
 
-bool replayer::was_left_out(const v1::JournalRecord& call) const {
-  // An inserted result does not move the position, so later calls would look left out. A cancel must get through.
-  if (has_inserted_result_ || copy_.first_canceled() != nullptr || copy_.is_cancel_pending()) return false;
+bool replayer::leaves_out(const v1::JournalEntry& marker, std::span<const v1::JournalRecord> calls) const {
   const v1::JournalPage& page = link_->assignment().journal();
-  return page.has_suspended_position() && page.suspended_position() >= call.position() &&
-         !copy_.contains(entry_key::of(call.key()));
+  // A cancel must get through. An inserted result does not move the position, so later calls would look left out.
+  if (!page.has_suspended_position() || copy_.first_canceled() != nullptr || copy_.is_cancel_pending()) return false;
+  const auto is_inserted_result = [](const v1::JournalEntry* entry) {
+    return entry->is_inserted() && !entry->is_marker() && entry->number() != 0;
+  };
+  if (std::ranges::any_of(copy_.entries(), is_inserted_result)) return false;
+  return std::ranges::any_of(calls, [&](const v1::JournalRecord& call) {
+    return marker.position() <= call.position() && call.position() <= page.suspended_position() &&
+           !copy_.contains(entry_key::of(call.key()));
+  });
 }
 
-void replayer::begin_work(lock_type& lock, bool is_undo, bool is_left_out) {
+void replayer::begin_work(lock_type& lock, std::span<const v1::JournalRecord> calls, bool is_undo) {
   first_new_number_ = 0;
   has_begun_work_ = true;
   // A retry has removed this undo from the middle of the journal, so the later entries are still to be asked for.
   const bool is_repeated = is_undo && link_->assignment().journal().repeated_undo_number() != 0;
-  if (!is_repeated && !std::exchange(is_code_judged_, true) && !is_threaded_) judge_code(lock, is_left_out);
+  if (!is_repeated && !std::exchange(is_code_judged_, true) && !is_threaded_) judge_code(lock, calls);
   queue_blocks(lock);
 }
 
@@ -178,7 +183,7 @@ std::vector<std::string> replayer::passed_by(lock_type&) const {
   return names;
 }
 
-void replayer::judge_code(lock_type& lock, bool is_left_out) {
+void replayer::judge_code(lock_type& lock, std::span<const v1::JournalRecord> calls) {
   v1::JournalRecord record;
   std::vector<const v1::JournalEntry*> skipped;  // true markers
   for (const auto& [key, entry] : matcher_.unasked()) {
@@ -189,7 +194,7 @@ void replayer::judge_code(lock_type& lock, bool is_left_out) {
   if (record.passed_by().empty()) {
     const auto is_lost = [this](const v1::JournalEntry* marker) { return ends_lost_attempt(*marker); };
     may_fail = may_fail && (has_edition_ || std::ranges::any_of(skipped, is_lost));
-    if (!is_left_out) std::erase_if(skipped, std::not_fn(is_lost));
+    std::erase_if(skipped, [&](const auto* marker) { return !is_lost(marker) && !leaves_out(*marker, calls); });
     if (skipped.empty()) return;
     record.add_passed_by(entry_key::of(skipped.front()->key()).text());
   }

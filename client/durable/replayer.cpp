@@ -42,10 +42,8 @@ replayer::replayer(std::unique_ptr<attempt_link> link, bool replays_always)
       has_digests_(!link_->assignment().step_key_prefix().empty()),
       copy_(read_whole_journal(*link_)),
       matcher_(copy_.entries(), has_digests_) {
-  for (const auto& [key, entry] : matcher_.unasked()) {
+  for (const auto& [key, entry] : matcher_.unasked())
     recorded_position_ = std::max(recorded_position_, entry->position());
-    has_inserted_result_ |= entry->is_inserted() && !entry->is_marker() && entry->number() != 0;
-  }
   start_number_ = copy_.known_number();
   first_new_number_ = link_->assignment().journal().first_new_number();
 }
@@ -206,8 +204,7 @@ void replayer::send_opens(lock_type& lock) {
     records.push_back(std::move(record));
   }
   if (records.empty()) return;
-  const auto is_left_out = [this](const v1::JournalRecord& call) { return was_left_out(call); };
-  begin_work(lock, /*is_undo=*/false, std::ranges::any_of(records, is_left_out));
+  begin_work(lock, records);
   send(lock, std::move(records));
 }
 

@@ -10,6 +10,7 @@
 #include <mutex>
 #include <optional>
 #include <set>
+#include <span>
 #include <stop_token>
 #include <string>
 #include <string_view>
@@ -205,11 +206,11 @@ class replayer {
   [[nodiscard]] bool ends_lost_attempt(const v1::JournalEntry& marker) const;
   void check_prompt(lock_type& lock, const entry_key& key, const std::string& prompt);
   void check_withdrawal(lock_type& lock, const v1::JournalEntry& entry);
-  /// Whether the run was suspended past this call without making it.
-  [[nodiscard]] bool was_left_out(const v1::JournalRecord& call) const;
-  /// Call it before new work is sent or run. `is_left_out`: was_left_out() holds for some of that work.
-  void begin_work(lock_type& lock, bool is_undo = false, bool is_left_out = false);
-  void judge_code(lock_type& lock, bool is_left_out);
+  /// Whether the marker's new branch has left out one of these calls: the run was suspended past it without an entry.
+  [[nodiscard]] bool leaves_out(const v1::JournalEntry& marker, std::span<const v1::JournalRecord> calls) const;
+  /// Call it before new work is sent or run.
+  void begin_work(lock_type& lock, std::span<const v1::JournalRecord> calls = {}, bool is_undo = false);
+  void judge_code(lock_type& lock, std::span<const v1::JournalRecord> calls);
   [[nodiscard]] std::vector<std::string> passed_by(lock_type& lock) const;
 
   // steps.cpp
@@ -294,7 +295,6 @@ class replayer {
   std::size_t running_steps_ = 0;
   std::size_t warnings_ = 0;
   bool has_untold_signals_ = false;
-  bool has_inserted_result_ = false;  // from earlier attempts, and not of a marker
   bool has_run_step_ = false;
   bool has_begun_work_ = false;
   bool is_threaded_ = false;

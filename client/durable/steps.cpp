@@ -150,7 +150,7 @@ void replayer::advance_step(lock_type& lock, const step_call& step, const v1::Jo
     return await_change(lock, {key}, false, *due);
   // The edition judges the code even if the step is left to another worker, so that a rehearsal finds a change too.
   const bool is_left = link_->is_draining() && !is_opened && !has_abandoned_try();
-  if (has_edition_ || !is_left) begin_work(lock, step.undo_after.has_value(), was_left_out(call));
+  if (has_edition_ || !is_left) begin_work(lock, {&call, 1}, step.undo_after.has_value());
   if (is_left) suspend(lock, {}, false);
   if (!step.run_try || (has_edition_ && !copy_.contains(key))) {
     v1::JournalRecord record = call;

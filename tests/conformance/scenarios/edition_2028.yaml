@@ -221,3 +221,17 @@ scenarios:
       - deploy: {actions: [*paid]}
       - *cancel
       - expect: {state: canceled, notes: [refund]}
+
+  - name: a rehearsal finds a call that a guard has left out, also after the node's restart
+    needs: [edition_2028]
+    steps:
+      - submit: {as: workflow, actions: *waived}
+      - *suspended
+      - node: kill
+      - node: start
+      - deploy: {actions: [*pause, *ship]}
+      - rehearse: []
+      - deploy: {actions: [*charge, *pause, *ship]}
+      - rehearse: [main]
+      - *go
+      - expect: {parking: {contains: waived}, notes: []}

@@ -1,6 +1,6 @@
 // Compares the code with its journal: what lies ahead of a call, and whether the two have diverged.
 import { type Entry, Key } from "../entries.js";
-import type { Branch, Call } from "./calls.js";
+import type { Branch, Call, Origin } from "./calls.js";
 import { type Finding, misuse } from "./findings.js";
 import type { Page } from "./journal_copy.js";
 import { ADVICE, type Matcher } from "./matching.js";
@@ -134,11 +134,11 @@ export class Changes {
 
   /**
    * Marks the code as judged, before new work starts. Returns a finding if the code has skipped a guard whose branch
-   * may have been running when an attempt was lost, or whose branch has left out a call at one of `newPositions`.
+   * may have been running when an attempt was lost, or whose branch has left out one of the `fresh` calls.
    */
-  judge(position: number, newPositions: readonly number[]): Finding | undefined {
+  judge(position: number, fresh: readonly { origin: Origin }[]): Finding | undefined {
     const hasDiverged = this.hasEntriesAhead;
-    const leftOut = this.isJudged ? -1 : this.#lastLeftOut(newPositions);
+    const leftOut = this.#lastLeftOut(fresh);
     this.isJudged = true;
     const lost = this.#skippedGuard(this.#lastOfLost, position);
     const guard = lost ?? (leftOut < 0 ? undefined : this.#skippedGuard(this.matcher.unasked, leftOut));
@@ -150,12 +150,14 @@ export class Changes {
   }
 
   /**
-   * The highest of these positions that the run was suspended past, or -1. An inserted result does not move the
+   * The highest position of these calls that the run was suspended past, or -1. An inserted result does not move the
    * position, so later calls would look left out.
    */
-  #lastLeftOut(positions: readonly number[]): number {
-    if (this.#entries.some((entry) => entry.is_inserted && !entry.is_marker && entry.number > 0)) return -1;
-    return positions.reduce((last, one) => (one <= this.suspendedPosition ? Math.max(last, one) : last), -1);
+  #lastLeftOut(fresh: readonly { origin: Origin }[]): number {
+    const end = this.suspendedPosition;
+    const last = fresh.reduce((most, { origin: { position } }) => (position > end ? most : Math.max(most, position)), -1);
+    const isInsertedResult = (entry: Entry): boolean => !!entry.is_inserted && !entry.is_marker && entry.number > 0;
+    return last < 0 || this.#entries.some(isInsertedResult) ? -1 : last;
   }
 
   /** The finding for a function that does `act` although entries are unasked. It names the likely cause. */

@@ -542,9 +542,10 @@ export class Machine extends MachineState {
   #judge(host: Host, due: readonly Job[]): void {
     const { changes, closing } = this;
     if (changes.hasEntriesAhead) this.#diverge((closing?.leftovers && closing.exit.act) ?? "starts new work", host);
-    const fresh = due.filter(({ call, isMarker }) => !isMarker && !this.journal.open.has(call.key.id));
-    const positions = this.journal.hasCancel ? [] : fresh.map(({ origin }) => origin.position); // it must get through
-    const finding = changes.judge(this.progress.position, positions);
+    // Only the first new work can have been left out by a guard, and a cancel must get through.
+    const jobs = changes.isJudged || this.journal.hasCancel ? [] : due;
+    const fresh = jobs.filter(({ call, isMarker }) => !isMarker && !this.journal.open.has(call.key.id));
+    const finding = changes.judge(this.progress.position, fresh);
     if (finding) this.found(finding);
   }
 
