@@ -8,9 +8,10 @@ from contextlib import closing
 import pytest
 from api_document import Connection
 from cluster import Cluster
+from frozen_node import frozen
 from journal_session import Session
 
-from hive_orchestration import Worker
+from hive_orchestration import DeadlineExceededError, Hive, Worker
 from hive_orchestration.testing import Server
 
 GRACE_SECONDS = 1.5
@@ -74,3 +75,16 @@ def test_a_stalled_node_does_not_block_the_event_loop_that_sends_a_step(monkeypa
             # A blocked loop could wake the node only after the request's timeout.
             assert function.with_options(client=server.client).submit().result(timeout=30) == "woken"
         assert len(wakings) == 1
+
+
+def test_an_async_wait_without_time_ends_while_the_node_stalls():
+    with Server() as server:
+        app = Hive("stalled", edition=2028, url=server.url)
+
+        @app.task
+        def idle() -> None:
+            pass
+
+        handle = idle.submit()
+        with frozen(server), pytest.raises(DeadlineExceededError):
+            asyncio.run(handle.result_async(timeout=0))
