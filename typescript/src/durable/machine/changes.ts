@@ -154,8 +154,8 @@ export class Changes {
    * position, so later calls would look left out.
    */
   #lastLeftOut(fresh: readonly { origin: Origin }[]): number {
-    const end = this.suspendedPosition;
-    const last = fresh.reduce((most, { origin: { position } }) => (position > end ? most : Math.max(most, position)), -1);
+    const passed = fresh.map(({ origin }) => origin.position).filter((one) => one <= this.suspendedPosition);
+    const last = passed.reduce((most, one) => Math.max(most, one), -1);
     const isInsertedResult = (entry: Entry): boolean => !!entry.is_inserted && !entry.is_marker && entry.number > 0;
     return last < 0 || this.#entries.some(isInsertedResult) ? -1 : last;
   }
