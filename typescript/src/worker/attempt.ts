@@ -65,6 +65,8 @@ export class Attempt implements Link, Listed {
   payload: RunInput = NO_PAYLOAD;
   place: number | undefined;
   mark: number | undefined;
+  /** The function that awaits the handler. */
+  awaiter: (() => unknown) | undefined;
   readonly #uploaded: FileRef[] = [];
   #abort: AbortController | undefined;
   #isInterrupted = false;
@@ -513,6 +515,7 @@ export class Attempt implements Link, Listed {
     this.#abort = kept.#abort; // the function may have read its signal before `serve`
     this.#cacheWarning = kept.#cacheWarning;
     this.payload = kept.payload;
+    this.awaiter = kept.awaiter;
     this.#activity = kept.activity;
     this.#activity.resume(this);
     this.#invokedAt = performance.now();

@@ -18,7 +18,8 @@ import type { Shared } from "./shared_memory.js";
 const OWN_FRAMES = 2;
 const AWAITER_MARK = "hiveSuspectedAwaiter";
 
-type Attempt = Link & Listed & { readonly context: object };
+type Awaited = Pick<StepTry, "awaiter">;
+type Attempt = Link & Listed & Awaited;
 type Owner = { link: Link; step?: StepTry };
 
 export function handlerOf({ assignment: { task_id, attempt }, task }: Link, step?: StepTry): HandlerName {
@@ -43,13 +44,15 @@ function isAwaitedBy(awaiter: () => unknown): boolean {
   }
 }
 
+function suspect({ awaiter }: Awaited, link: Link, step?: StepTry): Blocker {
+  return { ...blockerOf(link, step), isPresumed: !(awaiter && isAwaitedBy(awaiter)) };
+}
+
 export class Blockers {
   /** The key of the global symbol under which an interrupt finds the probe. Only the main thread can be interrupted. */
   readonly key = isMainThread ? `hive-orchestration.probe.${randomUUID()}` : undefined;
   readonly #root = runInThisContext("globalThis"); // a test runner may give this module another one
   readonly #typeIndexes: Map<string, number>;
-  /** The function that awaits each try, and each handler by its `ctx`, which the attempts of a kept entity share. */
-  readonly #awaiters = new WeakMap<object, () => unknown>();
   readonly owners = new Owners<Owner>((owner, isPresumed) => this.#announce(owner, isPresumed));
   #announced: { owner?: Owner; at: number } = { at: 0 };
 
@@ -67,9 +70,9 @@ export class Blockers {
         .join("\n");
       const { step, activity } = currentScope() ?? {};
       const owner = activity?.owner as Link | undefined;
-      if (step?.isRunning && owner?.services === services) return { stack, blocker: this.#suspect(step, owner, step) };
+      if (step?.isRunning && owner?.services === services) return { stack, blocker: suspect(step, owner, step) };
       const attempt = currentAttempt() as Attempt | undefined;
-      return { stack, blocker: attempt && this.#suspect(attempt.context, attempt) };
+      return { stack, blocker: attempt && suspect(attempt, attempt) };
     };
     if (this.key) Reflect.defineProperty(this.#root, Symbol.for(this.key), { value: probe, configurable: true });
   }
@@ -112,7 +115,7 @@ export class Blockers {
         of.owner = undefined;
       }
     };
-    this.#awaiters.set(step ?? link.context, awaiter);
+    (step ?? link).awaiter = awaiter;
     const result = awaiter();
     this.owners.leave();
     return result;
@@ -127,10 +130,5 @@ export class Blockers {
       this.#announced = { owner, at };
       this.shared.noteResumed(isPresumed, JSON.stringify(blockerOf(owner.step ? owner.link : link, owner.step, at)));
     }
-  }
-
-  #suspect(key: object, link: Link, step?: StepTry): Blocker {
-    const awaiter = this.#awaiters.get(key);
-    return { ...blockerOf(link, step), isPresumed: !(awaiter && isAwaitedBy(awaiter)) };
   }
 }

@@ -187,6 +187,8 @@ export interface StepTry {
   readonly abortSignal: AbortSignal;
   /** When the body counts as hung if it still runs, by `performance.now()`. Infinity without a timeout or a stop. */
   readonly hangsAt: number;
+  /** The function that awaits the body, by which a stack shows whether running code is the body's. */
+  awaiter?: () => unknown;
   /** The record that would end the try with its timeout. Undefined if it has none, or is over. */
   timeoutRecord(): Api.JournalRecord | undefined;
   /** Appends to the task's stream. Throws if the value cannot be sent. */
