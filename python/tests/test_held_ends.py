@@ -1,17 +1,20 @@
 """Under edition 2028, a step's end travels with the next report."""
 
+import asyncio
 import contextvars
 import json
 import os
 import sqlite3
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
+from types import SimpleNamespace
 
 import pytest
 from durable_scene import Scene, as_async, as_plain, in_all_modes, only_async, outcomes, result, scene  # noqa: F401 - a fixture
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import Client, TaskError, outbox
+from hive_orchestration import Client, Context, Hive, TaskError, UnavailableError, outbox
+from hive_orchestration.context import current, held_end
 from hive_orchestration.testing import Server
 from hive_orchestration.worker import held_ends
 from hive_orchestration.worker.session import Session
@@ -266,6 +269,43 @@ def test_a_submit_from_a_thread_without_the_context_waits_for_the_end(scene, req
 
     scene.work()
     assert order.submit().result(SECONDS) == ["completed"]
+
+
+@pytest.fixture
+def echo(hive_server):
+    app = Hive("shared", edition=2028, url=hive_server.url)
+    task = app.task("echo")(lambda value: value)
+    with app:
+        yield task
+
+
+def test_a_wait_for_a_result_does_not_wait_for_the_ends_of_others(echo, monkeypatch):
+    async def main():
+        handles = await echo.map_async([1, 2])
+        monkeypatch.setitem(held_end.held_ends, 0, lambda seconds: False)
+        with pytest.raises(UnavailableError, match="no node has confirmed"):
+            await echo.submit_async(3)
+        return await asyncio.gather(*handles)
+
+    assert asyncio.run(main()) == [1, 2]
+
+
+@pytest.mark.parametrize("call", ["wait", "submit"])
+def test_a_false_result_does_not_unwind_a_request_that_others_share(echo, call):
+    async def main():
+        first, second = await echo.map_async([1, 2])
+        waits = iter([None])  # the workflow's own call passes, and then its result turns out to be false
+        workflow = Context()
+        workflow._durable = SimpleNamespace(wait_for_held_end=lambda: next(waits, pytest.fail))
+
+        async def get(handle, value, context):
+            current.set(context)
+            return await (handle if call == "wait" else echo.submit_async(value))
+
+        return await asyncio.wait_for(asyncio.gather(get(first, 1, workflow), get(second, 2, Context())), SECONDS)
+
+    ends = asyncio.run(main())
+    assert [end if call == "wait" else end.result(SECONDS) for end in ends] == [1, 2]
 
 
 @in_all_modes

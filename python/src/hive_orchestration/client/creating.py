@@ -11,7 +11,7 @@ from contextlib import suppress
 from typing import Any, Awaitable, Callable, Deque, Dict, Iterator, List, Optional, Sequence, Set, Union
 
 from ..base.time_limit import current_deadline
-from ..context.held_end import confirm_held_end, confirm_held_end_async
+from ..context.held_end import confirm_held_end, confirm_held_end_async, is_shared_task
 from ..errors import HiveError, InvalidArgumentError, UnavailableError, error_of
 from ..messages.answers import TaskChange
 from ..messages.exchange import API, Reply, Request, Steps, encode, new_call_id
@@ -259,6 +259,7 @@ class AsyncCreator:
 
     async def _send_line(self, line: Deque[Creation]) -> None:
         """Sends what gathers until nothing more does. A task of its own, so that no caller's end ends the others."""
+        is_shared_task.set(True)
         while line:
             batch = take_batch(line)
             try:

@@ -9,7 +9,7 @@ import time
 from collections import deque
 from typing import Any, Awaitable, Callable, Collection, Deque, Dict, List, Optional, Sequence, Set, TypeVar, Union
 
-from ..context.held_end import confirm_held_end_async
+from ..context.held_end import confirm_held_end_async, is_shared_task
 from ..errors import DeadlineExceededError, HiveError, InvalidArgumentError, NotFoundError, error_of
 from ..messages.answers import Plan, Task
 from ..messages.durations import Duration, seconds_of
@@ -183,7 +183,7 @@ class Waiter:
 
     async def end_of(self, task_id: str) -> Task:
         """The task, once it has ended."""
-        await confirm_held_end_async()  # or it would unwind a poll that others share
+        await confirm_held_end_async()  # the shared poll does not
         future = self._futures.get(task_id)
         if future is None:
             future = self._futures[task_id] = asyncio.get_running_loop().create_future()
@@ -196,6 +196,7 @@ class Waiter:
 
     async def _poll(self) -> None:
         """Asks for whatever stands in line until nothing does."""
+        is_shared_task.set(True)
         while self._line:
             asked = [self._line.popleft() for _ in range(min(len(self._line), _TASKS_MAX))]
             wait = _WAIT_SECONDS if len(self._polls) <= _LONG_POLLS_MAX else 1.0

@@ -6,6 +6,7 @@ import asyncio
 import os
 import time
 from collections.abc import Callable
+from contextvars import ContextVar
 
 from ..base.time_limit import current_deadline, seconds_until
 from ..errors import UnavailableError
@@ -15,6 +16,9 @@ _WAIT_SECONDS = 60.0  # a client's default timeout
 
 held_ends: dict[int, Callable[[float | None], bool]] = {}
 """This process's unanswered ends. Each function sends one, waits so many seconds, and says whether it was answered."""
+
+is_shared_task = ContextVar("hive_is_shared_task", default=False)
+"""True in a task that sends for many callers. It has its first caller's variables, but must not unwind with that one."""
 
 if hasattr(os, "register_at_fork"):
     os.register_at_fork(after_in_child=held_ends.clear)  # the answers go to the parent
@@ -27,7 +31,7 @@ def wait_for_held_end(*, is_change: bool = False, seconds: float = _WAIT_SECONDS
     A call that could change something waits for all ends that the process holds now, because any thread may have got
     their values. That raises UnavailableError after ``seconds``, or at the caller's time limit."""
     context = current.get(None)
-    calls = None if context is None else context._durable
+    calls = None if context is None or is_shared_task.get() else context._durable
     own = None if calls is None else calls.wait_for_held_end()
     if not (is_change and held_ends):
         return own
