@@ -282,7 +282,7 @@ def echo(hive_server):
 def test_a_wait_for_a_result_does_not_wait_for_the_ends_of_others(echo, monkeypatch):
     async def main():
         handles = await echo.map_async([1, 2])
-        monkeypatch.setitem(held_end.held_ends, 0, lambda seconds: False)
+        monkeypatch.setitem(held_end.held_ends, 0, lambda _: False)
         with pytest.raises(UnavailableError, match="no node has confirmed"):
             await echo.submit_async(3)
         return await asyncio.gather(*handles)
