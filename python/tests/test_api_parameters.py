@@ -164,6 +164,8 @@ def try_plans(trial):
         "GetPlanStatus", lambda answer: answer["columns"]["arrays"], plan_id=plan, with_columns="true"
     )
     assert [array["indices"] for array in arrays(with_items="true")] == [[0, 1]]
+    work = trial.changes("GetPlanStatus", lambda answer: answer.get("work"), plan_id=plan)
+    assert [(one["step_name"], one["ran"]) for one in work(with_work="true")] == [("a", 2), ("b", 1)]
 
     trial.ask("ControlPlan", {}, plan_id=plan, action="pause")
     plans = trial.changes("ListPlans", column("plans", "spec", "name"))
