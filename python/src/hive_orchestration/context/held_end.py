@@ -18,7 +18,7 @@ held_ends: dict[int, Callable[[float | None], bool]] = {}
 """This process's unanswered ends. Each function sends one, waits so many seconds, and says whether it was answered."""
 
 is_shared_task = ContextVar("hive_is_shared_task", default=False)
-"""True in a task that sends for many callers. It has its first caller's variables, but must not unwind with that one."""
+"""True in a task that sends for many callers. It has its first caller's variables, but must not unwind with it."""
 
 if hasattr(os, "register_at_fork"):
     os.register_at_fork(after_in_child=held_ends.clear)  # the answers go to the parent
