@@ -138,7 +138,9 @@ class Rig:
         return self.ctl("task", "explain", self.steps(plan)[step]["task_id"])
 
     def runs(self):
-        """The lines that steps have appended to $RUNS since the last call, sorted."""
+        """The lines that steps have appended to $RUNS since the last call, sorted.
+
+        Steps run at the same time, so each must append a whole line with one write, as `echo` does."""
         path = self.folder / "runs"
         lines = path.read_text().splitlines() if path.exists() else []
         path.unlink(missing_ok=True)

@@ -23,7 +23,7 @@ steps:
 """
 TUMOR, NORMAL = "${{ steps.align.item_files[item.id].bam }}", "${{ steps.align.item_files[item.normal].bam }}"
 # A file of `align` only names the reads, so it stays the same when they change.
-COMPARE = "cat {} {} | xargs cat | tee -a $RUNS > calls"
+COMPARE = "cat {} {} | xargs cat > calls; echo $(<calls) >> $RUNS"
 COMMAND = f"""
     run: {COMPARE.format(TUMOR, NORMAL)}
     outputs: {{calls: calls}}
@@ -62,10 +62,10 @@ def summary(rig: Rig, text: str) -> dict[str, str]:
 @pytest.mark.parametrize("edition", [2027, 2028])
 @pytest.mark.parametrize("work", [COMMAND, SUB_PLAN], ids=["command", "sub-plan"])
 def test_a_changed_sample_reruns_only_its_own_pair(rig: Rig, edition: int, work: str) -> None:
-    text = f"edition: {edition}" + PAIRS + work.replace("> calls", "> calls; echo >> $RUNS")
+    text = f"edition: {edition}" + PAIRS + work
     write_sheet(rig)
     assert summary(rig, text).get("work") == ("6 ran" if edition == 2028 else None)
-    assert sorted(re.findall(r"t\dn\d", "".join(rig.runs()))) == ["t1n1", "t2n2"]
+    assert rig.runs() == ["t1n1", "t2n2"]
     rig.write("n2.fq", "new")
     lines = summary(rig, text)
     assert rig.runs() == ["t2new"]
