@@ -6,7 +6,7 @@ from typing import Callable, TypeVar
 
 from ..context.held_end import wait_for_held_end
 from ..files.renewal import renewal_for
-from ..messages.exchange import API, Request, Steps
+from ..messages.exchange import Request, Steps
 from ..transport.asynchronous import AsyncConnections
 from ..transport.direct import DirectConnections
 from ..transport.retries import Nodes
@@ -19,7 +19,7 @@ T = TypeVar("T")
 
 def preparation_for(settings: Settings, request: Request) -> Callable[[], None] | None:
     """The blocking work that must precede a client's request, if there is any."""
-    is_change = request.method != "GET" and not request.path.startswith(f"{API}/tasks/wait?")
+    is_change = request.method != "GET" and not request.is_read
     wait = wait_for_held_end(is_change=is_change, seconds=settings.timeout)
     renew = renewal_for(settings, request)
     if wait is None or renew is None:

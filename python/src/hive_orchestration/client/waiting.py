@@ -106,7 +106,8 @@ def ends_of(task_ids: Sequence[str], wait: float, ends_at: float = math.inf) -> 
 def _ask_for_ends(task_ids: Sequence[str], wait: float, ends_at: float) -> Steps[Ends]:
     body = encode({"task_ids": task_ids, "with_result": True})
     path = f"{API}/tasks/wait?wait=" + seconds_text(wait, "wait")
-    answer = yield from once(as_poll(Request("POST", path, body, is_repeatable=True, wait=wait, ends_at=ends_at)))
+    request = Request("POST", path, body, is_repeatable=True, wait=wait, ends_at=ends_at, is_read=True)
+    answer = yield from once(as_poll(request))
     ends: Ends = {}
     for item in answer["items"]:
         if "task" in item:
@@ -183,7 +184,8 @@ class Waiter:
 
     async def end_of(self, task_id: str) -> Task:
         """The task, once it has ended."""
-        await confirm_held_end_async()  # the shared poll does not
+        # Each caller waits for its own held end here, because the shared poll waits for none.
+        await confirm_held_end_async()
         future = self._futures.get(task_id)
         if future is None:
             future = self._futures[task_id] = asyncio.get_running_loop().create_future()

@@ -56,6 +56,8 @@ class Request:
     """Shared by all tries of a change, so that the node carries out only one of them."""
     patience: float = 0.0
     """Seconds for which it is retried on top of the usual time, if that is more than ``wait``."""
+    is_read: bool = False
+    """It changes nothing, although its method is not GET."""
 
 
 def new_call_id() -> str:
