@@ -18,8 +18,8 @@ import type { Shared } from "./shared_memory.js";
 const OWN_FRAMES = 2;
 const AWAITER_MARK = "hiveSuspectedAwaiter";
 
-type Awaited = Pick<StepTry, "awaiter">;
-type Attempt = Link & Listed & Awaited;
+type WithAwaiter = Pick<StepTry, "awaiter">;
+type Attempt = Link & Listed & WithAwaiter;
 type Owner = { link: Link; step?: StepTry };
 
 export function handlerOf({ assignment: { task_id, attempt }, task }: Link, step?: StepTry): HandlerName {
@@ -44,7 +44,7 @@ function isAwaitedBy(awaiter: () => unknown): boolean {
   }
 }
 
-function suspect({ awaiter }: Awaited, link: Link, step?: StepTry): Blocker {
+function suspect({ awaiter }: WithAwaiter, link: Link, step?: StepTry): Blocker {
   return { ...blockerOf(link, step), isPresumed: !(awaiter && isAwaitedBy(awaiter)) };
 }
 
