@@ -31,7 +31,8 @@ v1::ItemCounts items_of(const machine_fixture& hive, std::uint64_t array) {
 
 void expect_consistent(machine_fixture& hive) {
   hive.rules.flush(hive.tables);
-  for (const auto& violation : check(hive.tables).violations()) FAIL_CHECK(violation);
+  const auto found = check(hive.tables);
+  for (const auto& violation : found.violations()) FAIL_CHECK(violation);
 }
 
 /// Does anything at all to arrays, their items and their workers, with short sweeps. The same seed does the same.

@@ -159,6 +159,6 @@ TEST_CASE("a worker cannot name a task that it never had as its blocker") {
   crashing_fixture hive;
   const auto first = hive.created();
   const auto second = hive.created();
-  hive.leave_blocked_by(GENERATE_COPY(first, second + 1));
+  hive.leave_blocked_by(GENERATE_COPY(values({first, second + 1})));
   CHECK(hive.start_all(hive.worker) == std::vector{first, second});
 }
