@@ -11,6 +11,7 @@
 #include "apps/hive-bench/nodes/load_processes.hpp"
 #include "base/file_io.hpp"
 #include "base/text.hpp"
+#include "client/calls/channel.hpp"
 
 namespace hive::bench {
 namespace {
@@ -21,12 +22,14 @@ constexpr auto cluster_start_patience = 60s;
 constexpr auto catch_up_patience = 60s;
 constexpr auto connect_patience = 10s;
 
-std::shared_ptr<client> connect_with(const config::client_config& settings) {
-  auto connection = hive::connect(settings);
-  if (!connection) throw std::runtime_error(to_string(connection.failure()));
-  if (auto hello = (*connection)->wait_connected(connect_patience); !hello)
+std::shared_ptr<client> connect_with(const config::client_config& settings,
+                                     const std::shared_ptr<runtime>& shared = runtime::instance()) {
+  const auto opened = channel::open(settings, shared);
+  if (!opened) throw std::runtime_error(to_string(opened.failure()));
+  auto connection = std::make_shared<client>(*opened);
+  if (auto hello = connection->wait_connected(connect_patience); !hello)
     throw std::runtime_error(to_string(hello.failure()));
-  return *connection;
+  return connection;
 }
 
 }  // namespace
@@ -91,7 +94,10 @@ std::shared_ptr<client> bench_cluster::connect_to(std::size_t index, const std::
   auto settings = bench_client_config(nodes_.at(index).endpoint());
   settings.prefer = "any";
   settings.reads = reads;
-  return connect_with(settings);
+  // Use a second actor system, which is never destroyed. The clients of one system share a socket to each node, and a
+  // client that follows the leader closes it when the leader changes.
+  static const auto* const second = new std::shared_ptr<runtime>(std::make_shared<runtime>());
+  return connect_with(settings, *second);
 }
 
 std::size_t bench_cluster::leader_of(client& connection) const {
