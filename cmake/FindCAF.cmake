@@ -17,8 +17,11 @@ find_package_handle_standard_args(CAF REQUIRED_VARS CAF_CORE_LIBRARY CAF_IO_LIBR
                                   VERSION_VAR CAF_VERSION)
 if(CAF_FOUND AND NOT TARGET CAF::core)
   add_library(CAF::core UNKNOWN IMPORTED)
+  # To spawn a function without arguments, CAF dereferences a null pointer to an empty tuple. In unoptimized builds,
+  # libstdc++ would abort there.
   set_target_properties(CAF::core PROPERTIES IMPORTED_LOCATION ${CAF_CORE_LIBRARY}
                         INTERFACE_INCLUDE_DIRECTORIES ${CAF_INCLUDE_DIR}
+                        INTERFACE_COMPILE_DEFINITIONS _GLIBCXX_NO_ASSERTIONS
                         INTERFACE_LINK_LIBRARIES Threads::Threads)
   add_library(CAF::io UNKNOWN IMPORTED)
   set_target_properties(CAF::io PROPERTIES IMPORTED_LOCATION ${CAF_IO_LIBRARY}

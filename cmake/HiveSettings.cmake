@@ -1,7 +1,8 @@
 # Build settings that hold for every target.
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # there are no modules, and the scan would read every source twice
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 
 # Members of a cluster must compute the same rows on every processor, so the others follow x86-64: char is signed, and
@@ -17,6 +18,9 @@ if(NOT PROJECT_IS_TOP_LEVEL)
   set(CMAKE_UNITY_BUILD OFF)  # it would merge our batches, whose file-local names clash
   return()
 endif()
+
+# FindCAF.cmake gives the reason. Targets without CAF need it too, because they share precompiled headers with the others.
+add_compile_definitions(_GLIBCXX_NO_ASSERTIONS)
 
 if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE RelWithDebInfo CACHE STRING "" FORCE)

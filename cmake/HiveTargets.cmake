@@ -12,6 +12,9 @@ function(hive_warnings target)
     return()
   endif()
   target_compile_options(${target} PRIVATE -Wall -Wextra -Wpedantic -Wshadow -Wconversion)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 22)
+    target_compile_options(${target} PRIVATE -Wno-c2y-extensions)  # Catch2's macros use __COUNTER__
+  endif()
   if(HIVE_WERROR)
     target_compile_options(${target} PRIVATE -Werror)
     if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
@@ -94,6 +97,9 @@ function(hive_test name)
   catch_discover_tests(${name} TEST_SPEC "~[.]" TEST_PREFIX "${name}: " ${options}
                        PROPERTIES SKIP_RETURN_CODE 4 TIMEOUT ${ARG_TIMEOUT} LABELS "${ARG_LABELS}")
 endfunction()
+
+# The Python with the tests' packages, for a COMMAND. It runs in the project's top folder.
+set(hive_test_python ${PROJECT_SOURCE_DIR}/scripts/dev/suites/test-python --run)
 
 function(hive_script_test)
   cmake_parse_arguments(PARSE_ARGV 0 ARG "" "NAME" "COMMAND")

@@ -1,5 +1,5 @@
 # Builds in the tree, or alone against an installed hive: cmake -S examples -B build -DCMAKE_PREFIX_PATH=<prefix>
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(hive_examples LANGUAGES CXX)
 
 if(TARGET hive::client)

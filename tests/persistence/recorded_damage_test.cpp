@@ -147,7 +147,7 @@ TEST_CASE("commits, readers and changed file attributes are no overwrite") {
   numbered_rows rows;
   {
     const std::jthread looker([&rows](const std::stop_token& stop) {
-      for (verification done{.is_done = true}; !stop.stop_requested(); std::this_thread::yield())
+      for (verification done{.is_done = true, .next_key = {}}; !stop.stop_requested(); std::this_thread::yield())
         std::ignore = rows.tables->verify(done, 0);
     });
     for (unsigned i = 0; i < 50; ++i) rows.put(i, 1, 30);
