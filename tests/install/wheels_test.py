@@ -1,7 +1,8 @@
 """Installs the Python distributions outside the checkout, as a user would, and runs a task with them.
 
-HIVE_BUILD names the folder of the programs to package. With HIVE_TEST_SOURCE_INSTALLS=1, the server is also compiled
-from its sdist and from a git URL; scripts/dev/packaging/test-wheels does that.
+HIVE_BUILD names the folder of the programs to package. Without it, they are built with Debian's GCC, as released ones
+are. With HIVE_TEST_SOURCE_INSTALLS=1, the server is also compiled from its sdist and from a git URL;
+scripts/dev/packaging/test-wheels does that.
 """
 
 import hashlib
@@ -54,9 +55,17 @@ def first_result(programs):
 
 
 @pytest.fixture(scope="module")
-def packages(tmp_path_factory):
+def build():
+    if "HIVE_BUILD" in os.environ:
+        return os.environ["HIVE_BUILD"]
+    run(ROOT / "scripts/build", "--quick", "--debian", "hived", "hivectl", "hive-worker")
+    return ROOT / "build-quick-debian"
+
+
+@pytest.fixture(scope="module")
+def packages(build, tmp_path_factory):
     folder = tmp_path_factory.mktemp("packages")
-    run(ROOT / "scripts/dev/packaging/build-wheels", os.environ["HIVE_BUILD"], folder)
+    run(ROOT / "scripts/dev/packaging/build-wheels", build, folder)
     return folder
 
 
@@ -124,8 +133,8 @@ def test_the_bills_and_licenses_cover_shared_static_header_only_and_javascript_c
     }
 
 
-def test_a_debian_package_lists_only_what_its_own_programs_contain(tmp_path):
-    options = ["--build", os.environ["HIVE_BUILD"], "--root", tmp_path, "--package", "hive-worker", "--version", "1"]
+def test_a_debian_package_lists_only_what_its_own_programs_contain(build, tmp_path):
+    options = ["--build", build, "--root", tmp_path, "--package", "hive-worker", "--version", "1"]
     run(ROOT / "scripts/dev/packaging/sbom", "embed", *options, "hive-worker")
     found = inside(json.loads((tmp_path / "usr/share/hive/sbom/hive-worker.spdx.json").read_text()), "hive-worker")
     assert "libcli11-dev" in found

@@ -83,6 +83,6 @@ def owners(patterns: Iterable[str], root: Path = THIS_MACHINE) -> list[DebianPac
     try:
         lines = run(*_query(root), "--search", *wanted).splitlines()
     except MaterialsError as error:
-        raise MaterialsError(f"{error}Build a release only with libraries from Debian's packages.") from None
+        raise MaterialsError(f"{error}Use only Debian's compiler and libraries: scripts/build --debian.") from None
     names = (line.partition(": ")[0] for line in lines if not re.match("(local )?diversion ", line))
     return installed({name for several in names for name in several.split(", ")}, root)
