@@ -142,7 +142,7 @@ if __name__ == "__main__":
     if os.environ.get("NO_PROCESSES"):
         sys.executable = "/nowhere"
     app.run()
-    sys.exit(int(os.environ.get("STATUS", 0)))
+    exec(os.environ.get("AT_END", ""))
 """
 COMMAND = ("-m", "hive_orchestration", "worker", "app")
 
@@ -240,13 +240,15 @@ def test_an_idle_process_with_a_hung_thread_exits_on_sigterm(hive_server, tmp_pa
         assert worker.process.wait(SECONDS) == 0
 
 
-@pytest.mark.skipif(sys.version_info >= (3, 15), reason="its wait for threads cannot be interrupted")
-def test_a_hung_thread_leaves_the_program_its_exit_status(hive_server, tmp_path) -> None:
-    with program(tmp_path, "app.py", STATUS="3") as worker:
+@pytest.mark.parametrize(
+    ("at_end", "status"), [("sys.exit(3)", 3), ("sys.exit()", 0), ("sys.exit('no')", 1), ("1 / 0", 1)]
+)
+def test_a_hung_thread_leaves_the_program_its_exit_status(hive_server, tmp_path, at_end, status) -> None:
+    with program(tmp_path, "app.py", AT_END=at_end) as worker:
         worker.hang("shop.hang", "hung")
         eventually(lambda: "a handler is hung" in worker.output(), "it is hung")
         worker.process.terminate()
-        assert worker.process.wait(SECONDS) == 3
+        assert worker.process.wait(SECONDS) == status
 
 
 def test_an_exit_handler_that_hangs_does_not_keep_the_process(hive_server, tmp_path) -> None:
@@ -369,7 +371,6 @@ def test_a_silent_task_beside_a_hung_handler_runs_once_and_then_the_process_ends
         assert "hung=1: one has not ended in time" in worker.output()
 
 
-@pytest.mark.skipif(sys.version_info >= (3, 15), reason="gevent is not installed for this Python")
 @pytest.mark.parametrize("edition", ["2027", pytest.param("2028", marks=pytest.mark.long)])
 def test_the_command_refuses_an_import_that_replaces_threads(hive_server, tmp_path, edition) -> None:
     at_import = "from gevent import monkey; monkey.patch_all()"

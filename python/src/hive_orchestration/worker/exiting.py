@@ -5,14 +5,13 @@ from __future__ import annotations
 import atexit
 import logging
 import os
-import signal
 import sys
 import threading
 import time
+import traceback
 from collections.abc import Callable
 from contextlib import suppress
 
-from ..base import system
 from . import sentry
 from .background_log import background_log
 
@@ -21,7 +20,7 @@ _log = logging.getLogger("hive_orchestration.worker")
 THREADS_SECONDS = 5.0
 EXIT_SECONDS = 30.0
 _SLOW_SECONDS = 0.5
-_INTERRUPT_SECONDS = 5.0  # in case the main thread does not get the signal
+_MONITORING_IDS = (3, 4)  # Python reserves the others for debuggers, profilers and the like
 
 
 def finish_process(threads_seconds: float, on_slow: Callable[[], None]) -> None:
@@ -57,40 +56,51 @@ def finish_process(threads_seconds: float, on_slow: Callable[[], None]) -> None:
     atexit._run_exitfuncs()
 
 
+def _report_exit_status(report: Callable[[int], None]) -> None:
+    """Calls ``report`` with the program's exit status when the outermost frame of the caller ends, because Python
+    does not reveal that status. Does nothing if other tools have taken the ids of ``sys.monitoring``."""
+    monitoring, events = sys.monitoring, sys.monitoring.events
+    tool = next((one for one in _MONITORING_IDS if monitoring.get_tool(one) is None), None)
+    if tool is None:
+        return
+
+    def on_failure(_code: object, _offset: int, failure: BaseException) -> None:
+        code = failure.code if isinstance(failure, SystemExit) else 1
+        report(code if isinstance(code, int) else int(code is not None))
+
+    *_, (outermost, _) = traceback.walk_stack(sys._getframe())
+    monitoring.use_tool_id(tool, "hive")
+    monitoring.register_callback(tool, events.PY_RETURN, lambda *_: report(0))
+    monitoring.register_callback(tool, events.PY_UNWIND, on_failure)
+    monitoring.set_local_events(tool, outermost.f_code, events.PY_RETURN | events.PY_UNWIND)
+
+
 def limit_exit(status: int) -> None:
     """When the interpreter exits, it joins the threads of executors, and a hung one never ends. After this call, it
-    waits only ``THREADS_SECONDS`` for threads, and then goes on to exit with the program's status.
+    waits only ``THREADS_SECONDS`` for threads, runs the exit handlers, and exits with the program's status.
 
-    Python does not reveal that status. The process exits with ``status`` where the wait cannot be interrupted, or
-    after ``EXIT_SECONDS``, because an exit handler may wait for the hung thread too."""
+    An exit handler may wait for the hung thread too, so the process ends after ``EXIT_SECONDS`` in any case. ``status``
+    applies if the program's own is unknown."""
     if background_log.is_stalled:
         logging._handlerList.clear()  # type: ignore[attr-defined]  # closing them would wait for the same lock
     exiting, joined = threading.Event(), threading.Event()
-    join_threads = threading._shutdown  # type: ignore[attr-defined]
-
-    def join_briefly() -> None:
-        signal.signal(signal.SIGALRM, signal.default_int_handler)
-        with suppress(KeyboardInterrupt):
-            signal.setitimer(signal.ITIMER_REAL, THREADS_SECONDS)
-            join_threads()
-        signal.setitimer(signal.ITIMER_REAL, 0)
+    statuses = [status]
 
     def watch() -> None:
         exiting.wait()
-        if not joined.wait(THREADS_SECONDS + can_interrupt * _INTERRUPT_SECONDS):
+        if not joined.wait(THREADS_SECONDS):
             try:
                 atexit._run_exitfuncs()
                 flush_streams()
             finally:
-                os._exit(status)
+                os._exit(statuses[-1])
 
     def give_up() -> None:
         exiting.wait()
         time.sleep(EXIT_SECONDS)
-        os._exit(status)
+        os._exit(statuses[-1])
 
-    if can_interrupt := not system.IS_WINDOWS and sys.version_info < (3, 15):  # later ones join until none is left
-        threading._shutdown = join_briefly  # type: ignore[attr-defined]
+    _report_exit_status(lambda code: statuses.append(code % 256))
     for target in (watch, give_up):
         threading.Thread(target=target, name="hive-exit", daemon=True).start()
     threading._register_atexit(exiting.set)  # type: ignore[attr-defined]  # these run before the threads are joined
@@ -102,7 +112,7 @@ def flush_streams() -> None:
     for stream in (sys.stdout, sys.stderr):
         try:  # noqa: SIM105 - runs after every task, and suppress() is slower
             stream.flush()
-        except (AttributeError, OSError, ValueError):
+        except AttributeError, OSError, ValueError:
             pass
 
 
