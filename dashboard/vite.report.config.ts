@@ -21,7 +21,7 @@ const inOneFile: Plugin = {
 };
 
 export default defineConfig({
-  esbuild: { jsx: "automatic", jsxImportSource: "preact" },
+  oxc: { jsx: { runtime: "automatic", importSource: "preact" } },
   build: {
     target: "es2022",
     emptyOutDir: false,
@@ -29,7 +29,7 @@ export default defineConfig({
     cssCodeSplit: false,
     reportCompressedSize: false,
     copyPublicDir: false,
-    rollupOptions: { input: "report.html", output: { inlineDynamicImports: true } },
+    rolldownOptions: { input: "report.html", output: { codeSplitting: false } },
   },
   plugins: [inOneFile],
 });

@@ -14,7 +14,6 @@ export default mergeConfig(page, {
     testTimeout: 120_000,
     hookTimeout: 120_000,
     expect: { poll: { timeout: 60_000 } },
-    minWorkers: 3, // without isolation, Vitest fails at its end if it is just closing an idle worker
     maxWorkers: 3,
   },
 });

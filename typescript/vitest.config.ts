@@ -11,7 +11,6 @@ export default defineConfig({
     passWithNoTests: Boolean(process.env.HIVE_TEST_LENGTH), // all tests of a group may belong to the other run
     isolate: false, // a process for each file costs more than most files' tests
     setupFiles: ["tests/setup.ts"],
-    minWorkers: 3, // without isolation, Vitest fails at its end if it is just closing an idle worker
     maxWorkers: 3,
     testTimeout: 60_000,
     hookTimeout: 60_000,

@@ -1,4 +1,4 @@
-// Uses the dashboard behind a login proxy, for scripts/dev/services/test-oauth2-proxy: vite-node tests/behind_proxy.ts URL CALLER
+// Uses the dashboard behind a login proxy, for scripts/dev/services/test-oauth2-proxy: tsx tests/behind_proxy.ts URL CALLER
 import assert from "node:assert/strict";
 import { launch, open } from "./browser";
 

@@ -1,5 +1,5 @@
 // Vitest runs this before each test file, and its hook after those of the file.
-import { afterAll } from "vitest";
+import { afterAll, expect } from "vitest";
 import { reportCpu } from "../../typescript/tests/cpu_report";
 
-afterAll(({ file }) => reportCpu(file.filepath));
+afterAll(() => reportCpu(String(expect.getState().testPath)));

@@ -37,12 +37,6 @@ function restate() {
         .end(String(steps));
     });
   async function serve() {
-    // Restate's SDK needs this function, which Node.js 20 lacks.
-    Promise.withResolvers ??= () => {
-      const parts = {};
-      parts.promise = new Promise((resolve, reject) => Object.assign(parts, { resolve, reject }));
-      return parts;
-    };
     const { createEndpointHandler, service } = await import("@restatedev/restate-sdk");
     const handlers = { run: (ctx, steps) => sequence(steps, (name, body) => ctx.run(name, body)) };
     const [host, port] = address.split(":");

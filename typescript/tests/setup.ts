@@ -1,12 +1,12 @@
 // Vitest runs this before each test file, and its hook after those of the file.
 import { setClient } from "hive-orchestration";
-import { afterAll, vi } from "vitest";
+import { afterAll, expect, vi } from "vitest";
 import { reportCpu } from "./cpu_report.js";
 
-afterAll(({ file }) => {
+afterAll(() => {
   // The next file runs in the same process.
   setClient(undefined);
   vi.restoreAllMocks();
   vi.unstubAllEnvs();
-  reportCpu(file.filepath);
+  reportCpu(String(expect.getState().testPath));
 });

@@ -1,6 +1,5 @@
 // JSON that loses nothing silently. The built-in functions round 64-bit integers, and turn NaN into null and a Map
 // into {}.
-import { randomUUID } from "node:crypto";
 import { invalid } from "./errors.js";
 
 const DEPTH_MAX = 500;
@@ -92,18 +91,12 @@ function writeObject(value: object, depth: number, visit: Visitor | undefined): 
 }
 
 const MAY_HAVE_LARGE_INTEGER = /(?:^|[:,[\s])-?\d{16}/;
-const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
-const TAG = `${randomUUID()}:`;
 
 /** Like JSON.parse, but an integer that a number cannot hold exactly becomes a bigint. */
 export function parse(text: string): unknown {
   if (!MAY_HAVE_LARGE_INTEGER.test(text)) return JSON.parse(text);
-  // Before Node.js 21 a reviver cannot see the source text, so large integers travel as tagged strings.
-  const tagged = text.replace(STRING_OR_NUMBER, (token) =>
-    /^-?\d{16,}$/.test(token) && !Number.isSafeInteger(Number(token)) ? `"${TAG}${token}"` : token,
-  );
-  return JSON.parse(tagged, (_, value) =>
-    typeof value === "string" && value.startsWith(TAG) ? BigInt(value.slice(TAG.length)) : value,
+  return JSON.parse(text, (_, value, { source = "" }: { source?: string } = {}) =>
+    /^-?\d{16,}$/.test(source) && !Number.isSafeInteger(value) ? BigInt(source) : value,
   );
 }
 

@@ -4,7 +4,7 @@
 //   *.js        ES modules that re-export commonjs/, so that `import` and `require` share all state and classes
 //   bundlers/   the same code as ES modules, because an ESM bundle cannot `require` the modules of Node.js.
 //               Bundlers select it with the export condition "module", for both `import` and `require`.
-//   builtins.js lets commonjs/ load the modules of Node.js in an ESM bundle that was built without that condition
+//   commonjs/builtins.js loads the modules of Node.js in an ESM bundle that was built without that condition
 import { spawnSync } from "node:child_process";
 import { appendFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join, sep } from "node:path";
@@ -13,27 +13,21 @@ import { build } from "esbuild";
 const ENTRIES = ["index", "testing"];
 const COMMAND = join("src", "command.ts");
 const SESSION_THREAD = join("src", "worker", "session_thread.ts");
-const FOR_NODE = { platform: "node", target: "node20", outbase: "src", logLevel: "warning" };
+const FOR_NODE = { platform: "node", target: "node26", outbase: "src", logLevel: "warning" };
 
 const EXPORTED_VARIABLE = /^export let /m;
 const BUILTIN_IMPORT = /^(var import_\w+ = (?:__toESM\()?)require\(("node:[\w/]+")\)/gm;
 // Bundlers accept a missing optional package only if its require is directly inside the try block.
 const DEFERRED_REQUIRE = /await Promise\.resolve\(\)\.then\(\(\) => (__toESM\(require\("\w+"\)(?:, 1)?\))\)/g;
 // The plain require comes first, so that test runners can mock the module.
-const BUILTIN_LOADER = `exports.fallback = process.getBuiltinModule;
-exports.load = (name, requireIt) => {
+const BUILTIN_LOADER = `exports.load = (name, requireIt) => {
   try {
     return requireIt();
   } catch (error) {
-    if (!exports.fallback) throw error;
-    return exports.fallback(name);
+    if (!process.getBuiltinModule) throw error;
+    return process.getBuiltinModule(name);
   }
 };
-`;
-// Node.js has getBuiltinModule only from 20.16 and 22.3.
-const BUILTIN_FALLBACK = `import { createRequire } from "node:module";
-import builtins from "./commonjs/builtins.js";
-builtins.fallback ??= createRequire(process.execPath);
 `;
 
 function writeDeclarations() {
@@ -65,7 +59,6 @@ function makeCommonJsBundleable() {
     writeFileSync(path, readFileSync(path, "utf8").replace(BUILTIN_IMPORT, load).replace(DEFERRED_REQUIRE, "$1"));
   }
   writeFileSync("dist/commonjs/builtins.js", BUILTIN_LOADER);
-  writeFileSync("dist/builtins.js", BUILTIN_FALLBACK);
 }
 
 /**
@@ -83,7 +76,7 @@ function makeExportsPlain(modules) {
 function writeEntries(modules) {
   for (const entry of ENTRIES) {
     const names = modules[`dist/bundlers/${entry}.js`].exports; // `export *` would also export __esModule
-    const code = `import "./builtins.js";\nexport { ${names.join(", ")} } from "./commonjs/${entry}.js";\n`;
+    const code = `export { ${names.join(", ")} } from "./commonjs/${entry}.js";\n`;
     writeFileSync(`dist/${entry}.js`, code);
     writeFileSync(`dist/${entry}.d.ts`, `export * from "./commonjs/${entry}.js";\n`);
   }

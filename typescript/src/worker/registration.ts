@@ -167,7 +167,7 @@ export class Registration {
     const options = { workerData, execArgv: [], env };
     this.#thread = new Thread(SESSION_THREAD_SOURCE, { ...options, eval: true });
     this.#thread.on("message", (message: ThreadMessage) => this.#heed(message));
-    this.#thread.on("error", (cause) => {
+    this.#thread.on("error", (cause: Error) => {
       listener.onFailure(new HiveError("internal", `the session thread failed: ${cause.message}`, { cause }));
     });
   }
