@@ -81,7 +81,7 @@ async def events(request: web.Request) -> web.StreamResponse:
                 await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
                 for task in tasks:
                     task.cancel()
-    except* (HiveError, ConnectionError):
+    except* HiveError, ConnectionError:
         pass  # the browser has left, or it reconnects and gets the history again
     return response
 

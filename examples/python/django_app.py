@@ -11,7 +11,7 @@ The mail appears as a file in the folder `mail`. This example connects Django an
 own, use the app hive_orchestration.django instead: see docs/clients/django.md.
 """
 
-# mypy: disable-error-code="import, misc"
+# mypy: disable-error-code="import, misc, untyped-decorator"
 
 import secrets
 from functools import partial

@@ -10,7 +10,7 @@ With a node running, start the app and a worker in this folder:
 Only the user who started an export can fetch it. Anyone can send the header X-User, so replace it with your login.
 """
 
-# mypy: disable-error-code="import, misc, var-annotated"
+# mypy: disable-error-code="import, misc, untyped-decorator, var-annotated"
 
 import json
 from datetime import date
@@ -71,7 +71,7 @@ async def get_export(user: User, task_id: str) -> object:
         return await export.handle(task_id).result_async(timeout=10)
     except DeadlineExceededError:
         return Response(status_code=202)
-    except (NotFoundError, InvalidArgumentError, PermissionDeniedError):  # purged, not an id, or outside the scope
+    except NotFoundError, InvalidArgumentError, PermissionDeniedError:  # purged, not an id, or outside the scope
         raise HTTPException(404, "There is no such export.") from None
     except TaskFailedError:
         raise HTTPException(500, "The export failed.") from None

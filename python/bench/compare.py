@@ -30,7 +30,7 @@ from figures import FOLDER, Figures, median_start, rate
 
 sys.path.append(str(FOLDER.parent / "src/hive_orchestration/base"))  # a baseline may lack this module
 
-from ports import reserve_port  # type: ignore[import]
+from ports import reserve_port  # type: ignore[import-not-found]
 
 ONE = "creates one at a time, 1/s"
 BATCH = "creates in batches, 1/s"

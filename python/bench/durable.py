@@ -13,9 +13,8 @@ import os
 import statistics
 import sys
 import time
-from collections.abc import Awaitable
+from collections.abc import Awaitable, Callable
 from pathlib import Path
-from typing import Callable
 
 from pacing import paced_async
 

@@ -14,9 +14,8 @@ import asyncio
 import os
 import sys
 import time
-from collections.abc import Awaitable
+from collections.abc import Awaitable, Callable
 from importlib.util import find_spec
-from typing import Callable
 
 from isolation import leave_network
 from pacing import paced_async

@@ -12,9 +12,8 @@ import os
 import subprocess
 import sys
 import time
-from collections.abc import Awaitable
+from collections.abc import Awaitable, Callable
 from pathlib import Path
-from typing import Callable
 
 from isolation import leave_network
 from pacing import paced_async
@@ -244,7 +243,7 @@ def measure_file_growth() -> Figures:
 
     A long delay shows that the cluster fell behind, so that its files also held a backlog.
     """
-    from cluster import Cluster  # type: ignore[import]
+    from cluster import Cluster  # type: ignore[import-not-found]
 
     figures, delays_us = {}, []
     with Cluster({f"HIVE_{kind}_RETENTION_MS": str(scaled(60) * 1000) for kind in ("TASKS", "EVENTS")}) as cluster:

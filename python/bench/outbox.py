@@ -19,7 +19,7 @@ from typing import Any
 FOLDER = Path(__file__).resolve().parent
 sys.path[:0] = [str(FOLDER.parent / "src"), str(FOLDER.parent / "tests")]
 
-from postgres_server import PostgresServer  # type: ignore[import]  # noqa: E402
+from postgres_server import PostgresServer  # type: ignore[import-not-found]  # noqa: E402
 
 from hive_orchestration import Worker, get_client, outbox, task  # noqa: E402
 from hive_orchestration.outbox.databases import connector_of  # noqa: E402

@@ -8,8 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Awaitable
-from typing import Callable
+from collections.abc import Awaitable, Callable
 
 WARM_UP_CALLS = 20
 TIMER_SECONDS = 0.002  # how late the event loop's timers can fire
@@ -28,7 +27,7 @@ def sleep_until(due: float) -> None:
 
 def latencies_ms(schedule: list[float], reached: list[float]) -> list[float]:
     """The time from each call's due time to what it measured, without the warm-up."""
-    return [(end - due) * 1000 for due, end in zip(schedule, reached)][WARM_UP_CALLS:]
+    return [(end - due) * 1000 for due, end in zip(schedule, reached, strict=False)][WARM_UP_CALLS:]
 
 
 def paced(submit: Callable[[], Callable[[], float]], count: int, rate: float) -> list[float]:

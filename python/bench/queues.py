@@ -6,8 +6,8 @@ import os
 import sys
 import threading
 import time
-from collections.abc import Awaitable
-from typing import Any, Callable, NamedTuple
+from collections.abc import Awaitable, Callable
+from typing import Any, NamedTuple
 
 from apps import new_app
 
@@ -75,7 +75,7 @@ class PgQueuerQueue:
         self._url, self._slots = url, slots
 
     async def connect(self) -> Producer:
-        from pgqueuer.queries import Queries  # type: ignore[import]
+        from pgqueuer.queries import Queries  # type: ignore[import-not-found]
 
         driver = await self._driver()
         queries = Queries(driver)
@@ -87,8 +87,8 @@ class PgQueuerQueue:
         )
 
     def work(self) -> None:
-        import uvloop  # type: ignore[import]
-        from pgqueuer import PgQueuer  # type: ignore[import]
+        import uvloop  # type: ignore[import-not-found]
+        from pgqueuer import PgQueuer  # type: ignore[import-not-found]
 
         async def process(job: Any) -> None:
             run_task(job.payload.decode())
@@ -101,8 +101,8 @@ class PgQueuerQueue:
         uvloop.run(consume())
 
     async def _driver(self) -> Any:
-        import asyncpg  # type: ignore[import]
-        from pgqueuer.db import AsyncpgDriver  # type: ignore[import]
+        import asyncpg  # type: ignore[import-not-found]
+        from pgqueuer.db import AsyncpgDriver  # type: ignore[import-not-found]
 
         return AsyncpgDriver(await asyncpg.connect(self._url))
 
@@ -111,7 +111,7 @@ class CeleryQueue:
     """Celery on Redis, without results. Its solo pool hands a task to no other thread or process."""
 
     def __init__(self, port: str, slots: int) -> None:
-        from celery import Celery  # type: ignore[import]
+        from celery import Celery  # type: ignore[import-not-found]
 
         self._app = Celery("bench", broker=f"redis://127.0.0.1:{port}/0")
         self._app.conf.update(task_acks_late=True, worker_concurrency=slots, worker_prefetch_multiplier=16)
@@ -136,14 +136,14 @@ class TaskiqQueue:
     SENDERS = 16  # it has no call for a batch
 
     def __init__(self, port: str, slots: int) -> None:
-        from taskiq_redis import RedisStreamBroker  # type: ignore[import]
+        from taskiq_redis import RedisStreamBroker  # type: ignore[import-not-found]
 
         self._slots = slots
         self._broker = RedisStreamBroker(f"redis://127.0.0.1:{port}/0", max_connection_pool_size=2 * slots)
         self._task = self._broker.register_task(run_task_async, task_name="noop")
 
     async def connect(self) -> Producer:
-        from redis.asyncio import Redis  # type: ignore[import]
+        from redis.asyncio import Redis  # type: ignore[import-not-found]
 
         await self._broker.startup()
         redis = Redis(connection_pool=self._broker.connection_pool)
@@ -163,7 +163,7 @@ class TaskiqQueue:
 
     def work(self) -> None:
         import uvloop
-        from taskiq.receiver import Receiver  # type: ignore[import]
+        from taskiq.receiver import Receiver  # type: ignore[import-not-found]
 
         self._broker.is_worker_process = True
         receiver = Receiver(self._broker, max_async_tasks=self._slots, max_prefetch=self._slots)
@@ -174,8 +174,8 @@ class DramatiqQueue:
     """Dramatiq on Redis, without results."""
 
     def __init__(self, port: str, slots: int) -> None:
-        from dramatiq import Worker, actor  # type: ignore[import]
-        from dramatiq.brokers.redis import RedisBroker  # type: ignore[import]
+        from dramatiq import Worker, actor  # type: ignore[import-not-found]
+        from dramatiq.brokers.redis import RedisBroker  # type: ignore[import-not-found]
 
         self._broker = RedisBroker(url=f"redis://127.0.0.1:{port}/0")
         self._task = actor(run_task, broker=self._broker)

@@ -7,18 +7,18 @@ import os
 import sys
 import tempfile
 import time
-from collections.abc import AsyncIterator, Awaitable, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import ExitStack, asynccontextmanager
 from pathlib import Path
 from subprocess import Popen
-from typing import Any, Callable
+from typing import Any
 
 import aiohttp
 from rounds import FOLDER, PATIENCE_SECONDS, child
 
 sys.path.append(str(FOLDER.parent / "src/hive_orchestration/base"))  # an older checkout lacks this module
 
-from ports import reserve_port  # type: ignore[import]
+from ports import reserve_port  # type: ignore[import-not-found]
 
 CONFIG = """\
 base-dir = "{folder}/data"

@@ -4,14 +4,14 @@ import asyncio
 import sys
 import time
 
-import hypercorn.asyncio  # type: ignore[import]
-import restate  # type: ignore[import]
+import hypercorn.asyncio  # type: ignore[import-not-found]
+import restate  # type: ignore[import-not-found]
 
 counter = restate.VirtualObject("counter")
 sequence = restate.Service("sequence")
 
 
-@counter.handler()  # type: ignore[misc]
+@counter.handler()  # type: ignore[untyped-decorator]
 async def add(ctx: restate.ObjectContext, amount: int) -> int:
     """Changes the state, and replies with the new total."""
     total: int = (await ctx.get("total") or 0) + amount
@@ -24,7 +24,7 @@ async def read_clock() -> float:
     return time.monotonic()
 
 
-@sequence.handler()  # type: ignore[misc]
+@sequence.handler()  # type: ignore[untyped-decorator]
 async def run(ctx: restate.Context, steps: int) -> list[float]:
     """Returns the times of its steps."""
     return [await ctx.run_typed("clock", read_clock) for _ in range(steps)]

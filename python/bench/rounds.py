@@ -9,10 +9,10 @@ import os
 import statistics
 import subprocess
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Any, Callable
+from typing import Any
 
 FOLDER = Path(__file__).resolve().parent
 SOURCE = str(Path(os.environ.get("BENCH_CHECKOUT", FOLDER.parents[1]), "python/src"))  # of the package to measure

@@ -5,16 +5,15 @@ import socket
 import sys
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 from functools import partial
-from typing import Callable
 
 from rounds import FOLDER, PATIENCE_SECONDS, child
 
 sys.path.append(str(FOLDER.parent / "tests"))
 
-from postgres_server import PostgresServer, reserve_port  # type: ignore[import]
+from postgres_server import PostgresServer, reserve_port  # type: ignore[import-not-found]
 
 from hive_orchestration.testing import Server
 

@@ -14,8 +14,8 @@ import functools
 import json
 import sys
 import time
-from collections.abc import AsyncIterator
-from typing import Any, Callable
+from collections.abc import AsyncIterator, Callable
+from typing import Any
 
 import aiohttp
 from rounds import PATIENCE_SECONDS, SOURCE, Figures, add_size, check, hive_worker, new_parser, percentile, run_rounds

@@ -153,5 +153,5 @@ def test_a_long_poll_outlasts_the_proxys_default_timeout(site: Site) -> None:
 
 def test_the_dashboard_works_in_a_browser(site: Site) -> None:
     dashboard = Path(__file__).resolve().parents[2] / "dashboard"
-    command = ["node_modules/.bin/vite-node", "tests/behind_proxy.ts", site.url, ALICE]
+    command = ["node_modules/.bin/tsx", "tests/behind_proxy.ts", site.url, ALICE]
     subprocess.run(command, cwd=dashboard, check=True, timeout=180)

@@ -41,7 +41,7 @@ class SeaweedStore:
         self._folder = folder / "seaweedfs"
         self._folder.mkdir()
         names = [f"{part}.port{kind}" for part in ("master", "volume", "filer", "s3") for kind in ("", ".grpc")]
-        self._ports = dict(zip(names, free_ports(len(names))))
+        self._ports = dict(zip(names, free_ports(len(names)), strict=False))
         identity = {"name": "hive", "credentials": [{"accessKey": "test", "secretKey": "secret"}], "actions": ["Admin"]}
         (self._folder / "s3.json").write_text(json.dumps({"identities": [identity]}))
         (self._folder / "keys").write_text("test:secret\n")

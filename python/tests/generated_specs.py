@@ -177,7 +177,7 @@ def requests_of(seeds: range, file: Any) -> Iterator[tuple[int, bytes]]:
         payload = options.pop("payload", "text")
         try:
             yield seed, encode(call.with_options(**options).spec_of((payload,), {}))
-        except (InvalidArgumentError, TypeError):
+        except InvalidArgumentError, TypeError:
             continue
 
 

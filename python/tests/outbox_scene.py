@@ -6,10 +6,8 @@ import atexit
 import functools
 import itertools
 import os
-import sys
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
-from importlib import import_module
 from pathlib import Path
 from typing import Any
 
@@ -94,11 +92,6 @@ class Database:
     def wait_until_empty(self) -> None:
         """Waits until all rows are deleted."""
         eventually(lambda: self.counts() == (0, 0), what="the outbox is empty")
-
-
-def require(module: str) -> Any:
-    """Imports a driver. Only on Python 3.15, for which requirements.txt leaves some out, a missing one is a skip."""
-    return import_module("pytest").importorskip(module) if sys.version_info >= (3, 15) else import_module(module)
 
 
 def created_values(client: Client) -> list[Any]:

@@ -30,7 +30,7 @@ class PartitionedCluster(Cluster):
         listeners = [socket.create_server(("127.0.0.1", 0)) for _ in range(3)]
         super().__init__(advertised=[f"127.0.0.1:{one.getsockname()[1]}" for one in listeners])
         self.isolated = None
-        for listener, node, endpoint in zip(listeners, self.nodes, self.endpoints):
+        for listener, node, endpoint in zip(listeners, self.nodes, self.endpoints, strict=False):
             self._reserved.enter_context(listener)
             self._reserved.callback(listener.shutdown, socket.SHUT_RDWR)
             threading.Thread(target=self._accept, args=(listener, node, endpoint), daemon=True).start()

@@ -89,7 +89,7 @@ def minio(tmp_path_factory):
             "MINIO_CALLHOME_ENABLE": "off",
             "MINIO_BROWSER": "off",
             "MINIO_SITE_REGION": REGION,
-            **dict(zip(("MINIO_ROOT_USER", "MINIO_ROOT_PASSWORD"), ROOT_KEYS.split(":"))),
+            **dict(zip(("MINIO_ROOT_USER", "MINIO_ROOT_PASSWORD"), ROOT_KEYS.split(":"), strict=False)),
             "MINIO_IDENTITY_OPENID_CONFIG_URL": f"{provider.url}/.well-known/openid-configuration",
             "MINIO_IDENTITY_OPENID_CLIENT_ID": "hive",
             "MINIO_IDENTITY_OPENID_ROLE_POLICY": "readwrite",
@@ -130,7 +130,11 @@ def test_wrong_keys_are_logged_and_replaced_without_a_restart(minio, settings, t
 
 def test_the_standard_variables_with_a_session_token(minio, settings, tmp_path):
     names = ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN")
-    variables = {**dict(zip(names, minio.temporary_keys("*"))), "AWS_REGION": REGION, "AWS_ENDPOINT_URL": minio.url}
+    variables = {
+        **dict(zip(names, minio.temporary_keys("*"), strict=False)),
+        "AWS_REGION": REGION,
+        "AWS_ENDPOINT_URL": minio.url,
+    }
     with node_with({"HIVE_FILES_STORE": settings["HIVE_FILES_STORE"], **variables}, tmp_path) as rig:
         round_trip(rig, "content")
 
@@ -181,7 +185,7 @@ def test_a_worker_takes_fingerprints_of_objects_and_of_a_folder_with_two_pages(m
     with node_with({"HIVE_FILES_STORE": str(tmp_path / "store")}, tmp_path) as rig:
         names = ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN")
         keys = minio.temporary_keys("GetObject", "ListBucket")
-        rig.environment.update(zip(names, keys), AWS_REGION=REGION, AWS_ENDPOINT_URL=minio.url)
+        rig.environment.update(zip(names, keys, strict=False), AWS_REGION=REGION, AWS_ENDPOINT_URL=minio.url)
         rig.start_worker()
         for content, expected in [("1", both), ("1", []), ("2", both)]:
             put("/hive/data/z%20a%2Bb%3D%C3%BC", content)

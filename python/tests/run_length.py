@@ -9,17 +9,14 @@ from __future__ import annotations
 import os
 import zlib
 from collections import defaultdict
-from typing import TypeVar
 
 import pytest
-
-_Size = TypeVar("_Size")
 
 LENGTH = os.environ.get("HIVE_TEST_LENGTH", "")
 _SHARE, _SHARES = map(int, (os.environ.get("HIVE_TEST_SHARE") or "1/1").split("/"))
 
 
-def size(*, short: _Size, full: _Size) -> _Size:
+def size[Size](*, short: Size, full: Size) -> Size:
     """The value for this run. Mark the test as ``sized``, or the long run leaves it out."""
     return short if LENGTH == "short" else full
 

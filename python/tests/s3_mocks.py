@@ -6,7 +6,7 @@ import re
 import select
 import socket
 import threading
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import parse_qsl, quote, urlsplit
 
@@ -147,7 +147,7 @@ class TokenService(Mock):
             return refusal(400, "InvalidIdentityToken", "Incorrect token audience")
         key = f"temporary{len(self.forms)}"
         secret, session = self._bucket.keys[key] = f"se/cr+et{key}", f"{'se/ss+ion' * 200}{key}=="
-        expiry = datetime.now(timezone.utc) + timedelta(seconds=self.lifetime_seconds)
+        expiry = datetime.now(UTC) + timedelta(seconds=self.lifetime_seconds)
         self.issued += 1
         document = f"""<AssumeRoleWithWebIdentityResponse xmlns="https://sts.amazonaws.com/doc/2011-06-15/">
           <AssumeRoleWithWebIdentityResult><Credentials>

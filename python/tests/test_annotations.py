@@ -44,8 +44,8 @@ def make():
     return local, Local
 """
 
-# From Python 3.14 on, annotations are postponed without the import.
-HEADS = ["from __future__ import annotations"] + ([""] if sys.version_info >= (3, 14) else [])
+# Annotations are postponed without the import too.
+HEADS = ["from __future__ import annotations", ""]
 
 
 @pytest.mark.parametrize("head", HEADS)

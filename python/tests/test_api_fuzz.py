@@ -28,7 +28,7 @@ def requests(path, body, parameters=()):
         query = parse_qsl(urlsplit(target).query, keep_blank_values=True)
         try:
             yield query, json.loads(content)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             yield query, content
 
 

@@ -235,7 +235,7 @@ def test_everything_has_a_description(api):
         missing += [place for place, one in parts.items() if not one.get("description", "").partition("\n")[0]]
         missing += [
             f"{name}: {word}"
-            for word, text in zip(schema.get("enum", []), schema.get("x-enum-descriptions", []))
+            for word, text in zip(schema.get("enum", []), schema.get("x-enum-descriptions", []), strict=False)
             if not text
         ]
     for operation in api.description.operations():

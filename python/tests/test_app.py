@@ -199,7 +199,7 @@ def test_the_warnings_of_the_node_are_logged(hive_server, caplog):
     for _ in range(3):
         client.create_task("load", limits=["databse"])
     assert len(caplog.messages) == 4, caplog.text
-    for message, word in zip(caplog.messages, ("rate", "queued", "zone", "databse")):
+    for message, word in zip(caplog.messages, ("rate", "queued", "zone", "databse"), strict=False):
         assert word in message
 
 

@@ -14,7 +14,6 @@ from hive_orchestration import Client
 
 
 @pytest.mark.long
-@pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
 def test_recorded_defaults_and_a_waiting_send_outlast_the_leader(tmp_path):
     with Cluster() as cluster, closing(Client(cluster.url)) as client, ExitStack() as stack:
         scene = Scene(SimpleNamespace(url=cluster.url, client=client), "plain-processes", tmp_path, stack)

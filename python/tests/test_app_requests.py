@@ -5,7 +5,7 @@ import pickle
 import socket
 import threading
 from contextlib import contextmanager
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from typing import Any
 
 import pytest
@@ -217,7 +217,7 @@ def test_a_function_has_the_edition_of_its_app_also_after_pickling(number):
         ("backoff", 0, "must be more than 0"),
         ("backoff_max", "0s", "must be more than 0"),
         ("backoff_multiplier", 0, "must be more than 0"),
-        ("start_at", datetime.now(timezone.utc).replace(tzinfo=None), "has no time zone"),
+        ("start_at", datetime.now(UTC).replace(tzinfo=None), "has no time zone"),
         ("start_at", "2030-01-31T09:00:00", "has no time zone"),
         ("start_at", "2030-01-31", "has no time zone"),
     ],

@@ -2,7 +2,7 @@
 
 import functools
 from dataclasses import dataclass, field, make_dataclass
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from typing import Any, NamedTuple
 from uuid import uuid4
@@ -402,7 +402,7 @@ def test_a_named_time_zone_is_never_lost_silently(hive_eager):
             ctx.serve(state, {"add": lambda _, own, __: own.append(oslo)})
         return str(ctx.step("local", Local, state[0]).at.tzinfo)
 
-    assert remind.submit("", [oslo.astimezone(timezone.utc)]).result() == "Europe/Oslo"
+    assert remind.submit("", [oslo.astimezone(UTC)]).result() == "Europe/Oslo"
     with pytest.raises(InvalidArgumentError, match=r"would lose its time zone Europe/Oslo.*field: payload\.state"):
         remind.submit("", [oslo])
     for way in ("step", "send", "state"):

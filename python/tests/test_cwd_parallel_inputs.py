@@ -149,7 +149,7 @@ def test_a_change_to_a_shared_file_fails_the_attempts_that_shared_it(rig):
         start(rig, "reader", {"in": "one"}, "cat in", retry={"max_attempts": 1}),
         start(rig, "writer", {"in": "one"}, "true", first="echo changed > in", retry={"max_attempts": 1}),
     ]
-    for name, plan in zip(("reader", "writer"), plans):
+    for name, plan in zip(("reader", "writer"), plans, strict=False):
         release(rig, name)
         assert rig.wait(plan)["use"]["state"] == "failed"
         assert "input 'in' was changed, but parallel tasks in this cwd shared it" in described(rig, plan)

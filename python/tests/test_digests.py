@@ -8,7 +8,7 @@ import os
 import subprocess
 import sys
 import uuid
-from datetime import date, datetime, time, timedelta, timezone
+from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -100,7 +100,7 @@ VECTORS = {
     "set": (({"x", "y", "z", 1, frozenset("ab")},), "ZZ97aNEk6eu6QLUCeOHuCg"),
     "range": ((range(5, 500, 2),), "1lAfj8Ur0QhTC6vSF3MWtA"),
     "dates": (
-        (date(2027, 1, 31), datetime(2027, 1, 31, 8, 0, 0, 5, timezone.utc), time(8), timedelta(-1, 1)),
+        (date(2027, 1, 31), datetime(2027, 1, 31, 8, 0, 0, 5, UTC), time(8), timedelta(-1, 1)),
         "D_XaaqyYFC81KzHT6KLuPg",
     ),
     "decimals": ((Decimal("12.50"), Decimal("-1E+3"), Decimal("0.0"), Decimal("NaN")), "-v-ty_exYQDuEHj_GC_EIQ"),
@@ -141,7 +141,7 @@ def test_different_arguments_differ():
         *(None, True, False, 0, 1, -1, 0.5, "", "1", "n", "?", b"", b"1", object(), Decimal(1), Decimal(10)),
         *([], [[]], [None], [1, 2], [2, 1], [[1], 2], [[1, 2]], ["a", "b"], ["ab"], ["as1:b"], set(), {1}),
         *({}, {1: 2}, {2: 1}, {"1": 2}, range(3), range(4), timedelta(1), timedelta(1, 0, 1), date(2027, 1, 1)),
-        *(datetime(2027, 1, 1), datetime(2027, 1, 1, tzinfo=timezone.utc), "a" * 300, "a" * 299 + "b", b"a" * 300),
+        *(datetime(2027, 1, 1), datetime(2027, 1, 1, tzinfo=UTC), "a" * 300, "a" * 299 + "b", b"a" * 300),
     ]
     calls = [of(value) for value in values] + [of(), of(1, 2), of(a=1), of(b=1), of(1, a=2), of("a", 1)]
     assert len(set(calls)) == len(calls)

@@ -2,7 +2,6 @@
 
 import asyncio
 import gc
-import sys
 import weakref
 
 import pytest
@@ -26,7 +25,7 @@ async def in_group(branches):
 JOINS = {
     "gather": lambda branches: asyncio.gather(*branches),
     "return_exceptions": lambda branches: asyncio.gather(*branches, return_exceptions=True),
-    **({"TaskGroup": in_group} if sys.version_info >= (3, 11) else {}),
+    "TaskGroup": in_group,
 }
 
 

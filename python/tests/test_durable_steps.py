@@ -408,7 +408,7 @@ def test_a_full_journal_fails_the_function_at_once_and_names_restart(scene, monk
 
     def report(session, request, sent):
         answer = send(session, request, sent)
-        pairs = zip(json.loads(request.body)["reports"], answer["items"])
+        pairs = zip(json.loads(request.body)["reports"], answer["items"], strict=False)
         return {**answer, "items": [{"status": refusal} if "overflow" in str(one) else item for one, item in pairs]}
 
     monkeypatch.setattr(Session, "report", report)

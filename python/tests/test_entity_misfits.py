@@ -16,7 +16,6 @@ from hive_orchestration.testing import replay
 
 # ruff: noqa: F811 - the fixture is imported
 
-pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
 HOUR = 3600
 LONG_INTEGER = "9" * 5000
 FLAWED = [f'{{"n":[{LONG_INTEGER}]}}', "1e999", "[" * 160 + "]" * 160]

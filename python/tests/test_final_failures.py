@@ -14,8 +14,6 @@ from hive_orchestration.worker import final_failures
 from hive_orchestration.worker.host import Host
 from hive_orchestration.worker.run import Run
 
-pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
-
 
 class Lines(logging.Handler):
     """Collects lines from all processes in a file, among them the worker's warnings and errors."""

@@ -8,7 +8,6 @@ from pathlib import Path
 import pytest
 
 
-@pytest.mark.skipif(sys.version_info >= (3, 15), reason="gevent is not installed for this Python")
 @pytest.mark.parametrize(
     "check",
     [

@@ -72,7 +72,7 @@ def test_each_end_goes_with_the_next_report(scene, requests, edition):
     @scene.workflow(edition=edition)
     def order(ctx):
         got = []
-        for name, value in zip("abc", values):
+        for name, value in zip("abc", values, strict=False):
             got.append(repr((yield ctx.step(name, lambda value=value: value))))
         return got
 
@@ -156,7 +156,7 @@ def test_signals_during_steps_leave_the_folder_and_the_journal_as_without_held_e
         entries = [entry for entry in scene.client.get_journal(task.id) if not entry.get("is_memo")]
         number_of = {entry["number"]: entry.name for entry in entries}
         after = [(entry.get("position"), entry.get("undo", {}).get("after_number")) for entry in entries]
-        return [(entry.name, *map(number_of.get, places)) for entry, places in zip(entries, after)]
+        return [(entry.name, *map(number_of.get, places)) for entry, places in zip(entries, after, strict=False)]
 
     assert numbers(2028) == numbers(2027)
 

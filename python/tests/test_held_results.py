@@ -14,8 +14,6 @@ from hive_orchestration.durable.checks import outside
 
 # ruff: noqa: F811 - the fixture is imported
 
-pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
-
 
 @pytest.fixture(autouse=True)
 def patient(monkeypatch):

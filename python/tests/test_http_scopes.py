@@ -155,7 +155,7 @@ def test_event_streams_with_one_filter_do_not_share_scopes(node: Server, app: Ca
         for headers in ({}, app.headers, other.headers)
     ]
     tasks = [create(node, task_type) for task_type in (theirs, ours, theirs, ours)]
-    for stream, expected in zip(streams, (tasks, tasks[1::2], tasks[::2])):
+    for stream, expected in zip(streams, (tasks, tasks[1::2], tasks[::2]), strict=False):
         with stream:
             assert [stream.next()[1]["task"]["task_id"] for _ in expected] == expected
     page = app.json("GET", f"/events?name=task.created&after={start}")

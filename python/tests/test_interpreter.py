@@ -125,7 +125,7 @@ async def test_the_loop_shows_what_is_ready():
     loop, variables = interpreter.thread_loop(), contextvars.Context()
     handle = loop.call_soon(int, 1, context=variables)
     assert interpreter.handles_of(loop, are_timers=False) == [(handle, int, (1,), variables)]
-    assert callable(interpreter.swap_current_task) == (sys.version_info >= (3, 14))
+    assert callable(interpreter.swap_current_task)
 
 
 @on_standard_loop
@@ -262,7 +262,6 @@ def test_the_runtime_names_no_library():
     assert [path.name for path in files if names.search(path.read_text("utf-8").lower())] == []
 
 
-@pytest.mark.skipif(sys.version_info >= (3, 15), reason="gevent does not support it yet")
 def test_a_gevent_timeout_shows_whether_its_block_has_ended():
     program = """
 import gevent

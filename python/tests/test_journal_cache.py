@@ -12,8 +12,6 @@ from hive_orchestration.durable.links.link import NodeLink
 
 # ruff: noqa: F811 - the fixture is imported
 
-pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
-
 
 @pytest.fixture
 def wakings(monkeypatch):

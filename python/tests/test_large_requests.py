@@ -32,7 +32,10 @@ def test_each_report_of_a_batch_has_its_own_size_limit(follower):
     opened = post(follower, "/sessions", {"name": "w", "slots": len(sizes), "grace_ms": 60_000})
     session = "/sessions/" + opened["session_id"]
     eventually(lambda: len(post(follower, session + "/claim?wait=1s", {"running": []})["tasks"]) == 5, "all are leased")
-    reports = [{"task_id": one, "attempt": 1, "completed": {"result": "x" * size}} for one, size in zip(tasks, sizes)]
+    reports = [
+        {"task_id": one, "attempt": 1, "completed": {"result": "x" * size}}
+        for one, size in zip(tasks, sizes, strict=False)
+    ]
     items = post(follower, session + "/reports", {"reports": reports})["items"]
     assert [item["task_id"] for item in items] == tasks
     assert [item.get("state") for item in items] == ["completed", "completed", None, "completed", "completed"]

@@ -283,7 +283,7 @@ def test_a_proxy_gets_its_cookies_back_and_the_usual_headers():
 def test_the_spare_connections_of_a_burst_are_closed_while_one_stays_in_use(monkeypatch):
     async def scenario(server):
         calls = [(server.ask(), await server.requests.get()) for _ in range(2)]
-        for idle_seconds, (call, (_, writer)) in zip((0, 3600), calls):
+        for idle_seconds, (call, (_, writer)) in zip((0, 3600), calls, strict=False):
             monkeypatch.setattr(loop_connection, "IDLE_SECONDS_MAX", idle_seconds)
             writer.write(OK)
             await call

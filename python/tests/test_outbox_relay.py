@@ -6,11 +6,12 @@ import sys
 import threading
 from contextlib import closing, contextmanager, suppress
 from http.server import BaseHTTPRequestHandler, HTTPServer
+from importlib import import_module
 
 import psycopg
 import pytest
 from lossy_proxy import LossyProxy
-from outbox_scene import DEADLINE_SECONDS, KINDS, Database, child_environment, created_values, echo, eventually, require
+from outbox_scene import DEADLINE_SECONDS, KINDS, Database, child_environment, created_values, echo, eventually
 
 from hive_orchestration import Client, HiveError, InvalidArgumentError, ResourceExhaustedError, Worker, outbox
 from hive_orchestration.__main__ import main
@@ -189,7 +190,7 @@ def test_a_lost_answer_doubles_nothing(hive_server, database):
 def test_notifications_alone_deliver_commits_that_arrive_out_of_order(hive_server, tmp_path, monkeypatch, driver):
     monkeypatch.setattr(stores, "POSTGRES_POLL_SECONDS", 10 * DEADLINE_SECONDS)
     database = Database("postgresql", tmp_path)
-    connect = require(driver).connect
+    connect = import_module(driver).connect
     with outbox.Relay(lambda: connect(database.url)):
         with database.transaction() as slow:
             outbox.submit(slow, echo, "lower id")

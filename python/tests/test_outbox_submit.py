@@ -6,13 +6,14 @@ import re
 import sqlite3
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
-from datetime import date, datetime, timedelta, timezone
+from datetime import UTC, date, datetime, timedelta
+from importlib import import_module
 from pathlib import Path
 
 import psycopg
 import pytest
 import sqlalchemy
-from outbox_scene import DEADLINE_SECONDS, KINDS, Database, created_values, echo, eventually, require, shared_postgres
+from outbox_scene import DEADLINE_SECONDS, KINDS, Database, created_values, echo, eventually, shared_postgres
 from sqlalchemy import orm
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 
@@ -49,7 +50,7 @@ def test_a_driver_submits_only_if_it_commits(hive_server, tmp_path, driver):
     database = Database("sqlite" if driver == "sqlite3" else "postgresql", tmp_path)
     connect = {
         "psycopg": lambda: psycopg.connect(database.url, row_factory=psycopg.rows.dict_row),
-        "psycopg2": lambda: require("psycopg2.extras").RealDictConnection(database.url),
+        "psycopg2": lambda: import_module("psycopg2.extras").RealDictConnection(database.url),
         "sqlite3": lambda: sqlite3.connect(database.path),
     }[driver]
     with closing(connect()) as connection:
@@ -65,7 +66,6 @@ def test_a_driver_submits_only_if_it_commits(hive_server, tmp_path, driver):
     ],
 )
 def test_sqlalchemy_submits_only_if_it_commits(hive_server, tmp_path, scheme, begin):
-    require(scheme.partition("+")[2] or "sqlite3")
     database = Database(scheme.partition("+")[0], tmp_path, has_table=False)
     engine = sqlalchemy.create_engine(database.url.replace(database.kind, scheme, 1))
     outbox.sqlalchemy_table(sqlalchemy.MetaData()).create(engine)
@@ -77,7 +77,6 @@ def test_sqlalchemy_submits_only_if_it_commits(hive_server, tmp_path, scheme, be
 @pytest.mark.parametrize("scheme", ["postgresql", "postgresql+psycopg", "postgresql+asyncpg", "sqlite+aiosqlite"])
 @pytest.mark.sampled
 def test_an_async_caller_submits_only_if_it_commits(hive_server, tmp_path, scheme):
-    require(scheme.partition("+")[2] or "psycopg")
     url = f"{scheme}:///{tmp_path}/app.db"
     if scheme.startswith("postgresql"):
         url = shared_postgres().url(shared_postgres().create_database()).replace("postgresql", scheme)
@@ -128,7 +127,7 @@ def test_find_ignores_a_later_task_with_the_same_labels(hive_server, tmp_path):
 
 def test_the_later_of_delay_and_start_is_stored_as_an_absolute_time(tmp_path):
     database = Database("sqlite", tmp_path)
-    before = datetime.now(timezone.utc) - timedelta(milliseconds=1)
+    before = datetime.now(UTC) - timedelta(milliseconds=1)
     for start_at in (None, "2001-01-01", "2100-01-01T00:00:00Z"):
         database.submit(1, delay=3600, start_at=start_at)
     with database.transaction() as connection:
@@ -136,7 +135,7 @@ def test_the_later_of_delay_and_start_is_stored_as_an_absolute_time(tmp_path):
     assert not any("delay_ms" in spec for spec in specs)
     for spec in specs[:2]:
         submitted_at = datetime.fromisoformat(spec["not_before_at"]) - timedelta(hours=1)
-        assert before <= submitted_at <= datetime.now(timezone.utc)
+        assert before <= submitted_at <= datetime.now(UTC)
     assert specs[2]["not_before_at"] == "2100-01-01T00:00:00Z"
 
 

@@ -4,7 +4,7 @@ import asyncio
 import json
 import queue
 import uuid
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 
 import pytest
 from fake_node import FakeNode
@@ -38,7 +38,7 @@ from hive_orchestration import (
 )
 
 SECONDS = 20
-NOON = datetime(2025, 1, 2, 12, tzinfo=timezone.utc)
+NOON = datetime(2025, 1, 2, 12, tzinfo=UTC)
 
 
 def fields(task_id, *names):

@@ -2,7 +2,7 @@
 
 import shutil
 import threading
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 
 import pytest
 from cluster import free_ports
@@ -212,7 +212,7 @@ def test_hive_worker_keeps_a_listed_process_and_never_starts_an_attempt_beside_i
 
 def test_the_events_of_a_restore_have_its_time(node, tmp_path):
     def now():
-        return datetime.now(timezone.utc).isoformat(timespec="milliseconds").replace("+00:00", "Z")
+        return datetime.now(UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
 
     rig = Rig([node], tmp_path)
     publish(node, "my.old")

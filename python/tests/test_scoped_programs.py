@@ -7,7 +7,7 @@ import itertools
 import logging
 from collections.abc import Callable, Iterator
 from contextlib import closing
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
@@ -171,7 +171,7 @@ def test_a_task_token_reads_only_its_task(hive_server: Server, client: Client) -
 
     for made in (client.create_task_token(own.task_id, lifetime=60), asyncio.run(create())):
         expires_at = datetime.fromisoformat(made.expires_at.replace("Z", "+00:00"))
-        assert 0 < (expires_at - datetime.now(timezone.utc)).total_seconds() <= 60
+        assert 0 < (expires_at - datetime.now(UTC)).total_seconds() <= 60
         headers = {"Authorization": f"Bearer {made.token}"}
         answers = [ask(hive_server, "GET", f"/tasks/{one.task_id}", None, headers) for one in (own, other)]
         assert [answer.status for answer in answers] == [200, 403]

@@ -16,8 +16,7 @@ pytestmark = pytest.mark.usefixtures("hive_server")
 
 MODES = {"threads": {}, "fork": {"processes": 1}, "spawn": {"processes": 1, "start_method": "spawn"}}
 REPORTED = ["captures", "logs_exception", "logs_text", "logs_and_refuses", "wraps", "wraps_async", "in_own_scope"]
-REPORTED += ["in_hook", "in_async_hook", "on_last_attempt", "times_out"]
-REPORTED += ["in_group"] if sys.version_info >= (3, 11) else []
+REPORTED += ["in_hook", "in_async_hook", "on_last_attempt", "times_out", "in_group"]
 
 
 def count_events(folder: Path, options: dict[str, Any], names: list[str]) -> tuple[Counter[str], Counter[str]]:

@@ -19,8 +19,6 @@ from hive_orchestration.reports.encoding import to_json
 
 # ruff: noqa: F811 - the fixture is imported
 
-pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
-
 
 class Color(enum.Enum):
     RED = "red"

@@ -1,6 +1,6 @@
 """The options of ``create_task``, ``@task`` and schedules."""
 
-from datetime import date, datetime, timezone
+from datetime import UTC, date, datetime
 
 import pytest
 
@@ -25,7 +25,7 @@ def test_backoff_start_time_timeouts_and_trace_reach_the_node(hive_server):
             backoff_multiplier=1.5,
             backoff_max=30,
             backoff_jitter=0.2,
-            start_at=datetime(2100, 1, 2, tzinfo=timezone.utc),
+            start_at=datetime(2100, 1, 2, tzinfo=UTC),
             trace_parent=TRACE,
             trace_state="vendor=1",
             items={"n": [1, 2]},

@@ -11,7 +11,7 @@ import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 from http.client import HTTPSConnection
 from pathlib import Path
 from typing import Any
@@ -163,7 +163,7 @@ def test_a_token_does_not_outlast_a_jwt(tmp_path: Path) -> None:
 def shorten_certificate(path: Path, seconds: int) -> None:
     """hivectl issues none for less than a day."""
     old = x509.load_pem_x509_certificate(path.read_bytes())
-    now = datetime.now(timezone.utc)
+    now = datetime.now(UTC)
     times = (now - timedelta(hours=1), now + timedelta(seconds=seconds))
     new = x509.CertificateBuilder(
         old.issuer, old.subject, old.public_key(), 1, *(t.replace(tzinfo=None) for t in times)

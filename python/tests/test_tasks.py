@@ -160,8 +160,8 @@ def test_a_call_that_is_canceled_at_once_is_not_run(hive_server: Server) -> None
     with HiveExecutor() as executor:
         assert executor.submit(plain, "word").cancel()
     statuses = [task.status for task in client.list_tasks(task_type="plain")]
-    # Newer versions of asyncio can cancel the call before it has created its task.
-    assert statuses == ["canceled"] or (statuses == [] and sys.version_info >= (3, 12))
+    # asyncio can cancel the call before it has created its task.
+    assert statuses in (["canceled"], [])
 
 
 SUBMIT_AND_END = """

@@ -1,7 +1,7 @@
 """Under edition 2028, a datetime keeps its named zone."""
 
 from dataclasses import dataclass, field
-from datetime import datetime, timedelta, timezone, tzinfo
+from datetime import UTC, datetime, timedelta, tzinfo
 from typing import Any, NamedTuple, Optional, Union
 from zoneinfo import ZoneInfo
 
@@ -49,7 +49,7 @@ class Unnamed(tzinfo):
 @pytest.mark.parametrize(
     ("hint", "value"),
     [
-        (list[datetime], [EVE, EVE.astimezone(ZoneInfo("Europe/Paris")), EVE.astimezone(timezone.utc)]),
+        (list[datetime], [EVE, EVE.astimezone(ZoneInfo("Europe/Paris")), EVE.astimezone(UTC)]),
         (datetime, datetime(2027, 10, 31, 2, 30, fold=1, tzinfo=OSLO)),
         (datetime, datetime(2027, 3, 28, 2, 30, tzinfo=OSLO)),
         (datetime, datetime(2027, 1, 1, 0, 0, 0, 120000, tzinfo=ZoneInfo("Europe/London"))),

@@ -20,8 +20,6 @@ from hive_orchestration.testing import replay
 
 # ruff: noqa: F811 - the fixture is imported
 
-pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
-
 
 class ModelError(Exception):
     def __init__(self, status, *, body=None):

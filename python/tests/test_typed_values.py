@@ -158,7 +158,7 @@ VALUES = [
 def test_typed_values_arrive_as_they_were_sent_and_are_stored_as_plain_json(hive_server):
     echoes = [echo_of(hint, f"echo-{place}") for place, (hint, _, _) in enumerate(VALUES)]
     with Worker(tasks=[echo for echo, _ in echoes]):
-        for (echo, seen), (_, value, stored) in zip(echoes, VALUES):
+        for (echo, seen), (_, value, stored) in zip(echoes, VALUES, strict=False):
             handle = echo.submit(value)
             assert [(type(one), one) for one in (handle.result(SECONDS), *seen)] == [(type(value), value)] * 2
             assert get_task(handle.task_id).payload == {"value": stored}

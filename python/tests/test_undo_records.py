@@ -13,8 +13,6 @@ from hive_orchestration.durable.links.link import NodeLink
 
 # ruff: noqa: F811 - the fixture is imported
 
-pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
-
 
 def deploy(scene, *, edition=2028, name="refund", cents=900, waits_inside=True, by_keyword=False, **options):
     """Declares an order that charges inside an undo block, and then waits for two signals."""

@@ -3,10 +3,9 @@
 import enum
 import functools
 import json
-import sys
 import threading
 from dataclasses import dataclass, field
-from datetime import date, datetime, timedelta, timezone, tzinfo
+from datetime import UTC, date, datetime, timedelta, tzinfo
 from pathlib import Path
 from typing import Annotated, Any, Generic, Literal, NamedTuple, Optional, TypeVar, Union
 from uuid import UUID
@@ -297,7 +296,6 @@ def test_private_fields_and_plain_alternatives_only_warn(hint, value, plain, pat
     assert warned(caplog) == ["payload.value" + path]
 
 
-@pytest.mark.skipif(sys.version_info >= (3, 14), reason="pydantic 1 does not support this Python")
 def test_a_model_of_pydantic_1_is_compared_too(caplog):
     from pydantic import v1
 
@@ -312,7 +310,7 @@ def test_a_model_of_pydantic_1_is_compared_too(caplog):
 def test_a_value_that_only_takes_its_annotated_type_has_not_changed(caplog):
     job = Job("a", Path("b"), 1, (1, 2), datetime(2030, 10, 27, 2, 30, tzinfo=RepeatedHour()), {"red": 1})
     assert job.title == Path("b")
-    assert received(Job, sent(Job, job, strict=True)).at == datetime(2030, 10, 27, 0, 30, tzinfo=timezone.utc)
+    assert received(Job, sent(Job, job, strict=True)).at == datetime(2030, 10, 27, 0, 30, tzinfo=UTC)
     assert sent(Price, {"gross": 1}, strict=True) == {"gross": 1}
     assert sent(dict, {"1": (2, 3)}, strict=True) == {"1": [2, 3]}
     assert caplog.messages == []

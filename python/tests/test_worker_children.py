@@ -20,8 +20,6 @@ from waiting_for import SECONDS, eventually
 from hive_orchestration import Context, InvalidArgumentError, Worker, create_task, get_client, get_task, task
 from hive_orchestration.worker import child
 
-pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
-
 APP = """
 import atexit, os, socket
 from pathlib import Path

@@ -29,9 +29,6 @@ from hive_orchestration import (
 from hive_orchestration.worker.channel import framed
 from hive_orchestration.worker.processes import _Process
 
-# Python 3.12 warns when a process with threads forks, and other tests leave threads behind.
-pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
-
 
 @task
 def own_pid():

@@ -32,9 +32,6 @@ from hive_orchestration import (
 )
 from hive_orchestration.testing import Server
 
-# Python 3.12 warns when a process with threads forks, and other tests leave threads behind.
-pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
-
 MODES = pytest.mark.parametrize("mode", [{"slots": 1}, {"processes": 1}], ids=["threads", "processes"])
 
 module_worker = Worker()  # made before any test has a node

@@ -8,7 +8,7 @@ import os
 import sys
 import threading
 import urllib.request
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 
 import pytest
 from waiting_for import SECONDS, eventually
@@ -24,9 +24,6 @@ from hive_orchestration import (
     get_task,
     task,
 )
-
-# Python 3.12 warns when a process with threads forks, and other tests leave threads behind.
-pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
 
 MODES = pytest.mark.parametrize("mode", [{"slots": 6}, {"processes": 6}], ids=["threads", "processes"])
 
@@ -264,7 +261,7 @@ def test_retry_after_replaces_the_backoff(hive_server):
         eventually(lambda: get_task(task_id).state == "scheduled", "it waits for its retry")
     with urllib.request.urlopen(f"{hive_server.url}/api/v1/tasks/{task_id}", timeout=SECONDS) as answer:
         due = datetime.fromisoformat(json.load(answer)["status"]["due_at"].replace("Z", "+00:00"))
-    assert timedelta(minutes=119) < due - datetime.now(timezone.utc) <= timedelta(hours=2)
+    assert timedelta(minutes=119) < due - datetime.now(UTC) <= timedelta(hours=2)
 
 
 def test_only_the_chosen_exceptions_are_retried(hive_server):

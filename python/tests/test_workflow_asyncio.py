@@ -1,7 +1,6 @@
 """Workflows that use the tools of asyncio and anyio."""
 
 import asyncio
-import sys
 from concurrent.futures import ThreadPoolExecutor
 
 import anyio
@@ -34,7 +33,7 @@ async def in_anyio_group(*branches):
             group.start_soon(run, branch)
 
 
-GROUPS = [in_anyio_group, *([in_task_group] if sys.version_info >= (3, 11) else [])]
+GROUPS = [in_anyio_group, in_task_group]
 groups = pytest.mark.parametrize("in_group", GROUPS)
 
 
@@ -101,7 +100,6 @@ def test_a_group_cannot_cut_a_shield_short(scene, in_group, replay_always):
     assert sorted(scene.notes()) == ["credit", "debit", "failed"]
 
 
-@pytest.mark.skipif(sys.version_info < (3, 11), reason="TaskGroup is new in Python 3.11")
 def test_a_group_takes_back_the_cancel_of_a_body_that_was_shielded(scene):
     @scene.workflow
     async def function(ctx):
@@ -220,8 +218,6 @@ def test_wait_takes_ensured_calls_and_leaves_a_losing_signal(scene):
     async def function(ctx):
         word, limit = asyncio.ensure_future(ctx.signal("word")), asyncio.ensure_future(ctx.sleep("limit", 0.01))
         done, _ = await asyncio.wait({word, limit}, return_when="FIRST_COMPLETED")
-        if sys.version_info < (3, 10):  # ensure_future has made it a task, which goes on like any branch
-            word.cancel()
         gathered = ctx.step("both", int, 1)
         await asyncio.gather(gathered)
         await ctx.approval("more")

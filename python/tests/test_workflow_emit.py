@@ -33,7 +33,6 @@ from hive_orchestration.testing import eager
 
 # ruff: noqa: F811 - the fixture is imported
 
-pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
 DISCARD = "<discard>"
 
 
@@ -144,8 +143,8 @@ def test_the_tasks_and_threads_of_a_step_can_emit(scene):
         await asyncio.to_thread(asyncio.run, say("run"))
         async with anyio.create_task_group() as group:
             group.start_soon(say, "anyio")
-        async with getattr(asyncio, "TaskGroup", anyio.create_task_group)() as group:
-            group.create_task(say("group")) if sys.version_info >= (3, 11) else group.start_soon(say, "group")
+        async with asyncio.TaskGroup() as group:
+            group.create_task(say("group"))
         own, has_said = current_context(), asyncio.Event()
 
         async def in_background():

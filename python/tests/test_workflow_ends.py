@@ -1,7 +1,6 @@
 """The branches and children that a workflow leaves unfinished, and the entry that its failure names."""
 
 import asyncio
-import sys
 from contextlib import suppress
 
 import pytest
@@ -97,7 +96,7 @@ def test_the_end_reaches_a_branch_whatever_it_awaits(scene, replay_always):
             lambda: asyncio.gather(nap(), ctx.signal("d")),
             asyncio.Event().wait,
             after_shield,
-            group if sys.version_info >= (3, 11) else nap,
+            group,
         ]
 
     @scene.workflow
@@ -235,7 +234,7 @@ def test_only_a_run_with_kept_limits_waits_for_the_cleanup_of_its_child(scene, l
         try:
             yield ctx.step("charge", scene.note, "charge")
             yield ctx.signal("never")
-        except (TaskStoppedError, asyncio.CancelledError):
+        except TaskStoppedError, asyncio.CancelledError:
             with ctx.shield():
                 yield ctx.step("refund", scene.note, "refund")
 

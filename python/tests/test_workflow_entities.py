@@ -18,7 +18,6 @@ from hive_orchestration.testing import replay
 
 # ruff: noqa: F811 - the fixture is imported
 
-pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
 HOUR = 3600
 
 

@@ -57,7 +57,7 @@ def test_a_cancel_closes_it_and_runs_the_compensation(scene):
     def order(ctx):
         try:
             yield ctx.step("pay", paying(scene, ctx), "seller")
-        except (TaskStoppedError, asyncio.CancelledError):
+        except TaskStoppedError, asyncio.CancelledError:
             with ctx.shield():
                 yield ctx.step("refund", scene.note, "refund")
 

@@ -90,7 +90,7 @@ def test_a_cleanup_step_that_fails_is_in_the_message_of_the_canceled_run(scene, 
         try:
             yield ctx.step("charge", int)
             yield ctx.step("ship", hold_until_stopped, scene, ctx) if is_in_step else ctx.signal("go")
-        except (TaskStoppedError, asyncio.CancelledError):
+        except TaskStoppedError, asyncio.CancelledError:
             with ctx.shield():
                 yield ctx.step("refund", refund, max_attempts=1)
             raise

@@ -14,7 +14,6 @@ from hive_orchestration import StepFailed, TaskCanceledError, TaskError, TaskSto
 
 # ruff: noqa: F811 - the fixture is imported
 
-pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
 CANCELS = (asyncio.CancelledError, TaskStoppedError)
 HOUR = 3600
 

@@ -5,7 +5,6 @@ import contextlib
 import contextvars
 import functools
 import socket
-import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from types import SimpleNamespace
@@ -26,7 +25,6 @@ from hive_orchestration.worker import run
 
 # ruff: noqa: F811 - the fixture is imported
 
-pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
 HOUR = 3600
 PAUSE = 0.05
 
@@ -554,10 +552,7 @@ def test_anyios_locks_and_a_task_with_other_variables_are_not_outside_work(scene
         async def serve():
             await asyncio.Future()
 
-        if sys.version_info >= (3, 11):
-            server = asyncio.create_task(serve(), context=contextvars.Context())
-        else:
-            server = contextvars.Context().run(asyncio.create_task, serve())
+        server = asyncio.create_task(serve(), context=contextvars.Context())
         try:
             await asyncio.gather(*map(take, [anyio.Lock(), anyio.Semaphore(1), anyio.CapacityLimiter(1)] * 2))
         finally:

@@ -21,7 +21,6 @@ from hive_orchestration import (
 
 # ruff: noqa: F811 - the fixture is imported
 
-pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
 FAST = {"backoff": 0.001, "backoff_max": 0.001}
 ADVICE = "to correct the result of the step pay, run hivectl task resolve --result again"
 

@@ -1,7 +1,6 @@
 """The cleanup that a restart passes through."""
 
 import asyncio
-import sys
 from contextlib import asynccontextmanager, suppress
 
 import pytest
@@ -76,9 +75,6 @@ def test_a_loop_that_catches_its_restart_is_a_bug(style):
 @pytest.mark.parametrize("way", ["gather", "all", "first", "group", "signal", "event"])
 @pytest.mark.sampled
 def test_the_restart_of_a_branch_unwinds_that_branch_first_and_then_the_others(scene, way):
-    if way == "group" and sys.version_info < (3, 11):
-        pytest.skip("needs TaskGroup")
-
     @scene.workflow
     async def function(ctx, is_restarted=False):
         async def release(name):

@@ -27,8 +27,6 @@ from hive_orchestration.worker import offer
 
 # ruff: noqa: F811 - the fixture is imported
 
-pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
-
 
 def add(_, state, count):
     if state["count"] + count < 0:

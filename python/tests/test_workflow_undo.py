@@ -27,7 +27,6 @@ from hive_orchestration.durable.drivers import steps
 
 # ruff: noqa: F811 - the fixture is imported
 
-pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
 FAST = {"backoff": 0.001, "backoff_max": 0.001}
 
 

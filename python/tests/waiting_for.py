@@ -20,5 +20,5 @@ def is_alive(pid):
     try:
         with open(f"/proc/{pid}/stat") as status:
             return status.read().rpartition(") ")[2][0] != "Z"
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         return False

@@ -57,8 +57,8 @@ def _state_of(upload: Upload) -> dict[str, Any]:
         if handle.status() in ("failed", "canceled"):
             return failed
         fraction, message = handle.progress()
-    except (UnavailableError, DeadlineExceededError):
+    except UnavailableError, DeadlineExceededError:
         return {"text": "The progress is not available right now."}
-    except (NotFoundError, SetAsideError):
+    except NotFoundError, SetAsideError:
         return failed
     return {"percent": round(100 * fraction), "text": message or "Waiting"}

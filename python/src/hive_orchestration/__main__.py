@@ -7,8 +7,9 @@ import io
 import os
 import sys
 import traceback
+from collections.abc import Mapping, Sequence
 from contextlib import redirect_stdout
-from typing import Any, Mapping, Optional, Sequence
+from typing import Any
 
 from .base import system
 from .commands.flags import add_node_flags, add_shared_flags, add_worker_flags, parse_seconds, worker_arguments
@@ -96,14 +97,14 @@ def _develop(chosen: Mapping[str, Any]) -> int:
     return develop(worker if chosen["modules"] else None, chosen["data_dir"], chosen["listen"], chosen["http_listen"])
 
 
-def _load(modules: Sequence[str], outbox: Optional[Sequence[str]]) -> Worker:
+def _load(modules: Sequence[str], outbox: Sequence[str] | None) -> Worker:
     worker = find_worker(modules)
     if outbox is not None:
         worker._override(outbox=outbox)
     return worker
 
 
-def _rehearse(modules: Sequence[str], url: Optional[str], output: str, **options: Any) -> int:
+def _rehearse(modules: Sequence[str], url: str | None, output: str, **options: Any) -> int:
     from .worker import rehearsal_output  # a worker of plain tasks does not need it
 
     try:
@@ -117,7 +118,7 @@ def _rehearse(modules: Sequence[str], url: Optional[str], output: str, **options
     except HiveError as failure:
         print(f"error: {failure}", file=sys.stderr)
         return 2
-    except (Exception, SystemExit):  # from an import or a hook; its own status could be taken for a result
+    except Exception, SystemExit:  # from an import or a hook; its own status could be taken for a result
         traceback.print_exc()
         return 2
     print(rehearsal_output.as_json(rehearsal) if output == "json" else rehearsal_output.as_text(rehearsal))

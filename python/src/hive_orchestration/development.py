@@ -9,8 +9,8 @@ import sysconfig
 import threading
 import time
 import traceback
+from collections.abc import Callable, Iterable
 from types import ModuleType
-from typing import Callable, Dict, Iterable, List, Optional, Set
 
 from .errors import InvalidArgumentError, UnavailableError
 from .testing import Server
@@ -27,7 +27,7 @@ class MissingModuleError(InvalidArgumentError):
     """The command line names a module or file that does not exist."""
 
 
-def develop(worker_arguments: Optional[List[str]], data_dir: Optional[str], listen: str, http_listen: str) -> int:
+def develop(worker_arguments: list[str] | None, data_dir: str | None, listen: str, http_listen: str) -> int:
     """Run until a signal comes, or the worker ends for good. Returns the exit status.
 
     ``worker_arguments`` are the arguments of ``python`` that run a worker; with None, only the node runs."""
@@ -49,7 +49,7 @@ def develop(worker_arguments: Optional[List[str]], data_dir: Optional[str], list
 class _DevelopmentServer(Server):
     _has_own_session = True  # Ctrl-C must not stop the node before the worker has left
 
-    def __init__(self, data_dir: Optional[str], listen: str, http_listen: str) -> None:
+    def __init__(self, data_dir: str | None, listen: str, http_listen: str) -> None:
         super().__init__(environment={"HIVE_NODE_LISTEN": listen}, data_dir=data_dir)
         self.url = f"http://{http_listen}"
 
@@ -60,7 +60,7 @@ class _DevelopmentServer(Server):
                 raise UnavailableError(f"the node has exited: {self._log_tail()}")
 
 
-def _keep_worker(arguments: List[str], server: _DevelopmentServer, ending: threading.Event) -> int:
+def _keep_worker(arguments: list[str], server: _DevelopmentServer, ending: threading.Event) -> int:
     command = [sys.executable, "-B", *arguments]
     command += ["--exit-on-change", f"--url={server.url}", f"--drain-timeout={_DRAIN_SECONDS}"]
     # Credentials for another cluster would be refused here.
@@ -89,7 +89,7 @@ class ChangeWatcher:
     def __init__(self) -> None:
         self._began_ns = time.time_ns()
         self._installed = tuple(sysconfig.get_path(name) + os.sep for name in ("stdlib", "purelib", "platlib"))
-        self._modified_ns: Dict[str, int] = {}
+        self._modified_ns: dict[str, int] = {}
 
     def run(self, load: Callable[[], Worker]) -> int:
         """Run the worker until a file changes. After an error in the program, wait for the change that fixes it."""
@@ -141,7 +141,7 @@ class ChangeWatcher:
         return self._modified_ns[path] != modified_ns
 
 
-def _files_of(failure: BaseException) -> Set[str]:
+def _files_of(failure: BaseException) -> set[str]:
     """The files that may be at fault. Python forgets a module whose import fails."""
     files = {frame.filename for frame in traceback.extract_tb(failure.__traceback__)}
     if isinstance(failure, SyntaxError) and failure.filename:

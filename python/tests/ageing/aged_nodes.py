@@ -10,15 +10,13 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from api_document import Answer
 from programs import environment, program
 from raw_http import ask, request
 
 from hive_orchestration.testing import Server
-
-_Value = TypeVar("_Value")
 
 PATIENCE_SECONDS = 180.0
 """An operation that does not succeed within this time counts as impossible."""
@@ -28,7 +26,7 @@ class NotNowError(Exception):
     """A failure that may pass, as during an election or while a copy holds up new work."""
 
 
-def patiently(attempt: Callable[[], _Value]) -> _Value:
+def patiently[Value](attempt: Callable[[], Value]) -> Value:
     deadline = time.monotonic() + PATIENCE_SECONDS
     told_at = time.monotonic()
     while True:

@@ -93,7 +93,7 @@ class Load:
         shared = {"type": task_type, "content_type": "text/plain", "retry": {"max_attempts": 100}}
         specs = [{**shared, "payload": task.payload, "idempotency_key": task.key} for task in tasks]
         items = patiently(lambda: self._post("/tasks", specs))["items"]
-        for task, item in zip(tasks, items):
+        for task, item in zip(tasks, items, strict=False):
             task.id = item["task_id"]
             self._model.add(task)
         self.turnovers += size / self.capacity

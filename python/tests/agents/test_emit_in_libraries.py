@@ -79,6 +79,6 @@ def test_an_agent_in_a_task_that_runs_may_share_cannot_emit():
         shared = asyncio.ensure_future(delegate())
         shared.add_done_callback(lambda _: has_ended.set())
         await has_ended.wait()
-        assert isinstance(shared.exception(), (FailedPreconditionError, ExceptionGroup))  # noqa: F821 - Python 3.11
+        assert isinstance(shared.exception(), (FailedPreconditionError, ExceptionGroup))
 
     assert emitted_by(in_step(start)) == []

@@ -80,7 +80,7 @@ def undoing(ctx, payload):
     yield from recorded_step(ctx, "reserve")
     try:
         yield ctx.step("hang", hang)
-    except (TaskStoppedError, asyncio.CancelledError):
+    except TaskStoppedError, asyncio.CancelledError:
         note(ctx, "at", "canceled")
         yield ctx.sleep("settle", 0.01)
         yield from recorded_step(ctx, "release")

@@ -35,7 +35,7 @@ HTTP_HAS = {"cluster", "default_name", "drain", "functions", "http", "tokens"}
 
 def conformance(*arguments):
     command = [ROOT / "scripts/conformance", *map(str, arguments)]
-    environment = {**os.environ, "PYTHON": sys.executable} if sys.version_info >= (3, 11) else None
+    environment = {**os.environ, "PYTHON": sys.executable}
     return subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
 
 

@@ -118,8 +118,9 @@ class Play:
 @pytest.mark.parametrize("kind", [kind if kind in SHORT_KINDS else long_case(kind) for kind in KINDS])
 class TestFunctions:
     @pytest.fixture(scope="class")
-    def nodes(self, request):
-        kinds = {item.callspec.params["kind"] for item in request.session.items if item.cls is type(self)}
+    @classmethod
+    def nodes(cls, request):
+        kinds = {item.callspec.params["kind"] for item in request.session.items if item.cls is cls}
         with ExitStack() as stack:
             nodes = {kind: stack.enter_context(Server()) for kind in kinds}
             for kind, node in nodes.items():

@@ -3,7 +3,7 @@
 import asyncio
 import dataclasses
 import sys
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 
 import django
 import pytest
@@ -102,7 +102,7 @@ def test_higher_priorities_run_first(worker, heard):
 
 @pytest.mark.parametrize("use_tz", [True, False])
 def test_run_after_delays_the_task(node, use_tz):
-    when = (datetime.now(timezone.utc) + timedelta(days=2)).replace(microsecond=0)
+    when = (datetime.now(UTC) + timedelta(days=2)).replace(microsecond=0)
     given = when if use_tz else (when + timedelta(hours=9)).replace(tzinfo=None)
     with override_settings(USE_TZ=use_tz, TIME_ZONE="Asia/Tokyo"):
         result = tasks.echo.using(run_after=given).enqueue()

@@ -1,12 +1,8 @@
 """The backend for django.tasks, with Django 6 or the backport."""
 
-import sys
-
-import pytest
 from django_project import HERE, Project
 
 
-@pytest.mark.skipif(sys.version_info < (3, 10), reason="Django's tasks API needs Python 3.10")
 def test_the_backend_passes_its_checks(tmp_path):
     project = Project(tmp_path)
     project.environment.update(DJANGO_SETTINGS_MODULE="settings", PYTEST_DISABLE_PLUGIN_AUTOLOAD="1")

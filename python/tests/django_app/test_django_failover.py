@@ -1,6 +1,5 @@
 """A Django project on a cluster that loses its leader."""
 
-import sys
 from contextlib import closing
 
 import pytest
@@ -21,7 +20,6 @@ def held(name):
 """
 
 
-@pytest.mark.skipif(sys.version_info < (3, 10), reason="Django's tasks API needs Python 3.10")
 @pytest.mark.long
 def test_tasks_that_are_enqueued_around_a_failover_run_once_and_have_their_results(tmp_path):
     project = Project(tmp_path)

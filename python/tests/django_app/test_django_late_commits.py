@@ -1,15 +1,11 @@
 """A step that has timed out runs again, so its transaction must not commit."""
 
-import sys
-
 import pytest
 from django_project import SECONDS, Project, wait_for
 from postgres_server import PostgresServer
 from test_django_worker import result_of, use_postgres
 
 from hive_orchestration import get_client
-
-pytestmark = pytest.mark.skipif(sys.version_info < (3, 10), reason="Django's tasks API needs Python 3.10")
 
 
 @pytest.fixture(params=["sqlite", "postgresql"])

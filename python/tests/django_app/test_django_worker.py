@@ -1,7 +1,6 @@
 """manage.py hive_worker: its modes, its database connections and --dev."""
 
 import re
-import sys
 from contextlib import closing
 
 import pytest
@@ -10,8 +9,6 @@ from postgres_server import PostgresServer
 from run_length import long_case
 
 from hive_orchestration import Client, get_client
-
-needs_tasks_api = pytest.mark.skipif(sys.version_info < (3, 10), reason="Django's tasks API needs Python 3.10")
 
 QUERY_TYPES = ["plain_query", "async_query", "thread_query", "step_query", "async_step_query", "own_loop_query"]
 QUERY_TYPES += ["thread_step_query", "loop_step_query"]
@@ -77,7 +74,6 @@ def use_postgres(project, server, **more):
     project.append("shop/tasks.py", f"print('imported in session', fetch({SESSION!r}), flush=True)")
 
 
-@needs_tasks_api
 @pytest.mark.long
 def test_no_task_fails_after_a_restart_of_postgresql(project, postgres):
     use_postgres(project, postgres, CONN_MAX_AGE=None)
@@ -92,7 +88,6 @@ def test_no_task_fails_after_a_restart_of_postgresql(project, postgres):
         assert all(sessions())
 
 
-@needs_tasks_api
 @pytest.mark.parametrize("vendor", ["postgresql", "sqlite"])
 @pytest.mark.sampled
 def test_no_task_inherits_an_open_transaction(project, postgres, vendor):
@@ -106,7 +101,6 @@ def test_no_task_inherits_an_open_transaction(project, postgres, vendor):
     assert project.log().count("left a transaction open") == 3
 
 
-@needs_tasks_api
 @pytest.mark.long
 def test_a_step_does_not_inherit_a_broken_connection(project, postgres):
     use_postgres(project, postgres, CONN_MAX_AGE=None)
@@ -114,7 +108,6 @@ def test_a_step_does_not_inherit_a_broken_connection(project, postgres):
         assert result_of("reconnect") == result_of("reconnect_async") == 1
 
 
-@needs_tasks_api
 @pytest.mark.long
 def test_each_outbox_flag_gets_a_relay(project):
     program = """
@@ -130,7 +123,6 @@ for alias in ("default", "other"):
         wait_for(lambda: len(get_client().list_tasks()) == 2)
 
 
-@needs_tasks_api
 @pytest.mark.long
 def test_forked_children_get_their_own_pool_and_return_each_connection(project, postgres):
     use_postgres(project, postgres, CONN_HEALTH_CHECKS=True, OPTIONS={"pool": {"min_size": 1, "max_size": 1}})
@@ -142,7 +134,6 @@ def test_forked_children_get_their_own_pool_and_return_each_connection(project, 
     assert "before the fork" not in project.log()
 
 
-@needs_tasks_api
 def test_spawned_children_run_both_kinds_of_task_and_report_each_failure_once(project):
     project.append("settings.py", SENTRY)
     project.append("shop/tasks.py", "from django.contrib.contenttypes import models")  # needs django.setup()
@@ -196,7 +187,6 @@ async def total(ctx) -> int:
 """
 
 
-@needs_tasks_api
 @pytest.mark.parametrize("flags", [["--processes=1"], pytest.param([], marks=pytest.mark.long)])
 def test_an_app_runs_beside_the_other_tasks_of_a_project(project, flags):
     project.append("shop/tasks.py", APP)
@@ -206,7 +196,6 @@ def test_an_app_runs_beside_the_other_tasks_of_a_project(project, flags):
     assert len(get_client().list_tasks(task_type="store.count")) == 2
 
 
-@needs_tasks_api
 @pytest.mark.long
 def test_with_an_edition_the_worker_waits_for_a_node_to_check_its_rights(project, hive_server):
     project.append("settings.py", "TASKS['default']['OPTIONS'] = {'edition': 2027}")
@@ -272,7 +261,6 @@ def test_without_the_tasks_setting_the_worker_relays_what_a_view_has_submitted(p
     assert "hive.W00" not in project.log()
 
 
-@needs_tasks_api
 def test_the_check_finds_djangos_tasks_without_importing_them(project):
     project.append("settings.py", "del TASKS")
     project.append("billing/tasks/__init__.py", "raise SystemExit(1)")
@@ -331,7 +319,6 @@ def test_with_the_edition_a_periodic_function_needs_an_app_which_pauses_it_once_
     deploy(SMALL_APP, is_paused=True)
 
 
-@needs_tasks_api
 @pytest.mark.long
 def test_under_edition_2028_the_command_replaces_a_blocked_process(project):
     project.append("settings.py", "TASKS['default']['OPTIONS'] = {'edition': 2028}")

@@ -32,7 +32,7 @@ class _Model:
         self._is_edited = is_edited
 
     def fits(self, nodes, values):
-        return len(nodes) == len(values) and all(map(self._fits_node, nodes, values))
+        return len(nodes) == len(values) and all(map(self._fits_node, nodes, values, strict=False))
 
     def _fits_node(self, node, value):
         op = node["op"]
@@ -51,7 +51,7 @@ class _Model:
             self.required |= _certain_ids(node["body"]) if value else set()
             return True
         if op == "branches":
-            return len(value) == len(node["bodies"]) and all(map(self.fits, node["bodies"], value))
+            return len(value) == len(node["bodies"]) and all(map(self.fits, node["bodies"], value, strict=False))
         return self.fits(node["calls" if op == "all" else "body"], value)
 
     def _fits_race(self, node, winner, values):
@@ -169,7 +169,7 @@ def _outline(nodes, indent):
 def describe(run, problems):
     case = run.case
     lines = [f"HIVE_PROPERTY_SEED={case.seed} ({case.task_type}, edit: {case.edit})", *problems]
-    for edition, program in zip(("old", "new"), case.editions[: 1 + (case.edit != "none")]):
+    for edition, program in zip(("old", "new"), case.editions[: 1 + (case.edit != "none")], strict=False):
         lines += [f"{edition} program:", *_outline(program["body"], "  ")]
         lines += [f"{edition} cleanup:", *_outline(program["cleanup"], "  ")]
     lines += ["requests:", *(f"  {request}" for request in run.history)]

@@ -37,7 +37,7 @@ class Run:
     async def program(self, program):
         try:
             return {"edition": EDITION, "values": await self.sequence(program["body"])}
-        except (TaskStoppedError, asyncio.CancelledError):
+        except TaskStoppedError, asyncio.CancelledError:
             if program["cleanup"]:
                 await self.do_shield({"body": program["cleanup"]})
             raise
@@ -96,7 +96,7 @@ class Run:
 
     async def do_all(self, node):
         values = await settled(self.ctx.all([self.start(call) for call in node["calls"]]))
-        return list(map(self.got, node["calls"], values))
+        return list(map(self.got, node["calls"], values, strict=False))
 
     async def do_race(self, node):
         started = [(call, self.start(call)) for call in node["calls"]]
@@ -111,7 +111,7 @@ class Run:
             if node["cancels"] or handle is first:
                 try:
                     values[call["id"]] = await self.result(call, handle)
-                except (TaskCanceledError, asyncio.CancelledError):
+                except TaskCanceledError, asyncio.CancelledError:
                     values[call["id"]] = "canceled"
         return {"winner": winner, "values": values}
 

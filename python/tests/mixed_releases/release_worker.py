@@ -89,7 +89,7 @@ class Function:
         """The cleanup has no shield."""
         try:
             await self._signal("never")
-        except (TaskStoppedError, asyncio.CancelledError):
+        except TaskStoppedError, asyncio.CancelledError:
             await self._step("refund")
             await self._signal("go")
             await self._step("mail")

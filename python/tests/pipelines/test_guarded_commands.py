@@ -20,7 +20,10 @@ def run_steps(rig: Rig, edition: int, steps: list[dict[str, Any]], *arguments: s
     tasks = [ended[step["name"]]["task_id"] for step in named]
     logs = [rig.try_ctl("task", "logs", task) for task in tasks]
     statuses = [rig.read(f"/tasks/{task}")["status"] for task in tasks]
-    return [(status["state"], log.stdout + log.stderr + json.dumps(status)) for status, log in zip(statuses, logs)]
+    return [
+        (status["state"], log.stdout + log.stderr + json.dumps(status))
+        for status, log in zip(statuses, logs, strict=False)
+    ]
 
 
 def test_a_step_changes_only_its_copy_of_an_external_file(rig: Rig) -> None:

@@ -119,7 +119,6 @@ def stub(name: str) -> int:
     raise NotImplementedError
 
 
-@pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
 @pytest.mark.usefixtures("hive_server")
 @pytest.mark.parametrize(
     ("called", "real", "cache"),

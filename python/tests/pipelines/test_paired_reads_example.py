@@ -35,7 +35,7 @@ def expected_results(data):
     rows = csv.DictReader((data / "sheet.csv").read_text().splitlines())
     samples = {}
     for row in sorted(rows, key=lambda row: (row["sample"], row["lane"])):
-        pairs = zip(read_records(data / row["r1"]), read_records(data / row["r2"]))
+        pairs = zip(read_records(data / row["r1"]), read_records(data / row["r2"]), strict=False)
         kept = samples.setdefault((row["sample"], row["group"]), [])
         kept += [(first, second) for first, second in pairs if "N" not in first[1] + second[1]]
     results = {"summary.tsv": "sample\tgroup\tpairs\tmatching_reads\n"}

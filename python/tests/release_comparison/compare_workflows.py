@@ -89,7 +89,7 @@ class Reference:
         return [json.loads(line) for line in path.read_text().splitlines()] if path.exists() else []
 
     def record(self, cases):
-        for case, lines in zip(cases, cases and self._record(cases, self._language, [self._packages])):
+        for case, lines in zip(cases, cases and self._record(cases, self._language, [self._packages]), strict=False):
             if lines not in self.of(case):
                 with self._path(case).open("ab", buffering=0) as file:
                     file.write(f"{json.dumps(lines)}\n".encode())
@@ -101,7 +101,7 @@ class Reference:
 def compare(cases, reference, record, repeats):
     """Yields each case with its verdict, the release's recordings, and today's first one."""
     reference.record([case for case in cases if not reference.of(case)])
-    found = {case.title: [lines] for case, lines in zip(cases, record(cases))}
+    found = {case.title: [lines] for case, lines in zip(cases, record(cases), strict=False)}
 
     def is_explained(case):
         """A repeat can excuse another order of events, but never a stall, an effect or a result."""
@@ -115,7 +115,7 @@ def compare(cases, reference, record, repeats):
     for _ in range(repeats):
         reference.record(differing())
         if again := differing():
-            for case, lines in zip(again, record(again)):
+            for case, lines in zip(again, record(again), strict=False):
                 found[case.title].append(lines)
     different = differing()
     for case in cases:

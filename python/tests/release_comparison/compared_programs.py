@@ -18,7 +18,8 @@ _OPTIONS = {
     "keep_limits": (False, True),
 }
 TYPES = {
-    "-".join(map(str, values)).lower(): dict(zip(_OPTIONS, values)) for values in itertools.product(*_OPTIONS.values())
+    "-".join(map(str, values)).lower(): dict(zip(_OPTIONS, values, strict=False))
+    for values in itertools.product(*_OPTIONS.values())
 }
 _TASK, *_, _WORKFLOW = TYPES
 

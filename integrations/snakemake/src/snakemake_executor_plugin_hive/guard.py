@@ -50,7 +50,7 @@ def try_lock(file: IO[bytes]) -> bool:
     """Locks the file until it is closed. Returns False if another process holds the lock."""
     try:
         fcntl.lockf(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-    except (BlockingIOError, PermissionError):
+    except BlockingIOError, PermissionError:
         return False
     except OSError as failure:
         if failure.errno not in _NO_LOCKS:

@@ -1,7 +1,6 @@
 """The plug-in's command-line options, and what Snakemake must know about it."""
 
 from dataclasses import dataclass, field
-from typing import Optional
 
 from snakemake_interface_executor_plugins.settings import CommonSettings, ExecutorSettingsBase
 
@@ -10,11 +9,11 @@ from snakemake_interface_executor_plugins.settings import CommonSettings, Execut
 class ExecutorSettings(ExecutorSettingsBase):
     """Each field becomes an option ``--hive-NAME``."""
 
-    url: Optional[str] = field(
+    url: str | None = field(
         default=None,
         metadata={"help": "HTTP addresses of hive's nodes, separated by commas. Defaults to HIVE_URL."},
     )
-    queue: Optional[str] = field(
+    queue: str | None = field(
         default=None,
         metadata={"help": "Queue for jobs that have no resource hive_queue."},
     )

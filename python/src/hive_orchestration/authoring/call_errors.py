@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import functools
 import inspect
-from collections.abc import Iterable
-from typing import Any, Callable
+from collections.abc import Callable, Iterable
+from typing import Any
 
 from ..client.task_calls import TASK_OPTIONS
 from ..messages.celery_hints import OPTIONS, celery_hint

@@ -22,7 +22,7 @@ from .edition import check_map
 from .tasks import TaskFunction
 
 if TYPE_CHECKING:
-    from typing_extensions import ParamSpec
+    from typing import ParamSpec
 
     P = ParamSpec("P")
 T = TypeVar("T")

@@ -8,10 +8,10 @@ import hashlib
 import inspect
 import linecache
 import mmap
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from types import CodeType, FunctionType
-from typing import Any, Callable
+from typing import Any
 
 from ..base.forks import lock_of_module
 from ..errors import InvalidArgumentError
@@ -170,7 +170,7 @@ def _read_nodes(code: CodeType, lines: list[str]) -> tuple[list[ast.stmt | ast.e
     try:
         with _parsing:
             tree, compiled = _parse("".join(lines), code.co_filename)
-    except (SyntaxError, ValueError, RecursionError):
+    except SyntaxError, ValueError, RecursionError:
         return [], False
     return list(_nodes_of(code, tree)), code in _codes_in(compiled)
 

@@ -12,6 +12,7 @@ from typing import (
     Awaitable,
     Callable,
     Collection,
+    Concatenate,
     Coroutine,
     Dict,
     Generic,
@@ -20,6 +21,7 @@ from typing import (
     List,
     Mapping,
     Optional,
+    ParamSpec,
     Sequence,
     Tuple,
     TypeVar,
@@ -55,12 +57,7 @@ from .signatures import ITEM_MARKER, Signature
 from .submission import run_hooks
 from .task_options import UnknownOptionError, split_options
 
-if TYPE_CHECKING:
-    from typing_extensions import Concatenate, ParamSpec
-
-    P = ParamSpec("P")
-else:  # Python 3.9 has no ParamSpec, and none is needed to run
-    P = TypeVar("P")
+P = ParamSpec("P")
 Returned = TypeVar("Returned")
 Result = TypeVar("Result")
 
@@ -406,7 +403,7 @@ class TaskFunction(Generic[P, Returned, Result]):
         for name in getattr(self, "__qualname__", "").split("."):
             named = getattr(named, name, None)
         if named is self:
-            return self.__qualname__
+            return str(self.__qualname__)
         source = named if isinstance(named, TaskFunction) and named.function is self.function else self.function
         task_type = "" if self.is_default_type else self._name
         urls = self._client.settings.urls if self._client else ()

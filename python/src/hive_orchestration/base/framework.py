@@ -7,9 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
-from typing import Any, NamedTuple, TypeVar
-
-T = TypeVar("T")
+from typing import Any, NamedTuple
 
 
 class Framework(NamedTuple):
@@ -56,7 +54,7 @@ def is_lazy_text(value: object) -> bool:
     return installed is not None and installed.is_lazy_text(value)
 
 
-def call_in_scope(function: Callable[..., T], /, *args: Any, **kwargs: Any) -> T:
+def call_in_scope[T](function: Callable[..., T], /, *args: Any, **kwargs: Any) -> T:
     """Calls the application's function inside the framework's scope, if one is installed."""
     if installed is None:
         return function(*args, **kwargs)
@@ -64,7 +62,7 @@ def call_in_scope(function: Callable[..., T], /, *args: Any, **kwargs: Any) -> T
         return function(*args, **kwargs)
 
 
-async def await_in_scope(awaitable: Awaitable[T]) -> T:
+async def await_in_scope[T](awaitable: Awaitable[T]) -> T:
     """Awaits the application's code inside the framework's async scope, if one is installed."""
     if installed is None:
         return await awaitable

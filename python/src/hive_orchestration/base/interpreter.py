@@ -14,14 +14,14 @@ import inspect
 import json
 import struct
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from types import CodeType, FrameType
-from typing import Any, Callable
+from typing import Any
 
 thread_loop, set_thread_loop = asyncio._get_running_loop, asyncio._set_running_loop
-# Since Python 3.14, asyncio keeps the current task for each thread, instead of for each loop.
-swap_current_task = getattr(asyncio.tasks, "_swap_current_task", None) if sys.version_info >= (3, 14) else None
+# asyncio keeps the current task for each thread, and not for each loop.
+swap_current_task = getattr(asyncio.tasks, "_swap_current_task", None)
 
 _TIMEOUT_CALLBACKS = ("_release_waiter", "_on_timeout", "_handle_timeout")
 _BLOCKING = "_asyncio_future_blocking"
@@ -48,10 +48,7 @@ def place_of_lock() -> tuple[int, int]:
         api = ctypes.PyDLL(None)  # its calls keep the lock
         api.PyThreadState_Get.restype = api.PyInterpreterState_Get.restype = ctypes.c_void_p
         api.pthread_self.restype = ctypes.c_ulong
-        if sys.version_info >= (3, 12):
-            owner, size = api.PyInterpreterState_Get(), 32_768
-        else:
-            owner, size = ctypes.addressof(ctypes.c_char.in_dll(api, "_PyRuntime")), 512
+        owner, size = api.PyInterpreterState_Get(), 32_768
         state, interval = api.PyThreadState_Get(), round(sys.getswitchinterval() * 1e6)
         lock_at = owner + ctypes.string_at(owner, size).index(struct.pack("LPi", interval, state, 1))
         return lock_at + struct.calcsize("L"), ctypes.string_at(state, 200).index(struct.pack("L", api.pthread_self()))
@@ -260,9 +257,6 @@ def callers() -> Iterator[tuple[str, CodeType, int]]:
 def has_handler_at(code: CodeType, offset: int) -> bool:
     """Whether an exception at this instruction would reach a ``with``, ``except`` or ``finally`` of the same code."""
     bytecode: Any = dis.Bytecode(code)
-    if sys.version_info < (3, 11):
-        blocks = (one for one in bytecode if one.opname in ("SETUP_FINALLY", "SETUP_WITH", "SETUP_ASYNC_WITH"))
-        return any(block.offset < offset < block.argval for block in blocks)
     for entry in bytecode.exception_entries:
         if entry.start <= offset < entry.end:  # the compiler's own handlers only pass the exception on
             return dis.opname[code.co_code[entry.target]] == "PUSH_EXC_INFO" or has_handler_at(code, entry.target)

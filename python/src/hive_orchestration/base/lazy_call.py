@@ -6,9 +6,9 @@ import logging
 import os
 import sys
 import warnings
-from collections.abc import Coroutine, Generator
+from collections.abc import Callable, Coroutine, Generator
 from types import FrameType
-from typing import Any, Callable, Optional, TypeVar
+from typing import Any, TypeVar
 
 T = TypeVar("T")
 
@@ -28,10 +28,10 @@ class LazyCall(Coroutine[Any, Any, T]):
     __slots__ = ("__weakref__", "_coroutine", "_file", "_if_dropped", "_line", "_process")
 
     def __init__(
-        self, coroutine: Coroutine[Any, Any, T], if_dropped: Callable[[], Optional[Callable[[], object]]]
+        self, coroutine: Coroutine[Any, Any, T], if_dropped: Callable[[], Callable[[], object] | None]
     ) -> None:
         self._coroutine = coroutine
-        self._if_dropped: Optional[Callable[[], Optional[Callable[[], object]]]] = if_dropped
+        self._if_dropped: Callable[[], Callable[[], object] | None] | None = if_dropped
         self._process = os.getpid()
         frame: FrameType = sys._getframe(1)
         while frame.f_back is not None and frame.f_code.co_filename.startswith(_PACKAGE):

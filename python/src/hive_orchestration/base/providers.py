@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from typing import Any, Callable
+from collections.abc import Callable, Sequence
+from typing import Any
 
 find_client: Callable[[Sequence[str]], Any]
 """Returns a Client for the nodes at these URLs, or the default client if there are none."""

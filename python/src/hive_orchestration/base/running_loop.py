@@ -9,12 +9,12 @@ from __future__ import annotations
 import asyncio
 import sys
 import weakref
-from typing import Any, Optional
+from typing import Any
 
 from .interpreter import is_loop_on_stack, set_thread_loop, swap_current_task, thread_loop
 
 
-def running_loop() -> Optional[asyncio.AbstractEventLoop]:
+def running_loop() -> asyncio.AbstractEventLoop | None:
     """The event loop that runs the calling code; None if there is none, or if it runs in another greenlet."""
     loop = thread_loop()
     if loop is None or "greenlet" not in sys.modules or is_loop_on_stack():  # each greenlet has its own stack
@@ -38,7 +38,7 @@ class _LoopState:
     """What asyncio keeps for each thread."""
 
     def __init__(self) -> None:
-        self._loop: Optional[asyncio.AbstractEventLoop] = None
+        self._loop: asyncio.AbstractEventLoop | None = None
         self._generator_hooks: Any = (None, None)
         self._task: Any = None
 

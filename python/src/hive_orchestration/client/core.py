@@ -5,9 +5,10 @@ from __future__ import annotations
 import asyncio
 import contextvars
 import copy
+from collections.abc import Callable
 from contextlib import AbstractContextManager, suppress
 from functools import partial
-from typing import Any, Callable, Optional, TypeVar, cast
+from typing import Any, TypeVar, cast
 from weakref import WeakValueDictionary
 
 from ..base.forks import renew_in_children
@@ -121,7 +122,7 @@ class ClientCore(Calls):
     async def _create_here(self, spec: Spec, parse: Callable[[TaskChange], T]) -> T:
         return parse(await self.here().creator.create(spec))
 
-    def _change_of(self, steps: Steps[Any]) -> Optional[Callable[[], object]]:
+    def _change_of(self, steps: Steps[Any]) -> Callable[[], object] | None:
         """The blocking form of an operation, or None for a read. Takes no lock, so a finalizer can run it."""
         first = next(steps, None)
         if first is None or first.method == "GET":
@@ -152,5 +153,5 @@ def is_loop_running() -> bool:
     return running_loop() is not None
 
 
-def _parsed(request: Request, parse: Callable[[Any], T]) -> Steps[T]:
+def _parsed[T](request: Request, parse: Callable[[Any], T]) -> Steps[T]:
     return parse((yield from once(request)))

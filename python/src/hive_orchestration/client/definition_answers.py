@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, Optional
+from typing import Any
 
 from ..messages.exchange import Steps, get, once
 from ..messages.node_warnings import log_warnings
@@ -70,7 +70,7 @@ class Definition(Record):
     """When this version was stored, in ISO 8601 and UTC."""
     created_by: str
     """The caller who stored this version, such as ``token ci``; empty if the node does not know."""
-    last_run: Optional[DefinitionRun]
+    last_run: DefinitionRun | None
     """From :meth:`Client.list_definitions`: the newest run of any version."""
     is_unchanged: bool
     """From :meth:`Client.define_plan`: the newest version already had this content."""

@@ -7,7 +7,7 @@ import os
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
-from typing import Any, Optional, Union, cast
+from typing import Any, cast
 
 from ..context.creates import check_create
 from ..context.tracing import traced
@@ -20,8 +20,8 @@ from .core import ClientCore
 from .definition_answers import Definition, DefinitionRun, PlanChecked, PlanStarted
 from .plan_document import PlanLike, PlanSource, plan_document
 
-FilePath = Union[str, "os.PathLike[str]"]
-Includes = Union[Iterable[FilePath], Mapping[str, str]]
+FilePath = str | os.PathLike[str]
+Includes = Iterable[FilePath] | Mapping[str, str]
 """The files that a plan file names as sub-plans: their paths, or their texts by path."""
 
 _PAGE = 1000
@@ -36,14 +36,14 @@ class DefinitionCalls(ClientCore):
     def submit_plan_file(
         self,
         path: FilePath,
-        params: Optional[Mapping[str, Any]] = None,
+        params: Mapping[str, Any] | None = None,
         *,
-        text: Optional[str] = None,
+        text: str | None = None,
         includes: Includes = (),
         targets: Sequence[str] = (),
         title: str = "",
         idempotency_key: str = "",
-        no_cache: Union[bool, Sequence[str]] = False,
+        no_cache: bool | Sequence[str] = False,
     ) -> PlanStarted:
         """Submits a YAML or JSON plan file with the values ``params``.
 
@@ -57,9 +57,9 @@ class DefinitionCalls(ClientCore):
     def check_plan_file(
         self,
         path: FilePath,
-        params: Optional[Mapping[str, Any]] = None,
+        params: Mapping[str, Any] | None = None,
         *,
-        text: Optional[str] = None,
+        text: str | None = None,
         includes: Includes = (),
     ) -> PlanChecked:
         """A dry run of :meth:`submit_plan_file`. Without ``params``, required parameters may be missing."""
@@ -72,13 +72,13 @@ class DefinitionCalls(ClientCore):
 
     def forecast_plan(
         self,
-        plan: Union[FilePath, PlanLike, PlanSource],
-        params: Optional[Mapping[str, Any]] = None,
+        plan: FilePath | PlanLike | PlanSource,
+        params: Mapping[str, Any] | None = None,
         *,
-        text: Optional[str] = None,
+        text: str | None = None,
         includes: Includes = (),
         targets: Sequence[str] = (),
-        no_cache: Union[bool, Sequence[str]] = False,
+        no_cache: bool | Sequence[str] = False,
     ) -> CacheForecast:
         """Says which steps would hit the cache if the plan were submitted now. Starts nothing.
         The forecast is empty if no step uses the cache.
@@ -98,10 +98,10 @@ class DefinitionCalls(ClientCore):
 
     def define_plan(
         self,
-        plan: Union[FilePath, PlanLike, PlanSource],
+        plan: FilePath | PlanLike | PlanSource,
         *,
         name: str = "",
-        text: Optional[str] = None,
+        text: str | None = None,
         includes: Includes = (),
         dry_run: bool = False,
     ) -> Definition:
@@ -120,12 +120,12 @@ class DefinitionCalls(ClientCore):
     def run_definition(
         self,
         name: str,
-        params: Optional[Mapping[str, Any]] = None,
+        params: Mapping[str, Any] | None = None,
         *,
         targets: Sequence[str] = (),
         title: str = "",
         idempotency_key: str = "",
-        no_cache: Union[bool, Sequence[str]] = False,
+        no_cache: bool | Sequence[str] = False,
     ) -> PlanStarted:
         """Starts a plan from a definition with the values ``params``. See :meth:`submit_plan_file` for the options."""
         path, version = _locate(name)
@@ -177,7 +177,7 @@ class DefinitionCalls(ClientCore):
         return self.ask(change("POST", path, whole, is_repeatable=True), started)
 
 
-def definition_call(name: str, params: Optional[Mapping[str, Any]]) -> dict[str, Any]:
+def definition_call(name: str, params: Mapping[str, Any] | None) -> dict[str, Any]:
     """The API's DefinitionCall for ``NAME`` or ``NAME@VERSION``."""
     plain, at, version = text_of(name, "name").partition("@")
     if at and not (version.isascii() and version.isdigit() and int(version) > 0):
@@ -185,13 +185,13 @@ def definition_call(name: str, params: Optional[Mapping[str, Any]]) -> dict[str,
     return {"name": plain, "version": int(version or 0), **_arguments(params)}
 
 
-def _arguments(params: Optional[Mapping[str, Any]]) -> dict[str, Any]:
+def _arguments(params: Mapping[str, Any] | None) -> dict[str, Any]:
     if params is not None and not isinstance(params, Mapping):
         raise InvalidArgumentError(f"must be a dict, got {params!r}", field="params")
     return {"arguments": dict(params)} if params else {}
 
 
-def _no_cache(steps: Union[bool, Sequence[str]]) -> dict[str, Any]:
+def _no_cache(steps: bool | Sequence[str]) -> dict[str, Any]:
     if not steps:
         return {}
     return {"no_cache": ["*"] if steps is True else [steps] if isinstance(steps, str) else list(steps)}
@@ -211,7 +211,7 @@ def _read_text(path: FilePath, field: str) -> str:
         raise InvalidArgumentError(f"cannot be read: {failure}", field=field, next_step=hint) from None
 
 
-def _plan_file(path: FilePath, text: Optional[str], includes: Includes) -> dict[str, Any]:
+def _plan_file(path: FilePath, text: str | None, includes: Includes) -> dict[str, Any]:
     if not isinstance(includes, Mapping):
         paths = [includes] if isinstance(includes, (str, os.PathLike)) else includes
         includes = {os.fspath(one): _read_text(one, "includes") for one in paths}

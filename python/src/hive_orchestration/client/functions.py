@@ -10,7 +10,7 @@ from ..messages.platform_fields import with_title_first
 from . import Client, get_client
 
 if TYPE_CHECKING:
-    from typing_extensions import Concatenate, ParamSpec
+    from typing import Concatenate, ParamSpec
 
     P = ParamSpec("P")
 T = TypeVar("T")

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from itertools import islice
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from ..context import TaskError, current
 from ..messages.durations import Duration, seconds_of
@@ -18,8 +18,6 @@ from ..messages.states import FINAL_STATES
 from ..transport.settings import Settings
 from .targets import Target, holder_of
 from .waiting import Deadline
-
-T = TypeVar("T")
 
 _PAGE = 1000
 _COUNTED_MAX = 20
@@ -39,7 +37,7 @@ class Waits(NamedTuple):
     """The tasks that have passed the check."""
 
 
-def guarded(wait: Steps[T], settings: Settings, task_ids: Iterable[str], timeout: Duration | None) -> Steps[T]:
+def guarded[T](wait: Steps[T], settings: Settings, task_ids: Iterable[str], timeout: Duration | None) -> Steps[T]:
     """Carries out a wait for these tasks or plans, after :func:`check_wait` and inside :func:`counted_wait`."""
     yield from check_wait(settings, task_ids, timeout)
     with counted_wait(settings, task_ids):

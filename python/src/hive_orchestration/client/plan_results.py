@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any, Optional
+from typing import TYPE_CHECKING, Any
 
 from ..base import providers
 from ..errors import InvalidArgumentError
@@ -38,7 +38,7 @@ class PlanCreated(Record):
     warnings: list[str]
     """Likely mistakes that the node found in the plan. Each is also logged."""
 
-    _client: Optional[ClientCore] = None
+    _client: ClientCore | None = None
     _urls: tuple[str, ...] = ()
     _last_step = ""  # empty: the plan has a `result` expression
     _codecs: Mapping[str, Codec] = {}
@@ -62,7 +62,7 @@ class PlanCreated(Record):
             created._last_step = next(reversed(document.get("targets") or names), "")
         return created
 
-    def result(self, timeout: Optional[Duration] = None, *, step: str = "") -> Any:
+    def result(self, timeout: Duration | None = None, *, step: str = "") -> Any:
         """Blocks until the plan has ended, and returns the result of ``step``.
 
         The default is the plan's ``result`` expression if it has one, or else its last step, not counting ``finally``
@@ -74,7 +74,7 @@ class PlanCreated(Record):
         with self._connected()._with_files():
             return result_of(*self._connected().blocking.run(self._outcome(timeout, step)))
 
-    async def result_async(self, timeout: Optional[Duration] = None, *, step: str = "") -> Any:
+    async def result_async(self, timeout: Duration | None = None, *, step: str = "") -> Any:
         """The same for ``async def``."""
         with self._connected()._with_files():
             return result_of(*await self._connected().here().run(self._outcome(timeout, step)))
@@ -91,11 +91,11 @@ class PlanCreated(Record):
         yield from ()
         return self._last_step
 
-    def _outcome(self, timeout: Optional[Duration], step: str) -> Steps[tuple[Task, Optional[Codec]]]:
+    def _outcome(self, timeout: Duration | None, step: str) -> Steps[tuple[Task, Codec | None]]:
         """Waits for the plan, and returns the task that has the wanted result or the plan's failure, with its codec."""
         plan = yield from guarded(end_of(self.plan_id, timeout), self._connected().settings, [self.plan_id], timeout)
         name = str(step) or (yield from self._default_step())
-        found: Optional[str] = None
+        found: str | None = None
         if plan.state == "failed":
             answer = yield from once(get(f"/plans/{plan.id}"))
             found = answer["plan"].get("failed_step_task_id") or (yield from _failed_step_by_released_words(plan))
@@ -143,7 +143,7 @@ def _before_unused_handlers(name: str, views: list[dict[str, Any]]) -> str:
     return regular[max(regular)] if regular else name
 
 
-def _failed_step_by_released_words(plan: Task) -> Steps[Optional[str]]:
+def _failed_step_by_released_words(plan: Task) -> Steps[str | None]:
     """The failed step that the plan's message names. Nodes up to release 1.1.0 have no field for it."""
     steps = yield from steps_of(plan.id)
     return next((one.id for one in steps if one.state == "failed" and f"step {one.name} " in plan.message), None)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections import deque
 from collections.abc import Callable, Mapping
-from typing import Any, Generic, TypeVar, cast
+from typing import Any, cast
 
 from ..base.time_limit import time_limit
 from ..errors import DeadlineExceededError, InvalidArgumentError, NotFoundError
@@ -18,8 +18,6 @@ from .core import ClientCore
 from .submit_timeout import or_default
 from .targets import Target, checked_wait, decoder
 from .waiting import Deadline
-
-T = TypeVar("T")
 
 
 class Selection:
@@ -90,7 +88,7 @@ def _check(deadline: Deadline, what: str, seconds: float | None) -> None:
         raise DeadlineExceededError(f"{what} within {seconds:g} s", next_step="explain_task says what a task is doing")
 
 
-class _Feed(Generic[T]):
+class _Feed[T]:
     """An iterator for ``for`` and ``async for``. After an error, the next call continues at the same place."""
 
     _silence = ""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
-from typing import Any, Optional, Union
+from typing import Any
 
 from ..context.creates import check_create
 from ..messages.exchange import change, in_path
@@ -26,7 +26,7 @@ class RerunStep(Record):
     """``reuse``, ``run`` or ``leave_out``."""
     reason: str
     """Explains the action for people."""
-    forecast: Optional[StepForecast]
+    forecast: StepForecast | None
     """In a dry run, for a step with a cache and the action ``run``: whether it would hit."""
 
     @classmethod
@@ -79,12 +79,12 @@ class RerunCalls(Calls):
         self,
         plan_id: str,
         *,
-        from_steps: Union[str, Iterable[str]] = (),
-        only_steps: Union[str, Iterable[str]] = (),
+        from_steps: str | Iterable[str] = (),
+        only_steps: str | Iterable[str] = (),
         failed: bool = False,
         all_steps: bool = False,
-        arguments: Optional[Mapping[str, Any]] = None,
-        plan: Optional[PlanLike] = None,
+        arguments: Mapping[str, Any] | None = None,
+        plan: PlanLike | None = None,
         dry_run: bool = False,
         keep_approvals: bool = False,
         idempotency_key: str = "",
@@ -119,5 +119,5 @@ class RerunCalls(Calls):
         return self.ask(replace(request, wait=FORECAST_SECONDS) if dry_run else request, PlanRerun.of)
 
 
-def _step_names(steps: Union[str, Iterable[str]]) -> list[str]:
+def _step_names(steps: str | Iterable[str]) -> list[str]:
     return [step.name if isinstance(step, StepRef) else step for step in ([steps] if isinstance(steps, str) else steps)]

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Optional
+from typing import Any
 
 from ..errors import TaskCanceledError, TaskFailedError
 from ..messages.answers import Task
@@ -11,7 +11,7 @@ from ..values.codec import Codec
 from .waiting import first_failed_item, item_results
 
 
-def result_of(task: Task, codec: Optional[Codec]) -> Any:
+def result_of(task: Task, codec: Codec | None) -> Any:
     """The task's result, rebuilt by ``codec``. Raises TaskFailedError or TaskCanceledError if it has none."""
     if task.state != "completed":
         raise _failure_of(task)
@@ -37,7 +37,7 @@ def lacks_items(task: Task) -> bool:
     return task.result is None if task.state == "completed" else task.state == "failed" and "failed_item" not in task
 
 
-def add_items(array: Task, codec: Optional[Codec]) -> Steps[None]:
+def add_items(array: Task, codec: Codec | None) -> Steps[None]:
     """The node gives an array no result and no error: both come from its items."""
     if array.state == "completed":
         array["result"] = yield from item_results(array, None if codec is None else codec.empty_result)

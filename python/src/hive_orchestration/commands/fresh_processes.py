@@ -62,7 +62,7 @@ class FirstProcess:
                     lost,
                 )
                 self.replace()
-        except (OSError, subprocess.CalledProcessError):
+        except OSError, subprocess.CalledProcessError:
             pass
         return None
 
@@ -148,8 +148,4 @@ def _own_arguments() -> list[str]:
     """The arguments of ``python`` that have started this process. A script may have left its first folder."""
     main = sys.modules["__main__"]
     script = sys.argv[0] if main.__spec__ else getattr(main, "__file__", sys.argv[0])
-    if arguments := getattr(sys, "orig_argv", None):  # since Python 3.10
-        return [script if word == sys.argv[0] else word for word in arguments[1:]]
-    flags = subprocess._args_from_interpreter_flags()  # type: ignore[attr-defined]
-    unbuffered = ["-u"] if getattr(sys.__stdout__, "write_through", False) else []
-    return [*flags, *unbuffered, *(["-m", main.__spec__.name] if main.__spec__ else [script]), *sys.argv[1:]]
+    return [script if word == sys.argv[0] else word for word in sys.orig_argv[1:]]

@@ -6,9 +6,10 @@ OpenTelemetry is used only if the program has imported it.
 from __future__ import annotations
 
 import sys
+from collections.abc import Iterator
 from contextlib import contextmanager
 from importlib import import_module
-from typing import Any, Dict, Iterator
+from typing import Any
 
 from . import Context, current
 
@@ -21,7 +22,7 @@ def has_opentelemetry() -> bool:
 def current_trace_parent() -> str:
     """The traceparent for a new task: the current OpenTelemetry span, else the running task's, else an empty text."""
     if has_opentelemetry():
-        carrier: Dict[str, str] = {}
+        carrier: dict[str, str] = {}
         _propagator().inject(carrier)
         if "traceparent" in carrier:
             return carrier["traceparent"]
@@ -29,7 +30,7 @@ def current_trace_parent() -> str:
     return "" if context is None else context.trace_parent
 
 
-def traced(spec: Dict[str, Any]) -> Dict[str, Any]:
+def traced(spec: dict[str, Any]) -> dict[str, Any]:
     """Put the spec of a new task into the current trace, unless it names one. Returns ``spec``."""
     if "trace_parent" not in spec and (parent := current_trace_parent()):
         spec["trace_parent"] = parent

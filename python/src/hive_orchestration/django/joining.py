@@ -49,7 +49,7 @@ def join(function: Function, specs: Sequence[Spec]) -> list[Handle[Any]] | None:
         raise _refusal(function, aliases[0], reason)
     if len(aliases) > 1:  # no row can depend on two commits
         raise _refusal(function, home, f"transactions are open on both {aliases[0]!r} and {aliases[1]!r}")
-    ids, rows = zip(*(_row_of(function, spec, home) for spec in specs))
+    ids, rows = zip(*(_row_of(function, spec, home) for spec in specs), strict=False)
     if tasks.submit_hook is not None:
         return [function.submit_spec(json.loads(request)) for _, request in rows]
     for row in rows:

@@ -12,7 +12,7 @@ if django.VERSION >= (6,):
     from django.tasks.exceptions import InvalidTask, TaskResultDoesNotExist
     from django.utils.json import normalize_json
 else:
-    _MISSING = "before Django 6, the tasks API needs Python 3.10 and its backport: pip install 'django-tasks>=0.12'"
+    _MISSING = "before Django 6, the tasks API needs its backport: pip install 'django-tasks>=0.12'"
     try:
         from django_tasks import signals, task_backends
         from django_tasks.backends.base import BaseTaskBackend

@@ -15,11 +15,11 @@ import hashlib
 import itertools
 import math
 from collections import deque
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from decimal import Decimal
 from types import MemberDescriptorType
-from typing import Any, Callable
+from typing import Any
 from uuid import UUID
 
 from ..values.class_fields import EXTRA_FIELDS, class_attribute, defaults_of, loads_lazily
@@ -55,7 +55,7 @@ def encodings(args: Sequence[Any], kwargs: Mapping[str, Any], remember: Remember
 def fingerprint_of(parts: list[str], kwargs: Mapping[str, Any]) -> bytes:
     """The :func:`fingerprint` of arguments that have these :func:`encodings`."""
     if kwargs:
-        named = zip(sorted(kwargs), parts[-len(kwargs) :])
+        named = zip(sorted(kwargs), parts[-len(kwargs) :], strict=False)
         parts = parts[: -len(kwargs)] + [f"={len(name)}:{name}{text}" for name, text in named]
     return hashlib.sha256("".join(parts).encode("utf-8", "surrogatepass")).digest()
 
@@ -154,7 +154,7 @@ class _Encoder:
         for field in fields:
             try:
                 item = stored[field.name] if field.slot is None else field.slot.__get__(value)
-            except (KeyError, AttributeError):  # not set, or computed by a property
+            except KeyError, AttributeError:  # not set, or computed by a property
                 continue
             if field.name == EXTRA_FIELDS:
                 yield from (self.encode(name) + self.encode(extra) for name, extra in (item or {}).items())

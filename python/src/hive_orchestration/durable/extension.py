@@ -10,8 +10,8 @@ import asyncio
 import functools
 import inspect
 import time
-from collections.abc import Generator, Mapping, Sequence
-from typing import Any, Callable
+from collections.abc import Callable, Generator, Mapping, Sequence
+from typing import Any
 
 from ..base.running_loop import running_loop
 from ..context import current_context

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from typing import Any, Callable, Optional
+from typing import Any
 
 from ..errors import HiveError, RemoteError
 from ..messages.entries import Entry, Key
@@ -77,7 +77,7 @@ class Approval:
         return self.approved
 
 
-Answer = Callable[[Key, bool, Any, Optional[str]], Any]
+Answer = Callable[[Key, bool, Any, str | None], Any]
 """A function that answers a request. It takes its key, whether it expects a reply, the value, and the rejection."""
 
 

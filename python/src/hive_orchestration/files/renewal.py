@@ -14,9 +14,10 @@ import math
 import re
 import time
 import weakref
+from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Callable, NamedTuple
+from typing import NamedTuple
 
 from ..base.forks import lock_of_module
 from ..base.running_loop import running_loop
@@ -131,7 +132,7 @@ def _put_again(transfer: Transfer, tree: str, upload: Upload) -> bool:
         return transfer.put_again(upload.root, upload.entries)
     except PASSING_ERRORS:
         raise
-    except (InvalidArgumentError, OSError):
+    except InvalidArgumentError, OSError:
         with contextlib.suppress(NotFoundError, PermissionDeniedError):
             transfer.look_up(tree)
             return False

@@ -333,4 +333,7 @@ class Transfer:
 
 def _pieces_of(path: Path, size: int, names: Iterable[str] = itertools.repeat("")) -> list[_Piece]:
     offsets = range(0, size, PIECE_BYTES)
-    return [_Piece(path, offset, min(PIECE_BYTES, size - offset), name) for offset, name in zip(offsets, names)]
+    return [
+        _Piece(path, offset, min(PIECE_BYTES, size - offset), name)
+        for offset, name in zip(offsets, names, strict=False)
+    ]

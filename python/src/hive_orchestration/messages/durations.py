@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import re
 from datetime import timedelta
-from typing import Union, overload
+from typing import overload
 
 from ..errors import InvalidArgumentError
 
-Duration = Union[float, timedelta, str]
+Duration = float | timedelta | str
 """Seconds, a ``timedelta``, or a text with the units d, h, m, s and ms, such as ``"30s"`` or ``"1h30m"``."""
 
 _UNIT_SECONDS = {"d": 86_400, "h": 3600, "m": 60, "s": 1, "ms": 0.001}
@@ -32,4 +32,4 @@ def seconds_of(duration: Duration | None, field: str = "timeout") -> float | Non
             field=field,
             next_step='a text needs a unit, as in "30s", "1h30m" or "7d"',
         )
-    return sum(float(amount or 0) * unit for amount, unit in zip(parts.groups(), _UNIT_SECONDS.values()))
+    return sum(float(amount or 0) * unit for amount, unit in zip(parts.groups(), _UNIT_SECONDS.values(), strict=False))

@@ -30,7 +30,7 @@ def shows_advice() -> bool:
 def log_warnings(subject: str, answer: Mapping[str, Any], *, is_advice: bool = False) -> None:
     """Logs each warning of the response, after ``subject``. ``is_advice``: all of them are mere advice."""
     lines = [answer["warning"]] if "warning" in answer else answer.get("warnings") or answer.get("notes") or ()
-    kinds = {line: code.get("kind") for line, code in zip(lines, answer.get("warning_codes", ()))}
+    kinds = {line: code.get("kind") for line, code in zip(lines, answer.get("warning_codes", ()), strict=False)}
     for line in lines:
         is_marked = line in answer.get("advice", ()) or kinds.get(line) == _DROPPED
         if _has_app or shows_advice() or not (is_advice or is_marked):

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import functools
 import json
-from collections.abc import Mapping, Sequence
-from typing import Any, Callable, TypeVar, cast
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, TypeVar, cast
 
 from ..base.framework import is_lazy_text
 from ..errors import InvalidArgumentError
@@ -46,7 +46,7 @@ def fields_of(annotations: Mapping[str, str]) -> dict[str, Any]:
 def _parsed(text: Any) -> Any:
     try:
         return json.loads(text)
-    except (TypeError, ValueError):  # Any client can set an annotation to any text.
+    except TypeError, ValueError:  # Any client can set an annotation to any text.
         return text
 
 
@@ -63,7 +63,7 @@ def with_title_first(positions: Sequence[str], skip: int = 0) -> Callable[[Funct
             count = len(args) - skip
             has_clash = count > 2 or (count == 2 and "payload" in kwargs) or (count == 1 and "task_type" in kwargs)
             if has_clash and count <= len(names) and all(isinstance(one, str) for one in args[skip : skip + 2]):
-                return function(*args[:skip], **dict(zip(names, args[skip:])), **kwargs)
+                return function(*args[:skip], **dict(zip(names, args[skip:], strict=False)), **kwargs)
             return function(*args, **kwargs)
 
         return cast(Function, create_task)

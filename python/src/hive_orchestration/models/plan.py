@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Optional
+from typing import Any
 
 from ..messages.statuses import PlanStatus
 from .base import Field, Model, TrackedEntity
@@ -23,11 +23,11 @@ class SubTask(Model):
     """Free text that is stored with the step's task. It does not affect how the step runs."""
     priority: int = 1
     """Among tasks that are ready, higher values run first."""
-    payload: Optional[dict[str, Any]] = None
+    payload: dict[str, Any] | None = None
     """The function's arguments by name, as JSON values; None for no arguments."""
     dependencies: list[str] = Field(default_factory=list)
     """The :attr:`id` of each sub-task that must complete before this one starts."""
-    estimated_duration: Optional[int] = None
+    estimated_duration: int | None = None
     """A planner's estimate, in a unit of your choice. It is no timeout. Unless it is None, it is added to the payload,
     and every step of the plan gets ``subtask_id`` in its payload."""
 
@@ -43,7 +43,7 @@ class ExecutionPlan(TrackedEntity):
     """A line for people. It is the only field without a default."""
     description: str = ""
     """Free text for people, which no method reads."""
-    parent_task_id: Optional[str] = None
+    parent_task_id: str | None = None
     """The task that the plan breaks down into sub-tasks; None if it stands alone."""
     status: PlanStatus = PlanStatus.PENDING
     total_subtasks: int = 0
@@ -89,11 +89,11 @@ class ExecutionPlan(TrackedEntity):
         """Sets the status to ``completed``."""
         self.update_status("completed")
 
-    def fail(self, reason: Optional[str] = None) -> None:
+    def fail(self, reason: str | None = None) -> None:
         """Sets the status to ``failed``."""
         self.update_status("failed", reason)
 
-    def cancel(self, reason: Optional[str] = None) -> None:
+    def cancel(self, reason: str | None = None) -> None:
         """Sets the status to ``cancelled``."""
         self.update_status("cancelled", reason)
 

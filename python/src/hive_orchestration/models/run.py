@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from datetime import datetime
-from typing import Any, Optional
+from typing import Any
 
 from ..messages.statuses import RunStatus
 from .base import Entity, Field, now
@@ -22,23 +22,23 @@ class Run(Entity):
     """The attempt's place among those of its task, as your program counts them."""
     status: RunStatus = RunStatus.PENDING
     """Set by :meth:`start` and the methods that end the run. They do not check the previous status."""
-    phase: Optional[str] = None
+    phase: str | None = None
     """Your program's word for the part of the work that this attempt does, or None. No method changes it."""
     started_at: datetime = Field(default_factory=now)
     """When :meth:`start` was called, or until then when the object was made. In UTC without a time zone."""
-    completed_at: Optional[datetime] = None
+    completed_at: datetime | None = None
     """When the run ended, with any outcome, in UTC without a time zone; None until then."""
-    result_data: Optional[dict[str, Any]] = None
+    result_data: dict[str, Any] | None = None
     """The value that was passed to :meth:`succeed`, or None."""
-    error_message: Optional[str] = None
+    error_message: str | None = None
     """The reason that :meth:`fail`, :meth:`timeout` or :meth:`cancel` has recorded, or None."""
-    output_log: Optional[str] = None
+    output_log: str | None = None
     """The output that was passed to :meth:`fail`, or None. The model captures nothing itself."""
-    transcript: Optional[str] = None
+    transcript: str | None = None
     """A place for a record of the work, such as an agent's conversation; None until your program sets it."""
 
     @property
-    def duration(self) -> Optional[float]:
+    def duration(self) -> float | None:
         """Seconds from the start to the end; None until the run has ended."""
         return None if self.completed_at is None else (self.completed_at - self.started_at).total_seconds()
 
@@ -54,11 +54,11 @@ class Run(Entity):
         """Sets the status to ``running``, from now."""
         self.status, self.started_at = RunStatus.RUNNING, now()
 
-    def succeed(self, result_data: Optional[dict[str, Any]] = None) -> None:
+    def succeed(self, result_data: dict[str, Any] | None = None) -> None:
         """Ends the run as ``success``."""
         self._end(RunStatus.SUCCESS, result_data=result_data)
 
-    def fail(self, error_message: str, output_log: Optional[str] = None) -> None:
+    def fail(self, error_message: str, output_log: str | None = None) -> None:
         """Ends the run as ``failure``."""
         self._end(RunStatus.FAILURE, error_message=error_message, output_log=output_log)
 
@@ -66,7 +66,7 @@ class Run(Entity):
         """Ends the run as ``timeout``."""
         self._end(RunStatus.TIMEOUT, error_message="Execution timed out")
 
-    def cancel(self, reason: Optional[str] = None) -> None:
+    def cancel(self, reason: str | None = None) -> None:
         """Ends the run as ``cancelled``."""
         self._end(RunStatus.CANCELLED, error_message=reason)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from datetime import datetime
-from typing import Any, Optional
+from typing import Any
 
 from ..messages import answers
 from ..messages.records import is_task_id
@@ -40,19 +40,19 @@ class Task(TrackedEntity, metaclass=_AlsoRecords):
     status: TaskStatus = TaskStatus.QUEUED
     current_phase: str = "start"
     """Your program's word for how far the work has come. It does not follow the status."""
-    workflow: Optional[dict[str, Any]] = None
+    workflow: dict[str, Any] | None = None
     """Your program's own description of the phases, or None. It is only data, and is unrelated to ``@app.workflow``."""
-    payload: Optional[dict[str, Any]] = None
+    payload: dict[str, Any] | None = None
     """The input of the work, by name; None if it needs none."""
-    assigned_worker: Optional[str] = None
+    assigned_worker: str | None = None
     """Set by :meth:`assign_to_worker`, and kept after the task has ended; None before that call."""
-    due_date: Optional[datetime] = None
+    due_date: datetime | None = None
     """A deadline for your program to check, or None. Nothing happens when it passes."""
     max_retries: int = 3
     """How many attempts may follow the first. The model neither counts nor starts them."""
-    parent_task_id: Optional[str] = None
+    parent_task_id: str | None = None
     """The task that this one is a part of; None at the top level."""
-    plan_id: Optional[str] = None
+    plan_id: str | None = None
     """The plan that has this task as a sub-task; None outside a plan."""
     dependencies: list[str] = Field(default_factory=list)
     """The ids of the tasks that should complete first. :meth:`is_ready` does not look at them."""
@@ -87,10 +87,10 @@ class Task(TrackedEntity, metaclass=_AlsoRecords):
         """Sets the status to ``completed``."""
         self.update_status("completed")
 
-    def fail(self, error_message: Optional[str] = None) -> None:
+    def fail(self, error_message: str | None = None) -> None:
         """Sets the status to ``failed``."""
         self.update_status("failed", error_message)
 
-    def cancel(self, reason: Optional[str] = None) -> None:
+    def cancel(self, reason: str | None = None) -> None:
         """Sets the status to ``cancelled``."""
         self.update_status("cancelled", reason)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from datetime import datetime
-from typing import Optional
 
 from ..messages.statuses import WorkerStatus
 from .base import Field, TrackedEntity, now
@@ -19,7 +18,7 @@ class Worker(TrackedEntity):
     status: WorkerStatus = WorkerStatus.ACTIVE
     capabilities: list[str] = Field(default_factory=list)
     """The words that :meth:`has_capability` looks for. :meth:`assign_task` does not check them."""
-    current_task_id: Optional[str] = None
+    current_task_id: str | None = None
     """Set by :meth:`assign_task`; None before that, and after :meth:`complete_task`."""
     last_heartbeat: datetime = Field(default_factory=now)
     """The latest sign of life, in UTC without a time zone. An old one does not make the model ``offline``."""
@@ -50,14 +49,14 @@ class Worker(TrackedEntity):
         """Takes the task away, which makes the worker idle and counts as a heartbeat."""
         self._work_on(None, "idle")
 
-    def mark_offline(self, reason: Optional[str] = None) -> None:
+    def mark_offline(self, reason: str | None = None) -> None:
         """Sets the status to ``offline``."""
         self.update_status("offline", reason)
 
-    def mark_error(self, error_message: Optional[str] = None) -> None:
+    def mark_error(self, error_message: str | None = None) -> None:
         """Sets the status to ``error``."""
         self.update_status("error", error_message)
 
-    def _work_on(self, task_id: Optional[str], status: str) -> None:
+    def _work_on(self, task_id: str | None, status: str) -> None:
         self.update_status(status)
         self.current_task_id, self.last_heartbeat = task_id, now()

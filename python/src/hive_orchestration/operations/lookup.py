@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Any, Optional
+from typing import TYPE_CHECKING, Any
 
 from ..base import providers
 from ..messages.answers import Task
@@ -14,13 +14,13 @@ if TYPE_CHECKING:
     from ..client.api import ApiClient
 
 
-def blocking(client: Optional[ApiClient]) -> ApiClient:
+def blocking(client: ApiClient | None) -> ApiClient:
     """A view of the client, or of the default one, that blocks even while an event loop runs."""
     chosen: ApiClient = client or providers.find_client(())
     return chosen._blocking_view()
 
 
-def find_task(client: ApiClient, task_id: object) -> Optional[Task]:
+def find_task(client: ApiClient, task_id: object) -> Task | None:
     """The task, or None for an unknown id of any form."""
     is_eager = in_process.answer is not None and str(task_id).startswith(EAGER_PREFIX)
     return client.get_task(str(task_id)) if is_eager or is_task_id(task_id) else None

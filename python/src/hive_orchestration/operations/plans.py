@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, Optional
+from typing import TYPE_CHECKING, Any
 
 from ..errors import InvalidArgumentError, NotFoundError
 from ..messages.answers import Plan, Task
@@ -29,29 +29,29 @@ __all__ = [
 _WORD_OF_STATE = {"waiting": "pending", "completed": "completed", "failed": "failed", "canceled": "cancelled"}
 
 
-def create_planned_subtasks_from_plan(plan_id: str, *, client: Optional[ApiClient] = None) -> int:
+def create_planned_subtasks_from_plan(plan_id: str, *, client: ApiClient | None = None) -> int:
     """The number of the plan's sub-tasks, which were created when it was submitted; 0 if there is no such plan."""
     plan = _find_plan(blocking(client), plan_id)
     return 0 if plan is None else plan.step_count
 
 
-def get_execution_plan_status(plan_id: str, *, client: Optional[ApiClient] = None) -> Optional[str]:
+def get_execution_plan_status(plan_id: str, *, client: ApiClient | None = None) -> str | None:
     """A word of :class:`PlanStatus`, or None."""
     plan = _find_plan(blocking(client), plan_id)
     return None if plan is None else _WORD_OF_STATE.get(plan.status, "in_progress")
 
 
-def get_execution_plan_status_cached(plan_id: str, *, client: Optional[ApiClient] = None) -> Optional[str]:
+def get_execution_plan_status_cached(plan_id: str, *, client: ApiClient | None = None) -> str | None:
     """The same as :func:`get_execution_plan_status`: nothing is cached."""
     return get_execution_plan_status(plan_id, client=client)
 
 
-def mark_plan_execution_started(plan_id: str, *, client: Optional[ApiClient] = None) -> bool:
+def mark_plan_execution_started(plan_id: str, *, client: ApiClient | None = None) -> bool:
     """Whether the plan exists. A plan starts when it is submitted."""
     return _find_plan(blocking(client), plan_id) is not None
 
 
-def check_subtask_dependencies(task_id: str, *, client: Optional[ApiClient] = None) -> bool:
+def check_subtask_dependencies(task_id: str, *, client: ApiClient | None = None) -> bool:
     """Whether all that the task needs has completed.
 
     For a task that is no step, each entry of ``payload["dependencies"]`` must name a completed task, by its id or by
@@ -60,14 +60,14 @@ def check_subtask_dependencies(task_id: str, *, client: Optional[ApiClient] = No
     return check_subtask_dependencies_batch([task_id], client=client)[task_id]
 
 
-def check_subtask_dependencies_batch(task_ids: Iterable[str], *, client: Optional[ApiClient] = None) -> dict[str, bool]:
+def check_subtask_dependencies_batch(task_ids: Iterable[str], *, client: ApiClient | None = None) -> dict[str, bool]:
     """The same for many tasks, by their ids."""
     client = blocking(client)
     dependencies = _Dependencies(client)
     return {task_id: dependencies.are_met(find_task(client, task_id)) for task_id in task_ids}
 
 
-def get_next_planned_subtask(plan_id: str, *, client: Optional[ApiClient] = None) -> Optional[dict[str, Any]]:
+def get_next_planned_subtask(plan_id: str, *, client: ApiClient | None = None) -> dict[str, Any] | None:
     """The ready sub-task with the highest priority, or None. A queued task with this ``payload["plan_id"]`` counts."""
     client = blocking(client)
     plan = _find_plan(client, plan_id)
@@ -86,7 +86,7 @@ class _Dependencies:
     def __init__(self, client: ApiClient) -> None:
         self._client = client
 
-    def are_met(self, task: Optional[Task]) -> bool:
+    def are_met(self, task: Task | None) -> bool:
         if task is None:
             return False
         if task.plan_id and not task.array_id:
@@ -108,7 +108,7 @@ def _field(task: Task, name: str) -> Any:
     return task.payload.get(name) if isinstance(task.payload, Mapping) else None
 
 
-def _find_plan(client: ApiClient, plan_id: object) -> Optional[Plan]:
+def _find_plan(client: ApiClient, plan_id: object) -> Plan | None:
     if plan_id in (None, ""):
         return None
     try:
@@ -116,5 +116,5 @@ def _find_plan(client: ApiClient, plan_id: object) -> Optional[Plan]:
             return client.get_execution_plan_status(str(plan_id))
         steps = client.list_tasks(labels={PLAN_ID_LABEL: str(plan_id)}, newest_first=True, limit=1)
         return client.get_execution_plan_status(steps[0].plan_id) if steps else None
-    except (NotFoundError, InvalidArgumentError):  # the second: a text that no label can hold
+    except NotFoundError, InvalidArgumentError:  # the second: a text that no label can hold
         return None

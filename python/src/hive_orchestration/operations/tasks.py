@@ -8,7 +8,7 @@ from __future__ import annotations
 import logging
 import sys
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Optional
+from typing import TYPE_CHECKING, Any
 
 from ..errors import FailedPreconditionError, NotFoundError
 from ..messages.answers import Task, by_priority
@@ -51,10 +51,10 @@ def create_task(  # noqa: PLR0917 - the platform's signature
     title: str,
     task_type: str,
     description: str = "",
-    workflow: Optional[Mapping[str, Any]] = None,
+    workflow: Mapping[str, Any] | None = None,
     payload: Any = None,
     priority: int = 1,
-    tags: Optional[Sequence[str]] = None,
+    tags: Sequence[str] | None = None,
     **others: Any,
 ) -> str:
     """Creates a task and returns its id. Of ``others``, only ``max_retries`` (3) and ``current_phase`` count."""
@@ -75,14 +75,14 @@ def create_task(  # noqa: PLR0917 - the platform's signature
     return str(task_id)
 
 
-def get_task(task_id: str, *, client: Optional[ApiClient] = None) -> Optional[dict[str, Any]]:
+def get_task(task_id: str, *, client: ApiClient | None = None) -> dict[str, Any] | None:
     """The task as a dict, or None."""
     task = find_task(blocking(client), task_id)
     return None if task is None else as_dict(task)
 
 
 def update_task_status(
-    task_id: str, status: str, metadata: Optional[Mapping[str, Any]] = None, *, client: Optional[ApiClient] = None
+    task_id: str, status: str, metadata: Mapping[str, Any] | None = None, *, client: ApiClient | None = None
 ) -> bool:
     """Sets any status from any other, and keeps ``assigned_worker`` and ``current_phase`` of ``metadata``.
 
@@ -106,7 +106,7 @@ def update_task_status(
     return True
 
 
-def get_tasks_by_status(status: str, *, client: Optional[ApiClient] = None) -> list[dict[str, Any]]:
+def get_tasks_by_status(status: str, *, client: ApiClient | None = None) -> list[dict[str, Any]]:
     """All tasks with this status, highest priority first, then oldest."""
     client, word = blocking(client), word_of(status)
     target = _STATUS_OF_WORD.get(word, "running")
@@ -118,7 +118,7 @@ def get_tasks_by_status(status: str, *, client: Optional[ApiClient] = None) -> l
 
 
 def get_queued_tasks(
-    limit: Optional[int] = 10, task_type: Optional[str] = None, *, client: Optional[ApiClient] = None
+    limit: int | None = 10, task_type: str | None = None, *, client: ApiClient | None = None
 ) -> list[dict[str, Any]]:
     """The first queued tasks, highest priority first, then oldest. A ``limit`` of None or below 0 gives all."""
     if limit == 0:
@@ -128,7 +128,7 @@ def get_queued_tasks(
     return [as_dict(task) for task in tasks]
 
 
-def delete_task(task_id: str, *, client: Optional[ApiClient] = None) -> bool:
+def delete_task(task_id: str, *, client: ApiClient | None = None) -> bool:
     """Cancels the task if it has not ended, and deletes it. False for a missing task, and for a step or an item, which
     is deleted only with its plan or array."""
     client = blocking(client)

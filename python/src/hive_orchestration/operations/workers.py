@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import contextlib
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Optional
+from typing import TYPE_CHECKING, Any
 
 from ..errors import FailedPreconditionError, InvalidArgumentError, NotFoundError, PermissionDeniedError
 from ..messages.answers import WorkerInfo
@@ -25,10 +25,10 @@ _OWN_KEY = "_platform"
 def register_worker(
     worker_id: str,
     role: str,
-    capabilities: Optional[Sequence[str]] = None,
-    metadata: Optional[Mapping[str, Any]] = None,
+    capabilities: Sequence[str] | None = None,
+    metadata: Mapping[str, Any] | None = None,
     *,
-    client: Optional[ApiClient] = None,
+    client: ApiClient | None = None,
 ) -> bool:
     """Registers a worker as active, or replaces the one with this id. Returns True."""
     own = {"capabilities": capabilities or []}
@@ -36,9 +36,7 @@ def register_worker(
     return True
 
 
-def update_worker_heartbeat(
-    worker_id: str, status: Optional[str] = None, *, client: Optional[ApiClient] = None
-) -> bool:
+def update_worker_heartbeat(worker_id: str, status: str | None = None, *, client: ApiClient | None = None) -> bool:
     """Records a heartbeat and any status word. A worker that was lost is registered again. False if there is none."""
     client = blocking(client)
     worker = _find(client, worker_id)
@@ -59,20 +57,20 @@ def update_worker_heartbeat(
     return True
 
 
-def get_active_workers(role: Optional[str] = None, *, client: Optional[ApiClient] = None) -> list[dict[str, Any]]:
+def get_active_workers(role: str | None = None, *, client: ApiClient | None = None) -> list[dict[str, Any]]:
     """The workers whose status is ``active``, the most recent heartbeat first."""
     workers = [_as_dict(worker) for worker in blocking(client).get_active_workers(role)]
     active = [worker for worker in workers if worker["status"] == "active"]
     return sorted(active, key=lambda worker: str(worker["last_heartbeat"]), reverse=True)
 
 
-def get_worker(worker_id: str, *, client: Optional[ApiClient] = None) -> Optional[dict[str, Any]]:
+def get_worker(worker_id: str, *, client: ApiClient | None = None) -> dict[str, Any] | None:
     """The worker as a dict, or None. A worker whose heartbeats have stopped is ``offline``."""
     worker = _find(blocking(client), worker_id)
     return None if worker is None else _as_dict(worker)
 
 
-def unregister_worker(worker_id: str, *, client: Optional[ApiClient] = None) -> bool:
+def unregister_worker(worker_id: str, *, client: ApiClient | None = None) -> bool:
     """Removes a worker. False if there is none."""
     client = blocking(client)
     worker = _find(client, worker_id)
@@ -84,7 +82,7 @@ def unregister_worker(worker_id: str, *, client: Optional[ApiClient] = None) -> 
     return True
 
 
-def _find(client: ApiClient, name: object) -> Optional[WorkerInfo]:
+def _find(client: ApiClient, name: object) -> WorkerInfo | None:
     if name in (None, ""):
         return None
     try:

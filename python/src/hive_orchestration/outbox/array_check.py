@@ -61,7 +61,7 @@ def _combinations(axes: Mapping[str, list[Any]], excluded: list[Any]) -> Iterato
             for name, value in pairs.items()
         )
 
-    items = (dict(zip(axes, values)) for values in itertools.product(*axes.values()))
+    items = (dict(zip(axes, values, strict=False)) for values in itertools.product(*axes.values()))
     return (item for item in items if not any(is_excluded(item, pairs) for pairs in excluded))
 
 

@@ -101,7 +101,7 @@ def _connected(database: str, *, may_create: bool = False) -> Iterator[Any]:
     try:
         with closing(connector_of(database, may_create=may_create)()) as connection:
             yield connection
-    except (HiveError, BrokenPipeError):
+    except HiveError, BrokenPipeError:
         raise
     except Exception as failure:
         raise UnavailableError(describe_database_failure(failure), field="DATABASE") from failure

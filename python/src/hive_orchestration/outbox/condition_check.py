@@ -48,7 +48,7 @@ def _select(owner: Any, path: Sequence[str], prefix: str) -> Iterator[tuple[str,
 
 def _overlaps(entries: list[Any], name: str) -> bool:
     folders = sorted(re.sub(r"^(\./)*", "", one[name]).rstrip("/") + "/" for one in entries)
-    return any(map(str.startswith, folders[1:], folders))
+    return any(map(str.startswith, folders[1:], folders, strict=False))
 
 
 def _is_above(text: str, limit: Mapping[str, Any]) -> bool:

@@ -8,7 +8,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from importlib import import_module
 from pathlib import Path
-from typing import Any, Protocol, Union
+from typing import Any, Protocol
 from urllib.parse import unquote
 
 from ..errors import InvalidArgumentError
@@ -21,7 +21,7 @@ class _Engine(Protocol):
 
 
 Connect = Callable[[], Any]
-Database = Union[str, _Engine, Connect]
+Database = str | _Engine | Connect
 """A URL, a SQLAlchemy engine, or a function that returns a new connection of psycopg, psycopg2 or sqlite3."""
 
 # Without these, a relay would wait for many minutes for a server that has vanished in a failover.

@@ -67,7 +67,7 @@ def task_of_key(key: str, *, with_values: bool = False, shares_key: bool = False
     parts = {"with_payload": with_values, "with_result": with_values}
     try:
         found = (yield from once(get("/tasks", {"idempotency_key": key, **parts})))["tasks"]
-    except (InvalidArgumentError, FailedPreconditionError):  # a node is older than release 1.3.0
+    except InvalidArgumentError, FailedPreconditionError:  # a node is older than release 1.3.0
         found = yield from _tasks_by_label(key)
     if not found or not (shares_key or _is_from_outbox(found[0]["spec"], key)):
         raise NotFoundError(

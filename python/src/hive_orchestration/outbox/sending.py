@@ -74,7 +74,7 @@ class Sender:
                 "the response does not have an outcome for each task",
                 next_step="check that the URL points to a node's HTTP API",
             )
-        for row, item in zip(rows, items):
+        for row, item in zip(rows, items, strict=False):
             if item.get("status"):
                 refusal = error_of(item["status"])
                 (outcomes.invalid if _is_invalid_item(refusal) else outcomes.postponed).append((row, refusal))

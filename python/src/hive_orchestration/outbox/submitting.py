@@ -7,8 +7,8 @@ import json
 import logging
 import re
 import secrets
-from datetime import datetime, timedelta, timezone
-from typing import TYPE_CHECKING, Any
+from datetime import UTC, datetime, timedelta
+from typing import Any
 
 from ..authoring.tasks import TaskFunction
 from ..base.time_limit import time_limit
@@ -20,11 +20,6 @@ from ..messages.specs import Spec
 from .connections import Sql, execute, execute_async
 from .spec_check import check_request, is_adjustable
 from .table import KEY_BYTES_MAX, KEY_LABEL, REQUEST_BYTES_MAX, now_ms
-
-if TYPE_CHECKING:
-    from typing_extensions import ParamSpec
-
-    P = ParamSpec("P")
 
 _log = logging.getLogger("hive_orchestration.outbox")
 
@@ -43,7 +38,7 @@ _INSERT = Sql(
 )
 
 
-def submit(connection: Any, function: TaskFunction[P, Any, Any], /, *args: P.args, **kwargs: P.kwargs) -> str:
+def submit[**P](connection: Any, function: TaskFunction[P, Any, Any], /, *args: P.args, **kwargs: P.kwargs) -> str:
     """Inserts a call of ``function`` in the current transaction of ``connection``, and returns its key.
 
     ``connection`` is a connection of psycopg, psycopg2 or sqlite3, or a Session or Connection of SQLAlchemy. This
@@ -53,7 +48,7 @@ def submit(connection: Any, function: TaskFunction[P, Any, Any], /, *args: P.arg
     return insert(connection, *_request_of_call(function, args, kwargs))
 
 
-async def submit_async(
+async def submit_async[**P](
     connection: Any, function: TaskFunction[P, Any, Any], /, *args: P.args, **kwargs: P.kwargs
 ) -> str:
     """:func:`submit` for an AsyncConnection of psycopg, or an AsyncSession or AsyncConnection of SQLAlchemy."""
@@ -172,7 +167,7 @@ def _make_start_absolute(spec: Spec) -> None:
     if not 0 <= delay_ms <= _DELAY_MS_MAX:
         raise InvalidArgumentError("must be between 0 seconds and 3,650 days", field="delay")
     if delay_ms:
-        start = datetime.now(timezone.utc) + timedelta(milliseconds=delay_ms)
+        start = datetime.now(UTC) + timedelta(milliseconds=delay_ms)
         if "not_before_at" not in spec or _parse_time(spec["not_before_at"]) < start:
             spec["not_before_at"] = start.isoformat(timespec="milliseconds")
 
@@ -185,4 +180,4 @@ def _parse_time(text: str) -> datetime:
         raise InvalidArgumentError(
             f"must be a time such as 2030-01-31T09:00:00Z, got {text!r}", field="start_at", next_step="pass a datetime"
         ) from None
-    return time if time.tzinfo else time.replace(tzinfo=timezone.utc)
+    return time if time.tzinfo else time.replace(tzinfo=UTC)

@@ -1,4 +1,4 @@
-"""Durable Pydantic AI agents. Needs the extra ``pydantic-ai`` and Python 3.11 or later::
+"""Durable Pydantic AI agents. Needs the extra ``pydantic-ai``::
 
 agent = Agent(model, name="support", capabilities=[HiveDurability()])
 
@@ -11,8 +11,7 @@ try:
     from pydantic_ai.durable_exec import BaseDurabilityCapability  # noqa: F401
 except ImportError as failure:
     raise ImportError(
-        "hive_orchestration.pydantic_ai needs Python 3.11 or later and a recent Pydantic AI:"
-        " pip install 'pydantic-ai-slim>=2.84,<3'"
+        "hive_orchestration.pydantic_ai needs a recent Pydantic AI: pip install 'pydantic-ai-slim>=2.84,<3'"
     ) from failure
 
 from .capability import HiveDurability

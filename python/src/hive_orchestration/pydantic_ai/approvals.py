@@ -73,7 +73,8 @@ class Approvals:
 
         async def record(_identity: object) -> Any:
             return {
-                call_id: [one.approved, one.timed_out, one.message, one.by] for call_id, one in zip(questions, answers)
+                call_id: [one.approved, one.timed_out, one.message, one.by]
+                for call_id, one in zip(questions, answers, strict=False)
             }
 
         recorded = await context.step(entry_name(f"{self.agent}__answers"), record, ("answers", number, names))

@@ -6,7 +6,7 @@ import math
 import traceback
 from contextlib import suppress
 from types import FrameType
-from typing import Any, Dict, Optional
+from typing import Any
 
 from ..base.moved_modules import PACKAGE, released_path
 from ..context import TaskError
@@ -34,10 +34,10 @@ _FINAL_FAILURES = (
 )
 
 
-def failure_report(failure: BaseException, traceback_text: str, is_retryable: Optional[bool]) -> Dict[str, Any]:
+def failure_report(failure: BaseException, traceback_text: str, is_retryable: bool | None) -> dict[str, Any]:
     """The body of a ``failed`` report. ``is_retryable``: what the task function's options say, if anything."""
     kind = type(failure)
-    body: Dict[str, Any] = {"error": {"type": type_name(kind), "traceback": _shortened(traceback_text)}}
+    body: dict[str, Any] = {"error": {"type": type_name(kind), "traceback": _shortened(traceback_text)}}
     if isinstance(failure, TaskError):
         message, is_retryable = text_of(failure), bool(failure.is_retryable)
         for field, longest in _WAITS_MS_MAX.items():
@@ -108,7 +108,7 @@ def _seconds(value: Any) -> float:
         value = seconds_of(value)
     try:
         return 0.0 if value is None else float(value)
-    except (TypeError, ValueError, OverflowError):
+    except TypeError, ValueError, OverflowError:
         return math.nan
 
 

@@ -61,7 +61,7 @@ def _nvidia_by_tool() -> list[list[str]] | None:
         listing = subprocess.run(
             ["nvidia-smi", "-L"], stdin=subprocess.DEVNULL, capture_output=True, timeout=_TOOL_SECONDS, check=False
         ).stdout.decode(errors="replace")
-    except (OSError, subprocess.SubprocessError):
+    except OSError, subprocess.SubprocessError:
         return None
     gpus: list[list[str]] = []
     for line in listing.split("\n"):

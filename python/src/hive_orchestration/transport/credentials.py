@@ -11,7 +11,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cached_property
 from pathlib import Path
-from typing import Any, Dict, List, Optional, Tuple, Union
+from typing import Any
 
 from ..errors import DeadlineExceededError, HiveError, InvalidArgumentError, PermissionDeniedError, UnavailableError
 from ..messages.exchange import API, Reply
@@ -29,10 +29,10 @@ class Credentials:
     """One version of the credentials."""
 
     token: str = field(repr=False)
-    tls: Optional[ssl.SSLContext]
+    tls: ssl.SSLContext | None
 
     @cached_property
-    def headers(self) -> Dict[str, str]:
+    def headers(self) -> dict[str, str]:
         """The headers of every request."""
         headers = {"Content-Type": "application/json", "User-Agent": "hive-orchestration (Python)"}
         headers["Hive-Markers"] = "keep"  # workers resolve them, because only they can pass bytes as an argument
@@ -49,7 +49,7 @@ class Credentials:
 class CredentialSource:
     """Reads the environment once, and the files that it names whenever they change. Thread-safe."""
 
-    def __init__(self, token: Optional[str], *, has_tls: bool) -> None:
+    def __init__(self, token: str | None, *, has_tls: bool) -> None:
         """Raises InvalidArgumentError for a token or file that cannot be used."""
         self._token = os.environ.get("HIVE_TOKEN", "") if token is None else token
         self._token_file = _path_in("HIVE_CLIENT_TOKEN_FILE") if token is None and not self._token else ""
@@ -66,12 +66,12 @@ class CredentialSource:
         """After the first successful answer, a proxy's refusal counts as an outage."""
 
     @property
-    def fixed_token(self) -> Optional[str]:
+    def fixed_token(self) -> str | None:
         """The token; None if it is read from a file."""
         return None if self._token_file else self._token
 
     @property
-    def tls_settings(self) -> Tuple[str, str, str, str]:
+    def tls_settings(self) -> tuple[str, str, str, str]:
         """The files of the CA, the certificate and the key, and the server name. Each may be empty."""
         return self._authority, self._certificate, self._key, self._server_name
 
@@ -98,7 +98,7 @@ class CredentialSource:
         self._seen_stamps = stamps
         return self._latest[1]
 
-    def accept(self, outcome: Union[Reply, HiveError], used: Credentials, path: str) -> Reply:
+    def accept(self, outcome: Reply | HiveError, used: Credentials, path: str) -> Reply:
         """Returns the reply to a request for ``path``, or raises the error that its refusal amounts to."""
         if isinstance(outcome, HiveError):
             raise self._after_refusal(outcome, used, path)
@@ -123,7 +123,7 @@ class CredentialSource:
             return UnavailableError(f"the worker has yet to register with its new credentials: {failure.message}")
         return failure
 
-    def _stamps(self) -> List[Tuple[int, ...]]:
+    def _stamps(self) -> list[tuple[int, ...]]:
         return [_stamp(path) for path in self._files]
 
     def _read(self) -> Credentials:
@@ -168,7 +168,7 @@ def _read_text(path: str) -> str:
     return data.decode("utf-16" if is_utf16 else "utf-8-sig", "replace")
 
 
-def _stamp(path: str) -> Tuple[int, ...]:
+def _stamp(path: str) -> tuple[int, ...]:
     try:
         status = os.stat(path)
     except OSError:
@@ -204,5 +204,5 @@ class _NodeContext(ssl.SSLContext):
     def wrap_bio(self, *arguments: Any, **options: Any) -> ssl.SSLObject:
         return super().wrap_bio(*arguments, **self._named(options))
 
-    def _named(self, options: Dict[str, Any]) -> Dict[str, Any]:
+    def _named(self, options: dict[str, Any]) -> dict[str, Any]:
         return {**options, "server_hostname": self.server_name} if self.server_name else options

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import ssl
 from collections import deque
 from contextlib import suppress
@@ -45,7 +44,7 @@ class DirectConnections(AsyncConnections):
             connection, credentials = self._take_idle(url) or await self._connect(url, seconds_until(ends_at))
             text = request_text(url, request, credentials, _PROXY_HEADERS + self._cookie_header(url + request.path))
             status, headers, body = await connection.exchange(text, seconds_until(ends_at))
-        except asyncio.TimeoutError:  # an OSError from Python 3.11
+        except TimeoutError:  # it is an OSError too
             raise
         except ssl.CertificateError as failure:
             raise untrusted_node(url, failure) from None

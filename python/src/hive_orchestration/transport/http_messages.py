@@ -89,7 +89,7 @@ class ResponseParser:
                 body = zlib.decompress(body, _GZIP_OR_DEFLATE)
         return self.status, self.headers, body
 
-    def _parse(self) -> Generator[None, None, None]:
+    def _parse(self) -> Generator[None]:
         """Yields whenever it needs more bytes."""
         status = 0
         while status < 200:  # 100 Continue and the like come before the response
@@ -108,7 +108,7 @@ class ResponseParser:
         self.is_complete = True
         self.keeps_connection = is_kept and not self._unread
 
-    def _read_chunks(self) -> Generator[None, None, None]:
+    def _read_chunks(self) -> Generator[None]:
         while size := _length((yield from self._read_until(b"\r\n")).partition(b";")[0], 16):
             yield from self._read_body(size)
             yield from self._read_until(b"\r\n")
@@ -124,7 +124,7 @@ class ResponseParser:
         found, _, self._unread = self._unread.partition(end)
         return found
 
-    def _read_body(self, size: int) -> Generator[None, None, None]:
+    def _read_body(self, size: int) -> Generator[None]:
         while size:
             if not self._unread:
                 yield

@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-from typing import Callable, Optional
+from collections.abc import Callable
 
 from ..messages.exchange import Reply, Request
 
-answer: Optional[Callable[[Request], Optional[Reply]]] = None
+answer: Callable[[Request], Reply | None] | None = None
 """Sees each request of a client, and returns None for those that go to a node. It blocks only to run the
 receiver of a message. Raises HiveError."""
 
 
-def answer_with(function: Callable[[Request], Optional[Reply]]) -> None:
+def answer_with(function: Callable[[Request], Reply | None]) -> None:
     """Shows ``function`` the requests of all clients from now on."""
     global answer
     answer = function

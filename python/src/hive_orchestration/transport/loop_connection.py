@@ -110,7 +110,7 @@ async def connect(url: str, tls: ssl.SSLContext | None, timeout: float) -> LoopC
         raise
     if not attempt.done():
         _abandon(attempt)
-        raise asyncio.TimeoutError
+        raise TimeoutError
     return attempt.result()
 
 
@@ -154,7 +154,7 @@ async def _addresses_of(host: str, port: int) -> list[str]:
     except ValueError:
         found = await asyncio.get_running_loop().getaddrinfo(host, port, type=socket.SOCK_STREAM)
     numeric = socket.NI_NUMERICHOST | socket.NI_NUMERICSERV  # keeps the scope of a link-local IPv6 address
-    return [socket.getnameinfo(one[4], numeric)[0] if any(one[4][3:]) else one[4][0] for one in found]
+    return [socket.getnameinfo(one[4], numeric)[0] if any(one[4][3:]) else str(one[4][0]) for one in found]
 
 
 def _start(connecting: Coroutine[Any, Any, LoopConnection]) -> asyncio.Task[LoopConnection]:

@@ -7,7 +7,7 @@ import functools
 import itertools
 from collections import deque
 from collections.abc import Callable, Collection, Container, Iterable, Iterator, Mapping, Set
-from typing import Any, NamedTuple, Optional, get_type_hints
+from typing import Any, NamedTuple, get_type_hints
 
 from .value_types import is_model, is_struct
 
@@ -22,12 +22,12 @@ class ClassField(NamedTuple):
     hint: Any = Any
     is_private: bool = False
     """Whether it is excluded from the JSON form, or private."""
-    exclude_if: Optional[Callable[[Any], bool]] = None
+    exclude_if: Callable[[Any], bool] | None = None
     is_compared: bool = True
     """False if the class leaves it out of ``==``, as with ``compare=False``."""
 
 
-def _read_fields(kind: Any) -> Optional[dict[str, ClassField]]:
+def _read_fields(kind: Any) -> dict[str, ClassField] | None:
     """The fields of a class by name; None if it is not a class with fields."""
     if is_model(kind):
         infos = _model_fields(kind)
@@ -50,7 +50,7 @@ def _read_fields(kind: Any) -> Optional[dict[str, ClassField]]:
         return None
     try:
         hints = get_type_hints(kind, include_extras=True)
-    except (NameError, TypeError):
+    except NameError, TypeError:
         hints = {}
     fields = {
         name: _field(kind, name, hints.get(name, Any), [default, *getattr(hints.get(name), "__metadata__", ())])
@@ -59,7 +59,7 @@ def _read_fields(kind: Any) -> Optional[dict[str, ClassField]]:
     return {name: field._replace(is_compared=name not in uncompared) for name, field in fields.items()}
 
 
-fields_of: Callable[[Any], Optional[dict[str, ClassField]]] = functools.lru_cache(maxsize=1024)(_read_fields)
+fields_of: Callable[[Any], dict[str, ClassField] | None] = functools.lru_cache(maxsize=1024)(_read_fields)
 
 
 def _field(owner: type, name: str, hint: Any, settings: Iterable[Any]) -> ClassField:
@@ -75,7 +75,7 @@ def names_by_key(kind: Any) -> dict[str, str]:
     """The names of a class's fields, by their keys in JSON."""
     names = [name for name, field in (fields_of(kind) or {}).items() if not (field.is_private and is_model(kind))]
     if not is_model(kind):
-        return dict(zip(getattr(kind, "__struct_encode_fields__", names), names))
+        return dict(zip(getattr(kind, "__struct_encode_fields__", names), names, strict=False))
     infos = _model_fields(kind)
     return {getattr(infos[name], "serialization_alias", None) or infos[name].alias or name: name for name in names}
 
@@ -90,7 +90,7 @@ def members_by_key(plain: Any, value: Any) -> dict[Any, Any]:
     if is_root_model(type(value)):
         return members_by_key(plain, value.root)
     if isinstance(plain, dict) and isinstance(value, Mapping):
-        return dict(zip(plain, value.values())) if len(plain) == len(value) else {}
+        return dict(zip(plain, value.values(), strict=False)) if len(plain) == len(value) else {}
     if isinstance(plain, dict):
         return {key: getattr(value, name, None) for key, name in names_by_key(value.__class__).items()}
     is_list = isinstance(plain, (list, tuple)) and isinstance(value, (list, tuple, deque, Set))
@@ -167,7 +167,7 @@ def defaults_of(kind: Any) -> dict[str, Any] | None:
         return {one.name: _unless_factory(one.default) for one in attributes}
     if is_struct(kind):
         names, last = kind.__struct_fields__, [_unless_factory(default) for default in kind.__struct_defaults__]
-        return dict(zip(names, [dataclasses.MISSING] * (len(names) - len(last)) + last))
+        return dict(zip(names, [dataclasses.MISSING] * (len(names) - len(last)) + last, strict=False))
     return None
 
 

@@ -6,9 +6,10 @@ import copy
 import dataclasses
 import json
 import logging
+from collections.abc import Callable
 from contextlib import suppress
 from functools import cached_property, lru_cache
-from typing import Any, Callable, Optional
+from typing import Any
 
 from ..base.framework import is_lazy_text
 from ..errors import InvalidArgumentError
@@ -47,7 +48,7 @@ class Codec:
         """What an item or a child without a result has returned. Only a strict function cannot have returned None."""
 
     @classmethod
-    def of(cls, hint: Any, field: str, *, is_strict: bool, function: str = "") -> Optional[Codec]:
+    def of(cls, hint: Any, field: str, *, is_strict: bool, function: str = "") -> Codec | None:
         """The codec for an annotation, or None if its values travel unchecked and as they are.
 
         Warnings name the ``function`` that has the annotation.
@@ -169,7 +170,7 @@ class Codec:
                 found[index] = one._replace(severity=Severity.NOBODY)
         return sorted(found, key=lambda one: -one.severity)
 
-    def _report(self, found: list[Difference], field: str, rejected: Optional[Severity]) -> None:
+    def _report(self, found: list[Difference], field: str, rejected: Severity | None) -> None:
         """Raises for a difference that is at least as severe as ``rejected``, and otherwise warns."""
         worst = next((one for one in found if not (self.allows_stamps and one.is_stamp)), None)
         if worst and rejected is not None and worst.severity >= rejected:
@@ -240,7 +241,7 @@ def _initialized_again(value: Any) -> Any:
 
 
 @lru_cache(maxsize=1024)
-def codec_of_class(kind: Any, field: str) -> Optional[Codec]:
+def codec_of_class(kind: Any, field: str) -> Codec | None:
     """The codec for a value that has no annotation. None for a generic class, whose parameters are unknown."""
     return None if getattr(kind, "__parameters__", ()) else Codec.of(kind, field, is_strict=False)
 
@@ -270,5 +271,5 @@ def plain(value: Any) -> Any:
     )
 
 
-def _unpickled(hint: Any, field: str, is_strict: bool) -> Optional[Codec]:
+def _unpickled(hint: Any, field: str, is_strict: bool) -> Codec | None:
     return Codec.of(hint, field, is_strict=is_strict)

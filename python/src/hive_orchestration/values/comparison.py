@@ -6,9 +6,9 @@ import datetime
 import enum
 import os
 from collections import deque
-from collections.abc import Iterator, Mapping, Set
+from collections.abc import Callable, Iterator, Mapping, Set
 from contextlib import suppress
-from typing import Any, Callable, NamedTuple, Optional, TypeVar
+from typing import Any, NamedTuple, TypeVar
 
 from ..base.framework import is_lazy_text
 from .class_fields import ClassField, fields_of
@@ -35,7 +35,7 @@ class Difference(NamedTuple):
     """A part of a value that would arrive changed. Names types and no values, because those may be secret."""
 
     steps: list[Any]
-    field: Optional[ClassField]
+    field: ClassField | None
     """The innermost field on the path."""
     severity: Severity
     given: type
@@ -61,7 +61,7 @@ class _Key(NamedTuple):
     key: Any
 
 
-Place = Optional[tuple[Any, Any]]
+Place = tuple[Any, Any] | None
 """The parent's place, and an index, a _Key or a ClassField. Most places never need their text."""
 
 
@@ -146,7 +146,7 @@ class _Comparison:
                 for key, part in given.items():
                     self.compare(part, rebuilt[key], (place, _Key(key)), limit)
                 return
-            for (key, part), (new_key, new_part) in zip(given.items(), rebuilt.items()):
+            for (key, part), (new_key, new_part) in zip(given.items(), rebuilt.items(), strict=False):
                 self.compare(key, new_key, (place, _Key(key)), lower)
                 self.compare(part, new_part, (place, _Key(key)), limit)
         elif isinstance(given, Set):
@@ -155,7 +155,7 @@ class _Comparison:
                     self.compare(old, new, (place, "..."), lower)
         else:
             limit = lower if isinstance(given, deque) else limit
-            for index, (old, new) in enumerate(zip(given, rebuilt)):
+            for index, (old, new) in enumerate(zip(given, rebuilt, strict=False)):
                 if old is not new:
                     self.compare(old, new, (place, index), limit)
 
@@ -226,7 +226,7 @@ class _Comparison:
         if given == rebuilt:
             counterparts = {member: member for member in rebuilt}
             return ((member, counterparts[member]) for member in given)
-        return zip(self._in_order(given), self._in_order(rebuilt))
+        return zip(self._in_order(given), self._in_order(rebuilt), strict=False)
 
     def _in_order(self, members: Set[Any]) -> list[Any]:
         return sorted(members, key=lambda member: repr(self._to_plain(member)))
@@ -267,7 +267,8 @@ def _is_equal(given: Any, rebuilt: Any) -> bool:
     kind: Any = type(given)
     if isinstance(given, Referable) and isinstance(rebuilt, Referable):
         return True
-    if kind is type(rebuilt) and kind.__eq__ is object.__eq__ and not isinstance(given, (enum.Enum, type)):
+    equals: object = kind.__eq__
+    if kind is type(rebuilt) and equals is object.__eq__ and not isinstance(given, (enum.Enum, type)):
         return _scalars_in(given) == _scalars_in(rebuilt)
     if kind is type(rebuilt) is datetime.datetime and given.utcoffset() == rebuilt.utcoffset():
         # During the hour that a time zone repeats, a time equals none in another zone.
@@ -294,7 +295,7 @@ def _steps_to(place: Place) -> list[Any]:
     return steps[::-1]
 
 
-def _field_at(place: Place) -> Optional[ClassField]:
+def _field_at(place: Place) -> ClassField | None:
     return next((step for step in reversed(_steps_to(place)) if isinstance(step, ClassField)), None)
 
 

@@ -14,7 +14,7 @@ import json
 import re
 from collections import abc
 from pathlib import PurePath
-from typing import Annotated, Any, Literal, Optional, get_args, get_origin, get_type_hints
+from typing import Annotated, Any, Literal, get_args, get_origin, get_type_hints
 
 import msgspec
 
@@ -83,7 +83,7 @@ class _Custom(type):
 
 def _choose(members: list[Any], plain: Any) -> Any:
     """The first of the members that reproduce the JSON best."""
-    best: Optional[tuple[int, Any]] = None
+    best: tuple[int, Any] | None = None
     for member in members:
         try:
             candidate = from_plain(plain, member, "")
@@ -159,7 +159,7 @@ def _fields_of(kind: Any) -> list[tuple[dataclasses.Field[Any], str, Any]]:
     for field in dataclasses.fields(kind):
         try:
             fields.append((field, keyword_of(kind, field.name), adapted(hints[field.name])))
-        except (TypeError, NameError):
+        except TypeError, NameError:
             if field.init:
                 raise
     return fields
@@ -178,7 +178,7 @@ def _other_to_plain(value: Any) -> Any:
         return str.__str__(str(value))  # str() alone can return a subclass, which would come back here
     for kinds, plain in ((float, float), (int, int), (abc.Mapping, dict), (abc.Set, list)):
         if isinstance(value, kinds):
-            return plain(value)
+            return plain(value)  # type: ignore[arg-type]  # each class goes with its own kind
     raise TypeError(f"the type {type(value).__name__} is not supported")
 
 

@@ -7,9 +7,9 @@ import dataclasses
 import functools
 import itertools
 import json
-from collections.abc import Iterator, Mapping, Set
+from collections.abc import Callable, Iterator, Mapping, Set
 from contextlib import suppress
-from typing import Any, Callable
+from typing import Any
 
 from ..errors import InvalidArgumentError
 from .class_fields import _SCALARS, defaults_of, fields_of, is_root_model, members_by_key, names_by_key, objects_in
@@ -117,7 +117,7 @@ def _written(value: Any) -> Any:
 def _add_omitted(output: Any, value: Any) -> None:
     """Adds the defaults that the structs in ``value`` have left out of its JSON form."""
     if isinstance(value, (list, tuple, Mapping)) and isinstance(output, (list, tuple, dict)):
-        for (_, plain), (_, part) in zip(parts_of(output), parts_of(value)):
+        for (_, plain), (_, part) in zip(parts_of(output), parts_of(value), strict=False):
             _add_omitted(plain, part)
     elif isinstance(output, dict):
         for key, name in names_by_key(value.__class__).items():
@@ -132,13 +132,13 @@ def _repair_models(first: Any, value: Any, *, is_default: bool) -> None:
     """``value`` is ``first`` with earlier defaults, which have come through JSON. Its models would count those as set,
     and would have masks in the place of secrets."""
     kind: Any = type(first)
-    if first is value or kind is not type(value):
+    if first is value or type(first) is not type(value):
         return
     if not is_model(kind) or is_root_model(kind):
         if isinstance(first, Mapping):
             pairs = [(part, value.get(key)) for key, part in first.items()]
         else:
-            pairs = [(one, other) for (_, one), (_, other) in zip(parts_of(first), parts_of(value))]
+            pairs = [(one, other) for (_, one), (_, other) in zip(parts_of(first), parts_of(value), strict=False)]
         for one, other in pairs:
             _repair_models(one, other, is_default=is_default)
         return
@@ -230,7 +230,7 @@ def _agrees(output: Any, wanted: Any) -> bool:
         return all(_agrees(output[key], wanted[key]) for key in output.keys() & wanted.keys())
     if isinstance(output, (list, tuple)) and isinstance(wanted, list):
         is_same_set = sorted(map(repr, output)) == sorted(map(repr, wanted))
-        return is_same_set or (len(output) >= len(wanted) and all(map(_agrees, output, wanted)))
+        return is_same_set or (len(output) >= len(wanted) and all(map(_agrees, output, wanted, strict=False)))
     return output == str(wanted) or not _differ(wanted, output)  # the default of a Decimal can be a plain number
 
 

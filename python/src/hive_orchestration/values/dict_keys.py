@@ -5,9 +5,10 @@ from __future__ import annotations
 
 import json
 from collections import Counter, abc
+from collections.abc import Callable
 from contextlib import suppress
 from itertools import islice
-from typing import Annotated, Any, Callable, Literal, get_args, get_origin
+from typing import Annotated, Any, Literal, get_args, get_origin
 
 from ..errors import InvalidArgumentError
 from .change_warnings import warn_of_change
@@ -41,7 +42,7 @@ def with_scalar_keys(value: Any, hint: Any) -> Any:
         return Counter(restored) if origin is Counter else restored
     if type(value) in (list, tuple) and issubclass(origin, abc.Iterable):
         hints = members if len(members) == len(value) and ... not in members else members[:1] * len(value)
-        return type(value)(map(with_scalar_keys, value, hints))
+        return type(value)(map(with_scalar_keys, value, hints, strict=False))
     return value
 
 
@@ -95,7 +96,7 @@ def _count_lost_keys(given: Any, rebuilt: Any) -> int:
         lost = sum(not isinstance(key, str) for key in given) - sum(not isinstance(key, str) for key in rebuilt)
         return max(lost, 0) + sum(_count_lost_keys(part, rebuilt[key]) for key, part in given.items() if key in rebuilt)
     if isinstance(given, (list, tuple)) and isinstance(rebuilt, (list, tuple)):
-        return sum(map(_count_lost_keys, given, rebuilt))
+        return sum(map(_count_lost_keys, given, rebuilt, strict=False))
     return 0
 
 

@@ -2,23 +2,18 @@
 
 from __future__ import annotations
 
-import ast
 import inspect
 import sys
 import typing
+from annotationlib import Format
+from collections.abc import Callable
 from types import FrameType, SimpleNamespace
-from typing import Any, Callable, Optional
+from typing import Any
 
 
 def signature_of(function: Callable[..., Any], *, follow_wrapped: bool = True) -> inspect.Signature:
     """The signature, without failing on a name that is imported only under ``TYPE_CHECKING``."""
-    if sys.version_info >= (3, 14):
-        import annotationlib
-
-        return inspect.signature(
-            function, follow_wrapped=follow_wrapped, annotation_format=annotationlib.Format.FORWARDREF
-        )
-    return inspect.signature(function, follow_wrapped=follow_wrapped)
+    return inspect.signature(function, follow_wrapped=follow_wrapped, annotation_format=Format.FORWARDREF)
 
 
 class Hints:
@@ -30,15 +25,13 @@ class Hints:
         function = inspect.unwrap(function)
         module = sys.modules.get(getattr(function, "__module__", ""))
         self._globals: dict[str, Any] = getattr(function, "__globals__", None) or getattr(module, "__dict__", {})
-        self._locals = {_UNION: typing.Union, **_local_classes(function)}
+        self._locals = _local_classes(function)
 
     def resolve(self, annotation: Any) -> Any:
         """The type that an annotation means; ``Any`` if there is none, or if it names something undefined."""
         if annotation is inspect.Parameter.empty:
             return Any
         try:
-            if isinstance(annotation, str) and sys.version_info < (3, 10):
-                annotation = ast.unparse(_UnionsAsSubscripts().visit(ast.parse(annotation, mode="eval")))
             holder: Any = SimpleNamespace(__annotations__={"value": annotation})
             return typing.get_type_hints(holder, self._globals, self._locals, include_extras=True)["value"]
         except Exception:  # An annotation can be any expression, and is none of our business unless it is a type.
@@ -50,23 +43,12 @@ def text_of_annotation(annotation: Any) -> str:
     return annotation if isinstance(annotation, str) else str(getattr(annotation, "__forward_arg__", ""))
 
 
-_UNION = "_hive_union"
-
-
-class _UnionsAsSubscripts(ast.NodeTransformer):
-    """Rewrites ``A | B``, which Python 3.9 can postpone but not evaluate."""
-
-    def visit_BinOp(self, node: ast.BinOp) -> ast.AST:
-        members = ast.Tuple([self.visit(node.left), self.visit(node.right)], ast.Load())
-        return ast.Subscript(ast.Name(_UNION, ast.Load()), members, ast.Load())
-
-
 def _local_classes(function: Callable[..., Any]) -> dict[str, Any]:
     """The classes in the function that defines ``function``. Postponed annotations have no other way to them."""
     code = getattr(function, "__code__", None)
     if code is None or "<locals>" not in function.__qualname__:
         return {}
-    frame: Optional[FrameType] = sys._getframe(1)
+    frame: FrameType | None = sys._getframe(1)
     while frame is not None and not any(constant is code for constant in frame.f_code.co_consts):
         frame = frame.f_back
     names = {} if frame is None else frame.f_locals

@@ -12,10 +12,10 @@ import functools
 import json
 from collections.abc import Mapping
 from contextlib import suppress
-from typing import Any, Union
+from typing import Any
 
 Schema = dict[str, Any]
-Path = list[Union[str, int]]
+Path = list[str | int]
 
 _TAG = "\0"  # starts the tags that this module adds to the location of an error
 _FIELD_LISTS = ("model-fields", "dataclass-args", "typed-dict")
@@ -59,7 +59,7 @@ def keyword_of(kind: Any, name: str) -> str:
     return next((alias for alias in aliases if isinstance(alias, str)), name)
 
 
-def path_of(location: tuple[Union[str, int], ...]) -> str:
+def path_of(location: tuple[str | int, ...]) -> str:
     """The location of a validation error, as in ``.items[0].price``."""
     parts = (part for part in location if not str(part).startswith(_TAG))
     return "".join(f"[{part}]" if isinstance(part, int) else f".{part}" for part in parts)

@@ -14,7 +14,7 @@ import json
 import re
 import warnings
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from typing import Any, NoReturn, Union, get_args, get_origin
+from typing import Any, NoReturn, get_args, get_origin
 
 from ..errors import InvalidArgumentError
 
@@ -28,7 +28,7 @@ _OMITTED_RESULT = "application/vnd.hive.omitted+json"
 _BEYOND_EXPRESSIONS = re.compile(r"[\[{]|-?\d+\Z")
 """Outputs that can be JSON although an item's ``json`` is null, for integers beyond 64 bits or deep nesting."""
 
-Key = Union[int, str]
+Key = int | str
 
 
 class StepAsTextWarning(UserWarning, TypeError):  # noqa: N818 - it is a warning first
@@ -117,10 +117,10 @@ for _name in vars(str):
     if _name in _TEXT_OPERATORS or not (_name.startswith("_") or _name == "encode"):
         setattr(StepRef, _name, _on_name(getattr(str, _name)))
 StepRef.__radd__ = _on_name(lambda name, left: left + name)  # type: ignore[attr-defined]
-StepRef.__rmod__ = _on_name(lambda name, left: left % name)  # type: ignore[attr-defined]
+StepRef.__rmod__ = _on_name(lambda name, left: left % name)  # type: ignore[method-assign]
 
 
-def marker_of(reference: Union[StepRef, StepResult]) -> dict[str, Any]:
+def marker_of(reference: StepRef | StepResult) -> dict[str, Any]:
     """The form of a reference in a payload."""
     step, path = _split(reference)
     marker: dict[str, Any] = {VALUES_OF if isinstance(step, ArrayRef) else RESULT_OF: step.name}
@@ -142,7 +142,7 @@ def select_earlier_items(payload: Any, items_of: Sequence[str]) -> None:
             marker[RESULT_OF] = marker.pop(kind)
 
 
-def expression_of(reference: Union[StepRef, StepResult], items_of: Sequence[str] = ()) -> str:
+def expression_of(reference: StepRef | StepResult, items_of: Sequence[str] = ()) -> str:
     """A reference as a template, which the node evaluates. An array in ``items_of`` stands for the earlier item."""
     step, path = _split(reference)
     value = f"steps[{json.dumps(step.name, ensure_ascii=False)}]"
@@ -252,7 +252,7 @@ def with_values(payload: Any, inputs: Mapping[str, Any], item: tuple[Any, ...] =
         for key in path:
             # JSON has turned the integer keys of a dictionary into text.
             value = value[str(key) if isinstance(value, dict) and key not in value else key]  # type: ignore[index]
-    except (LookupError, TypeError):
+    except LookupError, TypeError:
         message = f"the result of the step {payload[kind]!r} has no {_path_text(path)}"
         raise InvalidArgumentError(message, field="payload") from None
     return value
@@ -314,7 +314,7 @@ def _value_of_item(record: Any) -> Any:
         return None if output in (None, "", "null") else output
     try:
         return json.loads(output)  # Unlike `json`, the text keeps the order of keys.
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return output if value is None else value
 
 
@@ -333,7 +333,7 @@ def _markers(value: Any) -> Iterator[tuple[str, dict[str, Any]]]:
             yield from _markers(one)
 
 
-def _split(reference: Union[StepRef, StepResult]) -> tuple[StepRef, tuple[Key, ...]]:
+def _split(reference: StepRef | StepResult) -> tuple[StepRef, tuple[Key, ...]]:
     return (reference, ()) if isinstance(reference, StepRef) else (reference.step, reference.path)
 
 

@@ -6,8 +6,9 @@ edition reads that form."""
 from __future__ import annotations
 
 import re
+from collections.abc import Callable
 from datetime import datetime
-from typing import Any, Callable
+from typing import Any
 
 from ..errors import InvalidArgumentError
 from .class_fields import is_root_model, members_by_key, objects_in
@@ -51,7 +52,7 @@ def _with_zones(plain: Any, value: Any) -> Any:
         return plain
     if isinstance(plain, dict):
         return {key: _with_zones(part, members.get(key)) for key, part in plain.items()}
-    return list(map(_with_zones, plain, members.values()))
+    return list(map(_with_zones, plain, members.values(), strict=False))
 
 
 def without_zones(plain: Any) -> Any:
@@ -82,6 +83,6 @@ def _datetime_of(text: str, name: str, field: str) -> datetime:
         # Converting would move a time that the zone skips. It remains for an offset that the zone no longer has.
         readings = (time.replace(tzinfo=zone, fold=fold) for fold in (0, 1))
         return next((one for one in readings if one.utcoffset() == time.utcoffset()), time.astimezone(zone))
-    except (ValueError, KeyError, OSError, OverflowError):
+    except ValueError, KeyError, OSError, OverflowError:
         problem = f"{text:.40} is not a valid time, or this machine does not know the time zone {name:.80}"
         raise InvalidArgumentError(problem, field=field) from None

@@ -7,12 +7,11 @@ import datetime
 import enum
 import sys
 import traceback
-import types
 from collections import abc
 from collections.abc import Callable, Iterator
 from decimal import Decimal
 from pathlib import PurePath
-from typing import Annotated, Any, Literal, Optional, TypeVar, Union, get_args, get_origin, get_type_hints
+from typing import Annotated, Any, Literal, TypeVar, Union, get_args, get_origin, get_type_hints
 from uuid import UUID
 
 from .references import Referable
@@ -30,12 +29,11 @@ _TYPED = (
     bytes,
     bytearray,
 )
-_UNIONS = (Union, getattr(types, "UnionType", Union))
 
 
 def is_union(hint: Any) -> bool:
     """Whether the annotation is ``Union[A, B]`` or ``A | B``."""
-    return get_origin(hint) in _UNIONS
+    return get_origin(hint) is Union
 
 
 def is_model(kind: Any) -> bool:
@@ -113,7 +111,7 @@ def _is_subclass(kind: Any, bases: Any) -> bool:
     return isinstance(kind, type) and get_origin(kind) is None and issubclass(kind, bases)
 
 
-def _parts(hint: Any, children: Optional[Callable[[Any], list[Any]]] = None) -> Iterator[Any]:
+def _parts(hint: Any, children: Callable[[Any], list[Any]] | None = None) -> Iterator[Any]:
     """The annotation and all that it is made of. Each comes once, so a recursive type ends."""
     waiting, seen = [hint], {}
     while waiting:
@@ -142,7 +140,7 @@ def _children(hint: Any) -> list[Any]:
             return [hint.__value__]
         if _is_subclass(hint, (dict, tuple)) or dataclasses.is_dataclass(hint):  # also TypedDict and NamedTuple
             return list(get_type_hints(hint).values())
-    except (NameError, TypeError):
+    except NameError, TypeError:
         pass
     return []
 

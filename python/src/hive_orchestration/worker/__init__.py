@@ -48,7 +48,7 @@ from .stderr_logging import LOG_FORMAT as LOG_FORMAT
 from .stderr_logging import logging_to_stderr
 
 if TYPE_CHECKING:
-    from typing_extensions import Concatenate, ParamSpec
+    from typing import Concatenate, ParamSpec
 
     from ..outbox import Database, Relay
     from .rehearsal import Rehearsal

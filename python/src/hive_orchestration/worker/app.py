@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Coroutine, Iterable, Sequence
-from typing import TYPE_CHECKING, Any, Callable, Literal, TypeVar, overload
+from collections.abc import Callable, Coroutine, Iterable, Sequence
+from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
 
 from ..authoring.app_link import AppLink
 from ..authoring.durable_options import DURABLE_OPTIONS, WORKFLOW_DEFAULTS
@@ -21,7 +21,7 @@ from . import Worker
 from .options import WorkerOptions, check_app
 
 if TYPE_CHECKING:
-    from typing_extensions import Concatenate, ParamSpec
+    from typing import Concatenate, ParamSpec
 
     P = ParamSpec("P")
 Result = TypeVar("Result")

@@ -6,9 +6,10 @@ import logging
 import os
 import sys
 import threading
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import Any, Dict, Iterable, Iterator, Optional, TextIO
+from typing import Any, TextIO
 
 from ..base.forks import lock_of_module
 from ..context import Context
@@ -21,7 +22,7 @@ class _TaskOutput:
 
     def __init__(self, context: Context) -> None:
         self._context = context
-        self._unfinished: Dict[str, str] = {}
+        self._unfinished: dict[str, str] = {}
         self._lock = threading.RLock()
         self._is_closed = False
 
@@ -44,8 +45,8 @@ class _TaskOutput:
                 self._context.log(rest, stream)
 
 
-_output: ContextVar[Optional[_TaskOutput]] = ContextVar("hive_output", default=None)
-_output_of_process: Optional[_TaskOutput] = None  # for threads, which do not inherit context variables
+_output: ContextVar[_TaskOutput | None] = ContextVar("hive_output", default=None)
+_output_of_process: _TaskOutput | None = None  # for threads, which do not inherit context variables
 
 
 class _Tee:

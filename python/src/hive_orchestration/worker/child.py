@@ -19,8 +19,9 @@ import json
 import marshal
 import os
 import threading
-from contextlib import ExitStack, suppress
-from typing import Any, Callable, ContextManager, Mapping, NamedTuple, Optional, Sequence, Tuple
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import AbstractContextManager, ExitStack, suppress
+from typing import Any, NamedTuple
 
 from ..authoring.tasks import TaskFunction
 from ..base.forks import renew_in_children
@@ -61,12 +62,12 @@ class Program(NamedTuple):
     options: WorkerOptions
 
 
-def run_child(load: Callable[[], ContextManager[Program]], files: Sequence[int]) -> None:
+def run_child(load: Callable[[], AbstractContextManager[Program]], files: Sequence[int]) -> None:
     """The life of a child. Returns when the parent ends it, or when it is due to be replaced."""
     parent, stops = Channel(files[0]), Channel(files[1])
     try:
         grant = marshal.loads(parent.recv_bytes())
-    except (EOFError, OSError):  # the parent has died
+    except EOFError, OSError:  # the parent has died
         return
     inherited = InheritedFiles()
     with ExitStack() as end:
@@ -91,7 +92,7 @@ class _ChildRun(Run):
     def __init__(self, assignment: Mapping[str, Any], host: Host, child: Child) -> None:
         super().__init__(assignment, host.functions[assignment["spec"]["type"]], host)
         self.child = child
-        self.link: Optional[relay.ChildLink] = None
+        self.link: relay.ChildLink | None = None
 
     def _new_link(self) -> Link:
         self.link = self.child.link_of(self)
@@ -125,7 +126,7 @@ class Child:
 
     def __init__(
         self,
-        connections: Tuple[Channel, Channel],
+        connections: tuple[Channel, Channel],
         functions: Mapping[str, TaskFunction[Any, Any, Any]],
         hooks: Hooks,
         options: WorkerOptions,
@@ -147,11 +148,11 @@ class Child:
             handlers=self._handlers,
             options=options,
         )
-        self._loop_thread: Optional[LoopThread] = None
+        self._loop_thread: LoopThread | None = None
         self._thread_jobs = ThreadJobs()
         self._sending = threading.Lock()
         self._stopping = threading.Lock()  # guards _run and _last_stop
-        self._run: Optional[_ChildRun] = None
+        self._run: _ChildRun | None = None
         self._last_stop = ("", "")  # a request to stop can overtake its assignment
         renew_in_children(self)
 
@@ -166,7 +167,7 @@ class Child:
         """Runs the start hooks, and raises if one fails."""
         self._hooks.run_start(self._loop)
 
-    def serve(self, ready: Tuple[Any, ...], *, is_for_one_task: bool) -> None:
+    def serve(self, ready: tuple[Any, ...], *, is_for_one_task: bool) -> None:
         """Sends the message ``ready``, runs tasks and then the stop hooks, and finishes the process."""
         threading.Thread(target=self._listen_for_stops, name="hive-stops", daemon=True).start()
         with suppress(EOFError, OSError):  # the parent has died

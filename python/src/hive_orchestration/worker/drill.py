@@ -8,11 +8,11 @@ import functools
 import inspect
 import io
 from collections import Counter
-from collections.abc import Awaitable, Iterable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext, redirect_stderr
 from dataclasses import dataclass
-from typing import Any, Callable
+from typing import Any
 
 from ..authoring.tasks import TaskFunction, submitting_to
 from ..base.running_loop import running_loop, separate_loop
@@ -238,7 +238,7 @@ class _Trial:
             try:
                 verdict = _settle(check() if misfit_of(check, (run,), {}) else check(run))
                 self.problem = "" if verdict is None or verdict else "check failed"
-            except (KeyboardInterrupt, SystemExit):
+            except KeyboardInterrupt, SystemExit:
                 raise
             except BaseException as failure:  # pytest.fail raises no Exception
                 self.problem, self.error = f"check failed: {text_of(failure).splitlines()[0]}", failure

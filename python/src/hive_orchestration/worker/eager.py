@@ -8,10 +8,11 @@ import functools
 import itertools
 import json
 import logging
+from collections.abc import Callable, Generator, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
-from datetime import datetime, timezone
-from typing import Any, Callable, Dict, Generator, Iterator, List, Mapping, Optional, Tuple, cast
+from datetime import UTC, datetime
+from typing import Any, cast
 
 from ..authoring.tasks import TaskFunction, submitting_to
 from ..base import framework
@@ -43,7 +44,7 @@ _log = logging.getLogger("hive_orchestration")
 
 _numbers = itertools.count(1)
 _store = EagerStore()
-_lines: Dict[str, Line] = {}  # by the serial keys of the running tasks
+_lines: dict[str, Line] = {}  # by the serial keys of the running tasks
 
 Attempts = Generator[Run, Report, Task]
 """Yields each attempt to run, is sent its report, and returns the ended task."""
@@ -59,7 +60,7 @@ class _EagerRun(Run):
         assignment: Mapping[str, Any],
         function: TaskFunction[Any, Any, Any],
         link: EagerLink,
-        status: Dict[str, Any],
+        status: dict[str, Any],
     ) -> None:
         super().__init__(assignment, function, Host())
         self.link = link
@@ -139,14 +140,14 @@ async def _submit_async(function: TaskFunction[Any, Any, Any], spec: Spec) -> Ha
     return _handle(function, await _run_async(function, _attempts(function, spec)))
 
 
-def _new_mailbox_link(function: TaskFunction[Any, Any, Any], spec: Spec, waiting: List[SentMessage]) -> MailboxLink:
+def _new_mailbox_link(function: TaskFunction[Any, Any, Any], spec: Spec, waiting: list[SentMessage]) -> MailboxLink:
     return MailboxLink(waiting, **_link_options(function, spec))
 
 
 def _expect_messages(
     function: TaskFunction[Any, Any, Any], new_link: Callable[..., MailboxLink] = _new_mailbox_link
 ) -> None:
-    def start(spec: Spec, waiting: List[SentMessage]) -> Tuple[MailboxLink, Resume]:
+    def start(spec: Spec, waiting: list[SentMessage]) -> tuple[MailboxLink, Resume]:
         spec = _as_stored(spec)
         link = new_link(function, spec, waiting)
         task, current_spec = _begin(spec, {}, function.durable.edition), dict(spec)
@@ -171,7 +172,7 @@ def local_calls(context: Context, signals: Any = None, approvals: Any = None) ->
     return calls
 
 
-def _link_options(function: TaskFunction[Any, Any, Any], spec: Spec) -> Dict[str, Any]:
+def _link_options(function: TaskFunction[Any, Any, Any], spec: Spec) -> dict[str, Any]:
     run_child = functools.partial(_run_child, function.durable.edition)
     return {"max_attempts": _attempts_max(spec), "run_in_place": run_child}
 
@@ -236,7 +237,7 @@ def _handle(function: TaskFunction[Any, Any, Any], task: Task) -> Handle[Any]:
 def _attempts(
     function: TaskFunction[Any, Any, Any],
     spec: Spec,
-    parent_edition: Optional[int] = None,
+    parent_edition: int | None = None,
     new_link: NewLink = _new_link,
 ) -> Attempts:
     """A child is checked under its parent's edition. If a node would refuse it, it fails without an id."""
@@ -284,7 +285,7 @@ def _wait_in(line: Line, new: Waiting) -> Task:
     return Task.of(line.waiting.task)
 
 
-def _next_in_line(key: str) -> Optional[Waiting]:
+def _next_in_line(key: str) -> Waiting | None:
     """Starts the task that waits for this key. If there is none, the key becomes free."""
     with _store.lock:
         following, _lines[key].waiting = _lines[key].waiting, None
@@ -298,7 +299,7 @@ def _next_in_line(key: str) -> Optional[Waiting]:
 def _attempts_of_all(function: TaskFunction[Any, Any, Any], new: Waiting, edition: int, new_link: NewLink) -> Attempts:
     """The attempts of a task, or of the items of an array."""
 
-    def attempts_of(task: Dict[str, Any], place: Mapping[str, Any]) -> Attempts:
+    def attempts_of(task: dict[str, Any], place: Mapping[str, Any]) -> Attempts:
         spec = json.loads(sent)
         return _attempts_until_rest(function, task, new_link(function, spec), place, spec)
 
@@ -321,7 +322,7 @@ def _attempts_of_all(function: TaskFunction[Any, Any, Any], new: Waiting, editio
     return completed
 
 
-def _task_of_key(function: TaskFunction[Any, Any, Any], spec: Spec) -> Optional[Task]:
+def _task_of_key(function: TaskFunction[Any, Any, Any], spec: Spec) -> Task | None:
     """The task that an earlier call with the same idempotency key has created."""
     earlier = _store.task_of_key(spec.get("idempotency_key", ""))
     if earlier is None:
@@ -353,14 +354,14 @@ def _content_of(spec: Spec) -> Spec:
     return {**spec, "labels": labels, "context_labels": None, "trace_parent": "", "trace_state": ""}
 
 
-def _items_of(fan_out: Mapping[str, Any]) -> List[Any]:
+def _items_of(fan_out: Mapping[str, Any]) -> list[Any]:
     if "range_first" in fan_out:
         return list(range(fan_out["range_first"], fan_out["range_last"] + 1))
     axes = {axis["name"]: axis["values"] for axis in fan_out.get("axes", ())}
     lists = list(axes.values()) or [fan_out.get("items")]
     if fan_out.keys() & {"include", "exclude"} or not all(isinstance(values, list) for values in lists):
         raise InvalidArgumentError("must be a list, a range or a dict of lists in eager mode", field="items")
-    return [dict(zip(axes, values)) for values in itertools.product(*lists)] if axes else list(lists[0])
+    return [dict(zip(axes, values, strict=False)) for values in itertools.product(*lists)] if axes else list(lists[0])
 
 
 def _attempts_max(spec: Spec) -> int:
@@ -368,7 +369,7 @@ def _attempts_max(spec: Spec) -> int:
 
 
 def _attempts_until_rest(
-    function: TaskFunction[Any, Any, Any], task: Dict[str, Any], link: EagerLink, place: Mapping[str, Any], spec: Spec
+    function: TaskFunction[Any, Any, Any], task: dict[str, Any], link: EagerLink, place: Mapping[str, Any], spec: Spec
 ) -> Attempts:
     """Until the task has ended, or waits for a message. A restart changes ``spec``."""
     task_id, attempts_max, failures = task["id"], _attempts_max(spec), 0
@@ -403,7 +404,7 @@ def _attempts_until_rest(
     return ended
 
 
-def _begin(spec: Spec, place: Mapping[str, Any], edition: int) -> Dict[str, Any]:
+def _begin(spec: Spec, place: Mapping[str, Any], edition: int) -> dict[str, Any]:
     """A new task in the form of the API."""
     now = _now()
     status = {"state": "running", "created_at": now, "started_at": now}
@@ -412,17 +413,17 @@ def _begin(spec: Spec, place: Mapping[str, Any], edition: int) -> Dict[str, Any]
     return task
 
 
-def _end(task: Mapping[str, Any], outcome: Mapping[str, Any], journal: Optional[Mapping[str, Any]] = None) -> Task:
+def _end(task: Mapping[str, Any], outcome: Mapping[str, Any], journal: Mapping[str, Any] | None = None) -> Task:
     ended = {**task, **outcome, "status": {**task["status"], "finished_at": _now(), **outcome["status"]}}
     _store.update(ended, journal)
     return Task.of(ended)
 
 
 def _now() -> str:
-    return datetime.now(timezone.utc).isoformat(timespec="milliseconds").replace("+00:00", "Z")
+    return datetime.now(UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
 
 
-def _outcome(report: Mapping[str, Any]) -> Dict[str, Any]:
+def _outcome(report: Mapping[str, Any]) -> dict[str, Any]:
     status = {"attempt": report["attempt"]}
     if "suspended" in report:
         return {"status": {**status, "state": "blocked", "reason": "suspended", "finished_at": ""}}

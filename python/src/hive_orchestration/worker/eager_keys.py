@@ -5,9 +5,9 @@ from __future__ import annotations
 import contextvars
 import threading
 from collections import Counter, OrderedDict
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, Callable, NamedTuple
+from typing import Any, NamedTuple
 
 from ..durable.links.link import Item
 from ..durable.links.local import LocalLink

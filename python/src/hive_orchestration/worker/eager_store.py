@@ -11,7 +11,7 @@ from collections import OrderedDict
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from typing import Any, NamedTuple, Optional
+from typing import Any, NamedTuple
 from urllib.parse import parse_qs
 
 from ..base.forks import renew_in_children
@@ -125,13 +125,13 @@ class EagerStore:
                     self._holds[kept.unique_key] = _Hold(task["id"], lasting == "always", expires_at, honors_unique_key)
                 self.update(task)
 
-    def task_of_key(self, idempotency_key: str) -> Optional[dict[str, Any]]:
+    def task_of_key(self, idempotency_key: str) -> dict[str, Any] | None:
         """The first task with this key, unless it has been dropped."""
         with self.lock:
             kept = self._tasks.get(self._ids_by_key.get(idempotency_key, ""))
         return None if kept is None else dict(json.loads(kept.task))
 
-    def holder_of(self, unique_key: str) -> Optional[dict[str, Any]]:
+    def holder_of(self, unique_key: str) -> dict[str, Any] | None:
         """The task that holds this key now, unless it has been dropped."""
         with self.lock:
             if (hold := self._holds.get(unique_key)) is None or time.time() >= hold.expires_at:
@@ -143,7 +143,7 @@ class EagerStore:
         """Lets messages to keys start tasks of this type."""
         self._starts[task_type] = start
 
-    def update(self, task: Mapping[str, Any], journal: Optional[Mapping[str, Any]] = None) -> None:
+    def update(self, task: Mapping[str, Any], journal: Mapping[str, Any] | None = None) -> None:
         """Replaces a task and its journal, unless it has been dropped."""
         with self._changing(task["id"]) as kept:
             if kept is not None:
@@ -169,7 +169,7 @@ class EagerStore:
                 kept.log += text.encode(errors="replace")
                 del kept.log[:-LOG_BYTES_MAX]
 
-    def answer(self, request: Request) -> Optional[Reply]:
+    def answer(self, request: Request) -> Reply | None:
         """The reply to a request about eager tasks; None for any other request. Raises HiveError."""
         path, _, query = request.path.partition("?")
         if path.startswith(f"{_TASKS}/{EAGER_PREFIX}"):
@@ -186,7 +186,7 @@ class EagerStore:
             return self._read_key(request, parse_qs(query))
         return None
 
-    def _send(self, body: Mapping[str, Any]) -> Optional[Reply]:
+    def _send(self, body: Mapping[str, Any]) -> Reply | None:
         if body.get("start", {}).get("type") not in self._starts:
             return None
         new = Mailbox(body["unique_key"], lambda spec, waiting: self._starts[spec["type"]](spec, waiting))
@@ -202,7 +202,7 @@ class EagerStore:
         return _reply(_output_of(json.loads(kept.task), kept, "published", query))
 
     @contextmanager
-    def _changing(self, task_id: str) -> Iterator[Optional[_Kept]]:
+    def _changing(self, task_id: str) -> Iterator[_Kept | None]:
         with self.lock:
             kept = self._tasks.get(task_id)
             before = kept.size() if kept else 0
@@ -249,7 +249,7 @@ class EagerStore:
             status = {"code": failure.code, "message": failure.message, "next": failure.next_step}
             return {"task_id": task_id, "status": status}
 
-    def _list(self, query: Query) -> Optional[Reply]:
+    def _list(self, query: Query) -> Reply | None:
         if self._blocks and "unique_key" in query:
             key = query["unique_key"][0]
             if (hold := self._holds.get(key)) and hold.is_honored and (held_by := self.holder_of(key)):

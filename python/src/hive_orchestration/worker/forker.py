@@ -24,8 +24,9 @@ import sys
 import threading
 import time
 import traceback
+from collections.abc import Callable, Sequence
 from contextlib import closing, suppress
-from typing import Any, Callable, NoReturn, Optional, Sequence, Set
+from typing import Any, NoReturn
 
 from ..base.forks import renew_in_children
 from .channel import Channel, framed
@@ -42,7 +43,7 @@ _SET_PATH = "import sys; sys.path[:] = sys.argv[2:]; "
 _SERVE = f"from {__name__} import serve_spawned; serve_spawned(int(sys.argv[1]))"
 
 ChildMain = Callable[[Sequence[int]], None]
-CleanUp = Optional[Callable[[], None]]
+CleanUp = Callable[[], None] | None
 
 
 class Forker:
@@ -154,7 +155,7 @@ def _serve(file: int, child_main: ChildMain, clean_up: CleanUp) -> None:
     worker: Any = _socket.socket(fileno=file)
     worker.setblocking(True)
     unpatched("signal", "signal")(signal.SIGCHLD, signal.SIG_DFL)
-    children: Set[int] = set()
+    children: set[int] = set()
     with suppress(OSError):
         while True:
             request, files, _, _ = socket.recv_fds(worker, _NUMBER.size, _FILES_MAX)

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import importlib
 import sys
-from typing import Any, Callable
+from collections.abc import Callable
+from typing import Any
 
 _PATCHED_MODULES = ("os", "queue", "select", "signal", "socket", "ssl", "subprocess", "time")
 

@@ -119,7 +119,7 @@ class HeldEnds:
         """What to send instead of the attempt's ``last`` report, which has got the advice to replay. A refused end is
         dealt with first, or the replay would run its step again, and meet the same refusal."""
         end = self._ends.pop(run, None)
-        body = {"awaited": [], "seen_number": 0 if end is None else end.mark["number"] - 1}
+        body: dict[str, Any] = {"awaited": [], "seen_number": 0 if end is None else end.mark["number"] - 1}
         replay = Report("suspended", body, usage=last.usage, source_hash=last.source_hash)
         if end is None or end.refusal is None:
             return replay

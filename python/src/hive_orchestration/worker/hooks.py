@@ -7,11 +7,19 @@ import functools
 import inspect
 import logging
 import os
+from collections.abc import Awaitable, Callable, Sequence
 from concurrent import futures
-from contextlib import AsyncExitStack, ExitStack, asynccontextmanager, contextmanager
+from contextlib import (
+    AbstractAsyncContextManager,
+    AbstractContextManager,
+    AsyncExitStack,
+    ExitStack,
+    asynccontextmanager,
+    contextmanager,
+)
 from dataclasses import dataclass, field
 from types import TracebackType
-from typing import Any, AsyncContextManager, Awaitable, Callable, ContextManager, List, Optional, Sequence
+from typing import Any
 
 from ..base import framework
 from ..context import Context
@@ -24,7 +32,7 @@ _log = logging.getLogger("hive_orchestration.worker")
 
 _ASYNC_STOP_SECONDS = 10.0  # a hung function may be blocking the loop
 
-Around = Callable[[Context], ContextManager[Any]]
+Around = Callable[[Context], AbstractContextManager[Any]]
 """Makes the context manager that one task runs in."""
 
 OnFailure = Callable[[Context, BaseException], None]
@@ -38,19 +46,19 @@ LoopSource = Callable[[], asyncio.AbstractEventLoop]
 class Hooks:
     """The hooks of one worker, in the order of their registration."""
 
-    start: List[Callable[[], Any]] = field(default_factory=list)
-    stop: List[Callable[[], Any]] = field(default_factory=list)
-    around: List[Callable[[Context], Any]] = field(default_factory=list)
+    start: list[Callable[[], Any]] = field(default_factory=list)
+    stop: list[Callable[[], Any]] = field(default_factory=list)
+    around: list[Callable[[Context], Any]] = field(default_factory=list)
     """Each is a generator function or makes a context manager, plain or async."""
-    failure: List[Callable[[Context, Any], Any]] = field(default_factory=list)
-    before_import: List[Callable[[], Any]] = field(default_factory=list)
+    failure: list[Callable[[Context, Any], Any]] = field(default_factory=list)
+    before_import: list[Callable[[], Any]] = field(default_factory=list)
     """A spawned child calls these before it imports the modules with the task functions."""
     has_program_hooks: bool = False
     """After :meth:`with_builtins`: whether the program has added to ``around``."""
 
     def with_builtins(self, options: WorkerOptions) -> Hooks:
         """A copy with the package's own hooks around tasks."""
-        around: List[Around] = [continuing_trace] if has_opentelemetry() else []
+        around: list[Around] = [continuing_trace] if has_opentelemetry() else []
         if options.capture_output:
             around.append(capturing_all_threads if options.processes else capturing)
         if framework.installed is not None:
@@ -58,11 +66,11 @@ class Hooks:
         lists = list(self.start), list(self.stop), around + self.around, list(self.failure)
         return Hooks(*lists, has_program_hooks=bool(self.around))
 
-    def around_on(self, loop: LoopSource) -> List[Around]:
+    def around_on(self, loop: LoopSource) -> list[Around]:
         """The hooks around tasks, with the async ones bound to the loop."""
         return [functools.partial(_make_manager, _as_manager(hook), loop) for hook in self.around]
 
-    def failure_on(self, loop: LoopSource) -> Optional[OnFailure]:
+    def failure_on(self, loop: LoopSource) -> OnFailure | None:
         """The failure hooks as one function, with the async ones bound to the loop; None if there are none."""
 
         def call_all(context: Context, failure: BaseException) -> None:
@@ -92,20 +100,20 @@ class OnLoop:
     """Lets a plain function run inside an async context manager. One asyncio task enters and leaves ``manager``, as
     cancel scopes and context variables require."""
 
-    def __init__(self, manager: AsyncContextManager[Any], loop: LoopSource) -> None:
+    def __init__(self, manager: AbstractAsyncContextManager[Any], loop: LoopSource) -> None:
         self.manager = manager
         self._loop = loop
 
     def __enter__(self) -> None:
         entered: futures.Future[Any] = futures.Future()
         self._process = os.getpid()
-        self._ended: futures.Future[Optional[BaseException]] = futures.Future()
+        self._ended: futures.Future[BaseException | None] = futures.Future()
         self._left = asyncio.run_coroutine_threadsafe(framework.await_in_scope(self._hold(entered)), self._loop())
         futures.wait([entered, self._left], return_when=futures.FIRST_COMPLETED)
         if not entered.done():
             raise self._left.result() or RuntimeError("the hook did not start")
 
-    def __exit__(self, _kind: object, failure: Optional[BaseException], where: Optional[TracebackType]) -> bool:
+    def __exit__(self, _kind: object, failure: BaseException | None, where: TracebackType | None) -> bool:
         if self._process != os.getpid():  # the function forked, and this child has no loop
             return False
         self._ended.set_result(failure)
@@ -117,7 +125,7 @@ class OnLoop:
         raised.__traceback__ = where
         return False
 
-    async def _hold(self, entered: futures.Future[Any]) -> Optional[BaseException]:
+    async def _hold(self, entered: futures.Future[Any]) -> BaseException | None:
         """Returns the exception that leaves the manager, because a SystemExit must not reach the loop."""
         try:
             async with self.manager:
@@ -135,14 +143,14 @@ class SwallowWatch:
 
     def __init__(self, swallowed: Callable[[BaseException], None]) -> None:
         self._swallowed = swallowed
-        self._seen: Optional[BaseException] = None
+        self._seen: BaseException | None = None
 
-    def inside_hook(self, _kind: object, failure: Optional[BaseException], _where: object) -> None:
+    def inside_hook(self, _kind: object, failure: BaseException | None, _where: object) -> None:
         """The exit callback to push after each hook."""
         if failure is not None:
             self._seen = failure
 
-    def outside_hooks(self, _kind: object, failure: Optional[BaseException], _where: object) -> None:
+    def outside_hooks(self, _kind: object, failure: BaseException | None, _where: object) -> None:
         """The exit callback to push before the first hook."""
         seen, self._seen = self._seen, None
         if seen is not None and failure is None:
@@ -187,13 +195,13 @@ def _as_manager(hook: Callable[[Context], Any]) -> Callable[[Context], Any]:
     return contextmanager(hook) if inspect.isgeneratorfunction(hook) else hook
 
 
-def _make_manager(hook: Callable[[Context], Any], loop: LoopSource, context: Context) -> ContextManager[Any]:
+def _make_manager(hook: Callable[[Context], Any], loop: LoopSource, context: Context) -> AbstractContextManager[Any]:
     made = hook(context)
-    manager: ContextManager[Any] = OnLoop(made, loop) if hasattr(made, "__aenter__") else made
+    manager: AbstractContextManager[Any] = OnLoop(made, loop) if hasattr(made, "__aenter__") else made
     return manager
 
 
-def _call(hook: Callable[[], Any], loop: LoopSource, timeout: Optional[float] = None) -> None:
+def _call(hook: Callable[[], Any], loop: LoopSource, timeout: float | None = None) -> None:
     returned = hook()
     if inspect.isawaitable(returned):
         raised = asyncio.run_coroutine_threadsafe(_awaited(returned), loop()).result(timeout)
@@ -201,7 +209,7 @@ def _call(hook: Callable[[], Any], loop: LoopSource, timeout: Optional[float] = 
             raise raised
 
 
-async def _awaited(awaitable: Awaitable[Any]) -> Optional[BaseException]:
+async def _awaited(awaitable: Awaitable[Any]) -> BaseException | None:
     """Returns a SystemExit or KeyboardInterrupt, which would end the loop."""
     try:
         await framework.await_in_scope(awaitable)

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import asyncio
 import gc
-from collections.abc import Awaitable
+from collections.abc import Awaitable, Callable
 from concurrent import futures
 from contextlib import suppress
-from typing import Any, Callable
+from typing import Any
 from weakref import WeakSet
 
 from ..durable.event_loop.activity import unowned_variables

@@ -6,8 +6,9 @@ import math
 import os
 import re
 import select
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, Collection, Dict, Mapping, Optional, Sequence, Tuple, Union
+from typing import Any
 
 from ..base import system
 from ..client import Client, chosen_client
@@ -33,13 +34,13 @@ _APP_LENGTH_MAX = 64
 class WorkerOptions:
     """The arguments of :class:`Worker`, which describes them. Raises InvalidArgumentError for a wrong one."""
 
-    capabilities: Tuple[str, ...]
+    capabilities: tuple[str, ...]
     slots: int
     role: str
-    labels: Dict[str, str]
-    queues: Tuple[str, ...]
-    url: Union[str, Sequence[str], None]
-    token: Optional[str]
+    labels: dict[str, str]
+    queues: tuple[str, ...]
+    url: str | Sequence[str] | None
+    token: str | None
     drain_timeout: float
     prefetch_max: int
     grace: float
@@ -48,7 +49,7 @@ class WorkerOptions:
     process_memory_max: int
     kill_grace: float
     capture_output: bool
-    resources: Dict[str, str]
+    resources: dict[str, str]
     idle_exit: float
     lifetime: float
     cgroup: str
@@ -56,7 +57,7 @@ class WorkerOptions:
     start_method: str = "fork"
     check_modules: bool = False
     version: str = ""
-    submitter_token: Optional[str] = field(default=None, repr=False)
+    submitter_token: str | None = field(default=None, repr=False)
     app: str = ""
     schedules: bool = True
     sentry: bool = True
@@ -133,7 +134,7 @@ class WorkerOptions:
             and all(self.resources.get(name, "0") not in ("0", "[]") for name in pools)
         )
 
-    def detect(self) -> Tuple[Dict[str, str], GpuAssignment]:
+    def detect(self) -> tuple[dict[str, str], GpuAssignment]:
         """The pools to offer on this machine, and how tasks get its GPUs."""
         machine = find_gpus()
         pools = {**detect_resources(gpus=machine), **self.resources}
@@ -141,9 +142,9 @@ class WorkerOptions:
             machine, pools.get("gpus", ""), cuda_indexes=self.cuda_indexes, combine_mig_slices=self.combine_mig_slices
         )
 
-    def spec(self) -> Dict[str, Any]:
+    def spec(self) -> dict[str, Any]:
         """The part of the registration that these options decide, without the pools."""
-        spec: Dict[str, Any] = {
+        spec: dict[str, Any] = {
             "role": self.role,
             "capabilities": self.capabilities,
             "labels": self.labels,

@@ -12,8 +12,9 @@ import socket
 import threading
 import time
 from collections import deque
+from collections.abc import Callable, Mapping
 from contextlib import nullcontext, suppress
-from typing import Any, Callable, Deque, Dict, Mapping, NamedTuple, Optional, Set, Tuple
+from typing import Any, NamedTuple
 
 from ..authoring.tasks import TaskFunction
 from ..base import framework
@@ -55,7 +56,7 @@ class _TaskMessage(NamedTuple):
 class _Process:
     """One child. Raises OSError or EOFError once it has died."""
 
-    def __init__(self, forker: Forker, grant: Any = None, group: Optional[MemoryGroup] = None) -> None:
+    def __init__(self, forker: Forker, grant: Any = None, group: MemoryGroup | None = None) -> None:
         """A child with a ``grant`` applies it before the start hooks, and runs only that task."""
         self._forker = forker
         self.tasks, their_tasks = _connected_pair()
@@ -75,7 +76,7 @@ class _Process:
         self.is_ready = False
         self.is_spent = False
         """Whether the child takes no more tasks."""
-        self.descendants: Optional[Descendants] = None
+        self.descendants: Descendants | None = None
         """Set while the child runs a task with resources. They are killed with the child."""
         try:
             if group is not None:
@@ -119,7 +120,7 @@ class _Process:
                     self._hung, new = json.loads(self._stops.recv_bytes())
                     for name, stack in new:
                         _log.warning(HUNG_LINE, name, stack)
-            except (OSError, EOFError):  # it has died
+            except OSError, EOFError:  # it has died
                 self._hung = []
         return self._hung
 
@@ -144,7 +145,7 @@ class _Process:
                     descendants.kill_tree()
                 kill_group(self._pid)
 
-    def end(self, seconds: float, await_group: Optional[Callable[[int], None]] = None) -> Optional[int]:
+    def end(self, seconds: float, await_group: Callable[[int], None] | None = None) -> int | None:
         """Give the child this long to exit, then kill it. Returns its exit code if that is known. ``await_group`` gets
         the id of the killed process group, while that id cannot be reused."""
         with suppress(OSError):
@@ -174,7 +175,7 @@ class Processes:
         hooks: Hooks,
         options: WorkerOptions,
         fail: Callable[[HiveError], None],
-        recipe: Optional[Recipe] = None,
+        recipe: Recipe | None = None,
         *,
         gpus: GpuAssignment,
     ) -> None:
@@ -188,17 +189,17 @@ class Processes:
             if framework.installed is not None:
                 framework.installed.before_fork()
             _warn_of_threads()
-        load = functools.partial(nullcontext, Program(functions, hooks, options)) if recipe is None else recipe.load
+        load = (lambda: nullcontext(Program(functions, hooks, options))) if recipe is None else recipe.load
         groups = self._groups = MemoryGroups.find(options.cgroup)
         self._forker = Forker(
             functools.partial(run_child, load), groups.remover() if groups else None, is_spawned=recipe is not None
         )
-        self._idle: Deque[_Process] = deque()
+        self._idle: deque[_Process] = deque()
         self._lock = threading.Lock()  # guards _busy and _killed
-        self._busy: Dict[Run, _Process] = {}
-        self._killed: Set[Run] = set()
+        self._busy: dict[Run, _Process] = {}
+        self._killed: set[Run] = set()
         self._lingering = Lingering()
-        self._leaving: Set[threading.Thread] = set()  # each waits for a replaced child to exit
+        self._leaving: set[threading.Thread] = set()  # each waits for a replaced child to exit
         try:
             self._idle.extend(_Process(self._forker) for _ in range(options.processes))
             for process in self._idle:
@@ -270,7 +271,7 @@ class Processes:
             self._idle.append(process)
         return report
 
-    def _call_alone(self, run: Run, message: _TaskMessage, grant: Any, group: Optional[MemoryGroup]) -> Report:
+    def _call_alone(self, run: Run, message: _TaskMessage, grant: Any, group: MemoryGroup | None) -> Report:
         """Run a task in a child of its own, which has ended when this returns."""
         try:
             process = _Process(self._forker, grant, group)
@@ -287,7 +288,7 @@ class Processes:
                 report = self._follow(run, process, group)
         except _StartError as failure:
             broken = failure
-        except (OSError, EOFError):
+        except OSError, EOFError:
             pass
         was_killed = self._release(run)
         # Version 1 of cgroups kills only the largest process, and the function may not have noticed.
@@ -309,7 +310,7 @@ class Processes:
             return self._give_back(run, broken)
         return run.crashed((group.describe_kill() if group else "") or _describe_exit(code))
 
-    def _end(self, process: _Process, run: Run, seconds: float) -> Optional[int]:
+    def _end(self, process: _Process, run: Run, seconds: float) -> int | None:
         """As ``process.end``, but also waits for the child's subprocesses, which may still use the task's shares."""
 
         def await_all(leader: int) -> None:
@@ -351,7 +352,7 @@ class Processes:
             thread.join()
         self._forker.close()
 
-    def _send(self, run: Run, message: _TaskMessage) -> Optional[_Process]:
+    def _send(self, run: Run, message: _TaskMessage) -> _Process | None:
         """Hand the task to an idle child, or to a new one. A child that died while idle is not the task's fault.
         Returns None if the task was asked to stop meanwhile."""
         while True:
@@ -368,7 +369,7 @@ class Processes:
                     self._idle.append(process)
                     return None
                 process.send_task(message)
-            except (_StartError, OSError, EOFError):
+            except _StartError, OSError, EOFError:
                 was_killed = self._release(run)
                 process.end(0.0)
                 if was_killed or not was_idle:
@@ -376,7 +377,7 @@ class Processes:
             else:
                 return process
 
-    def _take_idle(self) -> Optional[_Process]:
+    def _take_idle(self) -> _Process | None:
         try:
             process = self._idle.pop()
         except IndexError:
@@ -401,9 +402,9 @@ class Processes:
         self._leaving.add(thread)
         thread.start()
 
-    def _follow(self, run: Run, process: _Process, group: Optional[MemoryGroup] = None) -> Report:
-        relay: Optional[Relay] = None
-        deadlines: Dict[str, float] = {}
+    def _follow(self, run: Run, process: _Process, group: MemoryGroup | None = None) -> Report:
+        relay: Relay | None = None
+        deadlines: dict[str, float] = {}
         try:
             while True:
                 kind, *details = self._receive(run, process, deadlines)
@@ -432,7 +433,7 @@ class Processes:
             if relay is not None:
                 relay.close()
 
-    def _receive(self, run: Run, process: _Process, deadlines: Dict[str, float]) -> Any:
+    def _receive(self, run: Run, process: _Process, deadlines: dict[str, float]) -> Any:
         """The child's next message. Kills the child if its workflow has not given a try up by the step's deadline,
         because the try blocks the child, or no undo may overtake it."""
         while not deadlines or process.tasks.poll(min(deadlines.values()) - time.monotonic()):
@@ -479,12 +480,12 @@ def _warn_of_threads() -> None:
         )
 
 
-def _connected_pair() -> Tuple[Channel, socket.socket]:
+def _connected_pair() -> tuple[Channel, socket.socket]:
     ours, theirs = socket.socketpair()
     return Channel(ours.detach()), theirs
 
 
-def _describe_exit(code: Optional[int]) -> str:
+def _describe_exit(code: int | None) -> str:
     if code is None:
         return "the task's process died"
     if code >= 0:

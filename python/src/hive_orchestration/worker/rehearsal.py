@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from concurrent import futures
 from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass
-from typing import Any, Callable
+from typing import Any
 
 from ..authoring.tasks import TaskFunction
 from ..base.loop_thread import LoopThread

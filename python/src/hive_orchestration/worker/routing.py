@@ -6,7 +6,7 @@ typescript/src/worker/routing.ts does the same.
 from __future__ import annotations
 
 import logging
-from typing import Callable
+from collections.abc import Callable
 
 from ..errors import HiveError, NotFoundError
 

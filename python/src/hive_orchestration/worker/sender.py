@@ -148,7 +148,7 @@ class Sender:
         session.note_heard(batch.made_at)
         self._worker.heed_tasks(session, answer, keep, batch.made_at)
         again: list[Queued] = []
-        for report, item in zip(batch.reports, answer["items"]):
+        for report, item in zip(batch.reports, answer["items"], strict=False):
             if item.get("status"):
                 again += self._after_refusal(report, item)
             else:

@@ -23,12 +23,10 @@ from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from ..context import Context, TaskError
 from ..durable.results.values import members_of
-
-Method = TypeVar("Method", bound=Callable[..., Any])
 
 _FLUSH_SECONDS = 2.0
 _REMEMBERED_MAX = 16  # each exception keeps the variables of its traceback alive
@@ -68,7 +66,7 @@ class _OwnReports:
 _own_reports: ContextVar[_OwnReports] = ContextVar("hive_sentry_reports")
 
 
-def in_own_scope(execute: Method) -> Method:
+def in_own_scope[Method: Callable[..., Any]](execute: Method) -> Method:
     """Decorates a method that runs an attempt, so that its tags, user and breadcrumbs reach no other task's events."""
 
     def scoped(sdk: Any, attempt: Context) -> Any:

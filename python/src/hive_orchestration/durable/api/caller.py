@@ -9,10 +9,10 @@ import sys
 import threading
 import time
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from inspect import Parameter
-from typing import Any, Callable, NoReturn
+from typing import Any, NoReturn
 
 from ...authoring.tasks import TaskFunction
 from ...base.running_loop import running_loop
@@ -351,7 +351,7 @@ def spellings_of(replayer: Replayer, function: Any, args: Sequence[Any], kwargs:
         is_task = isinstance(function, TaskFunction)
         signature = function.signature._signature if is_task else signature_of(function, follow_wrapped=False)
         bound = signature.bind_partial(*args, **kwargs)
-    except (TypeError, ValueError):  # it has no signature, or the arguments do not fit
+    except TypeError, ValueError:  # it has no signature, or the arguments do not fit
         return
     positional, keywords = list(bound.args), bound.kwargs
     yield replayer.fingerprint(positional, keywords)

@@ -50,7 +50,7 @@ class ChangedArguments:
         names = sorted(kwargs)
         origins: list[object] = []
         mutable = []
-        for value, state in zip((*args, *(kwargs[name] for name in names)), map(hash, texts)):
+        for value, state in zip((*args, *(kwargs[name] for name in names)), map(hash, texts), strict=False):
             origin: object = state
             if id(type(value)) not in _IMMUTABLE:
                 origin = self._origin_of(value, state)
@@ -76,7 +76,7 @@ class ChangedArguments:
     def note_end(self, arguments: Sequence[Argument], states: Sequence[int]) -> None:
         """Notes the ``states`` in which a try has left its arguments. A changed argument keeps its origin."""
         changed = {}
-        for one, state in zip(arguments, states):
+        for one, state in zip(arguments, states, strict=False):
             self._in_use.pop(id(one.value), None)
             if state != one.state:
                 self._origins.pop(one.state, None)  # an object that has the old state from now on is another one

@@ -6,9 +6,9 @@ import asyncio
 import functools
 import json
 import uuid
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import datetime
-from typing import Any, Callable, NoReturn
+from typing import Any, NoReturn
 
 from ...authoring.signatures import KEPT_DEFAULTS, Signature
 from ...base.running_loop import running_loop

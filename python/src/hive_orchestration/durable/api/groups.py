@@ -50,7 +50,12 @@ class Siblings:
         """The calls for which the group only waits to raise another's error. Cleanup in a shield does not count."""
         if not self.has_failed():
             return []
-        made = [call for one, calls in zip(self.members, self._calls) if calls and not has_ended(one) for call in calls]
+        made = [
+            call
+            for one, calls in zip(self.members, self._calls, strict=False)
+            if calls and not has_ended(one)
+            for call in calls
+        ]
         return [call for call in (*made, *_awaited_calls(self.members)) if not call.is_cleanup]
 
 
@@ -114,9 +119,9 @@ def gathered(
         for future in futures if siblings else ():
             future.add_done_callback(ended.append)
         results: list[Any] = await asyncio.gather(*futures, return_exceptions=True)
-        result_of = dict(zip(futures, results))
+        result_of = dict(zip(futures, results, strict=False))
         failed = [result_of[one] for one in ended or futures if one.cancelled() or one.exception() is not None]
-        urgent = [one for one, future in zip(results, futures) if _unwinds(future)]
+        urgent = [one for one, future in zip(results, futures, strict=False) if _unwinds(future)]
         if urgent or (failed and not return_exceptions):
             raise (urgent or failed)[0]
         return results

@@ -9,9 +9,9 @@ import inspect
 import itertools
 import math
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from decimal import Decimal
-from typing import Any, Callable
+from typing import Any
 from uuid import UUID
 
 from ...reports.encoding import to_json
@@ -46,7 +46,7 @@ def shown_arguments(function: Callable[..., Any], args: Sequence[Any], kwargs: M
         # A decorator that adds an argument shifts the names.
         is_hidden = _is_wrapped(function) and any(map(_is_secret, (*names, rest)))
         named = {}
-        for name, value in zip(names, args):
+        for name, value in zip(names, args, strict=False):
             named[name] = _MASK if is_hidden else value
             is_hidden = is_hidden or callable(value)
         named.update({rest: _MASK} if len(args) > len(names) else {}, **kwargs)
@@ -79,7 +79,7 @@ def _parameters_of(function: Callable[..., Any]) -> tuple[Sequence[str], str]:
         return names[first : code.co_argcount], rest
     try:
         parameters = signature_of(function).parameters.values()
-    except (TypeError, ValueError):  # many built-in functions have no signature
+    except TypeError, ValueError:  # many built-in functions have no signature
         return (), "args"
     rest = next((one.name for one in parameters if one.kind is one.VAR_POSITIONAL), "args")
     return [one.name for one in parameters if one.kind in _POSITIONAL], rest
@@ -141,7 +141,7 @@ class _Copier:
             return self.members(value.items(), len(value), depth)
         if kind in (list, tuple, set, frozenset):
             more = len(value) - self._members_max
-            pairs = zip(itertools.chain([None], value), itertools.islice(value, self._members_max))
+            pairs = zip(itertools.chain([None], value), itertools.islice(value, self._members_max), strict=False)
             shown = [self._copy(_MASK if _labels_secret(previous) else one, depth) for previous, one in pairs]
             return [*shown, f"{_MORE} {more} more"] if more > 0 else shown
         if (fields := fields_of(kind)) is None or loads_lazily(kind) or hasattr(kind, "get_secret_value"):

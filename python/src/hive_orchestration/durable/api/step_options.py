@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import functools
 import threading
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from typing import Any, Callable, NamedTuple
+from typing import Any, NamedTuple
 
 from ...authoring.edition import check_options
 from ...errors import InvalidArgumentError
@@ -165,6 +165,6 @@ def _may_take_any(function: Callable[..., Any]) -> bool:
         return True
     try:
         parameters = signature_of(function, follow_wrapped=False).parameters
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return True
     return any(one.kind is one.VAR_KEYWORD for one in parameters.values())

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import asyncio
 import itertools
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from types import FunctionType
-from typing import Any, Callable
+from typing import Any
 
 from ...base.interpreter import held_by
 from ...base.running_loop import running_loop

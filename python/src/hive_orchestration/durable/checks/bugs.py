@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-from typing import Union
 
 from ...context import TaskError, TaskStoppedError
 from ...reports.failures import failure_report
@@ -11,7 +10,7 @@ from ..machine.policy import Policy
 from ..outcomes import Restarted
 from ..results.values import failed_number, members_of, misfit_signal
 
-Foreseen = Union[tuple[type[BaseException], ...], type[BaseException]]
+Foreseen = tuple[type[BaseException], ...] | type[BaseException]
 """A function's ``no_retry_on``."""
 
 STOPS = (TaskStoppedError, asyncio.CancelledError)

@@ -5,8 +5,8 @@ from __future__ import annotations
 import asyncio
 import contextvars
 import threading
-from collections.abc import Iterable, Iterator
-from typing import Any, Callable
+from collections.abc import Callable, Iterable, Iterator
+from typing import Any
 
 from ...base.running_loop import running_loop
 from ..machine.calls import Call
@@ -101,6 +101,6 @@ def branch_here() -> object:
 
 
 def cancel_count() -> int | None:
-    """How often the current task has been canceled. None without a task, and before Python 3.11."""
+    """How often the current task has been canceled. None without a task."""
     cancelling = getattr(branch_here(), "cancelling", None)
     return None if cancelling is None else int(cancelling())

@@ -7,8 +7,8 @@ import functools
 import threading
 import time
 import weakref
-from collections.abc import Iterable, Mapping, Sequence
-from typing import Any, Callable, NoReturn, Protocol, Union, cast
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import Any, NoReturn, Protocol, cast
 
 from ...base.compatibility import BLOCKING_TIMEOUT, has_blocking_timeouts
 from ...context import Context, TaskError
@@ -63,7 +63,7 @@ class Try(Protocol):
         """Carries out :class:`StopStep`. The caller holds the lock."""
 
 
-Chore = Union[Try, Send, None]
+Chore = Try | Send | None
 """The try to run or the record to send next for a thread's own step. Doing that itself is faster than handing it to
 another thread, and waiting."""
 

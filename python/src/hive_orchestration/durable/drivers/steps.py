@@ -11,11 +11,11 @@ import inspect
 import math
 import threading
 import time
-from collections.abc import Awaitable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from concurrent.futures import Future
 from contextlib import AbstractContextManager, suppress
 from types import FunctionType
-from typing import Any, Callable
+from typing import Any
 
 from ...base import framework
 from ...base.compatibility import is_outer_timeout

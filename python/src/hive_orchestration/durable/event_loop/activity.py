@@ -11,10 +11,10 @@ import contextvars
 import functools
 import itertools
 import math
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import suppress
-from typing import Any, Callable
+from typing import Any
 from weakref import WeakSet
 
 from ...base.awaiters import variables_of

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-from typing import Any, Callable
+from collections.abc import Callable
+from typing import Any
 
 from ...base.awaiters import awaited_by, chain_of, is_awaited
 from ...base.interpreter import gathered_by, is_in_unordered_join, unhandled_error_of

@@ -15,8 +15,8 @@ from __future__ import annotations
 import asyncio
 import functools
 import sys
-from collections.abc import Generator, Iterable, Iterator
-from typing import Any, Callable
+from collections.abc import Callable, Generator, Iterable, Iterator
+from typing import Any
 
 from ...base.awaiters import awaiters_of, children_of, woken_by
 from ...base.interpreter import override, waiter_of

@@ -25,7 +25,7 @@ def can_pause_here() -> bool:
 
 
 @types.coroutine
-def pause_here() -> Generator[Any, None, None]:
+def pause_here() -> Generator[Any]:
     """Returns when the :class:`Pausable` around the caller is awaited again."""
     yield _PAUSE
 

@@ -6,9 +6,8 @@ import asyncio
 import contextvars
 import functools
 import itertools
-import sys
-from collections.abc import Generator, Iterable
-from typing import TYPE_CHECKING, Any, Callable
+from collections.abc import Callable, Generator, Iterable
+from typing import TYPE_CHECKING, Any
 
 from ...base.awaiters import is_awaited
 from ...base.interpreter import callbacks_of, calling_module, on_ensure_future, override, unhandled_error_of, waiter_of
@@ -403,5 +402,4 @@ class PendingCall(Pending):
             self.__class__ = Pending  # type: ignore[assignment]
 
 
-if sys.version_info >= (3, 11):
-    on_ensure_future(PendingCall, PendingCall._become_future)
+on_ensure_future(PendingCall, PendingCall._become_future)

@@ -5,8 +5,8 @@ from __future__ import annotations
 import asyncio
 import weakref
 from collections import deque
+from collections.abc import Callable
 from contextlib import suppress
-from typing import Callable
 
 from ...base.interpreter import handles_of
 from ...base.running_loop import running_loop

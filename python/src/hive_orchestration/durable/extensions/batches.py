@@ -6,8 +6,8 @@ import asyncio
 import functools
 import inspect
 import weakref
-from collections.abc import Sequence
-from typing import Any, Callable
+from collections.abc import Callable, Sequence
+from typing import Any
 
 from ...base.awaiters import awaiters_of, chain_of
 from ...base.interpreter import override, unhandled_error_of
@@ -54,7 +54,9 @@ def cancel_losing_batches(
 ) -> None:
     """Cancels the batches that were passed straight to ``ctx.first``, once the race has ended. Nobody could await such
     a batch later, so it must give its signals back."""
-    batches = [future for one, future in zip(members, futures) if inspect.iscoroutine(one) and one in _coroutines]
+    batches = [
+        future for one, future in zip(members, futures, strict=False) if inspect.iscoroutine(one) and one in _coroutines
+    ]
 
     def cancel(_: object) -> None:
         if race.cancelled() or race.exception() is None:  # an exception unwinds the batches too

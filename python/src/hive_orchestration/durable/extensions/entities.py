@@ -7,8 +7,8 @@ import functools
 import inspect
 import json
 from collections import Counter
-from collections.abc import Mapping
-from typing import Any, Callable, Optional
+from collections.abc import Callable, Mapping
+from typing import Any, Optional
 
 from ...authoring.signatures import KEPT_DEFAULTS, Signature
 from ...base.running_loop import running_loop
@@ -406,7 +406,9 @@ def _value_codec(handler: Handler) -> Codec | None:
     if parameter is None:  # it takes *args
         return None
     hint = Hints(handler).resolve(parameter.annotation)
-    codec = Codec.of(Optional[hint] if parameter.default is None and hint is not Any else hint, "value", is_strict=True)
+    if parameter.default is None and hint is not Any:
+        hint = Optional[hint]  # noqa: UP045 - not every hint supports |
+    codec = Codec.of(hint, "value", is_strict=True)
     return None if codec is None or codec._unsupported else codec
 
 

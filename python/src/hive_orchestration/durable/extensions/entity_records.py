@@ -5,8 +5,8 @@ from __future__ import annotations
 import json
 import re
 from collections import deque
-from collections.abc import Collection
-from typing import Any, Callable
+from collections.abc import Callable, Collection
+from typing import Any
 
 from ...messages.entries import COMPLETED, STEP, Entry, Key, suffixed_name
 from ...reports.failures import sendable

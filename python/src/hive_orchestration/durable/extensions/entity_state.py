@@ -283,7 +283,7 @@ def _contains(given: Any, wanted: Any, saved: Any) -> bool:
         return all(key in given and _contains(given[key], wanted[key], old[key]) for key in wanted if key in old)
     if isinstance(wanted, list) and isinstance(given, list):
         olds = saved if isinstance(saved, list) and len(saved) == len(wanted) else wanted
-        return len(given) >= len(wanted) and all(map(_contains, given, wanted, olds))
+        return len(given) >= len(wanted) and all(map(_contains, given, wanted, olds, strict=False))
     return bool(given == wanted)
 
 
@@ -297,7 +297,7 @@ def _check_fields(kept: Any, saved: Any, path: str = PARAMETER) -> None:
                 problem = f"{path}.{key:.40} is stored, but the state no longer has that field, so it would be lost"
                 raise InvalidArgumentError(problem, field=PARAMETER, next_step=_MIGRATION)
     elif isinstance(kept, list) and isinstance(saved, list) and len(kept) == len(saved):
-        for index, (one, other) in enumerate(zip(kept, saved)):
+        for index, (one, other) in enumerate(zip(kept, saved, strict=False)):
             _check_fields(one, other, f"{path}[{index}]")
 
 
@@ -335,7 +335,7 @@ def _check_bounds(given: Any, rebuilt: Any, path: str) -> None:
     if isinstance(given, dict) and isinstance(rebuilt, dict):
         parts = ((key, part, rebuilt.get(key)) for key, part in given.items())
     elif isinstance(given, (list, tuple, deque)) and isinstance(rebuilt, (list, tuple, deque)):
-        parts = ((index, *pair) for index, pair in enumerate(zip(given, rebuilt)))
+        parts = ((index, *pair) for index, pair in enumerate(zip(given, rebuilt, strict=False)))
     elif not isinstance(given, _DATA):
         names = fields_of(type(given)) or ()
         parts = ((name, _bounded_field(given, name), getattr(rebuilt, name, None)) for name in names)
@@ -400,7 +400,7 @@ def _difference(given: Any, rebuilt: Any, path: str) -> str:
             return f"{path} has a key of the type {type(changed[0]).__name__}, which would become another key"
         parts = [(part, rebuilt[key], f"{path}[{key!r:.40}]") for key, part in given.items()]
     elif isinstance(given, (list, tuple)) and len(given) == len(rebuilt):
-        parts = [(*pair, f"{path}[{index}]") for index, pair in enumerate(zip(given, rebuilt))]
+        parts = [(*pair, f"{path}[{index}]") for index, pair in enumerate(zip(given, rebuilt, strict=False))]
     else:
         return "" if given == rebuilt else f"{path} would get another value"
     return next(filter(None, (_difference(*part) for part in parts)), "")

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import contextvars
 import inspect
-from collections.abc import Coroutine, Generator
-from typing import Any, Callable
+from collections.abc import Callable, Coroutine, Generator
+from typing import Any
 
 from ..extension import Suspended
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import marshal
 import threading
 from collections import OrderedDict
-from collections.abc import Iterable, Mapping
-from typing import Any, Callable, NamedTuple
+from collections.abc import Callable, Iterable, Mapping
+from typing import Any, NamedTuple
 
 _PART_BYTES = 48  # what Python adds to each part
 _JOURNAL_BYTES = 400

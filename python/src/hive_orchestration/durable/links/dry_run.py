@@ -5,10 +5,10 @@ from __future__ import annotations
 import asyncio
 import contextvars
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import Future
 from dataclasses import dataclass, field
-from typing import Any, Callable
+from typing import Any
 
 from ...authoring.tasks import TaskFunction
 from ...context import Context
@@ -215,5 +215,7 @@ def assignment_of(journal: Any, *, is_structured: bool = False) -> dict[str, Any
     page = page_of(journal)
     if "step_key_prefix" not in page and any(one.get("digest") or one.get("is_marker") for one in page["entries"]):
         page = {"step_key_prefix": "replay/0", "is_structured": is_structured, "is_guarded": True, **page}
-    run = {name: page[name] for name in ("step_key_prefix", "is_structured", "is_guarded") if name in page}
+    run: dict[str, Any] = {
+        name: page[name] for name in ("step_key_prefix", "is_structured", "is_guarded") if name in page
+    }
     return {**run, "journal": page}

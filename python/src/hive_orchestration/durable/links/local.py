@@ -5,10 +5,10 @@ from __future__ import annotations
 import contextvars
 import json
 import threading
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from datetime import datetime, timedelta, timezone
-from typing import Any, Callable
+from datetime import UTC, datetime, timedelta
+from typing import Any
 
 from ...authoring.tasks import TaskFunction
 from ...base.running_loop import separate_loop
@@ -33,7 +33,7 @@ from ..outcomes import Approval
 from ..results.values import encoded
 from .link import Answer, Item
 
-_LAST_TIME = datetime(9000, 1, 1, tzinfo=timezone.utc)
+_LAST_TIME = datetime(9000, 1, 1, tzinfo=UTC)
 _KEPT_FIELDS = ("digest", "position", "is_marker", "is_memo", "is_inserted", "is_shielded", "undo")
 _PERSISTENT_TRIES_MAX = 10
 
@@ -160,7 +160,7 @@ class LocalLink:
             answer.set_exception(failure)
 
     def _now(self) -> datetime:
-        return datetime.now(timezone.utc) + self._skipped
+        return datetime.now(UTC) + self._skipped
 
     def _close(self, key: Key, **fields: Any) -> dict[str, Any]:
         flags = self._entries.get(key) or {}

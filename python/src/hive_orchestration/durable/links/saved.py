@@ -96,7 +96,7 @@ def _entry_problems(path: str, fields: Any) -> Iterator[str]:
         yield from _misfit(f"{path}.value", fields.get("value"), _OBJECT)
     try:
         rebuilt(entry, None)
-    except (AttributeError, TypeError, ValueError):
+    except AttributeError, TypeError, ValueError:
         yield f"{path}.value does not fit its content_type, got {fields.get('value')!r:.80}"
 
 

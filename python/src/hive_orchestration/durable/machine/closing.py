@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable
-from typing import Callable
+from collections.abc import Callable, Container, Iterable
 
 from ...messages.entries import FAILED, STEP, Key
 from .calls import Call, Group, Wait

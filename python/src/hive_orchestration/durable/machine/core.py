@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Container, Iterable, Mapping
-from typing import Any, Callable
+from collections.abc import Callable, Container, Iterable, Mapping
+from typing import Any
 
 from ...messages.entries import APPROVAL, CALL, CANCELED, COMPLETED, FAILED, STEP, WITHDRAWN, Key
 from ...reports.advice import FAIL_STEP, STOP_ATTEMPT

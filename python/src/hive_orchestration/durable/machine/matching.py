@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-from typing import Callable
+from collections.abc import Callable, Iterable
 
 from ...messages.entries import SIGNAL, STEP, Entry, Key, check_name
 from ..digests import digest

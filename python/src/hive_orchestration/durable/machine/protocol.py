@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import enum
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, Callable, NamedTuple, Union
+from typing import Any, NamedTuple
 
 from ...messages.entries import Key
 from .calls import Call, Wait
@@ -113,7 +113,7 @@ class Release:
 
 
 WAKE, RELEASE = Wake(), Release()
-Action = Union[Send, RunStep, StopStep, Warn, Wake, Release]
+Action = Send | RunStep | StopStep | Warn | Wake | Release
 
 
 # ---- Verdicts: ``at_rest`` returns one.
@@ -159,7 +159,7 @@ class Keep(NamedTuple):
     wait: Wait
 
 
-Verdict = Union[Deliver, AnnounceCancel, Idle, Stuck, Settled, End, Keep]
+Verdict = Deliver | AnnounceCancel | Idle | Stuck | Settled | End | Keep
 
 
 # ---- Questions: ``at_rest`` asks them only when it needs to, because the answers are expensive.

@@ -5,7 +5,7 @@ from __future__ import annotations
 import itertools
 from collections import deque
 from collections.abc import Mapping
-from typing import Any, Optional
+from typing import Any
 
 from ...messages.entries import SIGNAL, Key
 from .calls import Call
@@ -14,7 +14,7 @@ from .protocol import Action, Send
 from .published import Update
 from .signals import Signals
 
-Unanswered = tuple[bool, Optional[Update]]
+Unanswered = tuple[bool, Update | None]
 """A record on its way: whether its answer leaves out the entries that have closed meanwhile, and its update."""
 
 

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Collection, Mapping
-from typing import Any, Callable
+from collections.abc import Callable, Collection, Mapping
+from typing import Any
 
 from ...messages.entries import ASK, CALL, CANCELED, FAILED, STEP, Entry, Key
 from .calls import Call

@@ -60,10 +60,10 @@ def _losses(data: Any, value: Any) -> Iterator[_Loss]:
     elif isinstance(data, dict) and (keys := names_by_key(kind)):
         yield from _losses_of_instance(data, value, keys)
     elif isinstance(data, dict) and isinstance(value, Mapping):
-        for key, part in zip(data, value.values()):  # keys that are not strings keep their order
+        for key, part in zip(data, value.values(), strict=False):  # keys that are not strings keep their order
             yield from _losses(data[key], value.get(key, part))
     elif isinstance(value, (list, tuple)) or (isinstance(value, (set, frozenset)) and len({*map(type, value)}) == 1):
-        for item, part in zip(data, value):
+        for item, part in zip(data, value, strict=False):
             yield from _losses(item, part)
 
 

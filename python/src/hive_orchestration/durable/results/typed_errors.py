@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from copy import deepcopy
 from enum import Enum
-from typing import Any, NoReturn, TypeVar
+from typing import Any, NoReturn
 
 from ...base.interpreter import is_built_in
 from ...context import TaskError
@@ -20,7 +20,6 @@ from ..outcomes import StepFailed
 from .values import MARKS, Outcome, slots_of, standing_for
 
 Classes = tuple[type[Exception], ...]
-_Class = TypeVar("_Class", bound=type)
 
 _BYTES_MAX = 16 * 1024
 
@@ -112,7 +111,7 @@ def _with_enums(recorded: Mapping[str, Any]) -> Mapping[str, Any]:
             holder = holder[key]
         try:
             holder[last] = next(kind for kind in _subclasses(Enum) if type_name(kind) == member["class"])(holder[last])
-        except (StopIteration, ValueError):
+        except StopIteration, ValueError:
             holder[last] = _Omitted(str(member["path"][1]), "its enum is not imported, or lacks that value")
     return copy
 
@@ -188,9 +187,10 @@ def _class_of(lineage: Sequence[str], classes: Classes) -> type[Exception] | Non
     return None
 
 
-def _subclasses(kind: _Class) -> Iterator[_Class]:
+def _subclasses[Class: type](kind: Class) -> Iterator[Class]:
     """All subclasses, the newest first, because a reloaded module leaves its old classes behind."""
-    for subclass in reversed(type.__subclasses__(kind)):
+    subclasses: list[Any] = type.__subclasses__(kind)
+    for subclass in reversed(subclasses):
         yield subclass
         yield from _subclasses(subclass)
 
@@ -222,6 +222,6 @@ def _fields_of(failure: BaseException) -> Iterator[tuple[str, Any]]:
 def _is_json(value: Any) -> bool:
     try:
         _encode(value).encode()
-    except (TypeError, ValueError, RecursionError):
+    except TypeError, ValueError, RecursionError:
         return False
     return True

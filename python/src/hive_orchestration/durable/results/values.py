@@ -5,9 +5,9 @@ from __future__ import annotations
 import base64
 import functools
 import inspect
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from types import MemberDescriptorType
-from typing import Any, Callable, NamedTuple, TypeVar, get_args, get_origin
+from typing import Any, NamedTuple, get_args, get_origin
 
 from ...base.interpreter import json_encoder
 from ...errors import InvalidArgumentError, SignalTimeoutError, TaskCanceledError, TaskFailedError, cache_remedy
@@ -32,7 +32,6 @@ MARKS = ("_entry_number", "_is_withdrawal", "_signal")
 UNCHECKED: Any = object()
 """As a ``result_type``, turns off all checks of a signal's value, for an extension that rejects bad ones itself."""
 
-Failure = TypeVar("Failure", bound=BaseException)
 
 _DEPTH_MAX = 150  # the node takes 200 levels, and a state and its report add some
 _CODECS_MAX = 1024
@@ -140,7 +139,7 @@ def _cached_codec(hint: Any, is_strict: bool) -> Codec | None:
 def _declared_hint(function: Callable[..., Any]) -> Any:
     try:
         annotation = signature_of(function).return_annotation
-    except (TypeError, ValueError):  # many built-in functions have no signature
+    except TypeError, ValueError:  # many built-in functions have no signature
         return None
     if annotation is inspect.Signature.empty:
         return None
@@ -258,7 +257,7 @@ def _checked_signal_outcome(
     raise as_misfit(entry.key, failure)
 
 
-def as_misfit(signal: Key, failure: Failure) -> Failure:
+def as_misfit[Failure: BaseException](signal: Key, failure: Failure) -> Failure:
     """Marks ``failure`` as caused by the value of this signal."""
     vars(failure)["_signal"] = signal
     return failure
@@ -330,7 +329,7 @@ def _parts(
             yield from _parts(part, with_causes, seen, ends_at_entries=ends_at_entries)
 
 
-def standing_for(entry: Entry, failure: Failure) -> Failure:
+def standing_for[Failure: BaseException](entry: Entry, failure: Failure) -> Failure:
     """Marks ``failure`` as the outcome of ``entry``."""
     vars(failure)["_entry_number"] = entry.number
     return failure

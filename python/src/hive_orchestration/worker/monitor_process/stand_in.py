@@ -287,7 +287,7 @@ class _StandIn:
                 connection.sock = context.wrap_socket(connection.sock, server_hostname=server_name or url.hostname)
             connection.request(method, path, None if body is None else json.dumps(body), settings["headers"])
             return dict(json.load(connection.getresponse()))
-        except (OSError, TypeError, ValueError, http.client.HTTPException):
+        except OSError, TypeError, ValueError, http.client.HTTPException:
             return {}
         finally:
             connection.close()

@@ -60,7 +60,7 @@ class Mark:
                 str(stored[key]) for key in ("name", "app", "module", "task_type", "queue", "digest")
             )
             history = [str(one) for one in stored["history"]]
-        except (KeyError, TypeError, ValueError):
+        except KeyError, TypeError, ValueError:
             return None
         if name != spec["name"] or spec.get("apply_set", "") not in ("", APPLY_SET):
             return None

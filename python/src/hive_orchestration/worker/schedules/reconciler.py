@@ -83,7 +83,7 @@ class Reconciler:
         name = declaration.mark.name
         try:
             self._reconcile(declaration)
-        except (AlreadyExistsError, NotFoundError):
+        except AlreadyExistsError, NotFoundError:
             return
         except (InvalidArgumentError, FailedPreconditionError, PermissionDeniedError) as refusal:
             if isinstance(refusal, PermissionDeniedError) and not self.may("SetSchedule"):
@@ -246,7 +246,7 @@ class Reconciler:
             return self._client.ask(request, lambda answer: "a worker" if answer["is_declared"] else "")
         except NotFoundError:
             return ""
-        except (InvalidArgumentError, FailedPreconditionError):  # a node is older than release 1.3.0
+        except InvalidArgumentError, FailedPreconditionError:  # a node is older than release 1.3.0
             return None
 
     def _log_once(self, level: int, problem: str, name: str, details: str) -> None:

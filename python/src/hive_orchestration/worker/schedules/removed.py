@@ -65,6 +65,6 @@ def _is_missing(module: str) -> bool:
         if name not in sys.modules:
             try:
                 return importlib.util.find_spec(name) is None
-            except (ImportError, ValueError):
+            except ImportError, ValueError:
                 return True
     return False
