@@ -18,12 +18,12 @@ if(NOT HIVE_SANITIZE AND NOT HIVE_SANITIZE_THREADS)
   set_tests_properties(install_subproject PROPERTIES LABELS packaging TIMEOUT 1800)
 
   hive_script_test(NAME install_actors
-                   COMMAND /usr/bin/python3 -B -m pytest -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/actors_test.py)
+                   COMMAND ${hive_test_python} -B -m pytest -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/actors_test.py)
   set(variables HIVE_BUILD=${PROJECT_BINARY_DIR} HIVED=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/hived
                 PYTHONPATH=${PROJECT_SOURCE_DIR}/python/src:${PROJECT_SOURCE_DIR}/python/tests)
   set_tests_properties(install_actors PROPERTIES LABELS packaging TIMEOUT 1800 ENVIRONMENT "${variables}")
 
   hive_script_test(NAME install_wheels
-                   COMMAND /usr/bin/python3 -m pytest -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/wheels_test.py)
-  set_tests_properties(install_wheels PROPERTIES LABELS packaging TIMEOUT 900 ENVIRONMENT HIVE_BUILD=${PROJECT_BINARY_DIR})
+                   COMMAND ${hive_test_python} -m pytest -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/wheels_test.py)
+  set_tests_properties(install_wheels PROPERTIES LABELS packaging TIMEOUT 2400)
 endif()

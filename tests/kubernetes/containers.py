@@ -11,14 +11,13 @@ import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import IO, TypeVar
+from typing import IO
 
 REPOSITORY = Path(__file__).resolve().parents[2]
 PROGRAMS = Path(os.environ["HIVED"]).parent
-T = TypeVar("T")
 
 
-def eventually(check: Callable[[], T], seconds: float = 90) -> T:
+def eventually[T](check: Callable[[], T], seconds: float = 90) -> T:
     """Returns the first true result."""
     deadline = time.monotonic() + seconds
     while not (result := check()):

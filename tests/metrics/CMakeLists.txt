@@ -3,4 +3,4 @@ hive_test(metrics_tests SOURCES activity_file_test.cpp activity_test.cpp gzip_te
           LINKS hive::free_ports hive::metrics ZLIB::ZLIB)
 target_compile_definitions(metrics_tests PRIVATE HIVE_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 hive_script_test(NAME monitoring_queries
-                 COMMAND /usr/bin/python3 -B -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/queries_test.py)
+                 COMMAND ${hive_test_python} -B -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/queries_test.py)

@@ -1,10 +1,9 @@
 # See README.md. The install_package test builds the releases' C++ programs.
 hive_script_test(NAME release_version COMMAND ${PROJECT_SOURCE_DIR}/scripts/dev/releases/set-version --check)
-# Debian's Python, because it has the packages that `scripts/bootstrap --tests` installs.
 hive_script_test(NAME release_surface
-                 COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/surface/main.py --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+                 COMMAND ${hive_test_python} -B ${CMAKE_CURRENT_SOURCE_DIR}/surface/main.py --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 hive_script_test(NAME release_surface_can_fail
-                 COMMAND /usr/bin/python3 -B -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/surface)
+                 COMMAND ${hive_test_python} -B -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/surface)
 set_tests_properties(release_surface_can_fail PROPERTIES ENVIRONMENT HIVE_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 hive_script_test(NAME release_workload
                  COMMAND ${PROJECT_SOURCE_DIR}/scripts/dev/suites/test-python -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/workload)

@@ -70,7 +70,7 @@ def run_tests(runtime: Runtime, files: list[str], jobs: int, variables: dict[str
         status = subprocess.call(command, cwd=runtime.folder, env=os.environ | variables, stdin=subprocess.DEVNULL)
         try:
             outcomes = read_junit(report)
-        except (OSError, ET.ParseError):
+        except OSError, ET.ParseError:
             return Outcomes(failed=[f"the test runner exited with status {status}, and left no report"])
     if status != (1 if outcomes.failed else 0):
         outcomes.failed.append(f"the test runner exited with status {status}")

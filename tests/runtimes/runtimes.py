@@ -26,29 +26,24 @@ def _output_of(*command: str | Path) -> str:
 
 @dataclass(frozen=True)
 class Python:
-    """`version`: empty for the default Python. `library`: its name for scripts/dev/setup/tool."""
+    """`library`: its name for scripts/dev/setup/tool."""
 
-    version: str = ""
-    library: str = ""
+    library: str
     folder = ROOT / "python"
 
     def install(self) -> dict[str, str]:
         """Returns the environment variables that the commands need."""
-        libraries = [_output_of(TOOL, self.library)] if self.library else []
-        return {"PYTHONPATH": os.pathsep.join([str(HERE), str(ROOT / "python/src"), *libraries])}
+        return {"PYTHONPATH": os.pathsep.join([str(HERE), str(ROOT / "python/src"), _output_of(TOOL, self.library)])}
 
     def drivers(self) -> dict[str, Command]:
-        python = _output_of(*self._test_python(), "--path")
+        python = _output_of(TEST_PYTHON, "--path")
         return {mode: [python, HERE / "python_runtime.py", mode] for mode in ("threads", "async", "processes")}
 
     def tests(self, files: list[str], jobs: int, report: Path) -> Command:
         paths = sorted({path for start in files for path in self.folder.glob(f"tests/test_{start}*.py")})
         options = ["-q", "-p", "python_runtime", f"--numprocesses={jobs}", f"--junitxml={report}"]
         options += ["-c", "pyproject.toml"]
-        return [*self._test_python(), *options, *paths, HERE / "inside_workflow_test.py"] if paths else []
-
-    def _test_python(self) -> Command:
-        return [TEST_PYTHON, "--python", self.version] if self.version else [TEST_PYTHON]
+        return [TEST_PYTHON, *options, *paths, HERE / "inside_workflow_test.py"] if paths else []
 
 
 @dataclass(frozen=True)
@@ -69,9 +64,8 @@ class JavaScript:
 
     def tests(self, files: list[str], jobs: int, report: Path) -> Command:
         paths = sorted({path for start in files for path in self.folder.glob(f"tests/{start}*.test.ts")})
-        if not self.tool.startswith("node"):
-            paths = [path for path in paths if path.name != "interpreter.test.ts"]  # it tests Node's own internals
-        options = [f"--config={HERE / 'vitest.config.mjs'}", f"--minWorkers={jobs}", f"--maxWorkers={jobs}"]
+        paths = [path for path in paths if path.name != "interpreter.test.ts"]  # it tests Node's own internals
+        options = [f"--config={HERE / 'vitest.config.mjs'}", f"--maxWorkers={jobs}"]
         options += ["--reporter=dot", "--reporter=junit", f"--outputFile={report}"]
         return [*self._program(), "node_modules/vitest/vitest.mjs", "run", *options, *paths] if paths else []
 
@@ -84,9 +78,6 @@ Runtime = Python | JavaScript
 RUNTIMES: dict[str, Runtime] = {
     "uvloop": Python(library="uvloop-path"),
     "sentry": Python(library="sentry-path"),
-    "python-3.9": Python("3.9"),
-    "python-3.14": Python("3.14"),
-    "node-24": JavaScript("node-24-path"),
     "bun": JavaScript("bun-path", ("--bun", "--no-install")),
     "deno-2.5": JavaScript("deno-2.5-path", ("run", "--allow-all")),
     "deno-2.8": JavaScript("deno-2.8-path", ("run", "--allow-all")),

@@ -13,9 +13,6 @@ import urllib.request
 from collections.abc import Iterator
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parents[1] / "checks"))
-from project_files import use_node_20
-
 ROOT = Path(__file__).resolve().parents[3]
 CLIENTS = ROOT / "tests/generated_clients"
 TIMEOUT_S = 60
@@ -23,7 +20,6 @@ TIMEOUT_S = 60
 
 def npm_packages() -> Path:
     """Installs the packages of the TypeScript client unless they match the lock file, and returns node_modules."""
-    use_node_20()
     folder = CLIENTS / "typescript"
     installed = folder / "node_modules/.installed-lock"
     with (folder / "package-lock.json").open() as lock:

@@ -7,7 +7,7 @@ inside functions and under TYPE_CHECKING count.
 import graphlib
 import sys
 
-import grimp  # type: ignore[import]
+import grimp  # type: ignore[import-not-found]
 
 PACKAGE = "hive_orchestration"
 

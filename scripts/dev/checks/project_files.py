@@ -31,12 +31,6 @@ _INTERPRETER = re.compile(rb"#!.*\b(?:(?P<python>python3?)|(?P<shell>(?:ba|da)?s
 _GENERATED_FOLDER = re.compile(r"build[^/]*|hive-data|(.*/)?(node_modules|dist|__pycache__|\.\w+_cache|\.venv)")
 
 
-def use_node_20() -> None:
-    """Gives this process the PATH that node-20.sh gives a shell script."""
-    command = ["bash", "-ec", '. scripts/dev/setup/node-20.sh; printf %s "$PATH"']
-    os.environ["PATH"] = subprocess.run(command, cwd=ROOT, check=True, stdout=subprocess.PIPE, text=True).stdout
-
-
 def all_files(root: Path) -> list[Path]:
     if (root / ".git").exists():
         command = ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"]

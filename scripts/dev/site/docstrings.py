@@ -30,7 +30,7 @@ def link(owner: Any, name: str) -> str:
     first, dot, rest = name.partition(".")
     try:
         target = owner.modules_collection[owner.resolve(first) + dot + rest].canonical_path
-    except (KeyError, griffe.GriffeError):
+    except KeyError, griffe.GriffeError:
         target = name if first == owner.package.name else f"{owner.package.name}.{name}"
     return f'<autoref identifier="{target}" optional>`{name}`</autoref>'
 

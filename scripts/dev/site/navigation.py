@@ -16,7 +16,7 @@ class Entry:
 
     title: str
     page: str = ""
-    children: list["Entry"] = field(default_factory=list)
+    children: list[Entry] = field(default_factory=list)
     note: str = ""  # what the index says after the link, beginning with a colon
 
     def for_mkdocs(self) -> dict[str, Any]:

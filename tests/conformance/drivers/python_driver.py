@@ -239,7 +239,7 @@ class Task:
     async def _catching(self, block: dict[str, Any]) -> list[Any]:
         try:
             return await self.perform(block["actions"])
-        except (TaskCanceledError, TaskStoppedError, asyncio.CancelledError):
+        except TaskCanceledError, TaskStoppedError, asyncio.CancelledError:
             caught = "canceled"
         except ServiceError as failure:
             caught = f"{type(failure).__name__} {failure.code} {str(failure)[:50]}"
@@ -250,7 +250,7 @@ class Task:
     async def do_linger(self, gate: str) -> None:
         try:
             await self.do_wait(gate)
-        except (TaskStoppedError, asyncio.CancelledError):
+        except TaskStoppedError, asyncio.CancelledError:
             if MODE == "async":
                 # The stop flag can come before the cancel of the asyncio task, which must not end the wait either.
                 while not (self.folder / gate).exists():

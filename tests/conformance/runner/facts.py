@@ -132,7 +132,7 @@ class Facts:
             return self._readable(self._payload)
         try:
             return self._readable(json.loads(self._payload["stdout"]))
-        except (KeyError, ValueError):
+        except KeyError, ValueError:
             return self._payload
 
     def read_outputs(self) -> dict[str, str | dict[str, str]]:

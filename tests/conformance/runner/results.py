@@ -68,7 +68,7 @@ class Results:
         rows = [["SCENARIO", *(driver.name for driver in self._drivers)]]
         rows += [[one.title, *map(self._cell, self._verdicts[one.title].values())] for one in self._scenarios]
         widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-        return "\n".join("  ".join(map(str.ljust, row, widths)).rstrip() for row in rows)
+        return "\n".join("  ".join(map(str.ljust, row, widths, strict=False)).rstrip() for row in rows)
 
     def _problems(self) -> list[str]:
         problems = []

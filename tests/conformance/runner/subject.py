@@ -35,7 +35,7 @@ def _prefix_for(under: str) -> tuple[str, ...]:
         raise UnavailableError("needs a machine with two cores")
     try:
         subprocess.run([*prefix, "true"], stdin=subprocess.DEVNULL, capture_output=True, check=True)
-    except (OSError, subprocess.CalledProcessError):
+    except OSError, subprocess.CalledProcessError:
         raise UnavailableError(f"{' '.join(prefix)} does not work on this machine") from None
     return prefix
 

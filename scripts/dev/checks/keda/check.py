@@ -14,8 +14,8 @@ import sys
 from pathlib import Path
 from typing import Any
 
-import jsonschema  # type: ignore[import]
-import yaml  # type: ignore[import]
+import jsonschema  # type: ignore[import-untyped]
+import yaml  # type: ignore[import-untyped]
 
 
 def strict(schema: dict[str, Any]) -> dict[str, Any]:

@@ -30,7 +30,7 @@ class PythonSurface:
     exported: frozenset[str] = frozenset()  # the full names of what the package imports from its modules
 
     @classmethod
-    def read(cls, surface: str, source: str, init: str = "") -> "PythonSurface":
+    def read(cls, surface: str, source: str, init: str = "") -> PythonSurface:
         """From the texts of a surface.txt, of the release's package, and of that package's __init__.py."""
         names = {*re.findall(r"^python ([\w.]+)", surface, re.MULTILINE), "__version__", "__all__"}
         owners = {name.rpartition(".")[0] for name in names}

@@ -91,7 +91,7 @@ class Runner:
             pages = [f"tests/docs/test_examples.py::{PAGE_TEST}[{file}]" for file in files]
             return self._run([*pytest, *pages], ".", report, lambda case: case["name"][len(PAGE_TEST) :].strip("[]"))
         vitest = ["node_modules/.bin/vitest", "run", "--reporter=dot", "--reporter=junit", "--passWithNoTests"]
-        vitest += [f"--outputFile.junit={report}", f"--minWorkers={self.jobs}", f"--maxWorkers={self.jobs}"]
+        vitest += [f"--outputFile.junit={report}", f"--maxWorkers={self.jobs}"]
         vitest += ["-t", self.pattern] if self.pattern else []
         below = [file.removeprefix("typescript/") for file in files]
         return self._run(

@@ -11,7 +11,7 @@ from typing import Any
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[4] / "python/src/hive_orchestration/base"))
 
-from ports import reserve_port  # type: ignore[import]
+from ports import reserve_port  # type: ignore[import-not-found]
 
 NODES = (1, 2, 3)
 PATIENCE_S = 180
@@ -40,7 +40,7 @@ class Cluster:
         self.environment |= {"HIVE_ENDPOINT": ",".join(self.endpoints.values()), "TMPDIR": str(folder)}
         self.environment["HIVE_URL"] = ",".join(f"http://{address}" for address in self.http_addresses.values())
 
-    def __enter__(self) -> "Cluster":
+    def __enter__(self) -> Cluster:
         return self
 
     def __exit__(self, *_: object) -> None:

@@ -15,7 +15,7 @@ from typing import Any
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[4] / "python/src/hive_orchestration/base"))
 
-from ports import reserve_port  # type: ignore[import]
+from ports import reserve_port  # type: ignore[import-not-found]
 
 START_PATIENCE_S = 120
 # A node ends itself 8 s after SIGTERM, so a longer wait means that even this has failed.

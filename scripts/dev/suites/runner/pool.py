@@ -18,7 +18,7 @@ class Job:
     name: str
     command: list[str]
     log: Path | None  # None: the output is shown as it comes
-    needs: list["Job"] = field(default_factory=list)
+    needs: list[Job] = field(default_factory=list)
     environment: dict[str, str] = field(default_factory=dict)
     status: int | None = None  # the exit status; None if the job has not run
 

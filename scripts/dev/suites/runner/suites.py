@@ -104,8 +104,6 @@ SHORT_SUITES: list[Suite] = [
 ]
 LONG_SUITES: list[Suite] = [
     *SHORT_SUITES,
-    Pytest("python-oldest", "test-python --oldest", "python"),
-    Pytest("python-newest", "test-python --newest", "python"),
     Pytest("snakemake", f"count-cpu integrations/snakemake/tests {SCRIPTS}/test-snakemake", "integrations/snakemake"),
     Ctest("packaging"),
 ]
