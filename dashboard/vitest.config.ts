@@ -1,7 +1,7 @@
 import { mergeConfig } from "vite";
-import { testFiles } from "../typescript/tests/test_files";
-import { isShort } from "./tests/run_length";
-import page from "./vite.config";
+import { testFiles } from "../typescript/tests/test_files.ts";
+import { isShort } from "./tests/run_length.ts";
+import page from "./vite.config.ts";
 
 const LONG_FILES = ["tests/node_application.test.ts", "tests/task_types.test.ts"];
 

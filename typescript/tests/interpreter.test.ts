@@ -57,12 +57,18 @@ test.each([
 });
 
 test.each([
-  [promisify(pbkdf2), true],
-  [pbkdf2Sync, false],
-])("only an asynchronous crypto job has a callback (%#)", async (derive, hasCallback) => {
-  const first = watch();
-  const done = derive("a", "b", 1, 8, "sha256");
-  expect(internals.hasCallback(first("crypto"))).toBe(hasCallback);
+  [() => promisify(pbkdf2)("a", "b", 1, 8, "sha256"), true],
+  [() => crypto.subtle.digest("SHA-256", new Uint8Array(1)), true],
+  [() => pbkdf2Sync("a", "b", 1, 8, "sha256"), false],
+])("a crypto job shows whether it is asynchronous (%#)", async (start, isAsynchronous) => {
+  const jobs: (() => boolean)[] = [];
+  const init = (_id: number, type: string, _trigger: number, resource: object) => {
+    if (internals.kindOf(type) === "crypto") jobs.push(internals.watchCryptoJob(resource));
+  };
+  const hook = createHook({ init }).enable();
+  const done = start();
+  hook.disable();
+  expect(jobs.map((one) => one())).toEqual([isAsynchronous]);
   await done;
 });
 

@@ -5,6 +5,7 @@
 // every promise. So these functions read a few of the resources' fields.
 import { AsyncResource } from "node:async_hooks";
 import { Socket } from "node:net";
+import { types } from "node:util";
 
 /** What an `init` hook gets, or a request of `fetch`. Each kind has only some of these fields. */
 export interface Resource {
@@ -13,6 +14,7 @@ export interface Resource {
   _idleTimeout?: number;
   _repeat?: number | null;
   ondone?: unknown;
+  run?(...args: unknown[]): unknown;
   buffer?: unknown;
   fd?: number;
   handle?: Resource;
@@ -56,9 +58,19 @@ export function isCompressing(zlib: Resource): boolean {
   return Boolean(zlib.buffer);
 }
 
-/** False for a synchronous crypto job. */
-export function hasCallback(job: Resource): boolean {
-  return Boolean(job.ondone);
+/**
+ * Returns whether a new crypto job turns out to be asynchronous. Such a job gets a callback, except that one of Web
+ * Crypto only returns a promise when it starts.
+ */
+export function watchCryptoJob(job: Resource): () => boolean {
+  const start = job.run;
+  let started: unknown;
+  const run = (...args: unknown[]) => {
+    started = start?.apply(job, args);
+    return started;
+  };
+  if (start) Reflect.defineProperty(job, "run", { value: run });
+  return () => Boolean(job.ondone) || types.isPromise(started);
 }
 
 /** The pipe of stdout or stderr, which a function's `console.log` may open, or a write that waits for its reader. */

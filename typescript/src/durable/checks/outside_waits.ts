@@ -85,9 +85,11 @@ export class OutsideWaits {
       case "request":
         this.#addKnown("an I/O request or child process", () => isUncalled() && isReferenced(), asyncId);
         break;
-      case "crypto":
-        this.#addKnown("a crypto job", () => isUncalled() && internals.hasCallback(resource), asyncId);
+      case "crypto": {
+        const isAsynchronous = internals.watchCryptoJob(resource);
+        this.#addKnown("a crypto job", () => isUncalled() && isAsynchronous(), asyncId);
         break;
+      }
       case "socket":
         this.#addSocket(resource);
         break;
