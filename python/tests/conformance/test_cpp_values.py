@@ -18,6 +18,7 @@ from subjects import addresses_of, cpp_program, typescript_program
 from waiting_for import START_SECONDS
 
 from hive_orchestration import Context, File, Hive, TaskFailedError
+from hive_orchestration.resources.lingering import open_pidfd
 from hive_orchestration.testing import find_program
 
 PEER = "hive_values_peer"
@@ -167,7 +168,7 @@ def test_a_test_node_ends_when_its_process_is_killed(tmp_path):
         (node,) = (
             pid for one in Path(f"/proc/{holder.pid}/task").glob("*/children") for pid in one.read_text().split()
         )
-        ending = os.pidfd_open(int(node))
+        ending = open_pidfd(int(node))
         holder.kill()
     has_ended, _, _ = select.select([ending], [], [], START_SECONDS)
     os.close(ending)

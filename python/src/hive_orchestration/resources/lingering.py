@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import os
 import select
+import sys
 import threading
 import time
 from collections.abc import Iterable, Mapping
@@ -17,6 +18,7 @@ from .descendants import process_ids
 
 RELEASE_SECONDS = 60.0
 """How long the end of a task waits for its processes. A killed process can take long to free a GPU or much memory."""
+_PIDFD_OPEN = 434  # the number of the system call
 
 
 class Lingering:
@@ -31,8 +33,8 @@ class Lingering:
         deadline = time.monotonic() + RELEASE_SECONDS
         items = _items_of(shares)
         for pid in _members_of(leader).union(others):
-            with suppress(AttributeError, OSError):
-                handle = os.pidfd_open(pid)
+            with suppress(ImportError, OSError):
+                handle = open_pidfd(pid)
                 if _has_exited(handle, deadline - time.monotonic()) or not items:
                     os.close(handle)
                     continue
@@ -49,6 +51,19 @@ class Lingering:
                 elif shared := items & _items_of(shares):
                     return f"process {pid} of an earlier task cannot be ended, and still uses {min(shared)}"
         return ""
+
+
+def open_pidfd(pid: int) -> int:
+    """Like ``os.pidfd_open``, which portable builds of Python lack."""
+    if sys.platform != "linux":
+        raise OSError("only Linux has pidfd_open")
+    import ctypes
+
+    library = ctypes.CDLL(None, use_errno=True)
+    handle: int = library.syscall(ctypes.c_long(_PIDFD_OPEN), ctypes.c_long(pid), ctypes.c_long(0))
+    if handle < 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+    return handle
 
 
 def _items_of(shares: Mapping[str, Share]) -> set[str]:
