@@ -146,7 +146,9 @@ T from_stored(stored_type<T> stored) try {
 
 template <class Enum, int First, int... Offset>
 const char* spell_values(std::integer_sequence<int, Offset...> /*all*/) {
-  return spelled<Enum, static_cast<Enum>(First + Offset)...>();
+  // For a plain enum, the casts would add a second error to that of names_of().
+  if constexpr (requires { Enum{0}; }) return spelled<Enum, static_cast<Enum>(First + Offset)...>();
+  return "";
 }
 
 template <class Enum>
