@@ -1,7 +1,7 @@
 """Installs the Python distributions outside the checkout, as a user would, and runs a task with them.
 
-HIVE_BUILD names the folder of the programs to package. Without it, they are built with Debian's GCC, as released ones
-are. With HIVE_TEST_SOURCE_INSTALLS=1, the server is also compiled from its sdist and from a git URL;
+HIVE_BUILD names the folder of the programs to package. Without it, they are built with Debian's C++ library, as
+released ones are. With HIVE_TEST_SOURCE_INSTALLS=1, the server is also compiled from its sdist and from a git URL;
 scripts/dev/packaging/test-wheels does that.
 """
 
@@ -151,7 +151,7 @@ def test_the_tarball_runs_from_any_folder_with_its_own_libraries(packages, tmp_p
     assert "hived " in run(tmp_path / "bin/hived", "--version")
     libraries = [line.split() for line in run("ldd", tmp_path / "bin/hived").splitlines() if " => " in line]
     from_system = {name.split(".")[0] for name, _, path, *_ in libraries if not path.startswith(str(tmp_path))}
-    assert from_system <= {"libc", "libm", "libpthread", "libresolv", "libstdc++", "libgcc_s", "libz"}
+    assert from_system <= {"libc", "libdl", "libm", "libpthread", "libresolv", "libstdc++", "libgcc_s", "libz"}
 
 
 @pytest.mark.parametrize("kind", SOURCES)
