@@ -241,7 +241,8 @@ def test_an_idle_process_with_a_hung_thread_exits_on_sigterm(hive_server, tmp_pa
 
 
 @pytest.mark.parametrize(
-    ("at_end", "status"), [("sys.exit(3)", 3), ("sys.exit()", 0), ("sys.exit('no')", 1), ("1 / 0", 1)]
+    ("at_end", "status"),
+    [("sys.exit(3)", 3), ("sys.exit()", 0), ("sys.exit('no')", 1), ("1 / 0", 1), ("raise KeyboardInterrupt", 130)],
 )
 def test_a_hung_thread_leaves_the_program_its_exit_status(hive_server, tmp_path, at_end, status) -> None:
     with program(tmp_path, "app.py", AT_END=at_end) as worker:

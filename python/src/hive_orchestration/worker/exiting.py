@@ -20,6 +20,7 @@ _log = logging.getLogger("hive_orchestration.worker")
 THREADS_SECONDS = 5.0
 EXIT_SECONDS = 30.0
 _SLOW_SECONDS = 0.5
+_INTERRUPTED_STATUS = 130  # how a shell shows an end by SIGINT
 _MONITORING_IDS = (3, 4)  # Python reserves the others for debuggers, profilers and the like
 
 
@@ -65,7 +66,8 @@ def _report_exit_status(report: Callable[[int], None]) -> None:
         return
 
     def on_failure(_code: object, _offset: int, failure: BaseException) -> None:
-        code = failure.code if isinstance(failure, SystemExit) else 1
+        usual = _INTERRUPTED_STATUS if isinstance(failure, KeyboardInterrupt) else 1
+        code = failure.code if isinstance(failure, SystemExit) else usual
         report(code if isinstance(code, int) else int(code is not None))
 
     *_, (outermost, _) = traceback.walk_stack(sys._getframe())
