@@ -25,7 +25,7 @@ if(NOT TARGET protobuf::protoc)
 endif()
 find_program(PYTHON3_PROGRAM python3)
 if(NOT PYTHON3_PROGRAM)
-  string(APPEND hive_missing "  python3 (python3)\n")
+  string(APPEND hive_missing "  python3 (version 3.15, which Debian lacks)\n")
 endif()
 block(PROPAGATE hive_missing CAF_VERSION)
   set(CMAKE_FIND_PACKAGE_TARGETS_GLOBAL ON)  # a parent project links its actors with CAF::core

@@ -95,9 +95,8 @@ def main(databases: dict) -> None:
         call_command("migrate", database=alias)
         check_transactions(alias)
     assert created_values(get_client()) == [f"100% {alias}" for alias in aliases]
-    if django.VERSION >= (5,):  # on Python 3.9, pip installs Django 4.2 and no backport of its tasks
-        check_task_of_django()
-        check_read_only_transaction()
+    check_task_of_django()
+    check_read_only_transaction()
     with pytest.raises(ImproperlyConfigured, match="not in DATABASES"):
         outbox.database("missing")
     connections.close_all()

@@ -4,7 +4,6 @@ import contextlib
 import fcntl
 import json
 import os
-import shutil
 import subprocess
 import sys
 import tempfile
@@ -26,8 +25,6 @@ def npm_packages() -> Path:
         fcntl.flock(lock, fcntl.LOCK_EX)
         wanted = lock.read()
         if not installed.exists() or installed.read_text() != wanted:
-            if shutil.which("npm") is None:
-                subprocess.run([ROOT / "scripts/bootstrap", "nodejs", "npm"], check=True)
             subprocess.run(["npm", "ci", "--ignore-scripts", "--no-progress"], cwd=folder, check=True)
             installed.write_text(wanted)
     return installed.parent

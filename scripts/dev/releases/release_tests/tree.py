@@ -42,6 +42,7 @@ FROM_TODAY = (
     "typescript/package-lock.json",
     "typescript/package.json",
     "typescript/src",
+    "typescript/tests/setup.ts",  # it must suit today's Vitest
     "typescript/tsconfig.build.json",
     "typescript/tsconfig.json",
 )
