@@ -4,7 +4,7 @@
 //   *.js        ES modules that re-export commonjs/, so that `import` and `require` share all state and classes
 //   bundlers/   the same code as ES modules, because an ESM bundle cannot `require` the modules of Node.js.
 //               Bundlers select it with the export condition "module", for both `import` and `require`.
-//   commonjs/builtins.js loads the modules of Node.js in an ESM bundle that was built without that condition
+//   builtins.js lets commonjs/ load the modules of Node.js in an ESM bundle that was built without that condition
 import { spawnSync } from "node:child_process";
 import { appendFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join, sep } from "node:path";
@@ -20,14 +20,20 @@ const BUILTIN_IMPORT = /^(var import_\w+ = (?:__toESM\()?)require\(("node:[\w/]+
 // Bundlers accept a missing optional package only if its require is directly inside the try block.
 const DEFERRED_REQUIRE = /await Promise\.resolve\(\)\.then\(\(\) => (__toESM\(require\("\w+"\)(?:, 1)?\))\)/g;
 // The plain require comes first, so that test runners can mock the module.
-const BUILTIN_LOADER = `exports.load = (name, requireIt) => {
+const BUILTIN_LOADER = `exports.fallback = process.getBuiltinModule;
+exports.load = (name, requireIt) => {
   try {
     return requireIt();
   } catch (error) {
-    if (!process.getBuiltinModule) throw error;
-    return process.getBuiltinModule(name);
+    if (!exports.fallback) throw error;
+    return exports.fallback(name);
   }
 };
+`;
+// For a runtime without getBuiltinModule.
+const BUILTIN_FALLBACK = `import { createRequire } from "node:module";
+import builtins from "./commonjs/builtins.js";
+builtins.fallback ??= createRequire(process.execPath);
 `;
 
 function writeDeclarations() {
@@ -59,6 +65,7 @@ function makeCommonJsBundleable() {
     writeFileSync(path, readFileSync(path, "utf8").replace(BUILTIN_IMPORT, load).replace(DEFERRED_REQUIRE, "$1"));
   }
   writeFileSync("dist/commonjs/builtins.js", BUILTIN_LOADER);
+  writeFileSync("dist/builtins.js", BUILTIN_FALLBACK);
 }
 
 /**
@@ -76,7 +83,7 @@ function makeExportsPlain(modules) {
 function writeEntries(modules) {
   for (const entry of ENTRIES) {
     const names = modules[`dist/bundlers/${entry}.js`].exports; // `export *` would also export __esModule
-    const code = `export { ${names.join(", ")} } from "./commonjs/${entry}.js";\n`;
+    const code = `import "./builtins.js";\nexport { ${names.join(", ")} } from "./commonjs/${entry}.js";\n`;
     writeFileSync(`dist/${entry}.js`, code);
     writeFileSync(`dist/${entry}.d.ts`, `export * from "./commonjs/${entry}.js";\n`);
   }

@@ -30,6 +30,7 @@ longTest.each([
   { format: "cjs", minify: true, target: "es2021" },
   { format: "esm", minify: true },
   { format: "esm", conditions: ["custom"] as string[] },
+  { format: "esm", conditions: [] as string[], banner: { js: "delete process.getBuiltinModule;" } },
 ] as const)("a worker runs from a bundle alone: %j", async (options) => {
   const folder = temporaryFolder();
   const outfile = join(folder, options.format === "esm" ? "app.mjs" : "app.cjs");
