@@ -42,12 +42,11 @@ FROM_TODAY = (
     "typescript/package-lock.json",
     "typescript/package.json",
     "typescript/src",
-    "typescript/tests/setup.ts",  # it must suit today's Vitest
     "typescript/tsconfig.build.json",
     "typescript/tsconfig.json",
 )
-# The tests share today's Python environments, which other requirements would reinstall.
-REQUIREMENTS = ("python/tests/requirements.txt", "python/tests/agents/requirements.txt")
+# The tests share today's Python environments, which other requirements would reinstall, and today's Vitest.
+TEST_SETUP = ("python/tests/requirements.txt", "python/tests/agents/requirements.txt", "typescript/tests/setup.ts")
 
 
 class SetupError(Exception):
@@ -58,7 +57,7 @@ def assemble(release: Release, tree: Path) -> None:
     # Some tests take the packages of an earlier release from git.
     subprocess.run(["git", "clone", "--quiet", "--shared", "--no-checkout", ROOT, tree], check=True)
     export(release, _git("ls-tree", "--name-only", release.commit, *FROM_RELEASE).split(), tree)
-    for name in (*FROM_TODAY, *(name for name in REQUIREMENTS if (tree / name).exists())):
+    for name in (*FROM_TODAY, *(name for name in TEST_SETUP if (tree / name).exists())):
         if (ROOT / name).is_dir():
             shutil.copytree(ROOT / name, tree / name, ignore=shutil.ignore_patterns("__pycache__"))
         else:
