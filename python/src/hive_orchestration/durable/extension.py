@@ -14,7 +14,7 @@ from collections.abc import Callable, Generator, Mapping, Sequence
 from typing import Any
 
 from ..base.running_loop import running_loop
-from ..context import current_context
+from ..context import Context, current_context
 from ..messages.entries import COMPLETED, STEP, Entry, Key
 from ..values.defaults import with_first_defaults
 from .api.caller import Caller
@@ -87,11 +87,15 @@ class Runtime:
     """One attempt, as an extension sees it. Any thread may call it."""
 
     def __init__(self, caller: Caller) -> None:
-        self.context = caller.replayer.context
         self.machine: MachineState = caller.replayer.machine
         """Answers the questions that need no lock. The others are methods of this class."""
         self._caller = caller
         self._replayer = caller.replayer
+
+    @property
+    def context(self) -> Context:
+        """The function's ``ctx``."""
+        return self._replayer.context
 
     # ---- the journal; it can be ahead of what the function has received, so a replay may see more
 

@@ -51,7 +51,8 @@ class KeptEntity:
         return can_serve and run.policy().keeps_entities and run.can_keep_function()
 
     @property
-    def _calls(self) -> ContextCalls:
+    def calls(self) -> ContextCalls:
+        """The function's journal calls. It has made some if it has ever paused."""
         calls: ContextCalls = self.first._durable
         return calls
 
@@ -69,7 +70,7 @@ class KeptEntity:
 
     def suspension(self) -> Report:
         """The last report of such an attempt."""
-        replayer = self._calls.replayer
+        replayer = self.calls.replayer
         with replayer as machine:
             assert machine.ending is not None
             records = replayer.last_records()
@@ -91,7 +92,7 @@ class KeptEntity:
             return False
         if not run.can_keep_function() or run._needs_downloads():
             return False
-        with self._calls.replayer as machine:
+        with self.calls.replayer as machine:
             return run.policy() == machine.policy and machine.can_resume(page)
 
     def resume(self, run: Any) -> ContextCalls:
@@ -101,8 +102,8 @@ class KeptEntity:
         self._hooks_variables = {variable: variable.get(None) for variable in self._hooks_variables}
         link, page = run.node_link(), run._assignment["journal"]
         link.resume(page)
-        self._calls.replayer.resume(run.name, link, page, is_memory_short=self.is_memory_short)
-        return self._calls
+        self.calls.replayer.resume(run.name, link, page, is_memory_short=self.is_memory_short)
+        return self.calls
 
     async def unwind(self) -> None:
         """Raises Suspended in the function. As after any suspension, nothing that it does then changes the run."""
@@ -110,5 +111,5 @@ class KeptEntity:
         with suppress(BaseException), self.first._function_code():
             await self.function
         with suppress(asyncio.CancelledError):
-            await self._calls.caller.finish_async(None, lambda _: Fate.RETRIED)
-        self._calls.replayer.stop()
+            await self.calls.caller.finish_async(None, lambda _: Fate.RETRIED)
+        self.calls.replayer.stop()

@@ -8,7 +8,7 @@ from collections.abc import Awaitable, Callable
 from concurrent import futures
 from contextlib import suppress
 from typing import Any
-from weakref import WeakSet
+from weakref import WeakKeyDictionary
 
 from ..durable.event_loop.activity import unowned_variables
 from ..reports.encoding import Report
@@ -35,7 +35,7 @@ class KeptEntities:
         self._waiting: dict[str, asyncio.Future[Run | None]] = {}  # by task id, the oldest first
         self._sizes: dict[str, int] = {}
         self._bytes = 0
-        self._garbage: WeakSet[KeptEntity] = WeakSet()  # ended, but not yet collected
+        self._garbage: WeakKeyDictionary[object, int] = WeakKeyDictionary()  # sizes of ended ones, until they are freed
         self._next_runs: dict[KeptEntity, asyncio.Future[Run | None]] = {}
         self._tasks: set[Any] = set()  # those in serve
         self._loop: asyncio.AbstractEventLoop | None = None
@@ -68,6 +68,9 @@ class KeptEntities:
                 await self._attempt(run)
             if entity.function.is_paused:
                 await entity.unwind()
+            elif not entity.latest.stop_reason:  # the watchdog finds a stopped attempt's leftovers through its entity
+                entity.first.forget_entity()
+                entity.latest.forget_entity()
             if run is not None:  # only now, because its replay may need what the function was holding
                 self._start(run)
             self._note_garbage(entity)
@@ -90,11 +93,11 @@ class KeptEntities:
         return is_large and self._bytes >= SHORT_SHARE * BYTES_MAX
 
     def _note_garbage(self, entity: KeptEntity) -> None:
-        """An ended entity is an old reference cycle. Python collects those by their count, however large they are."""
+        """An ended entity can be an old reference cycle. Python collects those by their count, not by their size."""
         if not (entity.size and gc.isenabled()):
             return
-        self._garbage.add(entity)
-        if sum(one.size for one in self._garbage) > _GARBAGE_SHARE * BYTES_MAX:
+        self._garbage[entity.calls.replayer] = entity.size
+        if sum(self._garbage.values()) > _GARBAGE_SHARE * BYTES_MAX:
             self._garbage.clear()
             gc.collect()
 

@@ -27,7 +27,7 @@ from ..durable.event_loop.activity import Activity, is_standard_loop, watch
 from ..durable.links.link import Link, NodeLink
 from ..durable.machine.policy import Policy
 from ..durable.machine.protocol import OWN_END
-from ..durable.outcomes import Approval
+from ..durable.outcomes import Approval, Suspended
 from ..durable.results.values import failed_number
 from ..durable.rules import Rules
 from ..errors import InvalidArgumentError
@@ -71,6 +71,7 @@ class Run(CountingContext):
     """An assignment and what becomes of it."""
 
     __slots__ = (
+        "__weakref__",
         "_activity",
         "_cache_warning",
         "_change_marks",
@@ -214,8 +215,9 @@ class Run(CountingContext):
                     value = await self._begin()
             report = await self._finish_async(value, None) if self.function.may_use_journal else self._completed(value)
         except BaseException as failure:
-            error = await asyncio.to_thread(misfit_error, self, failure) if self._has_misfit else failure
-            report = await self._finish_async(None, error)
+            if self._has_misfit:  # another variable would outlast this block, and form a cycle with the traceback
+                failure = await asyncio.to_thread(misfit_error, self, failure)
+            report = await self._finish_async(None, failure)
         finally:
             self.task = None
             if self._activity is not None:
@@ -455,6 +457,10 @@ class Run(CountingContext):
         """This attempt is to continue a kept function, instead of calling it anew."""
         self.entity = entity
 
+    def forget_entity(self) -> None:
+        """The kept function has ended."""
+        self.entity = None
+
     def _resume(self, entity: KeptEntity) -> Any:
         """The function keeps the context of its first attempt, which stands for this one from now on."""
         entity.first._assignment, entity.first._ends_at = self._assignment, self._ends_at
@@ -558,7 +564,11 @@ class Run(CountingContext):
             report = self._failed(body, parks=kind == "parked")
         else:
             report = Report(kind, body)
-        return with_last_note(replayer, report, failure if kind == OWN_END.kind else None)
+        report = with_last_note(replayer, report, failure if kind == OWN_END.kind else None)
+        replayer.detach()
+        if isinstance(failure, Suspended) and kind != OWN_END.kind:
+            failure.__traceback__ = None  # nobody reads it, and its frames refer back to the exception
+        return report
 
     def _completed(self, value: Any) -> Report:
         if (value is None or value is _SWALLOWED) and self._is_canceled and self._has_seen_stop():

@@ -370,4 +370,4 @@ def _fingerprint_of_parts(*parts: str | int) -> bytes:
 def _pending(driver: LoopDriver, wait: Wait, read: Read, *, is_question: bool = False) -> PendingCall:
     driver.branches.note_caller()
     driver.wake()
-    return PendingCall(driver.listeners, wait, read, is_question=is_question)
+    return PendingCall(driver.listeners, driver.wake, wait, read, is_question=is_question)

@@ -116,6 +116,11 @@ class Replayer:
         self._children: dict[Call, object] = {}
         self._is_performing = self._is_polling = self._was_interrupted = False
 
+    @functools.cached_property
+    def context(self) -> Context:
+        """The function's ``ctx``. After :meth:`detach`, a handle that has outlived it gets an empty one."""
+        return self._detached_context() or Context()
+
     def __enter__(self) -> Machine:
         self.lock.acquire()
         return self.machine
@@ -175,7 +180,10 @@ class Replayer:
             if self._prepare is not None and self.machine.ending is not None:
                 self._prepare()
             self._wake()
-        raise failure
+        try:
+            raise failure
+        finally:
+            del failure  # this frame is in its traceback
 
     def unwinding(self) -> BaseException:
         """A new exception to unwind the function with. Only a caller without a node gets an ordinary one."""
@@ -494,6 +502,20 @@ class Replayer:
         """Ends the attempt as stopped, and stops its steps. Call when it is over for the node, or for the worker."""
         with self as machine:
             machine.end("stopped", {})
+
+    def detach(self) -> None:
+        """Drops the references back to the context and its drivers, so that the attempt is freed without the garbage
+        collector. Call after :meth:`stop`. Code that the function has left behind can still use this object."""
+        with self.lock:
+            self._detached_context = weakref.ref(self.context)
+            del self.context
+            self.machine.detach()
+            self.host = self.host._replace(can_keep=lambda: False)
+            self.is_alone, self._prepare = lambda: True, None
+            if self.restart is not None:
+                self.restart.forget_branches()
+            if self.machine.will_be_repeated:  # after a restart, a step that is being opened still runs
+                self._steps.clear()
 
     def last_records(self) -> list[bytes]:
         """The reports of :attr:`Machine.last_records`."""

@@ -85,6 +85,11 @@ class Restart:
         """Adds one to :attr:`ended_waits` for each of the branches."""
         self.ended_waits.update(branches)
 
+    def forget_branches(self) -> None:
+        """Call when the attempt is over. A task's context variables refer back to this object."""
+        self.origin, self._unreached = 0, set()
+        self.ended_waits.clear()
+
     def note_caller(self) -> None:
         """Marks the calling branch as unwound if it is handling an exception, which came from the restarting one."""
         if self.is_spreading and sys.exc_info()[1] is not None:

@@ -113,6 +113,10 @@ class HeldCancels:
             hold.task.cancel()
         return bool(released)
 
+    def close(self) -> None:
+        """Stops waking the driver. Call when the function has finished."""
+        self.wake = lambda: None
+
 
 class _Hold:
     """Holds back the cancels of one task, by replacing its ``cancel`` and ``uncancel``.

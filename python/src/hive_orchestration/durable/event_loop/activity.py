@@ -117,7 +117,7 @@ class Activity:
             self._users -= 1
             if self._users or not self.is_told:
                 return
-            self.is_told = False
+            self.is_told, self._on_task = False, None
             del _activities[loop, id(self._owner)]
         while self._markers:
             with suppress(RuntimeError):  # the loop is closed

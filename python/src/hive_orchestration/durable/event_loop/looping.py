@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import time
 from collections.abc import Callable
-from contextlib import suppress
 from typing import Any
 
 from ...base.interpreter import has_cancel_due
@@ -55,7 +54,7 @@ class LoopDriver:
         self._activity = Activity(loop, owner) if is_direct else watch(owner, has_begun=True)
         self.turns = turns_of(loop)
         self.branches = Branches(replayer, self._activity, main, self.wake)
-        self.listeners = Listeners(replayer, self.branches, self.wake)
+        self.listeners = Listeners(replayer, self.branches)
         self.agenda = self.listeners.agenda
         self.is_idle = False
         """Whether the function is at rest, and has got no result since. Only outside work can then wake its code."""
@@ -117,8 +116,10 @@ class LoopDriver:
             self._machine.offer_pause(pause)
         while True:
             try:
-                with suppress(_Kept):
+                try:
                     return await pending
+                except _Kept as kept:
+                    kept.__traceback__ = None  # its frames refer to the future, which has the exception
                 on_pause()
                 await pause_here()
             finally:
@@ -127,7 +128,7 @@ class LoopDriver:
             self._replayer.raise_if_over()
             if self.deliver_at_once(pending.wait):
                 return pending.read()
-            pending = Pending(self.listeners, pending.wait, pending.read)
+            pending = Pending(self.listeners, self.wake, pending.wait, pending.read)
 
     async def finish(self, end: FunctionEnd, *, is_canceled: bool) -> None:
         """After the function's end: waits for its unfinished work, and ends the tasks that it has left.
@@ -157,6 +158,9 @@ class LoopDriver:
         self._activity.release()
         if not self.listeners.awaited or self._is_direct:
             self._replayer.unsubscribe(self.wake)
+        if not self._is_direct:  # neither is needed after the function's end, and both refer back to this driver
+            self._host = self._replayer.host
+            self.branches.held_cancels.close()
 
     def _objection(self, decision: Decision) -> Objection | None:
         if self._outside_work is None and self.listeners.is_only_wait():

@@ -41,7 +41,7 @@ _is_done = asyncio.Future.done
 class Listeners:
     """The futures that a function is awaiting on one event loop."""
 
-    def __init__(self, replayer: Replayer, branches: Branches, wake: Callable[[], None]) -> None:
+    def __init__(self, replayer: Replayer, branches: Branches) -> None:
         self.replayer = replayer
         self.branches = branches
         self.agenda = Agenda(announces_cancel=True)
@@ -49,7 +49,6 @@ class Listeners:
         self.is_spreading_cancel = False
         self.last_canceler: Scope | None = None
         """The scope that has made the latest cancel of a journal call."""
-        self._wake = wake
         self._late: list[Pending] = []
         self._unread: dict[str, asyncio.Task[Any]] = {}  # by name: the loser of a race that has taken a signal
         self._ignoring: set[asyncio.Task[Any] | None] = set()  # those that have awaited no call since
@@ -73,7 +72,7 @@ class Listeners:
                 if machine.is_barred(pending.watched) and replayer.restart.is_cleanup_here(self.branches.main):
                     replayer.note(USAGE, NEEDS_SHIELD)
             machine.watch(pending.watched, self.agenda, is_background=pending.is_background)
-        self._wake()
+        pending.wake()
 
     def remove(self, pending: Pending) -> bool:
         """Ends :meth:`add`. Returns whether the function was awaiting ``pending``."""
@@ -213,10 +212,14 @@ class Pending(Handle, SlowToCancel):
     _awaiters = 0
     _name = _needs_await = ""
 
-    def __init__(self, listeners: Listeners, wait: Wait, read: Read, *, is_question: bool = False) -> None:
+    def __init__(
+        self, listeners: Listeners, wake: Callable[[], None], wait: Wait, read: Read, *, is_question: bool = False
+    ) -> None:
         """``is_question``: it stands for an approval, a signal or a guard, whose answer the function may test."""
         super().__init__()
         self.replayer = listeners.replayer
+        self.wake = wake
+        """Wakes the driver, which therefore lives as long as any future that can still be awaited."""
         self.wait = wait
         self.read = read
         self.watched = wait

@@ -86,6 +86,8 @@ class Unwinding:
         """Exempts the current task from the joins' checks, and clears the timer. Call when the function has ended."""
         if self._joins is not None:
             self._joins.exempt_caller()
+            if not self._branches.others():  # nothing is left to check, and its futures refer back to the driver
+                self._joins = None
         if self._timer is not None:
             self._timer.cancel()
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import logging
 import threading
 import time
+import weakref
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Protocol
@@ -149,7 +150,8 @@ class NodeLink:
 
     def __init__(self, services: Services, run: Any) -> None:
         self._services = services
-        self._run = run
+        self._run: Callable[[], Any] = weakref.ref(run)  # the run owns its link, and whoever reports holds the run
+        self._task_id = run._assignment.get("task_id", "")
         self._checks_at = 0.0
         self.replays_always = services.replays_always
         self.has_reported = False
@@ -161,24 +163,24 @@ class NodeLink:
 
     def ask(self, report: bytes) -> Item:
         self.has_reported = True
-        return self._collect(self._services.ask(self._run, report))
+        return self._collect(self._services.ask(self._run(), report))
 
     def ask_soon(self, report: bytes) -> Answer:
         self.has_reported = True
         answer = Answer(self._collect)
-        self._services.ask_soon(self._run, report, answer)
+        self._services.ask_soon(self._run(), report, answer)
         return answer
 
     def hold(self, report: bytes, mark: Mapping[str, Any]) -> Answer:
         answer = Answer(self._collect)
-        self._services.hold(self._run, report, answer, mark)
+        self._services.hold(self._run(), report, answer, mark)
         return answer
 
     def release(self, *, is_blocking: bool = False) -> None:
-        self._services.release(self._run, is_blocking)
+        self._services.release(self._run(), is_blocking)
 
     def read(self, query: Mapping[str, QueryValue]) -> Mapping[str, Any]:
-        page: Mapping[str, Any] = self._services.fetch(once(page_request(self._run.task_id, query)))["journal"]
+        page: Mapping[str, Any] = self._services.fetch(once(page_request(self._task_id, query)))["journal"]
         if self._collector is not None:
             self._collector.add(page.get("entries", ()))
         return page
@@ -199,7 +201,7 @@ class NodeLink:
         """The whole journal: the assignment's ``first`` page, completed from the cache and the node."""
         if self._is_whole:
             return first
-        page, fetch, task_id = first, self._services.fetch, self._run.task_id
+        page, fetch, task_id = first, self._services.fetch, self._task_id
         if self._has_missed(first):
             page = fetch(once(page_request(task_id, {})))["journal"]
         if page.get("next_page_token"):
@@ -245,7 +247,7 @@ class NodeLink:
             elif item.get("journal", {}).get("is_cancel_pending"):
                 undo(item["journal"].get("last_number", 0))
 
-        self.ask_soon(Report("record", {"known_number": _NUMBER_MAX}).encode(self._run.name)).add_done_callback(heed)
+        self.ask_soon(Report("record", {"known_number": _NUMBER_MAX}).encode(self._run().name)).add_done_callback(heed)
 
     def _has_missed(self, first: Mapping[str, Any]) -> bool:
         return bool(first.get("cached_number")) and not (self._collector is not None and self._collector.is_hit)

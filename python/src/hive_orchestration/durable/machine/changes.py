@@ -11,7 +11,7 @@ from ...messages.entries import COMPLETED, SIGNAL, Entry, Key
 from .calls import Call
 from .findings import LOST_TIMER, MARKER, PROMPT, UNASKED, UNCHANGED_ADVICE, USAGE, WITHDRAWAL, Finding, described
 from .journal_copy import JournalCopy
-from .policy import HasPolicy
+from .policy import Owner
 
 _NAMES_TOLD = 20
 _STRICT_ADVICE = f"restore the code, or guard the change with ctx.changed; {UNCHANGED_ADVICE}"
@@ -21,7 +21,7 @@ class Changes:
     """Compares the function's calls with the recorded entries. The answers hold only when the code is at rest."""
 
     def __init__(
-        self, journal: JournalCopy, unasked: Mapping[Key, Entry], page: Mapping[str, Any], owner: HasPolicy
+        self, journal: JournalCopy, unasked: Mapping[Key, Entry], page: Mapping[str, Any], owner: Owner
     ) -> None:
         self.is_judged = False
         """Whether the code has been compared with the journal. That happens once, before its first new work."""

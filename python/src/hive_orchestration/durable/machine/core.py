@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Container, Iterable, Mapping
+from functools import partial
 from typing import Any
 
 from ...messages.entries import APPROVAL, CALL, CANCELED, COMPLETED, FAILED, STEP, WITHDRAWN, Key
@@ -66,7 +67,7 @@ class Machine(MachineState):
         # A repeated undo lies before the recorded blocks, and its success may lead past them.
         compares_blocks = policy.has_edition_2028 and not page.get("repeated_undo_number")
         self._blocks = UndoBlocks(self._journal, are_compared=compares_blocks)
-        self._threads = ThreadOrder(self._journal.known_number, lambda message: self.note(THREADS, message))
+        self._threads = ThreadOrder(self._journal.known_number, partial(self._owner.note, THREADS))
         self.shield_count = 0
         self._has_requests = self._has_result = False
         self._horizon = self._journal.known_number if policy.replays_always else math.inf
@@ -251,6 +252,7 @@ class Machine(MachineState):
         attempt that has an ending stays ended."""
         assert not self.policy.has_node
         self.policy = policy
+        self._owner.switch_to(policy)
         self.restart_report = self._closing = None
         self._waits.bar_signals(is_barred=False)
         if self.ending is None:

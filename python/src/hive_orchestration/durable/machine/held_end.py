@@ -12,7 +12,7 @@ from ...reports.advice import REPLAY
 from .calls import Call
 from .journal_copy import JournalCopy
 from .matching import Matcher
-from .policy import HasPolicy
+from .policy import Owner
 from .progress import Progress
 from .protocol import WAKE, Action, Send
 from .records import Records
@@ -27,7 +27,7 @@ class HeldEnd:
 
     def __init__(
         self,
-        owner: HasPolicy,
+        owner: Owner,
         journal: JournalCopy,
         records: Records,
         actions: deque[Action],

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 
 from ...messages.entries import SIGNAL, STEP, Entry, Key, check_name
 from ..digests import digest
 from .calls import Call
 from .findings import AMBIGUOUS, ARGUMENTS, SWAPPED, UNCHANGED_ADVICE, Finding, described, difference
 from .journal_copy import JournalCopy
-from .policy import HasPolicy
+from .policy import Owner
 
 _MISMATCH = f"was recorded with other arguments; {UNCHANGED_ADVICE}"
 _RENAME_ADVICE = "give the new call another name, or guard it with ctx.changed"
@@ -55,7 +55,7 @@ class Matcher:
     still claim the entry at its count. :meth:`decide` settles it once the code has come to rest.
     """
 
-    def __init__(self, journal: JournalCopy, owner: HasPolicy, note: Callable[[Finding], None]) -> None:
+    def __init__(self, journal: JournalCopy, owner: Owner) -> None:
         self.unasked: dict[Key, Entry] = {}
         """The entries that earlier attempts have asked for, and this one has not."""
         self.deferred: list[Call] = []
@@ -65,7 +65,6 @@ class Matcher:
         self.has_waits = False
         """Whether the function has made any call other than a step."""
         self._owner = owner
-        self._note = note
         self._names: dict[tuple[str, str], _Namesakes] = {}
         self._mismatched: set[Key] = set()
         self._told: set[tuple[str, str, str]] = set()
@@ -204,4 +203,4 @@ class Matcher:
             message = f"error: {message} (work may be repeated or lost; {_STRICT_ADVICE})"
         elif not is_bug:
             message += f" (the call gets the recorded result; {_STRICT_ADVICE})"
-        self._note(Finding(message, is_bug, kind, arguments))
+        self._owner.found(Finding(message, is_bug, kind, arguments))

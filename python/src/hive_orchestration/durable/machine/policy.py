@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import functools
 import math
-from typing import Any, NamedTuple, Protocol
+from collections.abc import Callable
+from typing import Any, NamedTuple
 
 from . import findings as kinds
 from .findings import Finding
@@ -91,10 +92,24 @@ class Policy(NamedTuple):
         return math.inf if self.has_undo else 21 if self.has_level else 20
 
 
-class HasPolicy(Protocol):
-    """Gives the machine's parts its current policy. They keep no copy, because each direct call brings its own."""
+class Owner:
+    """The machine as its parts see it. They keep no copy of the policy, because each direct call brings its own."""
 
-    policy: Policy
+    def __init__(self, policy: Policy, found: Callable[[Finding], None]) -> None:
+        self.policy = policy
+        self.found = found
+
+    def switch_to(self, policy: Policy) -> None:
+        """Sets :attr:`policy`."""
+        self.policy = policy
+
+    def note(self, kind: str, message: str) -> None:
+        """See :meth:`Machine.note`."""
+        self.found(self.policy.finding(kind, message))
+
+    def detach(self) -> None:
+        """Drops the reference to the machine, which ignores findings once the attempt has an ending."""
+        self.found = lambda _: None
 
 
 # What each trait changes. A later row overrides an earlier one, except that bugs add up.

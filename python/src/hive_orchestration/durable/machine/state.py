@@ -14,7 +14,7 @@ from .findings import Finding, described
 from .held_end import HeldEnd
 from .journal_copy import JournalCopy
 from .matching import Matcher
-from .policy import Policy
+from .policy import Owner, Policy
 from .progress import Progress
 from .protocol import Action, Ending, Phase
 from .published import Published
@@ -43,17 +43,18 @@ class MachineState:
         self.is_memory_short = False
         """Whether the worker that has kept the function will soon have to drop entities."""
 
+        owner = self._owner = Owner(policy, found)
         journal = self._journal = JournalCopy(page, now)
-        matcher = self._matcher = Matcher(journal, self, found)
-        self._changes = Changes(journal, matcher.unasked, page, self)
+        matcher = self._matcher = Matcher(journal, owner)
+        self._changes = Changes(journal, matcher.unasked, page, owner)
         progress = self._progress = Progress(journal, matcher.unasked, page.get("first_new_number", 0))
         self._signals = Signals(journal.closed)
         waits = self._waits = Waits(journal.closed, self._signals, progress, self.actions)
         self._published = Published()
         self._records = Records(journal, self._signals, self.actions)
-        work = self._work = Work(self, journal, self._changes, self._records, self.actions)
+        work = self._work = Work(owner, journal, self._changes, self._records, self.actions)
         self._held_end = HeldEnd(
-            self, journal, self._records, self.actions, matcher=matcher, progress=progress, waits=waits, work=work
+            owner, journal, self._records, self.actions, matcher=matcher, progress=progress, waits=waits, work=work
         )
         self._closing: Closing | None = None  # set from CLOSING on
 
@@ -71,6 +72,11 @@ class MachineState:
         self.is_repeated, self.should_restart = matcher.is_repeated, progress.should_restart
         self.untaken_signals, self.room_to_publish = self._signals.untaken, self._published.room_for
         self.has_shared_retries, self.seconds_to_retry = work.has_shared_retries, work.seconds_to_retry
+
+    def detach(self) -> None:
+        """Drops the parts' references to the machine. Call when the attempt has ended, and has got its last note."""
+        self._owner.detach()
+        self._closing = None
 
     # ---- the journal
 

@@ -14,7 +14,7 @@ from ...messages.entries import ASK, CALL, CANCELED, COMPLETED, FAILED, STEP, Ke
 from .calls import Call
 from .changes import Changes
 from .journal_copy import JournalCopy
-from .policy import HasPolicy
+from .policy import Owner
 from .protocol import Action, RunStep, StopStep
 from .published import Update
 from .records import Records
@@ -57,9 +57,7 @@ class Job:
 class Work:
     """The jobs of one attempt. The machine decides when they start."""
 
-    def __init__(
-        self, owner: HasPolicy, journal: JournalCopy, changes: Changes, records: Records, actions: deque[Action]
-    ):
+    def __init__(self, owner: Owner, journal: JournalCopy, changes: Changes, records: Records, actions: deque[Action]):
         self.queue: dict[Key, Job] = {}
         self.running: dict[Call, Job] = {}
         self.strays: list[Call] = []
