@@ -458,6 +458,7 @@ class Engine:
         if self._parting and run in self._parting:
             return
         run.note_ended()
+        has_journal = run.note_cancel is not None
         if run.is_lost:  # a restored node can lease the same attempt number again, and must not get this outcome
             report = Report("returned", {"why": "the worker had lost this attempt", "is_workers_cause": True})
         elif self._imposed and (imposed := self._imposed.get(run.name)):
@@ -466,10 +467,12 @@ class Engine:
             report = run.node_link().cache_entries(report)
             for record in report.records:
                 self._outbox.put_quietly(Queued(run, "ask", record, Answer()))
-        elif report.kind == "completed":
+        elif report.kind == "completed" and has_journal:
             run.log_late_warnings()
-        end = self._held_ends.follow(Queued(run, "end", report.encode(run.name, run.ran_ms()), None, report))
-        if (monitor := self._handlers.monitor) is not None and report.kind == "completed" and run.note_cancel is None:
+        end = Queued(run, "end", report.encode(run.name, run.ran_ms()), None, report)
+        if has_journal:
+            end = self._held_ends.follow(end)
+        elif (monitor := self._handlers.monitor) is not None and report.kind == "completed":
             monitor.add_result(run.name, end.text)  # not a workflow's, which must follow its records
         self._outbox.put_quietly(end)
         if is_idle:
@@ -648,7 +651,8 @@ class Engine:
     def _release(self, run: Run) -> None:
         """The node has answered the attempt's end."""
         run.forget_failure()
-        self._held_ends.forget(run)
+        if run.note_cancel is not None:
+            self._held_ends.forget(run)
         self._released.add(run.name)
         self._held.pop(run.name, None)
         if self._handlers.monitor is not None:

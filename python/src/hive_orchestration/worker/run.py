@@ -60,6 +60,7 @@ _SWALLOWED: Any = object()
 _NEWER_REPORTS_LEVEL = 22
 _NO_RESULT = Report("completed", {})
 _UNCHANGED = nullcontext()
+_DOWNLOAD_FIELDS = frozenset({"inputs", "inputs_omitted", "journal"})
 
 # Why a task is asked to stop.
 CANCELED = "canceled"  # by the node, for any reason
@@ -165,10 +166,11 @@ class Run(CountingContext):
     def execute(self) -> Report:
         """Runs a plain function and returns the report of its end. Does not raise."""
         self.thread_id = threading.get_ident()
+        checked = self._checked_inputs()
         try:
             if self._needs_downloads():
                 self._download()
-            if checked := self._checked_inputs():
+            if checked:
                 self._change_marks = read_change_marks(checked)
             if self._host.around:
                 value = _SWALLOWED  # a hook may swallow the exception
@@ -186,7 +188,7 @@ class Run(CountingContext):
             report = self._finish(None, misfit_error(self, failure) if self._has_misfit else failure)
         if self._has_files(report):
             report = self._with_files(report)
-        if self._must_check_inputs(report):
+        if checked and report.kind == "completed":
             report = self._with_input_check(report)
         report = self._with_cache_notes(report)
         if self._tell is None:  # the function forked, and this is its child, which must not run other tasks
@@ -197,10 +199,11 @@ class Run(CountingContext):
     async def execute_async(self) -> Report:
         """The same for an async function."""
         self.task = asyncio.current_task()
+        checked = self._checked_inputs()
         try:
             if self._needs_downloads():
                 await asyncio.to_thread(self._download)
-            if checked := self._checked_inputs():
+            if checked:
                 self._change_marks = await asyncio.to_thread(read_change_marks, checked)
             if self._host.around:
                 value = _SWALLOWED
@@ -225,7 +228,7 @@ class Run(CountingContext):
                 self._activity = None
         if self._has_files(report):
             report = await asyncio.to_thread(self._with_files, report)
-        if self._must_check_inputs(report):
+        if checked and report.kind == "completed":
             report = await asyncio.to_thread(self._with_input_check, report)
         return self._with_cache_notes(report)
 
@@ -235,9 +238,6 @@ class Run(CountingContext):
     def _checked_inputs(self) -> str:
         spec = self._assignment["spec"]
         return str(spec.get("checked_inputs", "")) if "cache" in spec else ""
-
-    def _must_check_inputs(self, report: Report) -> bool:
-        return bool(self._checked_inputs()) and report.kind == "completed"
 
     def _with_input_check(self, report: Report) -> Report:
         return report.replace(body={**report.body, **check_inputs(self._checked_inputs(), self._change_marks)})
@@ -288,7 +288,10 @@ class Run(CountingContext):
         return bool(spec.get("input_files") or spec.get("outputs"))
 
     def _needs_downloads(self) -> bool:
-        if self._assignment.get("inputs") and missing_bytes(self._assignment, self.function.signature):
+        assignment = self._assignment
+        if _DOWNLOAD_FIELDS.isdisjoint(assignment):
+            return self._declares_files()
+        if assignment.get("inputs") and missing_bytes(assignment, self.function.signature):
             return True
         return self._declares_files() or self._lacks_inputs() or self._lacks_entries()
 
@@ -419,7 +422,8 @@ class Run(CountingContext):
             self.task.cancel()
 
     def _begin(self) -> Any:
-        self.raise_if_canceled()
+        if self._is_canceled:
+            self.raise_if_canceled()
         function, spec, is_workflow = self.function, self._assignment["spec"], self.function.durable.is_workflow
         if self.entity is not None:
             return self._resume(self.entity)
