@@ -114,7 +114,7 @@ def _expected_fields(details: bytes) -> Mapping[str, Any] | None:
     """The fields that the node will store for a completed try. None unless its value is small and plain JSON."""
     if len(details) > _HELD_BYTES_MAX or b'"$file"' in details:
         return None
-    fields = json.loads(details) if details else {}
+    fields = json.loads(details.decode()) if details else {}
     return {**fields, "outcome": COMPLETED} if fields.keys() <= {"value"} else None
 
 

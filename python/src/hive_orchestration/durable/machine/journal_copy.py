@@ -79,8 +79,8 @@ class JournalCopy:
         complete = 0 if is_quiet else answer.get("known_number", 0)
         if "entry" in answer:
             entries.append(entry := Entry(answer["entry"]))
-            if entry.is_memo and entry.number == self.known_number + 1:  # saves the record that would ask for news
-                complete = max(complete, entry.number)
+            if complete < entry.number == self.known_number + 1 and entry.is_memo:
+                complete = entry.number  # saves the record that would ask for news
         return self._add(entries, complete, answer, now)
 
     def close_ahead(self, key: Key, fields: Mapping[str, Any]) -> Entry:

@@ -35,8 +35,8 @@ class Signals:
         self.has_had_misfit = False
         self._closed = closed
         self._holders: dict[str, Claim] = {}
-        self.dropped: Counter[str] | None = None
-        """How many signals of each name :meth:`drop` has warned of. None until the function has returned."""
+        self.dropped: list[str] | None = None
+        """The name of each signal that :meth:`drop` has warned of. None until the function has returned."""
         self._claims: dict[Call, Claim] = {}
         # The signal names whose wait a recorded cancel has interrupted, each with this attempt's latest wait.
         self._interrupted: dict[str, Call | None] = {
@@ -118,9 +118,10 @@ class Signals:
 
     def drop(self, *, has_restarted: bool) -> Iterator[str]:
         """Yields a warning of the signals that were not delivered, would not move to a successor, and have had none."""
-        has_taken, known = has_restarted or bool(self.taken), self.dropped or Counter()
-        self.dropped = Counter(entry.key.name for entry in self.untaken() if not _moves_on(entry, has_taken=has_taken))
-        if names := ", ".join(f"{name} ({count})" for name, count in sorted((self.dropped - known).items())):
+        has_taken, known = has_restarted or bool(self.taken), self.dropped
+        self.dropped = [entry.key.name for entry in self.untaken() if not _moves_on(entry, has_taken=has_taken)]
+        if self.dropped and (new := Counter(self.dropped) - Counter(known)):
+            names = ", ".join(f"{name} ({count})" for name, count in sorted(new.items()))
             yield f"the function has returned, so its untaken signals are dropped: {names:.1000}"
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import defaultdict
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
@@ -40,7 +40,7 @@ class UndoBlocks:
     undo is repeated lies before that gap, and still protects the block."""
 
     def __init__(self, journal: JournalCopy, *, are_compared: bool) -> None:
-        self._ordinals: Counter[str] = Counter()
+        self._ordinals: defaultdict[str, int] = defaultdict(int)
         self._memos: dict[Block, Entry] = {}
         closed = {entry.number: entry for entry in journal.closed.values()}
         self._gaps = max(journal.last_number, journal.known_number) - len(closed)
@@ -58,7 +58,7 @@ class UndoBlocks:
                 self._memos.pop(block, None)
         self._recorded = {block: memo.fields["value"]["open"] for block, memo in self._memos.items()}
         self._owed = dict(self._recorded) if are_compared else {}  # empty once the code is judged
-        self._open: Counter[Block] = Counter()
+        self._open: defaultdict[Block, int] = defaultdict(int)
         self.unsent: dict[Block, Any] = dict.fromkeys(self._recorded)
         """The blocks whose count may differ from the recorded one, with their arguments."""
 
@@ -81,6 +81,8 @@ class UndoBlocks:
 
     def missing(self) -> Block | None:
         """A block that is open in the journal, and that the code has not reached yet, or has left too early."""
+        if not self._owed:
+            return None
         return next((block for block, count in self._owed.items() if count > self._open[block]), None)
 
     def judge(self, policy: Policy) -> Finding | None:
