@@ -17,6 +17,8 @@ export class Slots {
   readonly #vacated = new Set<Attempt>();
   #used = 0;
   #isStarting = false;
+  /** Set while no slot may be filled before the event loop's next turn. */
+  #turn: Promise<void> | undefined;
   #meanMs = 2 * SHORT_MS;
 
   constructor(
@@ -49,7 +51,7 @@ export class Slots {
    * event loop: it would hold up a handler that was about to be called, or the result of one that has returned.
    */
   resume(): void {
-    if (this.#isStarting || this.isFull || this.#line.size === 0 || !this.mayStart()) return;
+    if (this.#isStarting || this.#turn || this.isFull || this.#line.size === 0 || !this.mayStart()) return;
     this.#isStarting = true;
     const startNext = () => {
       this.#isStarting = false;
@@ -76,7 +78,7 @@ export class Slots {
 
   async #work(): Promise<void> {
     this.#used++;
-    let yieldsAt = performance.now() + TURN_MS;
+    const yieldsAt = performance.now() + TURN_MS;
     while (this.#line.size > 0 && this.#used <= this.count + this.extra && this.mayStart()) {
       const attempt = this.#line.shift() as Attempt;
       if (attempt.phase !== "waiting") continue;
@@ -86,8 +88,12 @@ export class Slots {
       const now = performance.now();
       this.#meanMs += (now - attempt.beganAt - this.#meanMs) / 16;
       if (now < yieldsAt || this.#line.size === 0) continue;
-      await nextTurn();
-      yieldsAt = performance.now() + TURN_MS;
+      // All free slots wait too, or the next would take over the line, and the node would idle until that is empty.
+      this.#turn ??= nextTurn().then(() => {
+        this.#turn = undefined;
+        this.resume();
+      });
+      break;
     }
     this.#used--;
   }
