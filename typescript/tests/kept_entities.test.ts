@@ -8,7 +8,7 @@ import { type Api, type Handle, type Hive, TaskError, type WorkflowContext, work
 import { expect, onTestFinished, vi } from "vitest";
 import { z } from "zod";
 import { usesPromiseHooks } from "../src/base/interpreter.js";
-import { followCallers, isInsideTask, shareCaller, whileExecuting } from "../src/worker/executing.js";
+import { Caller, followCallers, isInsideTask, shareCaller } from "../src/worker/executing.js";
 import { estimateBytes, KeptEntities } from "../src/worker/kept_entities.js";
 import { longTest, test } from "./run_length.js";
 import { bugOf, gate, launch, newApp, ownCluster, ownNode, pathOf, reaches, sharedNode, work } from "./scene.js";
@@ -402,11 +402,16 @@ longTest("kept entities handle each request once during a failover", async () =>
   await Promise.all(runs.map(send));
 });
 
+function whileExecuting<Value>(execute: () => Promise<Value>): Promise<Value> {
+  const caller = new Caller({});
+  return caller.run(execute).finally(() => caller.end());
+}
+
 test("kept code is inside a task only while an attempt continues it", async () => {
   followCallers();
-  const kept = await whileExecuting({}, async () => ({ adopt: shareCaller(), run: AsyncLocalStorage.snapshot() }));
+  const kept = await whileExecuting(async () => ({ adopt: shareCaller(), run: AsyncLocalStorage.snapshot() }));
   expect(kept.run(isInsideTask)).toBe(false);
-  await whileExecuting({}, async () => {
+  await whileExecuting(async () => {
     kept.adopt();
     expect(kept.run(isInsideTask)).toBe(true);
   });
@@ -420,9 +425,9 @@ test.runIf(usesPromiseHooks(new AsyncLocalStorage()))("kept code is inside its t
   const disable = vi.spyOn(getStore.mock.contexts[0] as AsyncLocalStorage<unknown>, "disable");
   getStore.mockRestore();
   const pause = async () => ({ adopt: shareCaller(), seen: message.opened.then(isInsideTask) });
-  const kept = await whileExecuting({}, pause);
+  const kept = await whileExecuting(pause);
   await expect.poll(() => disable).toHaveBeenCalled();
-  await whileExecuting({}, async () => {
+  await whileExecuting(async () => {
     kept.adopt();
     message.open();
     expect(await kept.seen).toBe(true);

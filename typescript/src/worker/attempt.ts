@@ -54,6 +54,10 @@ interface Invocation {
   current: Attempt;
 }
 
+function refusePayload(error: unknown): never {
+  throw hasCode(error, "invalid_argument") ? new UnfitPayload(error.message) : error;
+}
+
 /** One attempt of a task at a worker. */
 export class Attempt implements Link, Listed {
   readonly reporter: Reporter;
@@ -336,22 +340,32 @@ export class Attempt implements Link, Listed {
     }
     if (this.#activity && !this.isDurable) this.services.functionTypes.notePlain(this.task.type);
     this.#activity?.end(Boolean(report.suspended));
-    report = await this.settle(report);
+    const settled = this.settle(report);
+    report = "then" in settled ? await settled : settled;
     if (this.#folder) await this.#folder.remove().catch((error) => this.services.connection.logger.warn(error.message));
     return report;
   }
 
-  /** Adds the files and the journal's note to the last report. */
-  protected async settle(outcome: Body): Promise<Body> {
+  /** Adds the files and the journal's note to the last report. Without files, it saves the cost of a promise. */
+  protected settle(report: Body): Body | Promise<Body> {
+    const hasFiles = report.completed?.files || this.#folder || hasUploads() || this.spec.checked_inputs;
+    return hasFiles ? this.#settleWithFiles(report) : this.#close(report);
+  }
+
+  async #settleWithFiles(outcome: Body): Promise<Body> {
     let report = outcome;
     if (report.completed?.files) report.completed.files = await withoutData(this.files, report.completed.files);
     if (this.#folder) report = await this.#withOutputs(report, this.#folder);
     else if (hasUploads()) report = await this.#withRenewedFiles(report);
     if (report.completed && this.spec.cache && this.spec.checked_inputs)
       Object.assign(report.completed, await checkInputs(this.spec.checked_inputs, this.#changeMarks));
-    if (report.completed && this.#cacheWarning && this.takesNewerReports)
-      report.completed.cache_warning = this.#cacheWarning;
-    if (this.#replayer) report = this.#replayer.close(report);
+    return this.#close(report);
+  }
+
+  #close(outcome: Body): Body {
+    if (outcome.completed && this.#cacheWarning && this.takesNewerReports)
+      outcome.completed.cache_warning = this.#cacheWarning;
+    const report = this.#replayer ? this.#replayer.close(outcome) : outcome;
     const isFinal = report.failed && !this.stopReason && (!report.failed.is_retryable || this.#attemptsLeft === 1);
     if (isFinal && !this.#machine?.isCanceledForGood) this.#logFinalFailure(report);
     return report;
@@ -555,18 +569,25 @@ export class Attempt implements Link, Listed {
     return this.#machine?.isCanceledForGood ?? false;
   }
 
-  async #invoke(context: Context): Promise<unknown> {
-    const { task } = this;
-    let [stored, input]: unknown[] = [];
+  /** May throw at once. It is not `async`, because each promise costs time while an async hook is on. */
+  #invoke(context: Context): Promise<unknown> {
+    const schema = this.task.config.input;
+    let stored: unknown;
+    const callWith = (input: unknown) => this.#callHandler(context, stored, input);
     try {
       stored = inputOf(this);
-      input = task.config.input ? await this.#parseInput(task.config.input, stored) : stored;
-      // Only a plan with the edition withholds variables.
-      if (this.spec.cache && (task.app || this.assignment.withheld_variables?.length))
-        this.#cacheWarning = pathWarning([stored, this.assignment.item], this.spec);
+      if (schema) return this.#parseInput(schema, stored).then(callWith, refusePayload);
     } catch (error) {
-      throw hasCode(error, "invalid_argument") ? new UnfitPayload(error.message) : error;
+      refusePayload(error);
     }
+    return callWith(stored);
+  }
+
+  #callHandler(context: Context, stored: unknown, input: unknown): Promise<unknown> {
+    const { task } = this;
+    // Only a plan with the edition withholds variables.
+    if (this.spec.cache && (task.app || this.assignment.withheld_variables?.length))
+      this.#cacheWarning = pathWarning([stored, this.assignment.item], this.spec);
     if (this.stopReason) this.abortSignal.throwIfAborted();
     const handler = task.handler as Handler<unknown, unknown>;
     const { isDurable } = this;
@@ -580,7 +601,7 @@ export class Attempt implements Link, Listed {
     // The function's scope must also cover the wait for a journal call that it returns.
     const call = () =>
       isFollowed ? this.activity.root.run(async () => handler(input, context)) : handler(input, context);
-    return this.services.blockers ? this.services.blockers.runHandler(this, call) : call();
+    return this.services.blockers ? this.services.blockers.runHandler(this, call) : (async () => call())();
   }
 
   #parseInput(schema: Schema, stored: unknown): Promise<unknown> {

@@ -18,7 +18,7 @@ import { type Body, nameOf } from "../reports/reporter.js";
 import { Attempt } from "./attempt.js";
 import { Blockers } from "./blockers.js";
 import { endChildren } from "./children.js";
-import { isolated, whileExecuting } from "./executing.js";
+import { Caller, isolated } from "./executing.js";
 import { FailureLog, type OnFailure } from "./failure_log.js";
 import { FunctionTypes } from "./function_types.js";
 import { HeldList, LIST_INTERVAL_MS, type Listed } from "./held_list.js";
@@ -416,7 +416,9 @@ export class Engine implements Services {
     if (this.#options.abandonsHung && this.#slots.count + this.#slots.extra + this.#hung.count > 1)
       this.blockers.owners.turnOn();
     const execute = () => (attempt.asksForResources ? this.#shares.execute(attempt) : attempt.execute(kept));
-    let report = await isolated(attempt.task, () => whileExecuting(attempt, execute));
+    const caller = new Caller(attempt);
+    let report = await isolated(attempt.task, () => caller.run(execute));
+    caller.end();
     this.#hung.delete(attempt);
     if (attempt.isDurable) warnIfHookIsMissing(this.connection.logger);
     if (attempt.hasFalseResult) report = attempt.replayReport();

@@ -7,13 +7,6 @@ import { captureContext, currentScope, IDLE_MS } from "../durable/drivers/places
 /** A request can start the worker, and can even be the first to import this package. */
 const rootContext = emptyContext();
 
-interface Caller {
-  /** Undefined after the attempt's end. */
-  attempt: object | undefined;
-  /** The latest attempt that has continued this one's function. */
-  successor?: Caller;
-}
-
 let count = 0;
 /** Only apps need it. Before Node.js 24 it slows down all promises of the process, so it is disabled while idle. */
 let callers: AsyncLocalStorage<Caller> | undefined;
@@ -28,14 +21,24 @@ function disableLater(): void {
   idleTimer = idleTimer?.refresh() ?? rootContext.runInAsyncScope(() => setTimeout(disableIfIdle, IDLE_MS).unref());
 }
 
-export async function whileExecuting<Value>(attempt: object, execute: () => Promise<Value>): Promise<Value> {
-  const caller: Caller = { attempt };
-  count++;
-  try {
-    return await (callers ? callers.run(caller, execute) : execute());
-  } finally {
+/** Counts an attempt as executing until {@link end}. An async wrapper would cost each task two more promises. */
+export class Caller {
+  /** The latest attempt that has continued this one's function. */
+  successor: Caller | undefined;
+
+  /** `attempt` is undefined after the end. */
+  constructor(public attempt: object | undefined) {
+    count++;
+  }
+
+  /** Makes `execute`, and all that it starts, belong to the attempt. */
+  run<Value>(execute: () => Value): Value {
+    return callers ? callers.run(this, execute) : execute();
+  }
+
+  end(): void {
     if (--count === 0 && callers && usesPromiseHooks(callers)) disableLater();
-    caller.attempt = undefined; // a shared socket or timer can outlive it
+    this.attempt = undefined; // a shared socket or timer can outlive it
   }
 }
 
