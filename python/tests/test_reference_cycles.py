@@ -1,0 +1,66 @@
+"""Finished attempts are freed by reference counting. The garbage collector would stop the whole worker for them."""
+
+import gc
+import weakref
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+from waiting_for import SECONDS
+
+from hive_orchestration import Context, Hive
+from hive_orchestration.testing import Server
+
+
+@pytest.fixture
+def no_collector() -> Iterator[None]:
+    gc.disable()
+    yield
+    gc.set_debug(0)
+    gc.garbage.clear()
+    gc.enable()
+
+
+@pytest.mark.usefixtures("no_collector")
+def test_finished_attempts_leave_nothing_for_the_garbage_collector(hive_server: Server) -> None:
+    app = Hive("cycles", edition=2028, url=hive_server.url, token="", slots=1)  # with one slot, every wait suspends
+    parts: weakref.WeakSet[Any] = weakref.WeakSet()
+
+    def watch(ctx: Any) -> None:
+        """Every other part of a workflow's attempt refers to its context or its machine."""
+        parts.update([ctx._latest(), ctx._durable.replayer.machine])
+
+    @app.task
+    def job(ctx: Context) -> None:
+        parts.add(ctx)
+
+    @app.workflow
+    def plain(ctx: Context) -> None:
+        ctx.step("first", str)
+        watch(ctx)
+        ctx.sleep("pause", 0.05)
+        ctx.step("last", str)
+
+    @app.workflow
+    async def on_loop(ctx: Context) -> None:
+        await ctx.step("first", str)
+        watch(ctx)
+        await ctx.sleep("pause", 0.05)
+        await ctx.step("last", str)
+
+    async def count(ctx: Context, _state: dict[str, int], _value: None) -> None:
+        watch(ctx)
+
+    @app.workflow
+    async def entity(ctx: Context, state: dict[str, int]) -> None:
+        await ctx.serve(state, {"count": count}, restart_every=3)
+
+    with app:
+        for _ in range(6):
+            entity.keyed("one", state={}).request("count", None, timeout=SECONDS)
+        for run in [function.submit() for function in (plain, on_loop, job)]:
+            run.result(SECONDS)
+    remaining = set(map(id, parts))  # the worker may still hold its latest attempts
+    gc.set_debug(gc.DEBUG_SAVEALL)
+    gc.collect()
+    assert [type(one).__name__ for one in gc.garbage if id(one) in remaining] == []
