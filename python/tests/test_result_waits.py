@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import http.client
 import json
 from collections.abc import Iterator
@@ -12,7 +13,9 @@ import pytest
 from api_document import API
 from cluster import Cluster
 from raw_http import ask, port_of
+from waiting_for import SECONDS
 
+from hive_orchestration import Hive
 from hive_orchestration.testing import Server
 
 
@@ -78,3 +81,22 @@ def test_a_wait_at_a_follower_outlasts_the_leader(ending: str) -> None:
             getattr(leader, ending)()
             complete(follower, task, "late")
             assert results_of(wait) == {task: "late"}
+
+
+def test_coroutines_that_share_polls_get_their_results_after_a_failover() -> None:
+    with Cluster() as cluster:
+        leader = cluster.leader()
+        followers = [node for node in cluster.nodes if node is not leader]
+        square = Hive("shop", edition=2028, url=[node.url for node in (leader, *followers)]).task("square")(lambda n: n**2)
+
+        async def main() -> list[int]:
+            handles = await square.map_async(range(40))  # more than a client has polls
+            results = asyncio.gather(*handles)
+            await asyncio.to_thread(complete, leader, handles[0].task_id, 0)
+            await handles[0]  # so the polls have begun at the leader
+            leader.kill()
+            for number, handle in enumerate(handles[1:], 1):
+                await asyncio.to_thread(complete, followers[0], handle.task_id, number**2)
+            return await asyncio.wait_for(results, SECONDS)
+
+        assert asyncio.run(main()) == [number**2 for number in range(40)]
