@@ -86,7 +86,10 @@ def limit_exit(status: int) -> None:
     if background_log.is_stalled:
         logging._handlerList.clear()  # type: ignore[attr-defined]  # closing them would wait for the same lock
     exiting, joined = threading.Event(), threading.Event()
-    statuses = [status]
+
+    def set_status(code: int) -> None:
+        nonlocal status
+        status = code % 256
 
     def watch() -> None:
         exiting.wait()
@@ -95,14 +98,14 @@ def limit_exit(status: int) -> None:
                 atexit._run_exitfuncs()
                 flush_streams()
             finally:
-                os._exit(statuses[-1])
+                os._exit(status)
 
     def give_up() -> None:
         exiting.wait()
         time.sleep(EXIT_SECONDS)
-        os._exit(statuses[-1])
+        os._exit(status)
 
-    _report_exit_status(lambda code: statuses.append(code % 256))
+    _report_exit_status(set_status)
     for target in (watch, give_up):
         threading.Thread(target=target, name="hive-exit", daemon=True).start()
     threading._register_atexit(exiting.set)  # type: ignore[attr-defined]  # these run before the threads are joined
