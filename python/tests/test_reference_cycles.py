@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from waiting_for import SECONDS
 
-from hive_orchestration import Context, Hive
+from hive_orchestration import Context, Hive, Suspended
 from hive_orchestration.testing import Server
 
 
@@ -64,3 +64,26 @@ def test_finished_attempts_leave_nothing_for_the_garbage_collector(hive_server: 
     gc.set_debug(gc.DEBUG_SAVEALL)
     gc.collect()
     assert [type(one).__name__ for one in gc.garbage if id(one) in remaining] == []
+
+
+def test_a_handle_that_outlives_its_attempt_makes_no_call(hive_server: Server) -> None:
+    app = Hive("outlived", edition=2028, url=hive_server.url, token="")
+    handles: list[Any] = []
+
+    @app.task
+    def child() -> None:
+        pass
+
+    @app.workflow
+    def parent(ctx: Context) -> None:
+        handles.append(ctx.start(child))
+        handles[-1].result()
+
+    with app:
+        for _ in range(2):  # the worker may still hold its latest attempt
+            parent.submit().result(SECONDS)
+    gc.collect()
+    with pytest.raises(Suspended):
+        handles[0].id()
+    with pytest.raises(Suspended):
+        handles[0].signal("late")

@@ -27,6 +27,7 @@ class Started(Handle):
         self.replayer = replayer
         self.wait = wait
         self.read = read
+        self._context = replayer.context  # id() and signal() need it, also after the replayer has let go of it
 
     def result(self) -> Any:
         """Waits for the result. Raises as the blocking call does, or TaskCanceledError after :meth:`cancel`."""

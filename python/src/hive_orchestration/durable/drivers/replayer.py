@@ -118,7 +118,7 @@ class Replayer:
 
     @functools.cached_property
     def context(self) -> Context:
-        """The function's ``ctx``. After :meth:`detach`, a handle that has outlived it gets an empty one."""
+        """The function's ``ctx``. After :meth:`detach`, code that has outlived it gets an empty one."""
         return self._detached_context() or Context()
 
     def __enter__(self) -> Machine:
