@@ -532,8 +532,7 @@ class Step:
             self.hung_at = min(self.hung_at, time.monotonic() + _ABANDON_SECONDS) if self._reasons else math.inf
             replayer.remove_try(self.call)
             is_over = replayer.machine.ending is not None
-            is_canceled = self._reasons and self._is_canceled
-            if is_canceled and not is_over and not any(map(_is_canceled, replayer.running.values())):
+            if self._is_canceled and not is_over and not any(map(_is_canceled, replayer.running.values())):
                 replayer.context._forget_cancel()  # so that the steps that undo things can run
             if is_over and end["outcome"] != COMPLETED:  # the machine will not record it
                 if self._output is not None:
