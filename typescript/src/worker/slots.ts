@@ -20,6 +20,8 @@ export class Slots {
   /** Set while no slot may be filled before the event loop's next turn. */
   #turn: Promise<void> | undefined;
   #meanMs = 2 * SHORT_MS;
+  /** A task's run time divided by the slots in use. It is a mean over many tasks, so that one pause counts little. */
+  #sharedMs = 0;
 
   constructor(
     readonly count: number,
@@ -38,7 +40,10 @@ export class Slots {
 
   /** How many tasks the worker finishes in 20 ms; 0 if each takes more than a few. */
   get tasksAhead(): number {
-    return this.#meanMs > SHORT_MS ? 0 : Math.floor(AHEAD_MS / Math.max(this.#meanMs / this.count, OVERHEAD_MS));
+    if (this.#meanMs > SHORT_MS) return 0;
+    // Handlers that never wait run one by one, so more slots do not make them faster.
+    const leastMs = Math.min(this.#sharedMs, this.#meanMs);
+    return Math.floor(AHEAD_MS / Math.max(this.#meanMs / this.count, leastMs, OVERHEAD_MS));
   }
 
   add(attempt: Attempt): void {
@@ -83,10 +88,12 @@ export class Slots {
       const attempt = this.#line.shift() as Attempt;
       if (attempt.phase !== "waiting") continue;
       attempt.begin();
+      const used = this.#used;
       await this.run(attempt);
       if (this.#vacated.size > 0 && this.#vacated.delete(attempt)) return;
       const now = performance.now();
       this.#meanMs += (now - attempt.beganAt - this.#meanMs) / 16;
+      this.#sharedMs += ((now - attempt.beganAt) / used - this.#sharedMs) / 256;
       if (now < yieldsAt || this.#line.size === 0) continue;
       // All free slots wait too, or the next would take over the line, and the node would idle until that is empty.
       this.#turn ??= nextTurn().then(() => {
