@@ -598,9 +598,10 @@ export class Attempt implements Link, Listed {
     if (isDurable) void this.replayer; // it silences the log from the first line on
     if (isDurable && this.policy.hasEdition) followJoins(this.replayer);
     this.#invokedAt = performance.now();
-    // The function's scope must also cover the wait for a journal call that it returns.
+    // The function's scope must also cover the wait for a journal call that it returns. Without the `await`, the stack
+    // would not show at once who awaits the handler, so a block right after its first `await` would only be presumed.
     const call = () =>
-      isFollowed ? this.activity.root.run(async () => handler(input, context)) : handler(input, context);
+      isFollowed ? this.activity.root.run(async () => await handler(input, context)) : handler(input, context);
     return this.services.blockers ? this.services.blockers.runHandler(this, call) : (async () => call())();
   }
 
