@@ -77,6 +77,7 @@ def main() -> None:
 
     selectors.DefaultSelector = selectors.SelectSelector
     remove(ONLY_LINUX)
+    os.process_cpu_count = os.cpu_count  # as os defines it where there is no sched_getaffinity
     sys.addaudithook(hide_linux_folders)
     if name == "windows":
         become_windows()
