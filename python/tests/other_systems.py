@@ -8,6 +8,7 @@ import errno
 import importlib
 import os
 import runpy
+import shutil
 import sys
 import threading
 
@@ -65,6 +66,7 @@ def become_windows() -> None:
     pair, unix = socket.socketpair, _socket.AF_UNIX
     socket.socketpair = lambda: pair(unix)  # Windows has one too
     remove(ONLY_UNIX)
+    shutil._rmtree_impl = shutil._rmtree_unsafe  # shutil's own choice where functions take no folder descriptor
     sys.modules.update(dict.fromkeys(UNIX_MODULES))
     threading.TIMEOUT_MAX = 4_294_967.0
     for name in ("add_reader", "add_writer", "add_signal_handler"):
