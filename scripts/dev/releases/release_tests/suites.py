@@ -79,6 +79,7 @@ class Runner:
         pytest = [self.python, "-B", "-m", "pytest", "-q", "-p", "no:cacheprovider", f"--junitxml={report}"]
         pytest += ["--numprocesses", str(self.jobs), "--continue-on-collection-errors"]
         pytest += ["-o", "junit_logging=system-out"]
+        pytest += ["-W", "ignore::pytest.PytestRemovedIn10Warning"]  # the tests were written for an older pytest
         pytest += ["-k", self.pattern] if self.pattern else []
         if suite == "python":
             below = [file.removeprefix("python/") for file in files]

@@ -45,8 +45,14 @@ FROM_TODAY = (
     "typescript/tsconfig.build.json",
     "typescript/tsconfig.json",
 )
-# The tests share today's Python environments, which other requirements would reinstall, and today's Vitest.
-TEST_SETUP = ("python/tests/requirements.txt", "python/tests/agents/requirements.txt", "typescript/tests/setup.ts")
+# These files must fit today's tools. Other requirements would reinstall the shared Python environments, and the
+# simulation of other systems depends on Python's version.
+TEST_SETUP = (
+    "python/tests/requirements.txt",
+    "python/tests/agents/requirements.txt",
+    "python/tests/other_systems.py",
+    "typescript/tests/setup.ts",
+)
 
 
 class SetupError(Exception):
