@@ -87,7 +87,8 @@ def test_coroutines_that_share_polls_get_their_results_after_a_failover() -> Non
     with Cluster() as cluster:
         leader = cluster.leader()
         followers = [node for node in cluster.nodes if node is not leader]
-        square = Hive("shop", edition=2028, url=[node.url for node in (leader, *followers)]).task("square")(lambda n: n**2)
+        app = Hive("shop", edition=2028, url=[node.url for node in (leader, *followers)])
+        square = app.task("square")(lambda number: number**2)
 
         async def main() -> list[int]:
             handles = await square.map_async(range(40))  # more than a client has polls
