@@ -1,4 +1,6 @@
 // Optimized copies of the standard templates that the quick build spends most time in. See ../HiveQuickLink.cmake.
+#include <iterator>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,3 +16,7 @@ template std::string std::operator+(std::string&&, const std::string&);
 template std::string std::operator+(std::string&&, std::string&&);
 template std::string std::operator+(const std::string&, const char*);
 template std::string std::operator+(const char*, const std::string&);
+// An insert that grows a buffer moves the old bytes with these. Unoptimized, a network buffer of 64 MB takes seconds.
+template char* std::uninitialized_copy(std::move_iterator<char*>, std::move_iterator<char*>, char*);
+template unsigned char* std::uninitialized_copy(std::move_iterator<unsigned char*>, std::move_iterator<unsigned char*>,
+                                                unsigned char*);
