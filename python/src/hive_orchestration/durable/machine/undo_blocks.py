@@ -83,7 +83,7 @@ class UndoBlocks:
         """A block that is open in the journal, and that the code has not reached yet, or has left too early."""
         if not self._owed:
             return None
-        return next((block for block, count in self._owed.items() if count > self._open[block]), None)
+        return next((block for block, count in self._owed.items() if count > self._open.get(block, 0)), None)
 
     def judge(self, policy: Policy) -> Finding | None:
         """What is wrong with the code's blocks, if anything. Only the first call compares them."""
@@ -105,7 +105,7 @@ class UndoBlocks:
         no block counts as open. ``has_arguments``: the node takes that field."""
         unsent, self.unsent = self.unsent, {}
         for block, arguments in unsent.items():
-            count = 0 if is_threaded else self._open[block]
+            count = 0 if is_threaded else self._open.get(block, 0)
             before = self._recorded.pop(block, 0)
             if count:
                 self._recorded[block] = count
