@@ -34,8 +34,9 @@ inline constexpr bool narrows<std::optional<From>, std::optional<To>> = narrows<
 /// Stands for a From that makes only its narrowing conversions, or only its others.
 template <class From, bool Narrows>
 struct conversion_probe {
+  // `narrows` comes first: GCC also tries the parameter types of constructors, which may be incomplete.
   template <class To>
-  requires(std::is_convertible_v<From, To>&& narrows<From, To> == Narrows) operator To() const;
+  requires(narrows<From, To> == Narrows && std::is_convertible_v<From, To>) operator To() const;
 };
 
 /// Examines each argument of a call that follows those in `Before`.

@@ -12,3 +12,8 @@ target_compile_definitions(typed_tests PRIVATE HIVE_BUILT_HIVED="${CMAKE_RUNTIME
 hive_test_program(hive_values_peer SOURCES values_peer.cpp LINKS hive::client)
 hive_script_test(NAME "typed values and plans: each mistake gets one compiler error"
                  COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check-mistakes ${CMAKE_CXX_COMPILER})
+# The quick build uses Clang, but most programs compile these templates with GCC.
+if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  hive_script_test(NAME "typed values and plans: each mistake gets one error from GCC too"
+                   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check-mistakes g++)
+endif()

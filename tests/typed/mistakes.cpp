@@ -63,14 +63,22 @@ void narrowings(hive::app& app, hive::context& ctx, hive::undo& undo, hive::plan
   plan.add("big", hive::task<void(double)>{"half"}, 1L);         // error: this argument would be narrowed
 }
 
+class hidden;
+struct handle {
+  explicit handle(const hidden& details);
+};
+
 // These lose nothing, and must compile.
-void widenings(hive::app& app, hive::context& ctx, hive::plan& plan, bank& payments) {
+void widenings(hive::app& app, hive::context& ctx, hive::plan& plan, bank& payments, handle& opened) {
   constexpr hive::task<std::optional<double>(int)> half{"half"};
   app.on(half, [](long) { return 1; });
   app.on(half, [](hive::job&, const std::optional<double>& number) { return number; });
   app.on(half, [](auto number) { return number / 2; });
   app.on(half, [](auto number, hive::reply<std::optional<double>> done) { done.send(number / 2); });
+  app.on(hive::workflow<void(int)>{"flow"}, [](hive::context&, long) {});
   ctx.step("charge", &bank::charge, std::ref(payments), short{1});
+  ctx.step(
+      "use", [](const handle&) {}, std::ref(opened));
   ctx.step(
       "sum", [](auto left, double right, std::string_view) { return left + right; }, 1L, 2, "text");
   plan.add("small", hive::task<void(double)>{"half"}, 1);
