@@ -4,7 +4,8 @@ file(GLOB typed_test_sources CONFIGURE_DEPENDS *_test.cpp)
 set_source_files_properties(${typed_test_sources} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 # The manual's test includes the SDK as a user does.
 set_source_files_properties(manual_test.cpp PROPERTIES INCLUDE_DIRECTORIES ${hive_public_include_folder})
-hive_test(typed_tests PRECOMPILED actor_tests SOURCES built_node.cpp ../client/tcp_relay.cpp ${typed_test_sources}
+hive_test(typed_tests PRECOMPILED actor_tests
+          SOURCES built_node.cpp sanitizer_options.cpp ../client/tcp_relay.cpp ${typed_test_sources}
           LINKS hive::client TIMEOUT 120)
 target_compile_definitions(typed_tests PRIVATE HIVE_BUILT_HIVED="${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/hived")
 
