@@ -17,7 +17,7 @@ inline constexpr bool narrows = [] {
     using to = std::numeric_limits<To>;
     return from::digits > to::digits || (from::is_signed && !to::is_signed) || (!from::is_integer && to::is_integer);
   } else if constexpr (std::is_arithmetic_v<To>) {
-    return std::is_convertible_v<From, To> && !requires(From value) { To{value}; };
+    return std::is_convertible_v<std::add_rvalue_reference_t<From>, To> && !requires(From value) { To{value}; };
   } else {
     return false;
   }
@@ -34,9 +34,9 @@ inline constexpr bool narrows<std::optional<From>, std::optional<To>> = narrows<
 /// Stands for a From that makes only its narrowing conversions, or only its others.
 template <class From, bool Narrows>
 struct conversion_probe {
-  // `narrows` comes first: GCC also tries the parameter types of constructors, which may be incomplete.
+  // Tests references, because From and To may be incomplete types, for which GCC refuses std::is_convertible.
   template <class To>
-  requires(narrows<From, To> == Narrows && std::is_convertible_v<From, To>) operator To() const;
+  requires(narrows<From, To> == Narrows && std::is_convertible_v<From&&, const To&>) operator To() const;
 };
 
 /// Examines each argument of a call that follows those in `Before`.

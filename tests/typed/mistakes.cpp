@@ -67,9 +67,14 @@ class hidden;
 struct handle {
   explicit handle(const hidden& details);
 };
+struct overloads {
+  void operator()(int number) const;
+  void operator()(long number) const;
+  void operator()(const hidden& details) const;
+};
 
 // These lose nothing, and must compile.
-void widenings(hive::app& app, hive::context& ctx, hive::plan& plan, bank& payments, handle& opened) {
+void widenings(hive::app& app, hive::context& ctx, hive::plan& plan, bank& payments, handle& opened, hidden& details) {
   constexpr hive::task<std::optional<double>(int)> half{"half"};
   app.on(half, [](long) { return 1; });
   app.on(half, [](hive::job&, const std::optional<double>& number) { return number; });
@@ -79,6 +84,8 @@ void widenings(hive::app& app, hive::context& ctx, hive::plan& plan, bank& payme
   ctx.step("charge", &bank::charge, std::ref(payments), short{1});
   ctx.step(
       "use", [](const handle&) {}, std::ref(opened));
+  ctx.step("number", overloads{}, 1L);
+  ctx.step("details", overloads{}, std::ref(details));
   ctx.step(
       "sum", [](auto left, double right, std::string_view) { return left + right; }, 1L, 2, "text");
   plan.add("small", hive::task<void(double)>{"half"}, 1);
