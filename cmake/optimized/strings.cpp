@@ -16,7 +16,7 @@ template std::string std::operator+(std::string&&, const std::string&);
 template std::string std::operator+(std::string&&, std::string&&);
 template std::string std::operator+(const std::string&, const char*);
 template std::string std::operator+(const char*, const std::string&);
-// An insert that grows a buffer moves the old bytes with these. Unoptimized, a network buffer of 64 MB takes seconds.
+// A growing vector copies its old bytes with these. Unoptimized, they stall the network thread on large buffers.
 template char* std::uninitialized_copy(std::move_iterator<char*>, std::move_iterator<char*>, char*);
 template unsigned char* std::uninitialized_copy(std::move_iterator<unsigned char*>, std::move_iterator<unsigned char*>,
                                                 unsigned char*);

@@ -93,7 +93,7 @@ class Policy(NamedTuple):
 
 
 class Owner:
-    """The machine as its parts see it. They read the policy here each time, because each direct call brings its own."""
+    """The machine as its parts see it. The parts must not cache the policy, because each direct call brings its own."""
 
     def __init__(self, policy: Policy, found: Callable[[Finding], None]) -> None:
         self.policy = policy
