@@ -5,7 +5,7 @@
 #
 #   hive_quick_link(PROGRAM NAME...)   links the copies in optimized/NAME.cpp before all others
 if(HIVE_QUICK)
-  foreach(name IN ITEMS strings options)
+  foreach(name IN ITEMS standard_library options)
     add_library(hive_optimized_${name} OBJECT ${CMAKE_CURRENT_LIST_DIR}/optimized/${name}.cpp)
     target_compile_options(hive_optimized_${name} PRIVATE -O2)
   endforeach()
