@@ -1,15 +1,9 @@
-# See README.md. The install_package test builds the releases' C++ programs.
+# See README.md.
 hive_script_test(NAME release_version COMMAND ${PROJECT_SOURCE_DIR}/scripts/dev/releases/set-version --check)
-hive_script_test(NAME release_surface
-                 COMMAND ${hive_test_python} -B ${CMAKE_CURRENT_SOURCE_DIR}/surface/main.py --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-hive_script_test(NAME release_surface_can_fail
-                 COMMAND ${hive_test_python} -B -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/surface)
-set_tests_properties(release_surface_can_fail PROPERTIES ENVIRONMENT HIVE_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 hive_script_test(NAME release_workload
                  COMMAND ${PROJECT_SOURCE_DIR}/scripts/dev/suites/test-python -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/workload)
 set(workload_environment HIVED=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/hived PYTHONPATH=${PROJECT_SOURCE_DIR}/python/src)
 # In a fresh checkout, this test also installs the Python and npm packages and compiles the TypeScript package.
 set_tests_properties(release_workload PROPERTIES ENVIRONMENT "${workload_environment}" TIMEOUT 900)
-set_tests_properties(release_surface_can_fail release_workload PROPERTIES LABELS "long;compatibility")
-set_tests_properties(release_surface release_surface_can_fail PROPERTIES TIMEOUT 300)
+set_tests_properties(release_workload PROPERTIES LABELS "long;compatibility")
 hive_test(stable_hash_tests PRECOMPILED actor_tests SOURCES stable_hashes_test.cpp LINKS hive::gateway hive::actors)

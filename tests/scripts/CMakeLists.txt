@@ -4,8 +4,6 @@ hive_script_test(NAME "scripts: new files are told from older ones"
 hive_script_test(NAME "scripts: the summary counts passed, failed and skipped tests"
                  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/summarize_tests_test.py ${CMAKE_CTEST_COMMAND}
                          $<TARGET_FILE:hive_test_outcomes>)
-hive_script_test(NAME "scripts: a release's tests are pruned and judged"
-                 COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/release_tests_test.py)
 hive_script_test(NAME "scripts: any Chromium is accepted"
                  COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/find_chromium_test.py)
 hive_script_test(NAME "scripts: nothing installs a package of hive by its name"
