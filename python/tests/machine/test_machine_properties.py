@@ -10,12 +10,12 @@ from collections import Counter
 from contextlib import suppress
 from pathlib import Path
 
+from app_policy import app_policy
 from model_node import ModelHost, ModelNode
 
 from hive_orchestration.durable import machine as package
 from hive_orchestration.durable.machine.calls import Call, CancelReached, Group
 from hive_orchestration.durable.machine.core import Machine
-from hive_orchestration.durable.machine.policy import policy_of
 from hive_orchestration.durable.machine.protocol import (
     Deliver,
     End,
@@ -34,8 +34,8 @@ from hive_orchestration.messages.entries import Key
 
 FIRST_SEED = int(os.environ.get("HIVE_PROPERTY_SEED", "1"))
 SEEDS = range(FIRST_SEED, FIRST_SEED + int(os.environ.get("HIVE_PROPERTY_SEQUENCES", "200")))
-TRAITS = [(), ("fail",), ("structured", "strict"), ("structured", "strict", "replay_always"), ("structured",)]
-TRAITS += [("structured", "strict", "edition_2028")] * 2  # these hold the ends of steps
+OLD_RUN = ("not_guarded", "no_final_cancel")
+TRAITS = [(), (), (), ("accepts_changed_arguments",), ("replay_always",), ("not_guarded",), OLD_RUN]
 CALLS = [("step", RUN)] * 4 + [("step", MARK), ("sleep", {"wait": {}}), ("call", {"call": {}}), ("timeout", None)]
 
 
@@ -67,7 +67,7 @@ class Attempt:
 
     def __init__(self, seed, node, timing, counts):
         self.node, self.timing, self.counts = node, timing, counts
-        self.machine, self.agenda = Machine(node.page(), policy_of(*TRAITS[seed % len(TRAITS)]), 0.0), Agenda()
+        self.machine, self.agenda = Machine(node.page(), app_policy(*TRAITS[seed % len(TRAITS)]), 0.0), Agenda()
         self.results, self.sent, self.answers, self.running, self.waiting = [], [], [], {}, {}
         self.is_woken, self.has_ended = True, False
         self.held, self.mark, self.true_count, self.moves = None, None, 0, {}
@@ -133,9 +133,7 @@ class Attempt:
                 assert self.mark is None or self.node.has_end(self.mark), "a body runs before the last end is stored"
                 assert action.call not in self.running
                 assert "number" not in self.node.entries.get(action.call.key, {}), "a closed step runs again"
-                assert action.call.key in self.node.entries or not (
-                    action.call.shield or self.machine.policy.opens_steps
-                )
+                assert action.call.key in self.node.entries, "a step runs before it is opened"
                 self.running[action.call] = "failed"
             elif isinstance(action, StopStep):
                 assert not action.call.shield

@@ -5,11 +5,11 @@ import os
 from pathlib import Path
 
 import pytest
+from app_policy import app_policy
 from model_node import ModelHost, ModelNode
 
 from hive_orchestration.durable.machine.calls import Call, CancelReached, Group
 from hive_orchestration.durable.machine.core import Machine
-from hive_orchestration.durable.machine.policy import policy_of
 from hive_orchestration.durable.machine.protocol import Deliver, End, Fate, RunStep, Send, StopStep, Stuck
 from hive_orchestration.durable.machine.waits import Agenda
 from hive_orchestration.durable.machine.work import MARK, RUN
@@ -80,7 +80,7 @@ class Conversation:
                 yield f"stop {text_of(action.call.key)}"
 
     def on_attempt(self, *traits):
-        self.machine, self.agenda = Machine(self.node.page(), policy_of(*traits), self.now), Agenda()
+        self.machine, self.agenda = Machine(self.node.page(), app_policy(*traits), self.now), Agenda()
         self.handles, self.unanswered, self.findings_told = {}, [], 0
 
     def call(self, kind, body, handle, *, name="", args="none", shield=0, prompt="", **flags):

@@ -11,7 +11,6 @@ import {
   type Wait,
 } from "../../src/durable/machine/calls.js";
 import { Machine, restartExit } from "../../src/durable/machine/core.js";
-import { policyOf } from "../../src/durable/machine/policy.js";
 import {
   type Action,
   type Ending,
@@ -22,6 +21,7 @@ import {
 } from "../../src/durable/machine/protocol.js";
 import type * as Api from "../../src/generated/api.js";
 import type { Answer } from "../../src/reports/advice.js";
+import { appPolicy } from "./app_policy.js";
 import { ModelNode } from "./model_node.js";
 
 const FLAGS = ["detached", "timeout", "free", "draining", "retry"];
@@ -77,7 +77,7 @@ export class Conversation {
   readonly #messages: Record<string, Branch> = {};
   readonly #handles = new Map<string, Wait>();
   readonly #outputs: string[] = [];
-  #machine = new Machine({}, policyOf({}), 0);
+  #machine = new Machine({}, appPolicy(), 0);
   #unanswered: Send[] = [];
   #now = 0;
 
@@ -146,8 +146,7 @@ export class Conversation {
   }
 
   #attempt(traits: string[]): void {
-    const policy = policyOf(Object.fromEntries(traits.map((trait) => [trait, true])));
-    this.#machine = new Machine(this.#node.page(), policy, this.#now);
+    this.#machine = new Machine(this.#node.page(), appPolicy(...traits), this.#now);
     this.#handles.clear();
     this.#unanswered = [];
   }
