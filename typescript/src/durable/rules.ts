@@ -4,6 +4,7 @@ import { HiveError } from "../base/errors.js";
 import { limitUse, splitRetry } from "../base/options.js";
 import { hasEdition, isWorkflow, type TaskRef } from "../base/target.js";
 import type * as Api from "../generated/api.js";
+import { hasHistory } from "./entries.js";
 import type { Link } from "./links/link.js";
 import { type Policy, policyOf } from "./machine/policy.js";
 
@@ -37,6 +38,8 @@ export type Mode = "worker" | "replay_always" | "local" | "dry";
 export function policyFor(task: TaskRef, assignment: Api.TaskAssignment, mode: Mode): Policy {
   const { onChange, onBug, keepLimits } = task.config;
   const hasLimits = Boolean(assignment.spec.limits?.length);
+  // Whether a workflow may have begun the task. A restart leaves no trace but the journal's generation.
+  const isRun = hasHistory(assignment.journal) || Boolean(assignment.journal?.generation);
   return policyOf({
     workflow: isWorkflow(task),
     structured: assignment.is_structured,
@@ -46,7 +49,7 @@ export function policyFor(task: TaskRef, assignment: Api.TaskAssignment, mode: M
     edition: hasEdition(task),
     edition_2028: (task.app?.edition ?? 0) >= 2028,
     app_workflow: hasEdition(task) && isWorkflow(task),
-    parks: onBug === "park",
+    parks: onBug === "park" || (isRun && hasEdition(task) && !isWorkflow(task)),
     limits: hasLimits && !keepLimits,
     kept_limits: hasLimits && keepLimits,
     serial_key: assignment.spec.unique?.is_serial,

@@ -571,6 +571,9 @@ export class Attempt implements Link, Listed {
 
   /** May throw at once. It is not `async`, because each promise costs time while an async hook is on. */
   #invoke(context: Context): Promise<unknown> {
+    // A task's code would repeat the run's effects, or end it without its cleanup.
+    if (hasHistory(this.assignment.journal) && !this.policy.allowsCalls)
+      this.replayer.refuse("the run has a journal, but its function is a task; declare it with app.workflow");
     const schema = this.task.config.input;
     let stored: unknown;
     const callWith = (input: unknown) => this.#callHandler(context, stored, input);

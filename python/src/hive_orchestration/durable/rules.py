@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 
 from ..authoring.durable_options import DurableOptions
 from ..authoring.tasks import TaskFunction
-from ..messages.entries import JOURNAL_LEVEL, UNDO_LEVEL, WORKFLOW_LEVEL
+from ..messages.entries import JOURNAL_LEVEL, UNDO_LEVEL, WORKFLOW_LEVEL, has_history
 from .checks.bugs import Foreseen
 from .machine.policy import Policy, policy_of
 
@@ -32,7 +32,7 @@ class Rules(NamedTuple):
         policy = _policy_of(
             options,
             structured=assignment.get("is_structured"),
-            parks=options.on_bug == "park",
+            parks=options.on_bug == "park" or (options.has_edition and not options.is_workflow and _is_run(assignment)),
             limits=has_limits,
             kept_limits=has_limits and options.keep_limits,
             serial_key=spec.get("unique", {}).get("is_serial"),
@@ -50,6 +50,11 @@ class Rules(NamedTuple):
         """The rules of a function that runs without a node."""
         policy = _policy_of(function.durable, structured=function.durable.structured, local=True)
         return cls(policy, key_prefix, function.no_retry_on, function._declared.retry)
+
+
+def _is_run(assignment: Mapping[str, Any]) -> bool:
+    """Whether a workflow may have begun the task. A restart leaves no trace but the journal's generation."""
+    return has_history(assignment) or bool(assignment.get("journal", {}).get("generation"))
 
 
 @functools.cache

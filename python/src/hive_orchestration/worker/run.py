@@ -433,7 +433,7 @@ class Run(CountingContext):
         if "journal" in self._assignment:
             self._complete_journal()
             if has_history(self._assignment):
-                self._hive_calls()
+                self._hive_calls().replayer.check_declaration()
         if function.may_use_journal:
             self._watch_for_stalls()
         if function.is_async and (function.may_use_journal or not is_standard_loop()):  # any task may turn out durable

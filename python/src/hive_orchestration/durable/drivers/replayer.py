@@ -169,6 +169,12 @@ class Replayer:
             if self.restart is not None and self.restart.stops_caller(shield_here(self.machine)):
                 self.unwind(Restarted(self.restart.payload))
 
+    def check_declaration(self) -> None:
+        """Call if the journal has a history. Parks the run before a task's code can repeat its effects, or end it."""
+        if not self.policy.allows_calls:
+            self.note(USAGE, "the run has a journal, but its function is a task; declare it with @app.workflow")
+            self.raise_if_over()
+
     def raise_if_over(self) -> None:
         """Unwinds the caller once the attempt has an ending."""
         if self.machine.ending is not None:

@@ -1,0 +1,75 @@
+"""A run that has a journal waits for a workflow, if its function is deployed as a task by mistake."""
+
+import pytest
+from durable_scene import in_all_modes, only_plain, scene, stop  # noqa: F401
+from waiting_for import SECONDS, eventually
+
+from hive_orchestration import Handle, Hive
+
+# ruff: noqa: F811 - the fixture is imported
+
+
+def deploy(scene, kind, function):
+    """Starts a worker that serves the function as a "task" or as a "workflow"."""
+    scene.functions["order"] = getattr(Hive("shop", edition=2028), kind)("order", prefix=False)(function)
+    return scene.work()
+
+
+@in_all_modes
+@pytest.mark.parametrize("end", ["completed", "canceled"])
+def test_a_task_parks_a_run_without_calling_its_function_and_a_workflow_finishes_it(scene, end):
+    def order(ctx):
+        scene.note("called")
+        with ctx.undo("refund", scene.note, "refunded"):
+            ctx.step("charge", scene.note, "charged")
+            ctx.signal("go")
+
+    async def order_async(ctx):
+        scene.note("called")
+        async with ctx.undo("refund", scene.note, "refunded"):
+            await ctx.step("charge", scene.note, "charged")
+            await ctx.signal("go")
+
+    function = order_async if scene.mode.startswith("async") else order
+    worker = deploy(scene, "workflow", function)
+    run = Handle(scene.client.create_task("order"), scene.client)
+    scene.wait_suspended(run)
+    stop(worker)
+    notes = scene.notes()
+
+    worker = deploy(scene, "task", function)
+    if end == "canceled":
+        run.cancel()
+    else:
+        run.signal("go")
+    assert "declare it with @app.workflow" in scene.wait_parked(run)
+    stop(worker)
+    assert scene.notes() == notes
+
+    deploy(scene, "workflow", function)
+    assert scene.ended(run).state == end
+    assert [note for note in scene.notes() if note != "called"] == ["charged", *["refunded"] * (end == "canceled")]
+
+
+@only_plain
+def test_a_task_parks_a_run_whose_journal_is_empty_after_a_restart(scene):
+    def order(ctx, is_restarted=False):
+        if is_restarted:
+            return ctx.step("charge", scene.note, "charged")
+        ctx.step("pause", lambda: scene.client.pause_queue("restarts") and None)
+        scene.note("paused")
+        return ctx.restart(is_restarted=True)
+
+    worker = deploy(scene, "workflow", order)
+    run = Handle(scene.client.create_task("order", {}, queue="restarts"), scene.client)
+    scene.wait_note("paused")
+    eventually(lambda: not run.journal(), "the run has restarted")
+    stop(worker)
+
+    worker = deploy(scene, "task", order)
+    scene.client.resume_queue("restarts")
+    assert "declare it with @app.workflow" in scene.wait_parked(run)
+    stop(worker)
+
+    deploy(scene, "workflow", order)
+    assert run.result(SECONDS) == "charged"

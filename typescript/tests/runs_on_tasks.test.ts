@@ -1,0 +1,70 @@
+// A run that has a journal waits for a workflow, if its function is deployed as a task by mistake.
+import type { Hive, WorkflowContext } from "hive-orchestration";
+import { expect } from "vitest";
+import { test } from "./run_length.js";
+import { bugOf, newApp, reaches, sharedNode } from "./scene.js";
+
+const { client } = await sharedNode();
+
+type Code = (input: unknown, ctx: WorkflowContext) => unknown;
+
+function asWorkflow(name: string, code: Code) {
+  const app = newApp({}, name);
+  return { app, order: app.workflow("order", code) };
+}
+
+function startAsTask(name: string, code: Code): Promise<Hive> {
+  const app = newApp({}, name);
+  app.task("order", (input: unknown, ctx) => code(input, ctx as WorkflowContext));
+  return app.start().then(() => app);
+}
+
+test.for(["completed", "canceled"])("a task parks a run without calling it, and a workflow has it %s", async (end) => {
+  const events: string[] = [];
+  let calls = 0;
+  const code: Code = (_, ctx) => {
+    calls += 1;
+    const refund = () => events.push("refunded");
+    return ctx.undo("refund", refund, async () => {
+      await ctx.step("charge", () => events.push("charged"));
+      await ctx.signal("go");
+    });
+  };
+  const { app, order } = asWorkflow(end, code);
+  await app.start();
+  const run = await order.submit(null);
+  await reaches(run, "suspended");
+  await app.stop();
+  calls = 0;
+
+  const mistaken = await startAsTask(end, code);
+  await (end === "canceled" ? run.cancel() : run.signal("go"));
+  expect(await bugOf(run)).toContain("declare it with app.workflow");
+  await mistaken.stop();
+  expect(calls).toBe(0);
+
+  await asWorkflow(end, code).app.start();
+  expect((await run.ended()).status.state).toBe(end);
+  expect(events).toEqual(end === "canceled" ? ["charged", "refunded"] : ["charged"]);
+});
+
+test("a task parks a run whose journal is empty after a restart", async () => {
+  const code: Code = async (isRestarted, ctx) => {
+    if (isRestarted) return ctx.step("charge", () => "charged");
+    await ctx.step("pause", async () => void (await client.pauseQueue("restarts")));
+    return ctx.restart(true);
+  };
+  const { app, order } = asWorkflow("restarted", code);
+  await app.start();
+  const run = await order.submit(false, { queue: "restarts" });
+  await expect.poll(async () => (await run.get()).status.journal?.generation).toBe(1);
+  await app.stop();
+
+  const mistaken = await startAsTask("restarted", code);
+  await client.resumeQueue("restarts");
+  expect(await bugOf(run)).toContain("declare it with app.workflow");
+  await mistaken.stop();
+
+  await asWorkflow("restarted", code).app.start();
+  expect(await run.result()).toBe("charged");
+});
