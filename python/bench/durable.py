@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Measures durable functions against a node on a temporary folder.
+"""Measures workflows against a node on a temporary folder.
 
-    bench/durable.py [--rounds N] [--workflow]
+    bench/durable.py [--rounds N]
 
 HIVED names the node's program, and TMPDIR decides about the disk. Worker and caller share this process. Each figure is
 the median of the rounds.
@@ -20,13 +20,14 @@ from pacing import paced_async
 
 sys.path.insert(0, os.environ.get("BENCH_SOURCE", str(Path(__file__).resolve().parents[1] / "src")))
 
-import hive_orchestration
-from hive_orchestration import Context, Worker, set_client, task
+from apps import new_app
+
+from hive_orchestration import Context, set_client
 from hive_orchestration.testing import Server
 
 WINDOW = 32
 ENTRIES = 10_000
-durable = hive_orchestration.workflow if "--workflow" in sys.argv else task
+app = new_app(slots=WINDOW)
 
 
 async def stamp() -> float:
@@ -34,21 +35,21 @@ async def stamp() -> float:
     return time.monotonic()
 
 
-@durable
+@app.workflow
 async def async_steps(ctx: Context, count: int) -> list[float]:
     """The times of the first and the last step."""
     stamps = [await ctx.step("stamp", stamp) for _ in range(count)]
     return [stamps[0], stamps[-1]]
 
 
-@durable
+@app.workflow
 def plain_steps(ctx: Context, count: int) -> list[float]:
     """The same as a plain function."""
     stamps = [ctx.step("stamp", time.monotonic) for _ in range(count)]
     return [stamps[0], stamps[-1]]
 
 
-@durable
+@app.workflow
 async def long_journal(ctx: Context) -> float:
     """Returns the time at which its replay has ended."""
     for _ in range(ENTRIES):
@@ -104,7 +105,7 @@ def measure_speed(server: Server, rounds: int) -> None:
         "functions of five steps, 1/s": lambda: asyncio.run(functions_per_second()),
         "call to first step, p50 ms": lambda: asyncio.run(first_step_ms()),
     }
-    with Worker(tasks=[async_steps, plain_steps, long_journal], slots=WINDOW):
+    with app:
         asyncio.run(functions_per_second(WINDOW))
         for name, measure in figures.items():
             print(f"{name}: {statistics.median(measure() for _ in range(rounds)):.2f}", flush=True)
@@ -115,7 +116,6 @@ def main() -> None:
     """Runs what the arguments ask for."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--workflow", action="store_true", help="measure @workflow instead of @task")
     arguments = parser.parse_args()
     with Server() as server:
         set_client(server.client)

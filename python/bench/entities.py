@@ -4,7 +4,6 @@
 Each request adds 1 to a counter, and gets the new total. The node, the worker and the caller are three processes.
 HIVED names the node's program, and TMPDIR selects the disk. --restate also measures a Restate virtual object, which
 needs the packages restate-sdk and hypercorn. Both systems then run in a network namespace that has only loopback.
-The entity belongs to an app of the edition, unless BENCH_API is `released`.
 """
 
 from __future__ import annotations

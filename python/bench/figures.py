@@ -27,13 +27,16 @@ FOLDER = Path(__file__).resolve().parent
 SOURCE = os.environ.get("BENCH_SOURCE", str(FOLDER.parent / "src"))  # of the package to measure
 sys.path.insert(0, SOURCE)
 
-from hive_orchestration import create_task, create_tasks, get_client, set_client, task  # noqa: E402
+from apps import new_app  # noqa: E402
+
+from hive_orchestration import create_task, create_tasks, get_client, set_client  # noqa: E402
 from hive_orchestration.testing import Server  # noqa: E402
 
 Figures = Dict[str, float]
+app = new_app()
 
 
-@task
+@app.task(prefix=False)
 def now() -> float:
     """When it runs, by this machine's clock."""
     return time.monotonic()

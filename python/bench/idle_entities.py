@@ -9,7 +9,6 @@ memory. HIVED names the node's program, and TMPDIR selects the disk.
 from __future__ import annotations
 
 import asyncio
-import os
 import sys
 import time
 from pathlib import Path
@@ -19,7 +18,6 @@ import aiohttp
 from rounds import PATIENCE_SECONDS, SOURCE, Figures, add_size, check, hive_worker, new_parser, run_rounds
 
 sys.path.insert(0, SOURCE)
-os.environ["BENCH_API"] = "released"  # REPORTS imitates that worker
 
 from workflows import counter
 
@@ -29,41 +27,42 @@ from hive_orchestration.testing import Server
 BATCH = 1000
 SENDERS = 100
 CHECKED_ENTITIES = 20
+TYPE = "bench.counter"
 REQUEST: dict[str, Any] = {
     "name": "add",
     "value": 1,
     "is_request": True,
-    "start": {"type": "counter", "payload": {"state": {"total": 0}}},
+    "start": {"type": TYPE, "payload": {"state": {"total": 0}}},
 }
 SESSION = {
     "name": "bench",
     "slots": BATCH,
-    "task_types": ["counter"],
-    "journal_level": 21,
-    "workflows": [{"type": "counter", "is_structured": True, "keeps_limits": True}],
+    "task_types": [TYPE],
+    "journal_level": 23,
+    "workflows": [{"type": TYPE, "is_structured": True, "is_guarded": True, "keeps_limits": True}],
 }
 FIRST_SIGNAL = {"kind": "signal", "name": "add", "count": 1}
-# The reports that the Python worker sends for the workflow `counter`, without the digest.
+TAKEN = {"taken_signals": [FIRST_SIGNAL]}
+
+
+def record_of(name: str, **fields: object) -> dict[str, Any]:
+    """An entry that the entity makes for its first message."""
+    key = {"kind": "step", "name": f"add.{name}:1", "count": 1}
+    return {"key": key, "seen_number": 1, "position": 1, "is_shielded": True, "is_quiet": True, **fields}
+
+
+# The reports that the Python worker sends for the workflow `counter`, without the digests.
 REPORTS: list[dict[str, Any]] = [
     {"started": {}},
     {
-        "record": {
-            "key": {"kind": "step", "name": "add.reply:1", "count": 1},
-            "reply": {"request": FIRST_SIGNAL, "value": 1},
-            "known_number": 1,
-            "seen_number": 1,
-            "position": 1,
-            "is_quiet": True,
-        },
-        "journal": {
-            "taken_signals": [FIRST_SIGNAL],
-            "published": [{"name": "state", "value": {"total": 1}}],
-            "published_position": 1,
-        },
+        "record": record_of("initial", step={"outcome": "completed", "value": {"total": 0}}),
+        "journal": {**TAKEN, "published": [{"name": "state", "value": {"total": 1}}], "published_position": 1},
     },
+    {"record": record_of("state", step={"outcome": "completed", "value": {"total": 1}})},
+    {"record": record_of("reply", reply={"request": FIRST_SIGNAL, "value": 1}, known_number=1)},
     {
-        "suspended": {"awaited": [{**FIRST_SIGNAL, "count": 2}], "seen_number": 2, "position": 2, "cached_number": 2},
-        "journal": {"taken_signals": [FIRST_SIGNAL]},
+        "suspended": {"awaited": [{**FIRST_SIGNAL, "count": 2}], "seen_number": 4, "position": 4, "cached_number": 4},
+        "journal": TAKEN,
     },
 ]
 

@@ -19,16 +19,18 @@ from typing import Any
 FOLDER = Path(__file__).resolve().parent
 sys.path[:0] = [str(FOLDER.parent / "src"), str(FOLDER.parent / "tests")]
 
+from apps import new_app  # noqa: E402
 from postgres_server import PostgresServer  # type: ignore[import-not-found]  # noqa: E402
 
-from hive_orchestration import Worker, get_client, outbox, task  # noqa: E402
+from hive_orchestration import Worker, get_client, outbox  # noqa: E402
 from hive_orchestration.outbox.databases import connector_of  # noqa: E402
 from hive_orchestration.testing import Server  # noqa: E402
 
 WARM_UP_COMMITS = 5
+app = new_app()
 
 
-@task
+@app.task
 def started() -> None:
     """Tells the benchmark when it ran, through the worker's standard output."""
     os.write(1, f"{time.time()}\n".encode())

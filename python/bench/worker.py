@@ -4,23 +4,24 @@ import logging
 import sys
 import time
 
-from hive_orchestration import Worker
+from apps import new_app
 
-worker = Worker(processes=int(sys.argv[1])) if sys.argv[2] == "processes" else Worker(slots=int(sys.argv[1]))
+app = new_app(processes=int(sys.argv[1])) if sys.argv[2] == "processes" else new_app(slots=int(sys.argv[1]))
 
 
-@worker.task()
+@app.task(prefix=False)
 def noop() -> None: ...
 
 
-@worker.task()
+@app.task(prefix=False)
 async def async_noop() -> None: ...
 
 
-@worker.task()
+@app.task(prefix=False)
 def now() -> float:
     return time.monotonic()
 
 
-logging.basicConfig()  # only warnings
-worker.run()
+if __name__ == "__main__":  # child processes import this file
+    logging.basicConfig()  # only warnings
+    app.run()

@@ -54,3 +54,9 @@ class Node:
     def connect(self) -> http.client.HTTPConnection:
         port = json.loads((self.folder / "data" / "ports.json").read_text())["http"]
         return http.client.HTTPConnection("127.0.0.1", port, timeout=60)
+
+
+def workflow_offer(workflow: str) -> dict[str, Any]:
+    """The fields of a session with which an app's worker declares a workflow."""
+    declared = {"type": workflow, "is_structured": True, "is_guarded": True, "keeps_limits": True}
+    return {"task_types": [workflow], "journal_level": 23, "workflows": [declared]}

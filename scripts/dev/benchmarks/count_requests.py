@@ -18,7 +18,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from bench_node import Node
+from bench_node import Node, workflow_offer
 
 WARM_UP_ROUNDS = 50
 COUNTED_ROUNDS = 300
@@ -58,12 +58,13 @@ class Application:
 
     def __init__(self, node: Node) -> None:
         self._submits, self._claims, self._reports = Connection(node), Connection(node), Connection(node)
-        self._session = "/sessions/" + self._claims.post("/sessions", {"name": "counted", "slots": 8})["session_id"]
+        worker = {"name": "counted", "slots": 8, **workflow_offer("order"), "task_types": ["greet", "order"]}
+        self._session = "/sessions/" + self._claims.post("/sessions", worker)["session_id"]
 
-    def claim_task(self) -> dict[str, Any]:
+    def claim_task(self, name: str) -> dict[str, Any]:
         """Submits a task to the waiting worker, and returns the attempt."""
         self._claims.send(self._session + "/claim?wait=20s", {"running": []})
-        self._submits.post("/tasks", {"type": "greet", "payload": {"name": "Ada"}, "idempotency_key": uuid.uuid4().hex})
+        self._submits.post("/tasks", {"type": name, "payload": {"name": "Ada"}, "idempotency_key": uuid.uuid4().hex})
         (task,) = self._claims.receive()["tasks"]
         return {"task_id": task["task_id"], "attempt": task["attempt"]}
 
@@ -74,20 +75,24 @@ class Application:
 def run_tasks(application: Application) -> Iterator[None]:
     """Short tasks, whose start and end are reported together."""
     while True:
-        application.report(application.claim_task(), {"started": {}}, {"completed": {"result": "hello"}})
+        application.report(application.claim_task("greet"), {"started": {}}, {"completed": {"result": "hello"}})
         yield
 
 
 def run_steps(application: Application) -> Iterator[None]:
-    """The steps of one workflow, which records each of them before and after its body."""
-    attempt = application.claim_task()
-    application.report(attempt, {"started": {}})
-    for done in itertools.count():
+    """The steps of one workflow, which reports the end of each together with the start of the next."""
+    attempt = application.claim_task("order")
+
+    def record(done: int, **fields: object) -> dict[str, Any]:
         key = {"kind": "step", "name": "greet", "count": done + 1}
-        record = {"key": key, "known_number": done, "seen_number": done}
-        outcome = {"outcome": "completed", "value": "hello", "try_number": 1}
-        application.report(attempt, {"record": {**record, "open": {}}})
-        application.report(attempt, {"record": {**record, "step": outcome}})
+        return {"key": key, "seen_number": done, "position": done, **fields}
+
+    application.report(attempt, {"started": {}}, {"record": record(0, open={}, is_quiet=True)})
+    for done in itertools.count():
+        end = record(done, step={"outcome": "completed", "value": "hello", "try_number": 1}, known_number=done)
+        start = record(done + 1, open={}, is_quiet=True)
+        after_step = {"key": end["key"], "number": done + 1}
+        application.report(attempt, {"record": end}, {"record": start, "after_step": after_step})
         yield
 
 
