@@ -2,9 +2,11 @@
 # Each step is a process; it finds the results of the steps that it needs as files in $HIVE_INPUTS_DIR.
 # Workers must run in the folder to be counted, with this repository's examples/ below it (scripts/run does that).
 name: text_map_reduce
+edition: 2028
 failure_policy: fail_fast
 deadline: 10m
 defaults:
+  cwd: .  # the worker's folder, instead of a new one for each step
   retry: {max_attempts: 3, backoff: 500ms}
   timeouts: {run: 2m}
   output_bytes_max: 716800
