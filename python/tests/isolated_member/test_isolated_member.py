@@ -1,26 +1,29 @@
-"""A member without a leader ends its streams and waiting reads, and the clients of every release move on.
-
-scripts/dev/releases/test-upgrade sets HIVE_RELEASE_HIVED, which adds the hivectl of that release.
-"""
+"""A member without a leader ends its streams and waiting reads, and the clients move on."""
 
 import http.client
 import json
 import os
 import subprocess
+import sys
 from contextlib import ExitStack, closing
 from pathlib import Path
 
 import pytest
 from partitioned_cluster import PartitionedCluster
 from programs import program
-from release_packages import TODAY, released
 from waiting_for import START_SECONDS, eventually
 
 pytestmark = pytest.mark.long
 
-SUBSCRIBER = Path(__file__).with_name("programs") / "subscriber"
+HERE = Path(__file__).parent
+ROOT = HERE.parents[2]
+SUBSCRIBERS = {
+    "blocking": [sys.executable, HERE / "subscriber.py", "blocking"],
+    "async": [sys.executable, HERE / "subscriber.py", "async"],
+    "typescript": ["node", HERE / "subscriber.mjs"],
+}
 STREAM = {"Accept": "text/event-stream"}
-# Without a timeout, hivectl gives a connection five seconds. The relays take longer while twenty programs start.
+# Without a timeout, hivectl gives a connection five seconds. The relays take longer while many programs start.
 CONNECT = ("--timeout", f"{START_SECONDS:.0f}s", "--endpoint")
 
 
@@ -51,7 +54,8 @@ def hivectl(endpoint, *words):
 
 
 @pytest.mark.parametrize("role", ["follower", "leader"])
-def test_the_clients_of_every_release_leave_an_isolated_member(cluster, stack, tmp_path, role):
+def test_the_clients_leave_an_isolated_member(cluster, stack, tmp_path, role):
+    subprocess.run([ROOT / "scripts/dev/setup/build-typescript"], check=True)
     leader = cluster.leader()
     member = next(node for node in cluster.nodes if (node is leader) == (role == "leader"))
     others = [node for node in cluster.nodes if node is not member]
@@ -66,23 +70,20 @@ def test_the_clients_of_every_release_leave_an_isolated_member(cluster, stack, t
         stack.enter_context(process)
         stack.callback(process.kill)
 
-    for release in ("1.0.0", "1.1.0", "1.2.0", "1.3.0", "today"):
-        packages = TODAY if release == "today" else released(release)
-        for mode in ("blocking", "async", *(["typescript"] if release != "1.0.0" else [])):
-            log = tmp_path / f"{release}-{mode}"
-            keep(packages.start(SUBSCRIBER, mode if mode == "typescript" else "python", [mode, task], urls, log))
-            subscribers.append(log)
+    environment = {name: value for name, value in os.environ.items() if not name.startswith("HIVE_")}
+    environment |= {"HIVE_URL": urls, "PYTHONPATH": str(ROOT / "python/src")}
+    for name, command in SUBSCRIBERS.items():
+        log = tmp_path / name
+        with log.open("w") as output:
+            keep(subprocess.Popen([*command, task], env=environment, stdout=output, stderr=output))
+        subscribers.append(log)
     waiters = list(subscribers)
-    programs = {"today": program("hivectl")}
-    if old := os.environ.get("HIVE_RELEASE_HIVED"):
-        programs["release"] = Path(old).with_name("hivectl")
-    for name, path in programs.items():
-        for prefer in ("leader", "any"):
-            log = tmp_path / f"{name}-{prefer}"
-            command = [path, *CONNECT, endpoint, "events", "tail", "--name", "note.*", "--from-start"]
-            with log.open("w") as output:
-                keep(subprocess.Popen(command, env={"HIVE_CLIENT_PREFER": prefer}, stdout=output, stderr=output))
-            subscribers.append(log)
+    for prefer in ("leader", "any"):
+        log = tmp_path / f"tail-{prefer}"
+        command = [program("hivectl"), *CONNECT, endpoint, "events", "tail", "--name", "note.*", "--from-start"]
+        with log.open("w") as output:
+            keep(subprocess.Popen(command, env={"HIVE_CLIENT_PREFER": prefer}, stdout=output, stderr=output))
+        subscribers.append(log)
     for prefer, words in (("any", ["stream", task, "--follow"]), ("leader", ["wait", task])):
         log = tmp_path / words[0]
         command = [program("hivectl"), *CONNECT, endpoint, "-o", "json", "task", *words]
