@@ -7,7 +7,7 @@ import django
 from django.conf import settings
 from django.core.management import call_command
 from django.db import connection, models
-from hive_orchestration import task
+from hive_orchestration import Hive
 
 from pages import read_blocks
 
@@ -17,13 +17,15 @@ settings.configure(
 )
 django.setup()
 
+app = Hive("shop", edition=2028)
+
 
 class Order(models.Model):
     class Meta:
         app_label = "shop"
 
 
-@task
+@app.task
 def send_receipt(order_id: int) -> int:
     return order_id
 
