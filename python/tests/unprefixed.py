@@ -2,6 +2,8 @@
 
 from hive_orchestration import Hive
 
+_DEFAULTS = {"prefix": False, "submit_timeout": None}  # a busy node can need longer than an app's 5 seconds
+
 
 def new_app(name="app", **options):
     """An app with the options of ``Hive``."""
@@ -10,9 +12,9 @@ def new_app(name="app", **options):
 
 def task(name="", /, **options):
     """Like ``app.task`` on a fresh app, but the type has no prefix. Run it with ``Worker(tasks=[...])``."""
-    return new_app().task(name, prefix=False, **options)
+    return new_app().task(name, **_DEFAULTS | options)
 
 
 def workflow(name="", /, **options):
     """Like ``app.workflow`` on a fresh app, but the type has no prefix."""
-    return new_app().workflow(name, prefix=False, **options)
+    return new_app().workflow(name, **_DEFAULTS | options)
