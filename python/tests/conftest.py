@@ -9,7 +9,6 @@ from unittest.mock import patch
 import pytest
 
 pytest_plugins = ["hive_orchestration.pytest_plugin", "cpu_report", "run_length"]
-pytest.register_assert_rewrite("release_scene")
 
 # Files that take long for their number of tests. The summary of scripts/test lists the slowest files.
 LONG_FILES = {

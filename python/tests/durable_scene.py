@@ -9,10 +9,9 @@ import inspect
 from contextlib import ExitStack
 
 import pytest
+from unprefixed import new_app, task, workflow
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import Hive, Worker, task
-from hive_orchestration.authoring.durable_options import WORKFLOW_DEFAULTS
 from hive_orchestration.durable.drivers.places import in_step
 
 MODES = ["plain", "async"]
@@ -26,7 +25,6 @@ def _sampled(modes):
 in_all_modes = pytest.mark.parametrize("scene", _sampled(ALL_MODES), indirect=True)
 only_async = pytest.mark.parametrize("scene", ["async"], indirect=True)
 only_plain = pytest.mark.parametrize("scene", ["plain"], indirect=True)
-editions = pytest.mark.parametrize("edition", [False, True])
 
 
 def as_plain(generator):
@@ -81,25 +79,29 @@ class Scene:
         self._record.touch()
         self._stack = stack
 
-    def task(self, function=None, *, edition=False, **options):
-        """Decorator. A later function of the same name is the next version of the code."""
+    def task(self, function=None, **options):
+        return self._declare(task, function, **options)
+
+    def workflow(self, function=None, **options):
+        return self._declare(workflow, function, **options)
+
+    def _declare(self, decorator, function, **options):
+        """A later function of the same name is the next version of the code."""
         if function is None:
-            return functools.partial(self.task, edition=edition, **options)
+            return functools.partial(self._declare, decorator, **options)
         if inspect.isgeneratorfunction(function):
             function = (as_async if self.mode.startswith("async") else as_plain)(function)
-        app = edition and Hive("app", edition=2027 if edition is True else edition)
-        declare = functools.partial(task, _app=app._link, prefix=False) if app else task
-        made = declare(function, **{"backoff": 0.005, **options})
+        made = decorator(function, **{"backoff": 0.005, **options})
         self.functions[made.task_type] = made
         return made
 
-    def workflow(self, function=None, **options):
-        return self.task(function, **{**WORKFLOW_DEFAULTS, **options})
-
     def work(self, slots=1, *, around=None, **options):
         """Starts a worker. With one slot it is always full, so every wait suspends."""
-        options["processes" if self.mode.endswith("processes") else "slots"] = slots
-        worker = Worker(tasks=self.functions.values(), url=self.server.url, token="", **options)
+        if self.mode.endswith("processes"):
+            options.update(processes=slots, start_method="fork")  # a spawned child cannot import a test's closures
+        else:
+            options.update(slots=slots)
+        worker = new_app(tasks=self.functions.values(), url=self.server.url, token="", **options)
         if around is not None:
             worker.around_task(around)
         worker.start()

@@ -1,4 +1,4 @@
-"""An app on a node: its client, its worker, and the programs without an edition beside it."""
+"""An app on a node: its client and its worker."""
 
 import asyncio
 import sqlite3
@@ -8,23 +8,20 @@ from types import FunctionType
 
 import pytest
 from test_commands import command
+from unprefixed import new_app, task
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import (
     AlreadyExistsError,
     FailedPreconditionError,
     File,
-    Hive,
-    HiveExecutor,
     InvalidArgumentError,
     TaskFailedError,
     Worker,
     create_task,
     get_task,
     outbox,
-    task,
     wait_first,
-    workflow,
 )
 from hive_orchestration.commands.loading import find_worker
 from hive_orchestration.testing import Server
@@ -36,10 +33,10 @@ def double(number: int) -> int:
 
 @pytest.fixture
 def app(hive_server):
-    return Hive("shop", edition=2027)
+    return new_app("shop")
 
 
-def test_a_sender_without_an_edition_reaches_an_app_which_checks_its_arguments(app):
+def test_an_app_checks_the_arguments_of_a_task_that_is_created_by_name(app):
     app.task(double)
     with app:
         right, wrong = (get_task(create_task("shop.double", {"number": one}), wait=SECONDS) for one in (21, "21"))
@@ -47,7 +44,7 @@ def test_a_sender_without_an_edition_reaches_an_app_which_checks_its_arguments(a
     assert "payload.number" in wrong.message
 
 
-def test_an_app_reaches_a_worker_without_an_edition(app):
+def test_an_app_reaches_another_worker_that_has_the_type(app):
     function = app.task(double)
     with pytest.raises(InvalidArgumentError, match=r"payload\.number"):
         function.submit("21")
@@ -57,7 +54,7 @@ def test_an_app_reaches_a_worker_without_an_edition(app):
 
 def test_an_app_does_not_run_the_function_of_another_module(app):
     app.task(double)
-    other = Hive("shop", edition=2027).task(max_attempts=1)(FunctionType(double.__code__, {"__name__": "billing"}))
+    other = new_app("shop").task(max_attempts=1)(FunctionType(double.__code__, {"__name__": "billing"}))
     with app, pytest.raises(TaskFailedError, match=r'as billing\.double, .* write @app\.task\("double"\)'):
         other.submit(1).result(SECONDS)
 
@@ -65,7 +62,7 @@ def test_an_app_does_not_run_the_function_of_another_module(app):
 def test_the_url_of_an_app_serves_all_its_calls(hive_server, tmp_path):
     (tmp_path / "text").write_text("hello")
     with Server() as own, closing(sqlite3.connect(tmp_path / "db", timeout=SECONDS)) as database:
-        app = Hive("shop", edition=2027, url=own.url, outbox=f"sqlite:///{tmp_path}/db")
+        app = new_app("shop", url=own.url, outbox=f"sqlite:///{tmp_path}/db")
         function, plan = app.task(double), app.plan()
         plan.call(function, plan.call(function, 1))
 
@@ -76,9 +73,9 @@ def test_the_url_of_an_app_serves_all_its_calls(hive_server, tmp_path):
         outbox.create_table(database)
         with database:
             key = outbox.submit(database, function, 4)
-        with app, HiveExecutor() as executor:
+        with app:
             assert plan.submit().result(SECONDS) == 4
-            assert executor.submit(function, 3).result(SECONDS) == 6
+            assert function.submit(3).result(SECONDS) == 6
             assert eventually(lambda: outbox.find(database, key, function), "the row is sent").result(SECONDS) == 8
             assert same.submit(File(tmp_path / "text")).result(SECONDS).path().read_text() == "hello"
     assert not hive_server.client.list_tasks()
@@ -90,7 +87,7 @@ def test_the_url_of_an_app_serves_the_files_of_its_messages(hive_server, tmp_pat
         return File(tmp_path / text)
 
     with Server() as own:
-        app = Hive("shop", edition=2027, url=own.url)
+        app = new_app("shop", url=own.url)
 
         @app.workflow
         def mirror(ctx):
@@ -111,7 +108,7 @@ def test_the_url_of_an_app_serves_the_files_of_its_messages(hive_server, tmp_pat
 
 def test_the_worker_command_finds_the_app_of_a_function_and_spawns_its_processes(hive_server, tmp_path, monkeypatch):
     (tmp_path / "the_shop.py").write_text(
-        "import os\nfrom hive_orchestration import Hive\napp, importer = Hive('shop', edition=2027), os.getpid()"
+        "import os\nfrom hive_orchestration import Hive\napp, importer = Hive('shop', edition=2028), os.getpid()"
     )
     (tmp_path / "the_jobs.py").write_text(
         "import os, the_shop\n@the_shop.app.task\ndef is_spawned(): return the_shop.importer == os.getpid()"
@@ -167,20 +164,10 @@ def test_a_task_that_lacks_declared_options_gets_a_warning(app):
     assert "declares" not in through_function
 
 
-def test_without_an_edition_the_limits_of_a_call_replace_the_declared_ones_with_a_warning(caplog):
-    function = task(limits=["db"])(double)
-    for limits in ([], ["db=2"]):
-        assert function.with_options(limits=limits).options["limits"] == limits
-    assert not caplog.text
-    for limits in (["api:a"], ["api:b"]):
-        assert function.with_options(limits=limits).options["limits"] == limits
-    assert caplog.text.count("db does not apply") == 1
-
-
-def test_a_holder_of_another_type_is_an_error_in_an_app_and_otherwise_a_warning(app, caplog):
+def test_a_holder_of_another_type_is_an_error(app):
     holder = create_task("charge", unique="17")
-    assert task(double, unique="17").submit(1).task_id == holder
-    assert "charge" in caplog.text
+    with pytest.raises(AlreadyExistsError, match="charge"):
+        task(double, unique="17").submit(1)
     refund = app.workflow("refund")(double)
     for on_conflict in ("return", "replace"):
         with pytest.raises(AlreadyExistsError, match="charge"):
@@ -203,23 +190,22 @@ def test_the_warnings_of_the_node_are_logged(hive_server, caplog):
         assert word in message
 
 
-@pytest.mark.parametrize("has_edition", [False, True])
-def test_an_answer_belongs_to_one_question(app, has_edition, caplog):
+def test_an_answer_belongs_to_one_question(app, caplog):
     def pay(ctx):
         return [bool(ctx.approval("payout", prompt=f"Pay {cents}?")) for cents in (10, 9000)]
 
-    function = (app.workflow if has_edition else workflow)(pay)
+    function = app.workflow(pay)
     with Worker(tasks=[function]):
         run = function.submit()
         first = run.wait_until_asked(timeout=SECONDS)
         run.approve(first.id)
         second = run.wait_until_asked(timeout=SECONDS)
-        for stale in [first.id, first.name] if has_edition else [first.id]:
+        for stale in (first.id, first.name):
             with pytest.raises(FailedPreconditionError):
                 run.approve(stale)
-        run.approve(second.id if has_edition else first.name, reject=True)
+        run.approve(second.id, reject=True)
         assert run.result(SECONDS) == [True, False]
-    assert ("payout" in caplog.text) != has_edition
+    assert "payout" not in caplog.text
 
 
 def test_a_key_that_lasts_always_has_one_run(app):

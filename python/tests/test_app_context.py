@@ -7,9 +7,10 @@ from contextvars import ContextVar, copy_context
 
 import pytest
 from outbox_scene import Database
+from unprefixed import new_app
 from waiting_for import SECONDS
 
-from hive_orchestration import AlreadyExistsError, Context, Hive, InvalidArgumentError, Submission, Worker, outbox, task
+from hive_orchestration import AlreadyExistsError, Context, InvalidArgumentError, Submission, outbox
 from hive_orchestration.testing import eager
 
 tenant = ContextVar("tenant", default="nobody")
@@ -26,7 +27,7 @@ def read_labels(ctx: Context, number: int) -> dict[str, str]:
 
 
 def test_a_submit_hook_labels_each_call_once(hive_server):
-    app, seen = Hive("shop", edition=2027, replay_always=True), []
+    app, seen = new_app("shop", replay_always=True), []
     schedule = {"cron": "0 3 29 2 *", "schedule": {"arguments": {"number": 0}}}
     function = app.task(labels={"team": "a"}, **schedule)(read_labels)
 
@@ -53,7 +54,7 @@ def test_a_submit_hook_labels_each_call_once(hive_server):
 
 @pytest.mark.parametrize("mode", [nullcontext, eager])
 def test_the_labels_that_a_hook_adds_may_differ_under_one_idempotency_key(hive_server, mode):
-    app, requests = Hive("shop", edition=2027), itertools.count(1)
+    app, requests = new_app("shop"), itertools.count(1)
     app.on_submit(lambda submission: submission.labels.update(request=str(next(requests))))
     function = app.task(idempotency_key="once", labels={"team": "a"})(read_labels)
     with mode():
@@ -65,7 +66,7 @@ def test_the_labels_that_a_hook_adds_may_differ_under_one_idempotency_key(hive_s
 
 
 def test_the_outbox_refuses_a_hooks_long_label_before_the_commit(tmp_path):
-    app = Hive("shop", edition=2027)
+    app = new_app("shop")
     app.on_submit(lambda submission: submission.labels.update(path="x" * submission.payload["number"]))
     function, database = app.task(read_labels), Database("sqlite", tmp_path)
     with database.transaction() as connection:
@@ -77,14 +78,14 @@ def test_the_outbox_refuses_a_hooks_long_label_before_the_commit(tmp_path):
 
 @pytest.mark.parametrize("user", [None, 7])
 def test_the_outbox_refuses_a_label_that_is_no_string_before_the_commit(tmp_path, user):
-    function = Hive("shop", edition=2027).task(labels={"user": user})(read_labels)
+    function = new_app("shop").task(labels={"user": user})(read_labels)
     refusal = pytest.raises(InvalidArgumentError, match=rf"must be a string, got {user} \(field: labels\.user")
     with Database("sqlite", tmp_path).transaction() as connection, refusal:
         outbox.submit(connection, function, 1)
 
 
 def test_a_hooks_label_is_a_string_or_is_omitted():
-    app = Hive("shop", edition=2027)
+    app = new_app("shop")
     app.on_submit(lambda submission: submission.labels.update(user=submission.payload["number"] or None))
     function = app.task(read_labels)
     with eager():
@@ -94,14 +95,14 @@ def test_a_hooks_label_is_a_string_or_is_omitted():
 
 
 def test_a_submit_hook_that_returns_a_coroutine_stops_the_submit():
-    app = Hive("shop", edition=2027)
+    app = new_app("shop")
     app.on_submit(lambda _: asyncio.Event().wait())
     with eager(), pytest.raises(InvalidArgumentError, match="must be a plain function"):
         app.task(read_labels).submit(1)
 
 
 def test_nothing_is_sent_if_a_submit_hook_raises(hive_server):
-    app = Hive("shop", edition=2027)
+    app = new_app("shop")
     app.on_submit(lambda submission: 1 / submission.payload["number"])
     with pytest.raises(ZeroDivisionError):
         app.task(read_labels).map([1, 0])
@@ -117,33 +118,32 @@ def test_a_submit_hook_that_would_never_run_is_refused():
 
     for hook in (coroutine, generator, "name"):
         with pytest.raises(InvalidArgumentError, match=r"must be a plain function \(field: hook"):
-            Hive("shop", edition=2027).on_submit(hook)
+            new_app("shop").on_submit(hook)
 
 
 @pytest.mark.parametrize("processes", [0, 1])
-def test_a_context_variable_never_reaches_the_next_task_of_an_app(hive_server, processes):
-    function, released = Hive("shop", edition=2027).task(swap_tenant), task(swap_tenant)
-    handles = [function.submit("a"), released.submit("b"), function.submit("c"), function.submit("d")]
-    with Worker(tasks=[function, released], processes=processes):
+def test_a_context_variable_never_reaches_the_next_task(hive_server, processes):
+    function = new_app("shop").task(swap_tenant)
+    handles = function.map("abcd")
+    with new_app(tasks=[function], processes=processes, start_method="fork"):
         assert [handle.result(SECONDS) for handle in handles] == ["nobody"] * 4
 
 
 @pytest.mark.parametrize("processes", [0, 1])
 def test_an_apps_task_does_not_see_the_variables_of_the_workers_start(hive_server, processes):
-    function = Hive("shop", edition=2027).task(swap_tenant)
+    function = new_app("shop").task(swap_tenant)
 
     def handle_request() -> str:
         tenant.set("first request")
-        with Worker(tasks=[function], processes=processes):
+        with new_app(tasks=[function], processes=processes, start_method="fork"):
             return function.submit("a").result(SECONDS)
 
     assert copy_context().run(handle_request) == "nobody"
 
 
-def test_an_eager_task_changes_the_callers_variables_only_outside_an_app():
+def test_an_eager_task_does_not_change_the_callers_variables():
     token = tenant.set("caller")
     with eager():
-        function = Hive("shop", edition=2027).task(swap_tenant)
+        function = new_app("shop").task(swap_tenant)
         assert [handle.result() for handle in function.map("ab")] == ["caller", "caller"]
-        assert [handle.result() for handle in task(swap_tenant).map("ab")] == ["caller", "a"]
     tenant.reset(token)

@@ -9,13 +9,14 @@ from typing import Literal
 import pytest
 from cluster import Cluster
 from durable_scene import as_async, as_plain, only_async, only_plain, outcomes, scene, stop  # noqa: F401
+from old_runs import begin_old_run
 from test_commands import command
+from unprefixed import new_app
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import (
     Client,
     FailedPreconditionError,
-    Hive,
     RequestRejectedError,
     StepFailed,
     TaskError,
@@ -57,17 +58,15 @@ def bank_of(scene):
     return bank
 
 
-def account_of(scene, *handlers, has_edition=True, edition=2027, **options):
+def account_of(scene, *handlers, **options):
     """The handle of an entity. Each call is a new version of its code."""
     form = as_async if scene.mode == "async" else as_plain
-    decorator = Hive("bank", edition=edition).workflow(prefix=False, max_attempts=2, backoff="5ms", backoff_max="50ms")
 
-    @(decorator if has_edition else scene.workflow)
+    @scene.workflow(backoff_max="50ms")
     @form
     def account(ctx, state=None):
         yield ctx.serve(state or {"cents": 0}, {one.__name__: form(one) for one in (deposit, *handlers)}, **options)
 
-    scene.functions["account"] = account
     return account.keyed("ada")
 
 
@@ -79,28 +78,27 @@ def balance_of(account):
     return account.request("deposit", 0, timeout=SECONDS)
 
 
-def test_a_signal_outlasts_an_outage_which_rejects_a_request(scene):
+def test_a_signal_outlasts_an_outage_which_rejects_a_request_with_its_own_attempts(scene):
     def wire(ctx, state, cents):
-        state["cents"] += yield ctx.step("wire", bank_of(scene), cents)
+        state["cents"] += yield ctx.step("wire", bank_of(scene), cents, **({"max_attempts": 2} if cents == 1 else {}))
 
     ada = account_of(scene, wire)
     scene.work()
     with pytest.raises(RequestRejectedError, match="down"):
         ada.request("wire", 1, timeout=SECONDS)
     ada.signal("wire", 50)
-    eventually(lambda: scene.notes().count("down") > 5, "the step has had more than its declared tries")
+    eventually(lambda: scene.notes().count("down") > 12, "the step has had more than the default tries")
     scene.note("up")
     assert balance_of(ada) == 50
-    assert scene.client.list_failure_groups() == []
+    assert [group.message.split()[0] for group in scene.client.list_failure_groups()] == ["request"]
 
 
-@pytest.mark.parametrize("has_edition", [False, True])
-def test_a_rejected_signal_is_listed_among_the_failures(scene, has_edition):
+def test_a_rejected_signal_is_listed_among_the_failures(scene):
     def wire(ctx, state, cents):
         state["cents"] += cents
         yield ctx.step("wire", decline)
 
-    ada = account_of(scene, wire, has_edition=has_edition, restart_every=1)
+    ada = account_of(scene, wire, restart_every=1)
     ada.signal("wire", 1)
     run = ada.signal("wire", 50).task_id
     scene.work(replay_always=True)
@@ -127,7 +125,7 @@ def test_the_sender_and_the_operator_learn_of_a_request_with_an_unknown_outcome(
     def wire(ctx, state, cents):
         yield ctx.step("pay", bank_of(scene) if cents else lambda _: decline(), cents, max_attempts=1)
 
-    ada = account_of(scene, wire, edition=2028)
+    ada = account_of(scene, wire)
     scene.work()
     with pytest.raises(RequestRejectedError, match=r"declined$"):
         ada.request("wire", 0, timeout=SECONDS)
@@ -201,7 +199,7 @@ class Balance:
 
 
 def test_a_state_that_its_annotation_refuses_is_a_bug(hive_eager):
-    @Hive("bank", edition=2027).workflow(max_attempts=1)
+    @new_app("bank").workflow(max_attempts=1)
     def account(ctx, state: Balance):
         ctx.serve(state, {"set": lambda _, own, cents: setattr(own, "cents", cents)})
 
@@ -308,7 +306,7 @@ def test_an_entity_continues_after_a_cancel_that_met_the_work_of_an_earlier_mess
 @only_async
 @pytest.mark.parametrize("replay_always", [False, True])
 def test_the_branch_of_a_handler_gives_way_to_a_later_handler_and_to_a_cancel(scene, replay_always):
-    app = Hive("bank", edition=2027, replay_always=replay_always)
+    app = new_app("bank", replay_always=replay_always)
 
     @app.workflow
     async def cart(ctx, state):
@@ -338,7 +336,7 @@ def test_the_branch_of_a_handler_gives_way_to_a_later_handler_and_to_a_cancel(sc
 
 @only_async
 def test_the_timer_of_a_handler_outlasts_a_cancel(scene):
-    app = Hive("bank", edition=2027)
+    app = new_app("bank")
 
     @app.workflow
     async def cart(ctx, state):
@@ -381,18 +379,16 @@ def test_an_entity_moves_into_an_app_with_its_past(scene):
     def wire(ctx, state, cents):
         state["cents"] += yield ctx.step("wire", bank_of(scene), cents)
 
-    ada = account_of(scene, wire, has_edition=False)
-    old = scene.work()
-    ada.signal("wire", 50)
-    assert ada.request("deposit", 100, timeout=SECONDS) == 100
-    stop(old)
     ada = account_of(scene, wire, restart_every=1)
+    ada.signal("wire", 50)
+    ada.signal("deposit", 100)
+    begin_old_run(scene, "an entity outside an app has dropped a signal in an outage")
     scene.work()
     assert [balance_of(ada) for _ in range(3)] == [100] * 3
     run = run_of(scene, ada.signal("deposit", 0))
     run.cancel()
     scene.ended(run)
-    with pytest.raises(FailedPreconditionError, match="retry"):  # since its restart, it has the rules of the edition
+    with pytest.raises(FailedPreconditionError, match="retry"):  # since its restart, it has an app's rules
         balance_of(ada)
 
 
@@ -415,7 +411,7 @@ def test_a_failed_child_keeps_its_signal_for_a_retry(scene):
 @only_plain
 def test_an_outage_of_an_asked_entity_keeps_the_signal_for_a_retry(scene):
     def book(ctx, state, cents):
-        return (yield ctx.step("book", bank_of(scene), cents))
+        return (yield ctx.step("book", bank_of(scene), cents, max_attempts=2))
 
     def wire(ctx, state, cents):
         state["cents"] += yield ctx.ask(scene.functions["account"].keyed("bob"), "book", cents)
@@ -502,7 +498,7 @@ def check_payments(wallet):
 
 
 def test_two_entities_that_ask_each_other_do_not_hang(scene):
-    app = Hive("bank", edition=2027)
+    app = new_app("bank")
     form = as_async if scene.mode == "async" else as_plain
 
     def pay(ctx, state, other):
@@ -524,7 +520,7 @@ def test_two_entities_that_ask_each_other_do_not_hang(scene):
 
 
 def test_handlers_send_ask_and_undo(scene):
-    app = Hive("bank", edition=2027, replay_always=True)
+    app = new_app("bank", replay_always=True)
     wallet = wallet_of(app, scene.mode == "async")
     with app:
         run = check_payments(wallet)
@@ -536,14 +532,14 @@ def test_handlers_send_ask_and_undo(scene):
 
 @pytest.mark.parametrize("is_async", [False, True])
 def test_handlers_send_ask_and_undo_in_eager_mode(hive_eager, is_async):
-    check_payments(wallet_of(Hive("bank", edition=2027), is_async))
+    check_payments(wallet_of(new_app("bank"), is_async))
 
 
 PROGRAM = """
 from pathlib import Path
 from hive_orchestration import Hive
 
-app = Hive("bank", edition=2027)
+app = Hive("bank", edition=2028)
 
 def deposit(ctx, state, cents):
     ctx.step("book", lambda: Path("up").read_text())
@@ -588,8 +584,7 @@ def test_an_entity_that_is_canceled_before_any_worker_has_run_it_keeps_its_messa
     assert balance_of(ada) == 50
 
 
-@pytest.mark.parametrize("has_edition", [False, True])
-def test_a_context_variable_ends_with_its_handler(scene, has_edition):
+def test_a_context_variable_ends_with_its_handler(scene):
     user = ContextVar("user", default="nobody")
 
     def log_in(ctx, state, name):
@@ -604,19 +599,19 @@ def test_a_context_variable_ends_with_its_handler(scene, has_edition):
     def who(ctx, state, _):
         return (yield ctx.step("look", user.get))
 
-    account = account_of(scene, log_in, who, has_edition=has_edition)
+    account = account_of(scene, log_in, who)
     scene.work()
     assert account.request("log_in", "ada", timeout=SECONDS) == "ada"
     with pytest.raises(RequestRejectedError, match="denied"):
         account.request("log_in", "eve", timeout=SECONDS)
-    assert account.request("who", timeout=SECONDS) == ("nobody" if has_edition else "eve")
+    assert account.request("who", timeout=SECONDS) == "nobody"
 
 
 def test_cleanup_runs_after_a_restart_in_a_handler(scene):
     def reset(ctx, state, _):
         yield ctx.restart(state={"is_reset": True})
 
-    @scene.workflow(edition=True)
+    @scene.workflow
     def entity(ctx, state=None):
         if state:
             return state

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import pytest
 from cluster import Cluster
 from durable_scene import Scene, stop
-from test_app_values import Event
+from test_app_values import Event, fee_of
 from test_workflow_sending import stock
 from waiting_for import SECONDS
 
@@ -17,21 +17,21 @@ from hive_orchestration import Client
 def test_recorded_defaults_and_a_waiting_send_outlast_the_leader(tmp_path):
     with Cluster() as cluster, closing(Client(cluster.url)) as client, ExitStack() as stack:
         scene = Scene(SimpleNamespace(url=cluster.url, client=client), "plain-processes", tmp_path, stack)
-        books = scene.workflow(stock, edition=True).with_options(client=client, submit_timeout=SECONDS).keyed("books")
+        books = scene.workflow(stock).with_options(client=client, submit_timeout=SECONDS).keyed("books")
 
         def deploy(default):
-            @scene.workflow(edition=True)
-            def order(ctx, event: Event, count: int = default):
+            @scene.workflow
+            def order(ctx, event: Event, fee: fee_of(default)):
                 ctx.step("note", scene.note, event.id)
-                ctx.send(books, "add", count)
-                return [event.id, count]
+                ctx.send(books, "add", fee.cents)
+                return [event.id, fee.cents]
 
             return scene.work()
 
         entity_id = books.signal("add", 1).task_id
         client.cancel_task(entity_id)
         old = deploy(5)
-        run = scene.functions["order"].handle(client.create_task("order", {"event": {}}), client)
+        run = scene.functions["order"].handle(client.create_task("order", {"event": {}, "fee": {"name": "a"}}), client)
         assert "the message was not delivered" in scene.wait_parked(run)
         stop(old)
 

@@ -4,9 +4,10 @@ import asyncio
 
 import pytest
 from outbox_scene import Database
+from unprefixed import new_app
 from waiting_for import SECONDS
 
-from hive_orchestration import Hive, InvalidArgumentError, outbox, task
+from hive_orchestration import InvalidArgumentError, outbox
 from hive_orchestration.testing import eager
 
 PATH = "/scans/" + "ü" * 200
@@ -18,7 +19,7 @@ def consume(name: str = "") -> str:
 
 @pytest.fixture
 def app(hive_server):
-    return Hive("shop", edition=2027)
+    return new_app("shop")
 
 
 @pytest.mark.parametrize(
@@ -66,7 +67,7 @@ def test_a_running_task_that_has_freed_its_key_is_not_found(app):
 
 
 def test_eager_mode_finds_a_keyed_run_until_it_ends():
-    order = Hive("shop", edition=2027).workflow("order")(lambda ctx: [ctx.signal("paid"), ctx.signal("sent")])
+    order = new_app("shop").workflow("order")(lambda ctx: [ctx.signal("paid"), ctx.signal("sent")])
     with eager():
         assert order.keyed("17").signal("paid").task_id == order.find("17").task_id
         order.keyed("17").signal("sent")
@@ -86,7 +87,7 @@ def test_a_merged_outbox_row_leads_to_the_kept_task_even_if_it_is_relayed_again(
 
 
 def test_a_lookup_checks_its_key_and_needs_no_node_in_eager_mode():
-    function = Hive("shop", edition=2027).task(consume)
+    function = new_app("shop").task(consume)
     with eager():
         assert function.find("42") is None
         for key in ("", 42):
@@ -94,14 +95,12 @@ def test_a_lookup_checks_its_key_and_needs_no_node_in_eager_mode():
                 function.find(key)
 
 
-def test_only_an_app_hashes_long_keys(app):
+def test_long_keys_are_hashed_except_the_unique_key_of_a_workflow(app):
     function = app.task(consume)
     first, again, other = (
         function.with_options(idempotency_key=key, fair_key=key, limits=[f"file:{key}"]).submit().task_id
         for key in (PATH, PATH, PATH + "x")
     )
     assert first == again != other
-    with pytest.raises(InvalidArgumentError, match="idempotency_key"):
-        task(idempotency_key=PATH)(consume).submit()
     with pytest.raises(InvalidArgumentError, match=r"unique\.key"):
         app.workflow("flow", unique=PATH)(consume).submit()

@@ -1,4 +1,4 @@
-"""The edition only chooses the values of options, or refuses a call. These tests need no node."""
+"""The requests that an app makes of its options, and the calls that it refuses. These tests need no node."""
 
 import hashlib
 import pickle
@@ -9,26 +9,24 @@ from datetime import UTC, datetime
 from typing import Any
 
 import pytest
+from unprefixed import new_app, task
 
 from hive_orchestration import (
     Context,
     Hive,
-    HiveExecutor,
     InvalidArgumentError,
-    PlanBuilder,
     UnavailableError,
-    Worker,
     get_client,
-    task,
 )
 from hive_orchestration.authoring import edition
 from hive_orchestration.client import submit_timeout
+from hive_orchestration.client.task_calls import task_spec
 from hive_orchestration.testing import eager
 from hive_orchestration.worker.schedules.declarations import declarations_of
 
 FALLBACK = {"fallback_attempts": 10}
 
-shop = Hive("shop", edition=2027, token="secret")
+shop = new_app("shop", token="secret")
 
 
 def echo(value=None):
@@ -41,7 +39,7 @@ def ship(): ...
 
 @pytest.fixture
 def app():
-    return Hive("shop", edition=2027)
+    return new_app("shop")
 
 
 @contextmanager
@@ -53,6 +51,13 @@ def refused(beginning):
 
 def request_of(function):
     spec = function.spec_of((), {})
+    del spec["idempotency_key"]
+    return spec
+
+
+def written_request(task_type, **options):
+    """The request of a client's call with these options, to which no app has added anything."""
+    spec = task_spec(task_type, {}, **options)
     del spec["idempotency_key"]
     return spec
 
@@ -74,9 +79,9 @@ def request_of(function):
     ],
 )
 def test_a_request_equals_one_with_written_out_options(kind, given, written_out):
-    declared = getattr(Hive("shop", edition=2027), kind)("job", **given)(echo)
-    per_call = getattr(Hive("shop", edition=2027), kind)("job")(echo).with_options(**given)
-    expected = request_of(task("shop.job", **written_out)(echo))
+    declared = getattr(new_app("shop"), kind)("job", **given)(echo)
+    per_call = getattr(new_app("shop"), kind)("job")(echo).with_options(**given)
+    expected = written_request("shop.job", **written_out)
     if "max_attempts" not in written_out:
         expected.setdefault("retry", {}).update(FALLBACK)
     assert request_of(declared) == request_of(per_call) == expected
@@ -84,8 +89,8 @@ def test_a_request_equals_one_with_written_out_options(kind, given, written_out)
 
 def test_a_function_that_moves_into_an_app_can_keep_its_type_and_keys(app):
     moved = app.task(prefix=False, unique="42")(echo)
-    written_out = task(echo, unique={"key": "42", "is_type_checked": True})
-    assert request_of(moved) == {**request_of(written_out), "retry": FALLBACK}
+    written_out = written_request("echo", unique={"key": "42", "is_type_checked": True})
+    assert request_of(moved) == {**written_out, "type_module": __name__, "retry": FALLBACK}
 
 
 def test_a_key_keeps_the_declared_lasting(app):
@@ -94,19 +99,20 @@ def test_a_key_keeps_the_declared_lasting(app):
     assert request_of(order.with_options(unique="17"))["unique"]["lasting"] == "always"
 
 
-def test_only_plain_functions_join_the_edition_when_they_are_added(app):
+def test_only_a_plain_function_gets_the_prefix_when_it_is_added(app):
     app.add(task(echo), echo)
-    assert {name: one.durable.has_edition for name, one in app._functions.items()} == {"echo": False, "shop.echo": True}
+    assert list(app._functions) == ["echo", "shop.echo"]
 
 
-def test_a_plan_is_strict_and_names_its_steps_without_the_app(app):
-    flags = {"strict": True, "has_guarded_steps": True, "has_hermetic_cache": True, "failure_policy": None}
-    plan, written_out = app.plan("p", deadline="1m"), PlanBuilder("p", deadline=60, **flags)
+def test_a_plan_has_all_flags_and_names_its_steps_without_the_app(app):
+    plan = app.plan("p", deadline="1m")
     plan.call(app.task(echo), 1)
-    written_out.step("echo", "shop.echo", {"value": 1})
-    expected = written_out.document()
-    expected["steps"][0]["task"]["retry"] = FALLBACK
-    assert plan.document() == expected
+    document = plan.document()
+    (step,) = document.pop("steps")
+    flags = ("is_strict", "has_guarded_steps", "has_hermetic_cache", "has_guarded_inputs")
+    assert document == {"name": "p", "deadline_ms": 60_000, "failure_policy": None, **dict.fromkeys(flags, True)}
+    task = {"type": "shop.echo", "payload": {"value": 1}, "retry": FALLBACK}
+    assert step == {"name": "echo", "needs": [], "task": task}
 
 
 def test_a_schedule_has_the_prefix_once(app):
@@ -115,13 +121,11 @@ def test_a_schedule_has_the_prefix_once(app):
     assert (spec["name"], spec["task"]["type"], spec["task"]["retry"]) == ("shop.echo",) * 2 + (FALLBACK,)
 
 
-def test_the_worker_equals_one_with_written_out_options(app):
-    threads = Worker(app="shop", check_modules=True, slots=2, queues=["a"])
-    assert Hive("shop", edition=2027, slots=2, queues=["a"])._options == threads._options
-    processes = Worker(app="shop", check_modules=True, processes=2, start_method="spawn")
+def test_processes_are_spawned_unless_the_app_asks_for_forks(app):
     app._override(processes=2)
-    assert app._options == Hive("shop", edition=2027, processes=2)._options == processes._options
-    forking = Hive("shop", edition=2027, start_method="fork")
+    assert app._options == new_app("shop", processes=2)._options
+    assert app._options.start_method == "spawn"
+    forking = new_app("shop", start_method="fork")
     forking._override(processes=2)
     assert forking._options.start_method == "fork"
 
@@ -144,7 +148,7 @@ def test_plans_and_messages_to_a_run_have_the_submit_timeout(monkeypatch):
     monkeypatch.setitem(edition.FUNCTION_DEFAULTS, "submit_timeout", 0.1)
     with socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))
-        app = Hive("shop", edition=2027, url=f"http://127.0.0.1:{closed.getsockname()[1]}")
+        app = new_app("shop", url=f"http://127.0.0.1:{closed.getsockname()[1]}")
         function, plan = app.workflow(echo), app.plan()
         plan.call(function)
         run = function.handle("task-1")
@@ -153,9 +157,7 @@ def test_plans_and_messages_to_a_run_have_the_submit_timeout(monkeypatch):
                 call()
 
 
-def test_no_option_switches_the_rules_of_workflows_on_or_off(app):
-    with refused("structured: is not an option here"):
-        app.workflow(structured=False)
+def test_only_a_workflow_takes_the_options_of_workflows(app):
     with refused("keep_limits: is not an option here"):
         app.task(keep_limits=True)
     assert app.workflow(echo, on_change="fail", keep_limits=False).durable.on_change == "fail"
@@ -166,7 +168,7 @@ def test_a_long_key_with_a_template_is_not_hashed(app):
     assert request_of(app.task(echo, unique=key))["unique"]["key"] == f"shop.echo:{key}"
 
 
-def test_a_pickle_keeps_the_edition_and_has_no_token():
+def test_a_pickle_keeps_the_app_and_has_no_token():
     keyed = ship.with_options(unique="42", max_attempts=1)
     data = pickle.dumps(keyed)
     again = pickle.loads(data)
@@ -183,31 +185,29 @@ def test_defining_an_app_starts_nothing(monkeypatch):
     with monkeypatch.context() as patches:
         patches.setattr(socket.socket, "connect", lambda *_: pytest.fail("it has connected"))
         patches.setattr(threading.Thread, "start", lambda _: pytest.fail("it has started a thread"))
-        app = Hive("shop", edition=2027, processes=2, outbox="sqlite:///missing/db")
+        app = new_app("shop", processes=2, outbox="sqlite:///missing/db")
         app.workflow(every="1h")(echo).keyed("a")
     assert app.client is get_client()
 
 
 @pytest.mark.parametrize(
-    ("name", "options", "error"),
-    [
-        ("shop", {"edition": 2030}, "edition: must be 2027 or 2028, got 2030"),
-        ("shop", {"edition": "2027"}, "edition: must be 2027"),
-        ("", {"edition": 2027}, "name: must not be empty"),
-        ("my.shop", {"edition": 2027}, "name: must be at most 64 letters"),
-        ("shop", {"edition": 2027, "app": "other"}, "app: cannot rename the app 'shop'"),
-    ],
+    ("name", "error"), [("", "name: must not be empty"), ("my.shop", "name: must be at most 64 letters")]
 )
-def test_a_wrong_app_is_refused(name, options, error):
+def test_a_wrong_name_is_refused(name, error):
     with refused(error):
-        Hive(name, **options)
+        new_app(name)
 
 
-@pytest.mark.parametrize("number", [2027, 2028])
-def test_a_function_has_the_edition_of_its_app_also_after_pickling(number):
-    function = pickle.loads(pickle.dumps(Hive("shop", edition=number).task(echo)))
-    assert function.durable.edition == number
-    assert function.spec_of((), {})["retry"] == FALLBACK
+@pytest.mark.parametrize("number", [2030, "2028"])
+def test_a_wrong_edition_is_refused(number):
+    with refused("edition: must be"):
+        Hive("shop", edition=number)
+
+
+def test_a_function_has_the_defaults_of_its_app_also_after_pickling(app):
+    function = app.task(echo)
+    again = pickle.loads(pickle.dumps(function))
+    assert (again.durable, again.spec_of((), {})["retry"]) == (function.durable, FALLBACK)
 
 
 @pytest.mark.parametrize(
@@ -222,7 +222,7 @@ def test_a_function_has_the_edition_of_its_app_also_after_pickling(number):
         ("start_at", "2030-01-31", "has no time zone"),
     ],
 )
-def test_a_value_that_would_mean_something_else_is_refused_only_in_an_app(app, option, value, error):
+def test_a_value_that_would_mean_something_else_is_refused(app, option, value, error):
     given = {option: value}
     for call in (
         lambda: app.task(**given)(echo),
@@ -231,7 +231,6 @@ def test_a_value_that_would_mean_something_else_is_refused_only_in_an_app(app, o
     ):
         with refused(f"{option}: {error}"):
             call()
-    assert request_of(task(echo, **given))["type"] == "echo"
 
 
 @pytest.mark.parametrize(
@@ -242,7 +241,6 @@ def test_a_value_that_would_mean_something_else_is_refused_only_in_an_app(app, o
         (lambda: ship.with_options(unique=0), "unique: must be a string"),
         (lambda: shop.task(unique=True)(echo), "unique: must be a string, got True"),
         (lambda: shop.task(prefix="old")(echo), "prefix: must be True or False"),
-        (lambda: task(prefix=False)(echo), "prefix: unknown task option"),
         (lambda: ship.with_options(unique={"lasting": "waiting"}).keyed("a"), "unique: cannot be combined"),
     ],
 )
@@ -256,8 +254,6 @@ def test_the_calls_of_map_cannot_share_a_key(app, hive_eager, option):
     function = app.task(echo).with_options(**{option: "42"})
     with refused(f"{option}: would give all calls of map the same task"):
         function.map([1, 2])
-    with HiveExecutor() as executor, refused(f"{option}: would give all calls"):
-        executor.map(function, [1, 2])
     assert [handle.result() for handle in function.map([3])] == [3]
 
 
@@ -279,18 +275,7 @@ def test_an_annotation_keeps_such_a_key(app, hive_eager):
     assert "a dict has a key that is no string" in app.task("lose")(lambda: {7: "x"}).submit().ended.message
 
 
-def test_only_an_app_checks_the_keys_of_all_items(app, caplog):
+def test_the_keys_of_all_items_are_checked(app):
     rows = [{"id": 1}] * 20 + [{7: "x"}]
-    task("long_rows")(echo).spec_of([rows], {})
-    assert "a dict has a key" not in caplog.text
     with pytest.raises(InvalidArgumentError, match="a dict has a key"):
         app.task(echo).spec_of([rows], {})
-
-
-def test_outside_an_app_such_a_key_warns_once(hive_eager, caplog):
-    @task
-    def keys_of_rows(rows):
-        return list(rows)
-
-    assert [keys_of_rows.submit({7: "x"}).result() for _ in range(2)] == [["7"], ["7"]]
-    assert caplog.text.count("payload.rows of keys_of_rows changes on the way: a dict has a key") == 1

@@ -6,9 +6,10 @@ from typing import Any, Optional
 
 import pytest
 from fake_node import FakeNode
+from unprefixed import new_app
 from waiting_for import SECONDS
 
-from hive_orchestration import Hive, InvalidArgumentError
+from hive_orchestration import InvalidArgumentError
 from hive_orchestration.values.references import Referable
 
 
@@ -22,7 +23,7 @@ def echo(payload: Any) -> Any:
 
 
 def test_a_call_inherits_nothing_from_earlier_ones():
-    app = Hive("shop", edition=2027)
+    app = new_app("shop")
     function = app.task("echo", backoff=1)(echo)
     specs = [function.spec_of((value,), {}) for value in (b"a", 1, None)]
     specs.append(function.with_options(queue="mail").spec_of((None,), {}))
@@ -45,7 +46,7 @@ def test_a_call_inherits_nothing_from_earlier_ones():
 def test_a_scalar_of_another_type_is_refused(hint, fit, unfit):
     def typed(payload: hint) -> hint: ...
 
-    signature = Hive("shop", edition=2027).task(typed).signature
+    signature = new_app("shop").task(typed).signature
     for convert in (
         lambda value: signature.payload_of((value,), {}),
         lambda value: signature.arguments_of(value, {})["payload"],
@@ -75,7 +76,7 @@ def test_submits_behind_a_stalled_one_share_a_request_and_outlast_its_cancel():
         assert [handle.task_id for handle in handles] == [f"task-{number}" for number in range(1, 51)]
 
     with FakeNode(answer) as node:
-        app = Hive("shop", edition=2027, url=node.url, token="")
+        app = new_app("shop", url=node.url, token="")
         asyncio.run(main(app.task(submit_timeout=SECONDS)(echo)))
         may_answer.set()
     assert max(map(len, batches)) > 1
@@ -94,6 +95,6 @@ def test_only_the_first_of_several_groups_of_submits_is_split(monkeypatch):
             await asyncio.gather(*map(function.submit_async, range(10)))
 
     with FakeNode(answer) as node:
-        app = Hive("shop", edition=2027, url=node.url, token="")
+        app = new_app("shop", url=node.url, token="")
         asyncio.run(main(app.task(submit_timeout=SECONDS)(echo)))
     assert sorted(sizes) == [1, 9, 10, 10]

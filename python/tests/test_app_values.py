@@ -11,11 +11,14 @@ from zoneinfo import ZoneInfo
 import msgspec
 import pytest
 from durable_scene import in_all_modes, only_plain, outcomes, scene, stop  # noqa: F401
+from old_runs import begin_old_run
 from pydantic import BaseModel, Field, SecretStr
 from test_commands import command
+from test_time_zones import Unnamed
+from unprefixed import new_app
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import Hive, InvalidArgumentError, TaskFailedError, Worker, testing
+from hive_orchestration import InvalidArgumentError, TaskFailedError, Worker, testing
 from hive_orchestration.values.codec import Codec
 from hive_orchestration.values.defaults import with_first_defaults
 
@@ -26,8 +29,13 @@ class Event(BaseModel):
     id: str = Field(default_factory=lambda: uuid4().hex)
 
 
+def generated(value):
+    """A default that is recorded. A constant one counts as code."""
+    return field(default_factory=lambda: value)
+
+
 def fee_of(cents, *more):
-    return make_dataclass("Fee", [("name", str), ("cents", int, cents), *more])
+    return make_dataclass("Fee", [("name", str), ("cents", int, generated(cents)), *more])
 
 
 def run_until_suspended(scene, run):
@@ -43,7 +51,7 @@ def test_generated_defaults_are_the_same_in_every_replay(scene):
     def child() -> Event:
         return {}
 
-    @scene.workflow(edition=True)
+    @scene.workflow
     def order(ctx, events: list[Event]):
         events.append((yield ctx.signal("paid", result_type=Event)))
         events.append((yield ctx.step("load", dict, result_type=Event)))
@@ -65,7 +73,7 @@ def test_generated_defaults_are_the_same_in_every_replay(scene):
 
 @only_plain
 def test_complete_values_record_nothing(scene):
-    @scene.workflow(edition=True)
+    @scene.workflow
     def order(ctx, event: Event, cents=5, show=repr):
         ctx.step("show", show, ctx.step("load", Event).id)
 
@@ -79,11 +87,11 @@ def test_changed_defaults_reach_neither_a_run_nor_its_rerun(scene):
     def deploy(default, *more):
         kind = fee_of(default, *more)
 
-        @scene.workflow(edition=True)
-        def order(ctx, fee: kind, tip: int = default, wait=timedelta(default)):
-            yield ctx.step("charge", str, [fee, tip, kind("explicit", 700)])
+        @scene.workflow
+        def order(ctx, fee: kind):
+            yield ctx.step("charge", str, [fee, kind("explicit", 700)])
             yield ctx.signal("go")
-            return (yield ctx.step("refund", list, [*vars(fee).values(), tip, wait.days]))
+            return (yield ctx.step("refund", list, [*vars(fee).values()]))
 
         return order
 
@@ -93,15 +101,15 @@ def test_changed_defaults_reach_neither_a_run_nor_its_rerun(scene):
     assert not Worker(tasks=[order], url=scene.server.url, token="").rehearse()
     assert testing.replay(order, run.journal(), fee_of(700)("a", 500)).next == ("refund",)
     scene.work()
-    assert run.result(SECONDS) == ["a", 500, "EUR", 500, 500]
+    assert run.result(SECONDS) == ["a", 500, "EUR"]
     assert order.handle(scene.client.rerun_task(run.task_id, "refund").task_id).result(SECONDS) == run.result()
 
 
 @only_plain
 @pytest.mark.parametrize("began_in_app", [False, True])
 def test_an_argument_that_the_code_builds_with_a_changed_default_parks_the_run(scene, began_in_app):
-    def deploy(default, edition=True):
-        @scene.workflow(edition=edition)
+    def deploy(default):
+        @scene.workflow
         def order(ctx):
             ctx.step("charge", str, fee_of(default)("a"))
             ctx.request("ping").reply()
@@ -109,8 +117,12 @@ def test_an_argument_that_the_code_builds_with_a_changed_default_parks_the_run(s
 
         return order
 
-    run = run_until_suspended(scene, deploy(500, began_in_app).submit())
     order = deploy(500)
+    run = order.submit()
+    if began_in_app:
+        run_until_suspended(scene, run)
+    else:
+        begin_old_run(scene, "a workflow outside an app has charged a fee")
     worker = scene.work()
     run.request("ping", timeout=SECONDS)
     stop(worker)
@@ -134,7 +146,7 @@ def test_a_validator_that_refuses_a_value_later_parks_the_run(scene, source):
             if self.day in expired:
                 raise ValueError("has expired")
 
-    @scene.workflow(edition=True)
+    @scene.workflow
     def order(ctx, given: list[Offer]):
         if source == "step":
             ctx.step("offer", dict, day="monday", result_type=Offer)
@@ -165,7 +177,7 @@ def test_an_entity_keeps_the_defaults_of_a_message_and_of_a_new_field(scene):
             ctx.step("note", lambda: scene.note(state.id + event.id))
             return state.id + event.id
 
-        @scene.workflow(edition=True)
+        @scene.workflow
         def account(ctx, state: kind):
             ctx.serve(state, {"tag": tag, "set": lambda _, own, cents: setattr(own, "cents", cents)})
 
@@ -180,7 +192,7 @@ def test_an_entity_keeps_the_defaults_of_a_message_and_of_a_new_field(scene):
 @only_plain
 def test_a_class_may_gain_its_first_default_or_share_its_name(scene):
     def deploy(*default):
-        @scene.workflow(edition=True)
+        @scene.workflow
         def order(ctx):
             ctx.step("count", str, make_dataclass("Item", [("count", int, *default)])(1))
             ctx.step("ship", str, make_dataclass("Fee", [("cents", int)])(500))
@@ -196,7 +208,7 @@ def test_a_class_may_gain_its_first_default_or_share_its_name(scene):
 @only_plain
 def test_a_deployment_that_parks_a_run_does_not_bind_its_correction(scene):
     def deploy(*more):
-        @scene.workflow(edition=True)
+        @scene.workflow
         def order(ctx):
             ctx.step("charge", str, fee_of(500, *more)("a"))
             return ctx.signal("go")
@@ -213,7 +225,7 @@ def test_a_deployment_that_parks_a_run_does_not_bind_its_correction(scene):
 
 @only_plain
 def test_a_bug_before_any_call_fails_the_run_in_spite_of_a_default(scene):
-    @scene.workflow(edition=True)
+    @scene.workflow
     def split(ctx, people: int = 0):
         return 100 / people
 
@@ -229,7 +241,7 @@ class Login(BaseModel):
 @only_plain
 def test_a_default_that_no_payload_could_carry_counts_as_code(scene):
     def deploy(login, pauses):
-        @scene.workflow(edition=True)
+        @scene.workflow
         def order(ctx, login: Login = login, pauses=pauses):
             ctx.signal("go")
             return login.password.get_secret_value(), pauses[0].days
@@ -244,17 +256,17 @@ def test_a_default_that_no_payload_could_carry_counts_as_code(scene):
 
 
 @only_plain
-def test_a_default_that_changes_its_type_needs_an_annotation(scene):
+def test_a_recorded_default_that_changes_its_type_needs_an_annotation(scene):
     def deploy(default, hint=Any):
-        @scene.workflow(edition=True)
+        @scene.workflow
         def order(ctx, wait: hint = default):
             ctx.signal("go")
             return wait.days
 
         return order
 
-    run = run_until_suspended(scene, deploy(timedelta(3)).submit())
-    deploy(None)
+    run = deploy(None).submit()
+    begin_old_run(scene, "edition 2027 has recorded a parameter's default of three days")
     run.signal("go")
     scene.work()
     assert "an annotation that accepts a timedelta" in scene.wait_parked(run)
@@ -263,8 +275,8 @@ def test_a_default_that_changes_its_type_needs_an_annotation(scene):
 
 @only_plain
 def test_defaults_may_be_larger_than_one_entry(scene):
-    @scene.workflow(edition=True)
-    def review(ctx, jobs: list[make_dataclass("Job", [("prompt", str, "x" * 100_000)])]):
+    @scene.workflow
+    def review(ctx, jobs: list[make_dataclass("Job", [("prompt", str, generated("x" * 100_000))])]):
         return len(jobs)
 
     run = review.handle(scene.client.create_task("review", {"jobs": [{}] * 25}))
@@ -281,6 +293,7 @@ from hive_orchestration import Hive
 @dataclass
 class Event:
     id: str = field(default_factory=lambda: uuid.uuid4().hex)
+    cents: int = field(default_factory=lambda: CENTS)
 
 def charge(text):
     if not Path("charged").exists():
@@ -288,12 +301,12 @@ def charge(text):
         threading.Event().wait()
     return text
 
-app = Hive("shop", edition=2027)
+app = Hive("shop", edition=2028)
 
 @app.workflow
-def order(ctx, event: Event, cents: int = CENTS):
+def order(ctx, event: Event):
     paid = ctx.signal("paid", result_type=Event)
-    return ctx.step("charge", lambda: charge(f"{event.id} {paid.id} {cents}"))
+    return ctx.step("charge", lambda: charge(f"{event.id} {paid.id} {event.cents}"))
 """
 
 
@@ -316,7 +329,7 @@ def decoded(memo, kind, data):
         memo.update({**fields, **memo})
         return memo
 
-    return with_first_defaults(data, Codec.of(kind, "value", is_strict=True).decode, remember)
+    return with_first_defaults(data, Codec.of(kind, "value", is_strict=True).decode, remember, has_edition_2028=True)
 
 
 def test_a_recorded_default_gains_and_loses_fields():
@@ -326,7 +339,7 @@ def test_a_recorded_default_gains_and_loses_fields():
     memo = {}
     decoded(memo, order_of(fee_of(500, ("fax", str, ""))), {})
     for currency in ("EUR", "USD"):
-        order = decoded(memo, order_of(fee_of(700, ("currency", str, currency))), {})
+        order = decoded(memo, order_of(fee_of(700, ("currency", str, generated(currency)))), {})
         assert vars(order.fee) == {"name": "a", "cents": 500, "currency": "EUR"}
 
 
@@ -342,11 +355,9 @@ def test_a_restored_default_stays_unset_and_keeps_its_secrets():
 
 
 @pytest.mark.parametrize("kind", [int, Decimal])
-def test_a_struct_keeps_the_defaults_that_it_omits(kind):
-    memo = {}
-    for default in (500, 700):
-        fee = msgspec.defstruct("Fee", [("net_cents", kind, default)], omit_defaults=True, rename="camel")
-        assert decoded(memo, dict[str, list[fee]], {"a": [{}]})["a"][0].net_cents == 500
+def test_a_struct_keeps_a_recorded_default_that_it_omits(kind):
+    fee = msgspec.defstruct("Fee", [("net_cents", kind, 700)], omit_defaults=True, rename="camel")
+    assert decoded({"/a/0/netCents": 500}, dict[str, list[fee]], {"a": [{}]})["a"][0].net_cents == 500
 
 
 def test_a_named_tuple_keeps_its_defaults():
@@ -372,46 +383,46 @@ def test_a_type_that_overwrites_its_default_is_an_error():
 
 @pytest.mark.parametrize(
     ("value", "error"),
-    [([datetime(2027, 3, 27, tzinfo=ZoneInfo("Europe/Oslo"))], "lose its time zone"), ({7: "x"}, "strings as keys")],
+    [([datetime(2027, 3, 27, tzinfo=Unnamed())], "lose its time zone"), ({7: "x"}, "strings as keys")],
 )
 def test_an_apps_handles_refuse_a_value_that_would_change_on_the_way(hive_eager, value, error):
-    function = Hive("shop", edition=2027).workflow("remind")(lambda: None)
+    function = new_app("shop").workflow("remind")(lambda: None)
     run, keyed = function.submit(), function.keyed("ada")
     for send in (run.signal, run.request, keyed.signal, keyed.request, lambda name, data: run.approve(name, data=data)):
         with pytest.raises(InvalidArgumentError, match=error):
             send("when", value)
 
 
-def test_a_named_time_zone_is_never_lost_silently(hive_eager):
-    oslo = datetime(2027, 3, 27, 9, tzinfo=ZoneInfo("Europe/Oslo"))
+def test_a_time_zone_without_a_name_is_never_lost_silently(hive_eager):
+    nine = datetime(2027, 3, 27, 9, tzinfo=Unnamed())
 
     @dataclass
     class Local:
         at: datetime
 
         def __post_init__(self):
-            self.at = self.at.astimezone(oslo.tzinfo)
+            self.at = self.at.astimezone(ZoneInfo("Europe/Oslo"))
 
-    @Hive("shop", edition=2027).workflow(max_attempts=1)
+    @new_app("shop").workflow(max_attempts=1)
     def remind(ctx, way: str, state: list[datetime]):
         if way == "step":
-            ctx.step("when", lambda: oslo, result_type=datetime)
+            ctx.step("when", lambda: nine, result_type=datetime)
         elif way == "send":
-            ctx.send("t_1", "when", {"at": oslo})
+            ctx.send("t_1", "when", {"at": nine})
         elif way == "state":
-            ctx.serve(state, {"add": lambda _, own, __: own.append(oslo)})
+            ctx.serve(state, {"add": lambda _, own, __: own.append(nine)})
         return str(ctx.step("local", Local, state[0]).at.tzinfo)
 
-    assert remind.submit("", [oslo.astimezone(UTC)]).result() == "Europe/Oslo"
-    with pytest.raises(InvalidArgumentError, match=r"would lose its time zone Europe/Oslo.*field: payload\.state"):
-        remind.submit("", [oslo])
+    assert remind.submit("", [datetime(2027, 3, 27, tzinfo=UTC)]).result() == "Europe/Oslo"
+    with pytest.raises(InvalidArgumentError, match=r"would lose its time zone.*field: payload\.state"):
+        remind.submit("", [nine])
     for way in ("step", "send", "state"):
         with pytest.raises(TaskFailedError, match="would lose its time zone"):
             remind.handle(remind.keyed(way, way, []).signal("add").task_id).result()
 
 
-def test_an_entitys_restarts_keep_its_defaults(scene):
-    @scene.workflow(edition=True)
+def test_an_entitys_restarts_keep_its_generated_defaults(scene):
+    @scene.workflow
     def till(ctx, event: Event, fee: int = 5, obsolete: str = "", state=None):
         yield ctx.serve(state or {}, {"get": lambda *_: [event.id, fee]}, restart_every=1)
 
@@ -421,17 +432,17 @@ def test_an_entitys_restarts_keep_its_defaults(scene):
     assert [run.request("get", timeout=SECONDS) for _ in range(2)] == [first, first]
     stop(worker)
 
-    @scene.workflow(edition=True)
+    @scene.workflow
     def till(ctx, event: Event, fee: int = 7, state=None):
         def reset(ctx, *_):
-            ctx.restart(event=event, state=None)
+            ctx.restart(event=Event(id="new"), state=None)
 
         yield ctx.serve(state or {}, {"get": lambda *_: [event.id, fee], "reset": reset}, restart_every=1)
 
     scene.work()
-    assert [run.request("get", timeout=SECONDS) for _ in range(3)] == [first] * 3
+    assert [run.request("get", timeout=SECONDS) for _ in range(3)] == [[first[0], 7]] * 3
     assert "hive.defaults" in scene.client.get_task(run.task_id).payload
     run.signal("reset")
-    assert run.request("get", timeout=SECONDS) == [first[0], 7]
+    assert run.request("get", timeout=SECONDS) == ["new", 7]
     damaged = till.handle(scene.client.create_task("till", {"event": {}, "hive.defaults": 1}))
     assert "must be an object" in scene.ended(damaged).message

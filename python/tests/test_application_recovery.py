@@ -17,8 +17,12 @@ from waiting_for import eventually
 
 from hive_orchestration import Client, NotFoundError, outbox
 
+APP = """
+from hive_orchestration import Hive
+app = Hive("shop", edition=2028)
+"""
 TICK = """
-@task(every=1, schedule={"arguments": {"at": "${{ schedule.fire_time }}"}, "overlap": "allow"})
+@app.task(every=1, schedule={"arguments": {"at": "${{ schedule.fire_time }}"}, "overlap": "allow"})
 def tick(at: str) -> None: ...
 """
 
@@ -54,12 +58,12 @@ def command(folder, url, *arguments):
 
 
 def worker(folder, url, *functions):
-    (folder / "periodic.py").write_text("".join(["from hive_orchestration import task\n", *functions]))
+    (folder / "periodic.py").write_text("".join([APP, *functions]))
     return command(folder, url, "worker", "periodic.py", "--grace=60")
 
 
 def leap_day_task(name):
-    return f"@task(cron='0 3 29 2 *')\ndef {name}() -> None: ...\n"
+    return f"@app.task(cron='0 3 29 2 *')\ndef {name}() -> None: ...\n"
 
 
 @pytest.mark.parametrize("kind", KINDS)
@@ -108,15 +112,15 @@ def test_a_failover_and_a_worker_restart_neither_double_nor_resume_a_declared_sc
 
     functions = TICK, leap_day_task("vacuum")
     with worker(tmp_path, cluster.url, *functions) as logged:
-        logged("was created name=vacuum")
-        client.pause_schedule("vacuum")
+        logged("was created name=shop.vacuum")
+        client.pause_schedule("shop.vacuum")
         wait_for_new_run()
         before = schedules()
-        assert [(name, is_paused) for name, _, is_paused in before] == [("tick", False), ("vacuum", True)]
+        assert [(name, is_paused) for name, _, is_paused in before] == [("shop.tick", False), ("shop.vacuum", True)]
         cluster.kill_leader()
         wait_for_new_run()
     with worker(tmp_path, cluster.url, *functions) as logged:
-        logged("stays paused name=vacuum")
+        logged("stays paused name=shop.vacuum")
         wait_for_new_run()
 
     assert schedules() == before
@@ -135,8 +139,8 @@ def test_a_restore_loses_the_rows_and_declared_schedules_from_after_the_backup(h
 
     client, rig, database = hive_server.client, Rig([hive_server], tmp_path), Database("sqlite", tmp_path)
     with worker(tmp_path, hive_server.url, leap_day_task("older")) as logged:
-        logged("was created name=older")
-    client.pause_schedule("older")
+        logged("was created name=shop.older")
+    client.pause_schedule("shop.older")
     (kept,) = database.submit("kept")
     shutil.copy(database.path, tmp_path / "database-backup")
     assert relay() == 1
@@ -145,16 +149,16 @@ def test_a_restore_loses_the_rows_and_declared_schedules_from_after_the_backup(h
 
     functions = leap_day_task("older"), leap_day_task("newer")
     with worker(tmp_path, hive_server.url, *functions) as logged:
-        logged("was created name=newer")
+        logged("was created name=shop.newer")
         (lost,) = database.submit("lost")
         assert relay() == 1
         database.submit("waiting")
         restore(hive_server, rig)
-        logged("was deleted name=newer")
-        assert schedules() == {"older": True}
+        logged("was deleted name=shop.newer")
+        assert schedules() == {"shop.older": True}
     with worker(tmp_path, hive_server.url, *functions) as logged:
-        logged("was created name=newer")
-        assert schedules() == {"newer": False, "older": True}
+        logged("was created name=shop.newer")
+        assert schedules() == {"shop.newer": False, "shop.older": True}
 
     assert relay() == 1
     assert created_values(client) == ["kept", "waiting"]

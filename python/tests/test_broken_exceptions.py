@@ -65,14 +65,13 @@ def test_a_listed_one_fails_its_step(scene):
         assert kind.__name__ in str(failure_of(function.submit(index)))
 
 
-@pytest.mark.parametrize("kind", ["task", "workflow"])
-def test_a_task_error_that_it_has_caused_keeps_its_message_and_is_final(scene, kind):
+def test_a_task_error_that_it_has_caused_keeps_its_message_and_is_final(scene):
     def function(ctx, index):
         scene.note(index)
         yield ctx.step("first", lambda: None)
         give_up(BROKEN[index])
 
-    made = getattr(scene, kind)(function)
+    made = scene.workflow(function)
     scene.work()
     for index in range(len(BROKEN)):
         failure = failure_of(made.submit(index))

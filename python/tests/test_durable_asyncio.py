@@ -8,8 +8,6 @@ import pytest
 from durable_scene import only_async, outcomes, scene  # noqa: F401
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration.durable.checks import outside
-
 # ruff: noqa: F811 - the fixture is imported
 
 pytestmark = only_async
@@ -31,15 +29,16 @@ JOINS = {
 
 @pytest.mark.parametrize("join", JOINS)
 def test_a_cancel_of_branches_ends_the_function_after_each_has_cleaned_up(scene, join):
-    @scene.task(on_change="fail")
+    @scene.workflow
     async def function(ctx):
         async def branch(number):
             try:
                 await ctx.call("nobody")
             finally:
-                for _ in range(number):
-                    await ctx.sleep("settle", 0.001)
-                await ctx.step("undo", scene.note, f"undone {number}")
+                with ctx.shield():
+                    for _ in range(number):
+                        await ctx.sleep("settle", 0.001)
+                    await ctx.step("undo", scene.note, f"undone {number}")
 
         await JOINS[join]([branch(number) for number in range(3)])
         await ctx.step("deploy", scene.note, "deployed")
@@ -53,27 +52,25 @@ def test_a_cancel_of_branches_ends_the_function_after_each_has_cleaned_up(scene,
     assert sorted(outcome for _, outcome in outcomes(handle)) == ["canceled"] * 3 + ["completed"] * 6
 
 
-def test_an_asyncio_timeout_is_refused_outside_steps_and_works_within_them(scene, monkeypatch):
-    monkeypatch.setattr(outside, "is_standard_loop", lambda: True)
+def test_an_asyncio_timeout_is_refused_outside_steps_and_works_within_them(scene):
 
     async def model():
         return await asyncio.wait_for(asyncio.sleep(0.01, "answer"), HOUR)
 
-    @scene.task
+    @scene.workflow
     async def function(ctx):
         await ctx.all([ctx.step("within", model), ctx.sleep("beside", 0)])
         await asyncio.wait_for(ctx.step("around", scene.note, "ran"), HOUR)
 
     scene.work()
     handle = function.submit()
-    ended = scene.ended(handle)
-    assert (ended.state, scene.notes()) == ("failed", [])
-    assert "ctx.first(call, ctx.sleep" in ended.message
+    assert "ctx.first(call, ctx.sleep" in scene.wait_parked(handle)
+    assert scene.notes() == []
     assert sorted(outcomes(handle)) == [("beside", "completed"), ("within", "completed")]
 
 
 def test_first_races_a_coroutine_against_a_deadline_and_leaves_a_losing_signal(scene):
-    @scene.task(on_change="fail")
+    @scene.workflow
     async def function(ctx):
         async def agent(seconds):
             await ctx.sleep("think", seconds)
@@ -93,7 +90,7 @@ def test_first_races_a_coroutine_against_a_deadline_and_leaves_a_losing_signal(s
 
 
 def test_handles_and_races_list_their_attributes(scene):
-    @scene.task(max_attempts=1)
+    @scene.workflow(max_attempts=1)
     async def function(ctx):
         step = ctx.step("work", int)
         race = ctx.first(step, asyncio.sleep(0))

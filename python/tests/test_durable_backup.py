@@ -1,20 +1,21 @@
 """A backup has the journals and the definitions, and a restored node goes on with them."""
 
 from file_rig import Rig
+from unprefixed import workflow
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import Worker, task
+from hive_orchestration import Worker
 from hive_orchestration.testing import Server
 
 
 def greeting(word):
-    return f"steps: [{{name: who, wait: {{signal: name}}}}]\nresult: \"'{word} ' + steps.who.json\"\n"
+    return f"edition: 2028\nsteps: [{{name: who, wait: {{signal: name}}}}]\nresult: \"'{word} ' + steps.who.json\"\n"
 
 
 def test_a_restored_node_continues_a_function_and_its_called_definition(tmp_path):
     charges = []
 
-    @task
+    @workflow
     def order(ctx):
         charged = ctx.step("charge", lambda: charges.append(1) or "charged")
         greeted = ctx.start(definition="greet@1")

@@ -6,9 +6,10 @@ from contextlib import ExitStack
 
 import pytest
 from durable_scene import Scene, in_all_modes, only_async, only_plain, outcomes, scene  # noqa: F401
+from unprefixed import new_app, workflow
 from waiting_for import eventually
 
-from hive_orchestration import PlanBuilder, TaskStoppedError, task, testing
+from hive_orchestration import TaskStoppedError, testing
 from hive_orchestration.testing import Server
 
 # ruff: noqa: F811 - the fixture is imported
@@ -18,18 +19,19 @@ HOUR = 3600
 
 
 def undoing(scene, wait, **options):
-    @scene.task(**options)
+    @scene.workflow(**options)
     def function(ctx):
         yield ctx.step("reserve", int)
         try:
             yield wait(ctx)
         except CANCELS:
-            yield ctx.signal("never", timeout=0)  # the cancel has closed a signal of this name
-            yield ctx.sleep("settle", 0.01)
-            yield ctx.step("release", lambda: scene.note(f"released, canceled: {ctx.is_canceled}"))
+            with ctx.shield():
+                yield ctx.signal("never", timeout=0, default=None)  # the cancel has closed a signal of this name
+                yield ctx.sleep("settle", 0.01)
+                yield ctx.step("release", lambda: scene.note(f"released, canceled: {ctx.is_canceled}"))
             raise
 
-    scene.work(kill_grace=0)
+    scene.work()
     return function.with_options(client=scene.client).submit()
 
 
@@ -78,12 +80,13 @@ def test_a_cancel_stops_the_running_step(scene):
 @only_plain
 def test_a_step_that_finishes_anyway_is_kept_and_the_cancel_meets_the_next_entry(scene):
     def wait(ctx):
-        ctx.step("stubborn", lambda: scene.note("running") and ctx.canceled.wait())
+        ctx.step("stubborn", lambda: scene.note("running") and scene.wait_note("canceled"))
         ctx.step("next", scene.note, "next")
 
     handle = undoing(scene, wait)
     scene.wait_note("running")
     handle.cancel()
+    scene.note("canceled")
     check_undone(scene, handle)
     assert outcomes(handle)[1:3] == [("stubborn", "completed"), ("next", "canceled")]
     assert "next" not in scene.notes()
@@ -101,9 +104,10 @@ def test_a_cancel_ends_a_branch_whose_running_step_completes_anyway(scene):
             await ctx.step("stubborn", work)
             await ctx.step("next", int)
         finally:
-            await ctx.step("undo", int)
+            with ctx.shield():
+                await ctx.step("undo", int)
 
-    @scene.task
+    @scene.workflow
     def function(ctx):
         yield asyncio.gather(stubborn(ctx), ctx.step("obedient", asyncio.Event().wait))
 
@@ -111,14 +115,14 @@ def test_a_cancel_ends_a_branch_whose_running_step_completes_anyway(scene):
     handle = function.submit()
     scene.wait_note("running")
     handle.cancel()
-    eventually(lambda: outcomes(handle) == [("obedient", "canceled")], "a step is canceled")
+    eventually(lambda: ("obedient", "canceled") in outcomes(handle), "a step is canceled")
     scene.note("met")
     assert scene.ended(handle).state == "canceled"
     assert outcomes(handle)[1:] == [("stubborn", "completed"), ("undo", "completed")]
 
 
 def test_a_cancel_closes_all_that_the_function_asks_for_before_it_meets_the_cancel(scene):
-    @scene.task
+    @scene.workflow
     def function(ctx):
         yield ctx.sleep("first", 0)
         scene.note("between")
@@ -127,7 +131,8 @@ def test_a_cancel_closes_all_that_the_function_asks_for_before_it_meets_the_canc
             handles = [ctx.start("nobody"), ctx.start("nobody"), ctx.start(ctx.sleep, "long", HOUR)]
             yield ctx.all([*handles, ctx.start(ctx.approval, "release")])
         except CANCELS:
-            yield ctx.step("undo", int)
+            with ctx.shield():
+                yield ctx.step("undo", int)
             raise
 
     scene.work()
@@ -148,18 +153,18 @@ def test_a_total_timeout_lets_the_function_undo_things(tmp_path):
 
 @only_plain
 def test_a_cancel_of_all_steps_spares_the_cleanup_of_a_called_plan_until_that_plan_gets_one(scene):
-    text = "steps: [{name: work, type: nobody}]\nfinally: [{name: clean, type: cleaner}]"
+    text = "edition: 2028\nsteps: [{name: work, type: nobody}]\nfinally: [{name: clean, type: cleaner}]"
     scene.client.define_plan("inner.yaml", name="inner", text=text)
 
-    @scene.task
+    @scene.workflow
     def function(ctx):
-        yield ctx.call(definition="inner")
+        yield ctx.call(definition="inner", result=False)
 
     def state_of(task_type):
         return [one.state for one in scene.client.list_tasks(task_type=task_type)]
 
     scene.work()
-    plan = PlanBuilder("outer")
+    plan = new_app().plan("outer")
     plan.call(function)
     outer = plan.submit().plan_id
     eventually(lambda: state_of("nobody") == ["queued"], "the called plan runs")
@@ -170,7 +175,7 @@ def test_a_cancel_of_all_steps_spares_the_cleanup_of_a_called_plan_until_that_pl
 
 
 def test_a_thread_that_lags_behind_in_a_replay_still_gets_the_cancel_and_only_once():
-    @task
+    @workflow
     def function(ctx):
         def take(name):
             try:

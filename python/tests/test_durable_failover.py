@@ -7,9 +7,10 @@ from contextlib import closing
 
 import pytest
 from cluster import Cluster
+from unprefixed import new_app
 from waiting_for import SECONDS
 
-from hive_orchestration import Client, Worker
+from hive_orchestration import Client
 from hive_orchestration.worker.session import Session
 
 
@@ -50,16 +51,16 @@ def test_the_leader_dies_after_an_event_loop_has_left_an_answer_to_the_reporting
     with Cluster({"HIVE_WORKERS_GRACE_MS": "60000"}) as cluster:
         leader = cluster.leader()
         others = [node.url for node in cluster.nodes if node is not leader]
-        worker = Worker(url=",".join([leader.url, *others] if is_at_leader else others))
+        app = new_app(url=",".join([leader.url, *others] if is_at_leader else others))
 
-        @worker.task
+        @app.workflow
         async def function(ctx):
             results = []
             while not unanswered:  # the reporting thread may send a step before the loop can
                 results.append(await ctx.step("work", work))
             return [*results, await ctx.step("work", work)]
 
-        with closing(Client(others)) as client, worker:
+        with closing(Client(others)) as client, app:
             handle = function.with_options(client=client).submit()
             assert handle.result(SECONDS) == runs
             assert [entry.value for entry in handle.journal()] == runs

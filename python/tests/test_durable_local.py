@@ -5,6 +5,7 @@ import json
 
 import pytest
 from durable_scene import as_async, as_plain
+from unprefixed import workflow
 
 from hive_orchestration import (
     Approval,
@@ -14,7 +15,6 @@ from hive_orchestration import (
     Restarted,
     StepFailed,
     TaskError,
-    task,
 )
 from hive_orchestration.testing import Replay, eager, replay
 
@@ -35,18 +35,18 @@ def journal_of(*names):
 def test_a_direct_call_runs_steps_and_children_in_place_and_skips_time(style):
     tries = []
 
-    @task
+    @workflow
     def double(ctx, number):
         return ctx.step("double", lambda: number * 2)
 
-    @task
+    @workflow
     @style
     def function(ctx, number):
         with pytest.raises(StepFailed, match="ZeroDivisionError"):
             yield ctx.step("fail", lambda: tries.append(1) or 1 / 0, max_attempts=2, backoff=3600)
         long, short = ctx.start(ctx.sleep, "long", 7200), ctx.start(ctx.sleep, "short", 3600)
         is_short_first = (yield ctx.first(long, short)) is short
-        return (yield ctx.call(double, number)), is_short_first, (yield ctx.signal("no", timeout=60))
+        return (yield ctx.call(double, number)), is_short_first, (yield ctx.signal("no", timeout=60, default=None))
 
     assert [called(function, 2), called(function, 3)] == [(4, True, None), (6, True, None)]
     assert len(tries) == 4
@@ -54,7 +54,7 @@ def test_a_direct_call_runs_steps_and_children_in_place_and_skips_time(style):
 
 @styles
 def test_a_test_gives_signals_and_answers_by_its_context(style):
-    @task
+    @workflow
     @style
     def function(ctx):
         answers = (yield ctx.approval("release")), (yield ctx.approval("release"))
@@ -73,12 +73,12 @@ def test_a_test_gives_signals_and_answers_by_its_context(style):
 def test_eager_mode_keeps_the_journal_over_attempts_and_restarts(style):
     ran = []
 
-    @task
+    @workflow
     @style
     def function(ctx, rounds):
         yield ctx.step("once", ran.append, rounds)
         if ctx.attempt == 1:
-            raise OSError
+            raise TaskError("again")
         if rounds:
             ctx.restart(rounds=rounds - 1)
         return "done"
@@ -93,6 +93,7 @@ def test_eager_mode_keeps_the_journal_over_attempts_and_restarts(style):
 
 @styles
 def test_replay_checks_code_against_a_journal_and_runs_no_step(style, tmp_path):
+    @workflow
     @style
     def function(ctx, names):
         values = []
@@ -118,7 +119,7 @@ def test_programs_keep_their_own_uses_of_the_new_names():
             super().__init__()
             self.step, self.start, self.step_key = 1, 2, 3
 
-    @task
+    @workflow
     def function(ctx, step, call):
         return step, call, ctx.step, ctx.start, ctx.step_key, ctx.step_name
 
@@ -135,7 +136,7 @@ def test_wrong_arguments_name_their_field():
         "child": lambda: ctx.call(print),
         "handles": lambda: ctx.all([1]),
         "payload": lambda: ctx.call("type", object()),
-        "on_change": lambda: task(print, on_change="stop"),
+        "on_change": lambda: workflow(print, on_change="stop"),
     }
     for field, call in calls.items():
         with pytest.raises(InvalidArgumentError) as failure:

@@ -8,7 +8,7 @@ from waiting_for import SECONDS
 
 @in_all_modes
 def test_the_log_is_silent_during_replay(scene):
-    @scene.task
+    @scene.workflow
     def function(ctx):
         for name in "abc":
             ctx.log(f"before {name}")
@@ -24,7 +24,7 @@ def test_the_log_is_silent_during_replay(scene):
 
 @in_all_modes
 def test_the_log_is_silent_while_only_signals_and_open_waits_lie_ahead(scene):
-    @scene.task
+    @scene.workflow
     def function(ctx):
         ctx.log("start")
         for _ in range(2):
@@ -46,7 +46,7 @@ def test_the_log_is_silent_while_only_signals_and_open_waits_lie_ahead(scene):
 
 
 def test_the_log_of_a_step_is_kept_when_it_is_tried_again_after_a_suspension(scene):
-    @scene.task
+    @scene.workflow
     def function(ctx):
         def flaky():
             ctx.log("trying")

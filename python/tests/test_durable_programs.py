@@ -10,9 +10,10 @@ import random
 from collections import Counter, defaultdict
 
 import pytest
+from unprefixed import task, workflow
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import StepFailed, Worker, task
+from hive_orchestration import StepFailed, Worker
 from hive_orchestration.testing import Server, replay
 
 FIRST_SEED = int(os.environ.get("HIVE_PROPERTY_SEED", "1"))
@@ -100,7 +101,7 @@ async def evaluate(ctx, node, trace):
     return values
 
 
-@task(on_change="fail", max_attempts=1)
+@workflow(max_attempts=1)
 async def program(ctx, seed):
     trace = []
     traces[ctx.task_id].append(trace)
@@ -108,8 +109,9 @@ async def program(ctx, seed):
     try:
         await ctx.all([ctx.signal("never"), ctx.sleep("end", HOUR), ctx.call("nobody")])
     except asyncio.CancelledError:
-        undone = await evaluate(ctx, generate(random.Random(-seed), 1, "u"), trace)
-        await ctx.step("result", lambda: [value, undone])
+        with ctx.shield():
+            undone = await evaluate(ctx, generate(random.Random(-seed), 1, "u"), trace)
+            await ctx.step("result", lambda: [value, undone])
         raise
 
 

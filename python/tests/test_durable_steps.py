@@ -36,9 +36,9 @@ def charge() -> Charge:
 @in_all_modes
 def test_the_first_run_sees_the_values_that_a_replay_sees(scene):
     async def pair():
-        return (1, {2: 3})
+        return (1, {"2": 3})
 
-    @scene.task
+    @scene.workflow
     def function(ctx):
         values = [
             (yield ctx.step("typed", charge)),
@@ -57,7 +57,7 @@ def test_the_first_run_sees_the_values_that_a_replay_sees(scene):
 
 
 def test_a_value_that_cannot_be_stored_fails_its_step_for_good(scene):
-    @scene.task
+    @scene.workflow
     def function(ctx):
         messages = []
         for value in (object(), float("nan"), "\ud800", "x" * (1024 * 1024 + 1)):
@@ -74,7 +74,7 @@ def test_a_value_that_cannot_be_stored_fails_its_step_for_good(scene):
 
 
 def test_a_value_that_needs_an_annotation_suggests_result_type(scene):
-    @scene.task
+    @scene.workflow
     def function(ctx):
         messages = []
         for value in ({1}, {(1, 2): 3}):
@@ -89,7 +89,7 @@ def test_a_value_that_needs_an_annotation_suggests_result_type(scene):
 
 
 def test_an_attempt_that_is_over_gets_no_further(scene):
-    @scene.task
+    @scene.workflow
     def function(ctx):
         yield ctx.step("first", int)
         try:
@@ -112,7 +112,7 @@ def test_an_attempt_that_is_over_gets_no_further(scene):
 @pytest.mark.parametrize("name", ["", "a#2", "é" * 65, "a\n", 5])
 @pytest.mark.sampled
 def test_a_bad_name_fails_the_task_and_names_the_field(scene, name):
-    function = scene.task(lambda ctx: ctx.step(name, int))
+    function = scene.workflow(lambda ctx: ctx.step(name, int))
     scene.work()
     task = scene.ended(function.submit())
     assert (task.state, task.attempt) == ("failed", 1)
@@ -120,7 +120,7 @@ def test_a_bad_name_fails_the_task_and_names_the_field(scene, name):
 
 
 def test_the_step_key_is_the_same_for_all_tries_and_differs_otherwise(scene):
-    @scene.task
+    @scene.workflow
     def function(ctx, rounds):
         def fail_once():
             if scene.count(ctx.step_key) == 1:
@@ -130,11 +130,10 @@ def test_the_step_key_is_the_same_for_all_tries_and_differs_otherwise(scene):
         yield ctx.step("pay", fail_once)
         if rounds:
             ctx.restart(rounds=rounds - 1)
-        return ctx.step_key
 
     scene.work()
     handle = function.submit(1)
-    assert handle.result(SECONDS) == ""
+    handle.result(SECONDS)
     handle.rerun().result(SECONDS)
     keys = scene.notes()
     assert (keys[::2], len(set(keys))) == (keys[1::2], 6)
@@ -144,7 +143,7 @@ def test_the_step_key_is_the_same_for_all_tries_and_differs_otherwise(scene):
 def test_results_arrive_in_the_order_of_their_numbers_also_with_equal_names(scene):
     second_began = {}
 
-    @scene.task
+    @scene.workflow
     async def function(ctx):
         order = []
 
@@ -179,9 +178,9 @@ def test_results_arrive_in_the_order_of_their_numbers_also_with_equal_names(scen
 
 
 @only_plain
-@pytest.mark.parametrize(("names", "state"), [("ab", "completed"), ("aa", "failed")])
-def test_a_name_belongs_to_one_thread(scene, names, state):
-    @scene.task
+@pytest.mark.parametrize("names", ["ab", "aa"])
+def test_a_name_belongs_to_one_thread(scene, names):
+    @scene.workflow
     def function(ctx):
         both = threading.Barrier(2)
 
@@ -193,21 +192,22 @@ def test_a_name_belongs_to_one_thread(scene, names, state):
             return list(threads.map(branch, names))
 
     scene.work()
-    task = scene.ended(function.submit())
-    assert (task.state, task.attempt) == (state, 1)
-    assert task.result == ["a", "b"] or "two threads use the step name 'a'" in task.message
+    handle = function.submit()
+    if names == "ab":
+        assert handle.result(SECONDS) == ["a", "b"]
+    else:
+        assert "two threads use the step name 'a'" in scene.wait_parked(handle)
 
 
-def test_a_journal_call_within_a_step_fails_the_task_and_names_both(scene):
-    @scene.task
+def test_a_journal_call_within_a_step_parks_the_run_and_names_both(scene):
+    @scene.workflow
     def function(ctx):
         yield ctx.step("outer", lambda: ctx.sleep("inner", 1))
 
     scene.work()
     handle = function.submit()
-    task = scene.ended(handle)
-    assert (task.state, task.attempt, outcomes(handle)) == ("failed", 1, [])
-    assert "the step 'outer' calls the sleep 'inner'" in task.message
+    assert "the step 'outer' calls the sleep 'inner'" in scene.wait_parked(handle)
+    assert outcomes(handle) == [("outer", "")]
 
 
 @pytest.mark.parametrize("slots", [1, 2])
@@ -217,7 +217,7 @@ def test_a_step_is_retried_by_its_own_policy_unseen_by_the_function(scene, slots
             raise OSError("down")
         return "up"
 
-    @scene.task(max_attempts=1)
+    @scene.workflow(max_attempts=1)
     def function(ctx):
         return (yield ctx.step("flaky", flaky, max_attempts=4, backoff=0.02, backoff_multiplier=1))
 
@@ -233,7 +233,7 @@ def test_a_failed_step_raises_the_same_live_and_on_replay(scene):
         scene.note("try")
         raise failure
 
-    @scene.task(max_attempts=2, no_retry_on=KeyError)
+    @scene.workflow(max_attempts=2, no_retry_on=KeyError)
     def function(ctx):
         seen = []
         for error in (ValueError("bad"), TaskError("never", is_retryable=False), KeyError("k")):
@@ -258,7 +258,7 @@ def test_an_uncaught_failure_ends_the_task_and_a_retry_does_only_that_step_anew(
         if "fixed" not in scene.notes():
             raise TaskError("broken", is_retryable=False)
 
-    @scene.task(max_attempts=5)
+    @scene.workflow(max_attempts=5)
     def function(ctx):
         yield ctx.step("paid", scene.note, "paid")
         yield ctx.step("ship", needs_fix)
@@ -274,7 +274,7 @@ def test_an_uncaught_failure_ends_the_task_and_a_retry_does_only_that_step_anew(
 
 
 def test_a_retry_is_refused_once_the_function_has_undone_things(scene):
-    @scene.task(max_attempts=1)
+    @scene.workflow(max_attempts=1)
     def function(ctx):
         yield ctx.step("paid", scene.note, "paid")
         try:
@@ -296,13 +296,13 @@ def test_a_retry_is_refused_once_the_function_has_undone_things(scene):
     assert scene.notes() == ["paid", "refund", "fixed"]
 
 
-def test_other_exceptions_fail_the_attempt_and_progress_resets_the_count(scene):
-    @scene.task(max_attempts=2)
+def test_a_retryable_error_fails_the_attempt_and_progress_resets_the_count(scene):
+    @scene.workflow(max_attempts=2)
     def function(ctx):
         for number in range(1, 5):
             yield ctx.step("work", scene.note, number)
             if ctx.attempt == number:
-                raise OSError
+                raise TaskError("again")
 
     scene.work()
     task = scene.ended(function.submit())
@@ -310,7 +310,7 @@ def test_other_exceptions_fail_the_attempt_and_progress_resets_the_count(scene):
 
 
 def deploy_old_code(scene):
-    @scene.task
+    @scene.workflow
     def function(ctx):
         yield ctx.step("kept", scene.note, "kept")
         yield ctx.step("removed", scene.note, "removed")
@@ -325,41 +325,36 @@ def deploy_old_code(scene):
     return function, handle
 
 
-@pytest.mark.parametrize("on_change", ["warn", "fail"])
+@pytest.mark.parametrize("on_change", ["strict", "fail"])
 def test_new_work_before_recorded_steps_is_named(scene, on_change):
     old, handle = deploy_old_code(scene)
 
-    @scene.task(on_change=on_change)
+    @scene.workflow(on_change=on_change)
     def function(ctx):
         yield ctx.step("kept", scene.note, "kept")
         return (yield ctx.step("added", scene.note, "added"))
 
     worker = scene.work()
-    task = scene.ended(handle)
-    (event,) = EventBus(scene.client).get_events("task.diverged")
+    assert "has not asked for removed" in scene.wait_parked(handle)
+    event, *_ = EventBus(scene.client).get_events("task.diverged")
     assert (event.task_id, event.message) == (handle.task_id, "removed")
-    if on_change == "warn":
-        assert task.result == "added"
-        assert "has not asked for removed" in scene.client.get_task_logs(handle.task_id)
-        return
-    assert (task.state, scene.notes()) == ("failed", ["kept", "removed"])
-    assert "has not asked for removed" in task.message
+    assert scene.notes() == ["kept", "removed"]
     stop(worker)
     scene.functions["function"] = old
     scene.work()
-    scene.client.retry_task(handle.task_id)
     assert scene.ended(handle).result == "old"
 
 
 def test_changed_guards_new_code_from_old_runs(scene):
     _, handle = deploy_old_code(scene)
 
-    @scene.task(on_change="fail")
+    @scene.workflow
     def function(ctx):
-        yield ctx.step("kept", int)
+        yield ctx.step("kept", scene.note, "kept")
         if (yield ctx.changed("v2")):
             return "new"
-        yield ctx.step("removed", int)
+        yield ctx.step("removed", scene.note, "removed")
+        yield ctx.signal("go")
         return "old"
 
     scene.work(replay_always=True)
@@ -368,7 +363,7 @@ def test_changed_guards_new_code_from_old_runs(scene):
 
 @in_all_modes
 def test_a_journal_of_several_pages_is_replayed_whole(scene):
-    @scene.task
+    @scene.workflow
     def function(ctx):
         sizes = []
         for _ in range(3):
@@ -385,7 +380,7 @@ def test_a_journal_of_several_pages_is_replayed_whole(scene):
 
 @in_all_modes
 def test_a_restart_empties_the_journal_and_keeps_the_signals_that_were_not_taken(scene):
-    @scene.task
+    @scene.workflow
     def function(ctx, seen: list[Charge]):
         seen = [*seen, (yield ctx.signal("charge", result_type=Charge))]
         yield ctx.step("round", scene.note, len(seen))
@@ -401,7 +396,7 @@ def test_a_restart_empties_the_journal_and_keeps_the_signals_that_were_not_taken
     assert [entry.name for entry in handle.journal()] == ["charge", "round"]
 
 
-def test_a_full_journal_fails_the_function_at_once_and_names_restart(scene, monkeypatch):
+def test_a_full_journal_parks_the_run_and_names_restart(scene, monkeypatch):
     """Filling a real journal takes too long, so the node's refusal is put in on the way."""
     refusal = {"code": "resource_exhausted", "field": "journal", "message": "the function must call restart"}
     send = Session.report
@@ -413,22 +408,20 @@ def test_a_full_journal_fails_the_function_at_once_and_names_restart(scene, monk
 
     monkeypatch.setattr(Session, "report", report)
 
-    @scene.task
+    @scene.workflow
     def function(ctx):
         yield ctx.step("overflow", scene.note, "ran")
         scene.note("went on")
 
     scene.work()
-    ended = scene.ended(function.submit())
-    assert (ended.state, scene.notes()) == ("failed", ["ran"])
-    assert ended.message == "the node refused the step overflow: the function must call restart"
+    assert scene.wait_parked(function.submit()) == "the node refused the step overflow: the function must call restart"
+    assert scene.notes() == []
 
 
 @only_plain
-@pytest.mark.parametrize("decorator", ["task", "workflow"])
 @pytest.mark.parametrize("first_failure", ["before", "during"])
 @pytest.mark.sampled
-def test_a_started_step_is_retried_while_a_blocking_step_runs(scene, decorator, first_failure):
+def test_a_started_step_is_retried_while_a_blocking_step_runs(scene, first_failure):
     def flaky():
         if first_failure == "during":
             scene.wait_note("blocking")
@@ -440,7 +433,7 @@ def test_a_started_step_is_retried_while_a_blocking_step_runs(scene, decorator, 
         scene.note("blocking")
         scene.wait_note("up")
 
-    @getattr(scene, decorator)
+    @scene.workflow
     def function(ctx):
         started = ctx.start(ctx.step, "flaky", flaky, max_attempts=3, backoff=0.05)
         if first_failure == "before":

@@ -8,18 +8,17 @@ from contextlib import closing, suppress
 import pytest
 from api_document import Connection
 from durable_scene import in_all_modes, only_async, only_plain, outcomes, result, scene  # noqa: F401
+from unprefixed import new_app, task, workflow
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import (
     FailedPreconditionError,
     InvalidArgumentError,
-    PlanBuilder,
     Suspended,
     TaskCanceledError,
     TaskError,
     TaskFailedError,
     Worker,
-    task,
 )
 from hive_orchestration.testing import Server
 
@@ -30,7 +29,7 @@ HOUR = 3600
 
 @in_all_modes
 def test_one_slot_completes_a_tree_of_calls(scene):
-    @scene.task
+    @scene.workflow
     def leaves(ctx, depth: int) -> int:
         if not depth:
             return 1
@@ -42,7 +41,7 @@ def test_one_slot_completes_a_tree_of_calls(scene):
 
 @in_all_modes
 def test_a_short_wait_keeps_the_slot_if_another_is_free(scene):
-    @scene.task
+    @scene.workflow
     def function(ctx):
         yield ctx.sleep("short", datetime.timedelta(milliseconds=1))
         return ctx.attempt
@@ -51,10 +50,10 @@ def test_a_short_wait_keeps_the_slot_if_another_is_free(scene):
     assert eventually(lambda: function.submit().result(SECONDS) == 1, "a function has waited in place")
 
 
-def test_a_function_that_holds_a_limit_gives_it_back_while_it_waits(scene):
+def test_a_workflow_that_keeps_no_limits_gives_them_back_while_it_waits(scene):
     scene.client.set_limit("one", max_running=1)
 
-    @scene.task(limits=["one"])
+    @scene.workflow(limits=["one"], keep_limits=False)
     def function(ctx):
         return (yield ctx.signal("go"))
 
@@ -68,7 +67,7 @@ def test_a_function_that_holds_a_limit_gives_it_back_while_it_waits(scene):
 def test_a_function_is_not_suspended_while_a_step_runs(scene):
     release = threading.Event()
 
-    @scene.task
+    @scene.workflow
     def function(ctx):
         slow = ctx.start(ctx.step, "slow", lambda: scene.note("ran") and release.wait(SECONDS))
         yield ctx.sleep("beside", 0.01)
@@ -79,12 +78,13 @@ def test_a_function_is_not_suspended_while_a_step_runs(scene):
     assert (function.submit().result(SECONDS), scene.notes()) == ([True, 1], ["ran"])
 
 
-@in_all_modes
-def test_a_draining_worker_hands_a_function_over_at_its_next_step(scene):
-    @scene.task
+def drain_during_first_step(scene, **options):
+    """Returns the attempts in which the second and the third step have run."""
+
+    @scene.workflow
     def function(ctx):
-        yield ctx.step("first", lambda: scene.note("first") and scene.wait_note("draining"))
-        return (yield ctx.step("second", lambda: ctx.attempt))
+        yield ctx.step("first", lambda: scene.note("first") and scene.wait_note("draining"), **options)
+        return (yield ctx.step("second", lambda: ctx.attempt)), (yield ctx.step("third", lambda: ctx.attempt))
 
     old = scene.work()
     handle = function.submit()
@@ -92,13 +92,26 @@ def test_a_draining_worker_hands_a_function_over_at_its_next_step(scene):
     old.drain()
     scene.note("draining")
     assert old.wait(SECONDS)
-    assert outcomes(handle) == [("first", "completed")]
+    assert {outcome for _, outcome in outcomes(handle)} == {"completed"}
     scene.work()
-    assert (handle.result(SECONDS), scene.notes()) == (2, ["first", "draining"])
+    attempts = handle.result(SECONDS)
+    assert scene.notes() == ["first", "draining"]
+    return attempts
+
+
+@in_all_modes
+def test_a_draining_worker_hands_a_function_over_at_its_next_step(scene):
+    assert drain_during_first_step(scene, max_attempts=1) == [2, 2]  # the end of a single try is not held
+
+
+@in_all_modes
+def test_a_draining_worker_also_hands_a_function_over_after_a_held_end(scene):
+    """A child process learns of the drain only from an answer, and a held end waits for none."""
+    assert drain_during_first_step(scene) in ([[1, 2], [2, 2]] if scene.mode.endswith("processes") else [[2, 2]])
 
 
 def test_a_suspension_cannot_be_caught_and_finally_runs_its_step_at_the_true_end(scene):
-    @scene.task
+    @scene.workflow
     def function(ctx):
         with suppress(Suspended):
             try:
@@ -119,7 +132,7 @@ def test_a_suspension_cannot_be_caught_and_finally_runs_its_step_at_the_true_end
 
 @only_async
 def test_tasks_and_semaphores_of_asyncio_work_with_journal_calls(scene, caplog):
-    @scene.task
+    @scene.workflow
     async def function(ctx):
         two = asyncio.Semaphore(2)
 
@@ -139,7 +152,7 @@ def test_tasks_and_semaphores_of_asyncio_work_with_journal_calls(scene, caplog):
 
 
 def test_signals_are_kept_in_order_and_each_is_taken_once(scene):
-    @scene.task(unique="inbox")
+    @scene.workflow(unique="inbox")
     def function(ctx):
         first = yield ctx.signal("mail")
         return [first, *(yield ctx.all([ctx.start(ctx.signal, "mail") for _ in range(2)]))]
@@ -156,12 +169,12 @@ def test_signals_are_kept_in_order_and_each_is_taken_once(scene):
 
 
 def test_new_code_does_not_move_the_end_of_a_sleep(scene):
-    @scene.task
+    @scene.workflow
     def function(ctx):
         nap = ctx.start(ctx.sleep, "nap", HOUR if ctx.attempt == 1 else 0)
         poke = ctx.start(ctx.signal, "poke")
         yield ctx.first(nap, poke)
-        short = ctx.start(ctx.sleep, "short", datetime.datetime.now() + datetime.timedelta(milliseconds=20))
+        short = ctx.start(ctx.sleep, "short", datetime.datetime.now(datetime.UTC) + datetime.timedelta(milliseconds=20))
         return (yield ctx.first([nap, short])) is short
 
     scene.work()
@@ -172,7 +185,7 @@ def test_new_code_does_not_move_the_end_of_a_sleep(scene):
 
 
 def test_an_answer_closes_one_approval(scene):
-    @scene.task
+    @scene.workflow
     def function(ctx):
         answers = []
         for timeout in (None, HOUR, 0.01):
@@ -190,7 +203,7 @@ def test_an_answer_closes_one_approval(scene):
         handle.approve(False)
     assert handle.approve("release", reject=True, message="no").name == "release"
     scene.wait_open(handle, "release#2")
-    handle.approve(data={"tag": "v1"})
+    handle.approve(handle.wait_until_asked(timeout=SECONDS).id, data={"tag": "v1"})
     assert handle.result(SECONDS) == [
         [False, False, None, True],
         [True, False, {"tag": "v1"}, True],
@@ -200,7 +213,7 @@ def test_an_answer_closes_one_approval(scene):
 
 @only_async
 def test_a_rerun_asks_for_approvals_again_unless_it_keeps_them(scene):
-    @scene.task
+    @scene.workflow
     async def function(ctx):
         answer = await ctx.approval("release")
         return answer.approved, await ctx.step("deploy", lambda: ctx.task_id)
@@ -228,31 +241,30 @@ def test_a_child_is_a_typed_function_a_type_an_array_or_a_plan(scene):
     def later(day: datetime.date, detach: int = 1) -> datetime.date:
         return day + datetime.timedelta(detach)
 
-    @scene.task
+    @scene.workflow
     def function(ctx):
         day = datetime.date(2026, 1, 1)
-        plan = PlanBuilder("twice", result="steps.later.json")
+        plan = new_app().plan("twice", result="steps.later.json")
         plan.call(later, day)
-        counts = yield ctx.call(later.with_options(items=[day, day]))
+        yield ctx.call(later.with_options(items=[day, day]), result=False)
         return [
             (yield ctx.call(later, day, detach=2)).day,
             (yield ctx.call("later", {"day": "2026-01-05"}, priority=3)),
-            counts.completed,
             (yield ctx.call(plan)),
         ]
 
     scene.work()
     handle = function.submit()
-    assert handle.result(SECONDS) == [3, "2026-01-06", 2, "2026-01-02"]
+    assert handle.result(SECONDS) == [3, "2026-01-06", "2026-01-02"]
     assert len(scene.client.list_tasks(parent_task_id=handle.task_id)) == 4
 
 
 def test_a_child_can_be_a_stored_definition(scene):
     for word in ("hello", "bye"):
-        text = f"params:\n  who: world\nsteps:\n  - name: idle\nresult: \"'{word} ' + params.who\"\n"
+        text = f"edition: 2028\nparams:\n  who: world\nsteps:\n  - name: idle\nresult: \"'{word} ' + params.who\"\n"
         scene.client.define_plan("greet.yaml", name="greet", text=text)
 
-    @scene.task
+    @scene.workflow
     def function(ctx):
         calls = [ctx.start(definition="greet@1", params={"who": "you"}), ctx.start(definition="unknown")]
         first, refused = yield ctx.all(calls, return_exceptions=True)
@@ -266,7 +278,7 @@ def test_a_child_can_be_a_stored_definition(scene):
 
 @only_plain
 def test_a_signal_carries_typed_values_within_lists_and_dicts(scene):
-    @scene.task
+    @scene.workflow
     def function(ctx):
         return ctx.signal("days", result_type=dict[str, list[datetime.date]])["free"][0].day
 
@@ -281,12 +293,12 @@ def test_a_call_raises_what_became_of_its_child(scene):
     def child():
         raise TaskError("broken", is_retryable=False)
 
-    @scene.task(max_attempts=5)
+    @scene.workflow(max_attempts=5)
     def function(ctx):
         calls = [ctx.start(child), ctx.start("nobody"), ctx.start("refused", max_attempts=5000)]
         for failure in (yield ctx.all(calls, return_exceptions=True)):
             scene.note(f"{type(failure).__name__} {failure.error_type.rpartition('.')[2]}".strip())
-        yield ctx.all(calls)
+        yield result(calls[0])
 
     scene.work()
     handle = function.submit()
@@ -302,10 +314,10 @@ def test_all_wakes_the_function_once_and_only_detached_children_outlive_it(scene
     def square(number):
         return number * number
 
-    @scene.task
+    @scene.workflow
     def function(ctx):
         total = sum((yield ctx.all([ctx.start(square, number) for number in range(50)])))
-        ctx.start("bound")
+        yield ctx.first(ctx.start("bound"), ctx.start(ctx.step, "winner", int))
         ctx.start("detached", detach=True)
         return total, ctx.attempt
 
@@ -320,7 +332,7 @@ def test_all_wakes_the_function_once_and_only_detached_children_outlive_it(scene
 
 
 def test_a_test_node_skips_a_sleep_of_30_days():
-    @task
+    @workflow
     async def month(ctx):
         await ctx.sleep("month", datetime.timedelta(days=30))
         return "over"
@@ -336,7 +348,7 @@ def test_a_very_large_group_is_awaited_in_parts(scene, monkeypatch, is_canceled)
     @task
     def elsewhere(number): ...
 
-    @scene.task
+    @scene.workflow
     def function(ctx):
         return (yield ctx.all([ctx.start(elsewhere, number) for number in range(5)]))
 

@@ -1,4 +1,4 @@
-"""Eager mode answers a submit as a node does under edition 2028, and only warns before."""
+"""Eager mode answers a submit as a node does."""
 
 import threading
 import time
@@ -6,10 +6,10 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 
 import pytest
+from unprefixed import new_app
 from waiting_for import SECONDS
 
-from hive_orchestration import FailedPreconditionError, Hive, HiveError, TaskCanceledError, TaskFailedError, task
-from hive_orchestration.messages.node_warnings import warn_once
+from hive_orchestration import FailedPreconditionError, HiveError, TaskCanceledError, TaskFailedError
 from hive_orchestration.testing import eager
 from hive_orchestration.worker import eager_store
 
@@ -44,7 +44,7 @@ def answer(submit):
 
 @pytest.fixture
 def app():
-    return Hive("shop", edition=2028)
+    return new_app("shop")
 
 
 @pytest.fixture
@@ -70,6 +70,11 @@ def test_options_and_sizes_are_checked_as_on_a_node(app, alike):
     calls = [(LARGE, {}), *((1, options) for options in (*REFUSED.values(), *ACCEPTED))]
     refusals = [("InvalidArgumentError", field) for field in ("payload", *REFUSED)]
     assert alike(lambda: [submit(*call) for call in calls]) == [*refusals, *[1] * len(ACCEPTED)]
+
+
+def test_an_empty_array_is_refused_as_on_a_node(app, alike):
+    empty = app.task(echo).with_options(items=[])
+    assert alike(lambda: answer(empty.submit)) == ("InvalidArgumentError", "fan_out.items")
 
 
 def test_the_key_of_a_finished_task_works_as_on_a_node(app, alike):
@@ -147,11 +152,10 @@ def test_a_workflow_cannot_catch_a_limit_of_eager_mode(app, hive_eager, caplog, 
 
 
 @pytest.mark.parametrize("is_direct", [False, True])
-@pytest.mark.parametrize(("own", "other", "results"), [(2027, 2028, [1, 1, 1]), (2028, 2027, [1, None, None])])
-def test_the_edition_of_the_parent_decides_on_a_child(hive_eager, is_direct, own, other, results):
-    child = Hive("children", edition=other).task(echo)
+def test_the_child_of_another_app_is_checked_too(hive_eager, is_direct):
+    child = new_app("children").task(echo)
 
-    @Hive("parents", edition=own).workflow
+    @new_app("parents").workflow
     def parent(ctx):
         def call(options):
             with suppress(TaskFailedError):
@@ -159,7 +163,7 @@ def test_the_edition_of_the_parent_decides_on_a_child(hive_eager, is_direct, own
 
         return [call(options) for options in ({"unique": ALWAYS}, {"unique": ALWAYS}, REFUSED["title"])]
 
-    assert (parent() if is_direct else parent.submit().result()) == results
+    assert (parent() if is_direct else parent.submit().result()) == [1, None, None]
 
 
 def test_two_threads_that_submit_one_key_get_one_task(app, hive_eager, monkeypatch):
@@ -189,19 +193,3 @@ def test_a_key_is_freed_by_its_time_by_dropping_its_task_and_by_the_end_of_the_b
         assert once.submit(5).result() == 5
     with eager():
         assert once.submit(6).result() == 6
-
-
-@pytest.mark.parametrize("declare", [task, Hive("older", edition=2027).task], ids=["no edition", "2027"])
-def test_before_edition_2028_every_task_still_runs(declare, hive_eager, caplog):
-    warn_once.cache_clear()
-    function = declare(echo)
-    assert function.submit(LARGE).result() == LARGE
-    assert function.with_options(items=[LARGE]).submit(1).result() == [1]
-    assert "might not create" not in caplog.text
-    assert function.with_options(content_type="application/octet-stream").submit().is_done()
-    for options in REFUSED.values():
-        assert function.with_options(**options).submit(1).result() in (1, [1])
-    once = function.with_options(unique={"key": "once", "lasting": "always"})
-    assert [once.submit(1).result(), once.find("once"), once.submit(2).result()] == [1, None, 2]
-    assert "might not create: title must be at most 256 bytes" in caplog.text
-    assert "might not create: another task holds its unique key" in caplog.text

@@ -4,16 +4,15 @@ import asyncio
 
 import pytest
 from durable_scene import as_async, as_plain
+from unprefixed import new_app
 
 from hive_orchestration import (
     AlreadyExistsError,
     FailedPreconditionError,
-    Hive,
     RequestRejectedError,
     RequestUnansweredError,
     TaskError,
     get_task,
-    task,
 )
 from hive_orchestration.testing import eager
 from hive_orchestration.worker import eager_keys
@@ -21,7 +20,7 @@ from hive_orchestration.worker import eager_keys
 
 @pytest.fixture
 def app():
-    return Hive("bank", edition=2027)
+    return new_app("bank")
 
 
 @pytest.fixture(params=[as_plain, as_async])
@@ -60,12 +59,6 @@ def test_a_key_remembers_only_its_latest_messages(app, hive_eager, monkeypatch):
     monkeypatch.setattr(eager_keys, "_REMEMBERED_MAX", 2)
     ada = account_of(app, as_plain).keyed("ada")
     assert [ada.signal("deposit", 1, idempotency_key=key)["count"] for key in "abaca"] == [1, 2, 1, 3, 4]
-
-
-def test_outside_an_app_a_repeated_idempotency_key_gives_a_warning(hive_eager, caplog):
-    note = task("note", idempotency_key="k")(lambda: None)
-    assert note.submit().task_id != note.submit().task_id
-    assert "eager mode runs a task that a node would not create" in caplog.text
 
 
 def test_an_app_refuses_another_task_with_the_same_idempotency_key(app, hive_eager):

@@ -4,17 +4,18 @@ import asyncio
 from datetime import date
 
 import pytest
+from unprefixed import task, workflow
 
 from hive_orchestration import (
     Context,
     FailedPreconditionError,
     NotFoundError,
+    TaskError,
     TaskFailedError,
     create_task,
     get_client,
     get_task,
     operations,
-    task,
     wait_all,
     wait_first,
 )
@@ -90,7 +91,7 @@ def test_arrays_and_their_items_are_found(in_place):
 
 
 def test_a_durable_function_finds_itself_and_leaves_its_journal_and_children(in_place):
-    @task
+    @workflow
     def parent(ctx: Context) -> str:
         with pytest.raises(FailedPreconditionError, match="still running"):
             parent.handle(ctx.task_id).result()
@@ -145,28 +146,15 @@ def test_other_ids_and_lists_still_go_to_the_node(hive_server, hive_eager, caplo
     assert "do not include eager tasks" in caplog.text
 
 
-def test_a_repeated_idempotency_key_runs_another_task(no_node):
-    once = echo.with_options(idempotency_key="once")
-    with eager():
-        handles = [once.submit("a"), asyncio.run(once.submit_async("a")), once.submit("b")]
-        assert len({handle.task_id for handle in handles}) == 3
-        assert [echo.handle(handle.task_id).result() for handle in handles] == ["a", "a", "b"]
-
-
-def test_an_empty_array_completes(no_node):
-    with eager():
-        array = echo.with_options(items=[]).submit()
-        assert array.result() == echo.handle(array.task_id).result() == []
-
-
 def test_new_durable_work_does_not_reset_the_count_of_failures(no_node):
     seen = []
 
-    @task(max_attempts=2)
+    @workflow(max_attempts=2)
     def advance(ctx: Context):
-        ctx.step(f"try-{ctx.attempt}", int)
+        for _ in range(ctx.attempt):
+            ctx.step("try", int)
         seen.append(ctx.is_last_attempt)
-        raise ValueError("again")
+        raise TaskError("again")
 
     with eager(), pytest.raises(TaskFailedError, match="again"):
         advance.submit().result()

@@ -4,15 +4,15 @@ import asyncio
 
 import pytest
 from durable_scene import as_async, as_plain, only_async, scene  # noqa: F401
+from unprefixed import workflow
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import Context, RequestRejectedError, TaskError, workflow
+from hive_orchestration import Context, RequestRejectedError, TaskError
 from hive_orchestration.testing import replay
 
 # ruff: noqa: F811 - the fixture is imported
 
 HOUR = 3600
-both_kinds = pytest.mark.parametrize("kind", ["task", "workflow"])
 
 
 def test_a_batch_skips_values_that_do_not_fit():
@@ -25,10 +25,9 @@ def test_a_batch_skips_values_that_do_not_fit():
 
 
 @only_async
-@both_kinds
 @pytest.mark.parametrize("how", ["loses", "is canceled"])
 @pytest.mark.sampled
-def test_a_batch_that_is_cut_short_gives_its_signals_back(scene, kind, how):
+def test_a_batch_that_is_cut_short_gives_its_signals_back(scene, how):
     async def function(ctx):
         batch = ctx.batch("edit", max_wait=HOUR, quiet=HOUR)
         if how == "loses":
@@ -39,7 +38,7 @@ def test_a_batch_that_is_cut_short_gives_its_signals_back(scene, kind, how):
             collecting.cancel()
         return [await ctx.signal("edit"), await ctx.batch("edit", max_wait=HOUR, max_size=2)]
 
-    function = getattr(scene, kind)(function)
+    function = scene.workflow(function)
     handle = function.submit()
     for name, value in [("edit", 1), ("edit", 2), ("stop", None), ("edit", 3)]:
         handle.signal(name, value)
@@ -48,14 +47,13 @@ def test_a_batch_that_is_cut_short_gives_its_signals_back(scene, kind, how):
 
 
 @only_async
-@both_kinds
-def test_the_signals_of_an_unfinished_batch_go_to_the_successor(scene, kind):
+def test_the_signals_of_an_unfinished_batch_go_to_the_successor(scene):
     async def function(ctx):
         collecting = asyncio.ensure_future(ctx.batch("edit", max_wait=HOUR, max_size=3))
         if await ctx.first(collecting, ctx.signal("stop")) is collecting:
             ctx.publish("batch", collecting.result())
 
-    function = getattr(scene, kind)(function)
+    function = scene.workflow(function)
     keyed = function.keyed("key")
     first = function.handle(keyed.signal("edit", 1).task_id)
     keyed.signal("edit", 2)
@@ -118,9 +116,8 @@ def test_a_batch_in_a_branch_that_has_lost_a_race_is_logged(scene, race):
 
 
 @only_async
-@both_kinds
 @pytest.mark.long
-def test_a_failed_handler_leaves_no_branch_behind(scene, kind):
+def test_a_failed_handler_leaves_no_branch_behind(scene):
     async def fail(ctx, state, _):
         async def late():
             try:
@@ -143,7 +140,7 @@ def test_a_failed_handler_leaves_no_branch_behind(scene, kind):
     async def function(ctx, state):
         await ctx.serve(state, {"fail": fail, "read": read})
 
-    handle = getattr(scene, kind)(function).submit([])
+    handle = scene.workflow(function).submit([])
     scene.work(replay_always=True)
     with pytest.raises(RequestRejectedError, match="refused"):
         handle.request("fail", timeout=SECONDS)

@@ -29,7 +29,7 @@ def counter(scene: Scene, *, is_fixed: bool, **options: Any) -> Any:
         state["count"] += 1
         return state["count"]
 
-    @scene.workflow(edition=True, **options)
+    @scene.workflow(**options)
     def entity(ctx: Context, state: dict[str, int]) -> Any:
         try:
             yield ctx.serve(state, {"count": count}, restart_every=2)

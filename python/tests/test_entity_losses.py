@@ -90,7 +90,7 @@ def test_a_restart_spares_a_branch_and_survives_its_failure(scene, replay_always
 def test_the_end_waits_for_all_calls_of_a_branch(scene, monkeypatch, ends_by, replay_always):
     async def hold(ctx, state, _):
         async def release():
-            await ctx.signal("never", timeout=0.2)
+            await ctx.signal("never", timeout=0.2, default=None)
             await ctx.sleep("more", 0.05)
             await ctx.step("release", scene.note, "released")
             if ends_by != "idle":
@@ -128,18 +128,20 @@ def test_an_idle_entity_serves_on_until_its_child_has_ended(scene, replay_always
     assert scene.notes() == ["go", "sent"]
 
 
-def test_an_idle_entity_that_waits_for_its_child_can_be_canceled(scene):
+def test_the_cancel_of_an_idle_entity_lets_its_child_finish(scene):
     @scene.task
     def mail():
         scene.note("sent")
 
     def send(ctx, state, _):
-        ctx.start(mail.with_options(delay=3600))
+        ctx.start(mail.with_options(queue="mail"))
 
+    scene.client.pause_queue("mail")
     _, handle = start(scene, send, idle=0.01)
     eventually(lambda: ("idle#2", "completed") in outcomes(handle), "it is idle")
     scene.client.cancel_task(handle.task_id)
-    assert (scene.ended(handle).state, scene.notes()) == ("canceled", [])
+    scene.client.resume_queue("mail")
+    assert (scene.ended(handle).state, scene.notes()) == ("canceled", ["sent"])
 
 
 @only_plain
@@ -188,32 +190,9 @@ def test_changing_an_attribute_that_is_no_field_parks_the_entity(scene):
     assert "state.baskets.0.visits is not a field" in scene.wait_parked(handle)
 
 
-@pytest.mark.parametrize(("has_setup", "notes"), [(False, ["close"]), (True, ["open", "close", "open"])])
-def test_without_an_app_a_restart_runs_the_steps_of_a_finally_block_and_warns(scene, has_setup, notes):
-    @scene.workflow(edition=False)
-    def entity(ctx, state):
-        if has_setup:
-            yield ctx.step("open", scene.note, "open")
-        try:
-            yield ctx.serve(state, {"count": count}, restart_every=2)
-        finally:
-            with ctx.shield():
-                yield ctx.step("close", scene.note, "close")
-
-    handle = entity.submit({"count": 0})
-    scene.work()
-    for total in (1, 2, 3):
-        assert handle.request("count", timeout=SECONDS) == total
-        scene.wait_suspended(handle)
-    assert (scene.client.get_task(handle.task_id).payload["state"], scene.notes()) == ({"count": 2}, notes)
-    handle.cancel()
-    assert (scene.ended(handle).status, scene.notes()) == ("canceled", [*notes, "close"])
-    assert scene.log(handle).count("although the entity lives on") == 1
-
-
 def test_an_apps_entity_parks_instead_of_cleaning_up_at_a_restart(scene):
     def version(caught):
-        @scene.workflow(edition=True)
+        @scene.workflow
         def entity(ctx, state):
             try:
                 yield ctx.serve(state, {"count": count}, restart_every=1)
@@ -254,7 +233,7 @@ def test_only_cleanup_parks_an_entity_that_serves_in_a_branch(scene, has_cleanup
         while True:
             await ctx.step("tick", int)
 
-    @scene.workflow(edition=True)
+    @scene.workflow
     async def entity(ctx, state):
         if not state["count"]:
             async with seat(ctx):
@@ -270,7 +249,7 @@ def test_only_cleanup_parks_an_entity_that_serves_in_a_branch(scene, has_cleanup
 
 @only_async
 def test_serving_inside_an_undo_block_parks_before_the_first_message(scene):
-    @scene.workflow(edition=True)
+    @scene.workflow
     async def entity(ctx, state):
         async with ctx.undo("release", scene.note, "undone"):
             await ctx.serve(state, {"count": count})
@@ -291,16 +270,17 @@ class Shopper:
     basket: Trolley
 
 
-@pytest.mark.parametrize("edition", [False, True])
 @pytest.mark.parametrize("kind", [dict, Shopper])
-def test_a_change_through_a_reference_from_before_serve_is_reported(scene, edition, kind):
+def test_a_change_through_a_reference_from_before_serve_is_reported(scene, kind):
+    kept = []  # hides the reference from the check of a handler's variables
+
     def items_of(state):
         return state["basket"]["items"] if kind is dict else state.basket.items
 
-    @scene.workflow(edition=edition)
+    @scene.workflow
     def entity(ctx, state: kind):
-        items = items_of(state)
-        handlers = {"add": lambda _, own, item: items_of(own).append(item), "lose": lambda *_: items.append(0)}
+        kept.append(items_of(state))
+        handlers = {"add": lambda _, own, item: items_of(own).append(item), "lose": lambda *_: kept[-1].append(0)}
         yield ctx.serve(state, handlers)
 
     shopper = Shopper(0, Trolley([]))
@@ -309,8 +289,4 @@ def test_a_change_through_a_reference_from_before_serve_is_reported(scene, editi
     handle.request("add", 1, timeout=SECONDS)
     handle.signal("lose")
     problem = ("state['basket']" if kind is dict else "state.basket") + " from before ctx.serve was changed"
-    if edition:
-        assert problem in scene.wait_parked(handle)
-    else:
-        handle.request("add", 2, timeout=SECONDS)
-        eventually(lambda: problem in scene.log(handle), "it is logged")
+    assert problem in scene.wait_parked(handle)

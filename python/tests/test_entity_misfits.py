@@ -8,9 +8,10 @@ from typing import Optional
 import pydantic
 import pytest
 from durable_scene import in_all_modes, only_async, only_plain, scene  # noqa: F401
+from unprefixed import workflow
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import Context, InternalError, InvalidArgumentError, RequestRejectedError, workflow
+from hive_orchestration import Context, InternalError, InvalidArgumentError, RequestRejectedError
 from hive_orchestration.messages.exchange import Reply
 from hive_orchestration.testing import replay
 
@@ -51,12 +52,11 @@ def test_an_entity_rejects_values_that_python_cannot_read(scene):
 
 
 @only_plain
-@pytest.mark.parametrize("kind", ["task", "workflow"])
-def test_a_batch_skips_values_that_python_cannot_read(scene, kind):
+def test_a_batch_skips_values_that_python_cannot_read(scene):
     def function(ctx):
         return ctx.batch("edit", max_wait=HOUR, max_size=2)
 
-    function = getattr(scene, kind)(function)
+    function = scene.workflow(function)
     handle = function.handle(function.keyed("batch").signal("edit", 1).task_id)
     for text in [*FLAWED, "2"]:
         send_text(scene, "batch", "edit", text)
@@ -111,10 +111,11 @@ def test_awaiting_canceled_work_or_a_listed_error_rejects_the_request(scene, wor
 
 @only_async
 @pytest.mark.parametrize("canceler", ["client", "function"])
-def test_a_cancel_of_the_entity_passes_through_its_handler(scene, canceler):
+def test_a_cancel_of_the_entity_lets_its_handler_finish(scene, canceler):
     async def hold(ctx, state, _):
         ctx.start("nobody").cancel()
-        await ctx.sleep("hold", HOUR)
+        await ctx.signal("release")
+        state.append("held")
 
     @scene.workflow
     async def log(ctx, state):
@@ -127,14 +128,16 @@ def test_a_cancel_of_the_entity_passes_through_its_handler(scene, canceler):
     handle = log.submit([])
     handle.signal("hold")
     scene.work()
-    scene.wait_open(handle, "hold")
+    handle.wait_until_asked("release", timeout=SECONDS)
     if canceler == "client":
         handle.cancel()
+        handle.signal("release")
         assert scene.ended(handle).state == "canceled"
     else:
         handle.signal("stop")
+        handle.signal("release")
         assert handle.result(SECONDS) is True
-    assert "hold.state:1" not in [entry.name for entry in handle.journal()]
+    assert handle.published("state") == ["held"]
 
 
 @pytest.mark.parametrize("restart_every", [None, 1])

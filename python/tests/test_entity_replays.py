@@ -4,16 +4,16 @@ import asyncio
 import contextvars
 
 import pytest
-from durable_scene import editions, only_async, scene  # noqa: F401
-from waiting_for import SECONDS
+from durable_scene import only_async, scene  # noqa: F401
+from waiting_for import SECONDS, eventually
 
 from hive_orchestration.durable.machine.waits import Waits
 
 # ruff: noqa: F811 - the fixture is imported
 
 
-def send_three(scene, handler, *, edition, before_each):
-    @scene.workflow(edition=edition)
+def send_three(scene, handler, *, before_each):
+    @scene.workflow
     async def entity(ctx, state):
         await ctx.serve(state, {"echo": handler})
 
@@ -27,8 +27,7 @@ def send_three(scene, handler, *, edition, before_each):
 
 
 @only_async
-@editions
-def test_a_replay_waits_only_for_its_new_reply_and_the_next_message(scene, edition, monkeypatch):
+def test_a_replay_waits_only_for_its_new_reply_and_the_next_message(scene, monkeypatch):
     watched, watch = [], Waits.watch
 
     def note_watch(waits, wait, *args, **options):
@@ -36,7 +35,7 @@ def test_a_replay_waits_only_for_its_new_reply_and_the_next_message(scene, editi
         watch(waits, wait, *args, **options)
 
     monkeypatch.setattr(Waits, "watch", note_watch)
-    send_three(scene, lambda _ctx, _state, number: number, edition=edition, before_each=watched.clear)
+    send_three(scene, lambda _ctx, _state, number: number, before_each=watched.clear)
     assert watched == ["step", "timeout"]
 
 
@@ -56,7 +55,7 @@ def test_a_handlers_branch_runs_before_the_next_replayed_message(scene, branch):
             asyncio.get_running_loop().call_soon(order.append, "branch")
         return number
 
-    send_three(scene, echo, edition=False, before_each=order.clear)
+    send_three(scene, echo, before_each=order.clear)
     assert order == [0, "branch", 1, "branch", 2, "branch"]
 
 
@@ -66,13 +65,13 @@ def test_other_code_on_the_loop_runs_during_a_long_replay(scene):
 
     def add(ctx, _state, number):
         if ctx.attempt == 1:
-            assert number < 39
+            assert number < 39  # parks the run, whose next attempt replays all messages
             return
         if not order:
             asyncio.get_running_loop().call_soon(order.append, "other", context=contextvars.Context())
         order.append(number)
 
-    @scene.workflow(on_bug="fail", max_attempts=2)
+    @scene.workflow
     async def entity(ctx, state):
         await ctx.serve(state, {"add": add})
 
@@ -80,6 +79,6 @@ def test_other_code_on_the_loop_runs_during_a_long_replay(scene):
     for number in range(40):
         handle.signal("add", number)
     scene.work(journal_cache_bytes=0)
-    scene.wait_suspended(handle)
+    eventually(lambda: 39 in order, "the replay has ended")
     assert order.index("other") <= 16
     assert [one for one in order if one != "other"] == list(range(40))

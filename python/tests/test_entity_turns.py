@@ -16,7 +16,7 @@ def _end_each_turn_after_one_message(monkeypatch):
     monkeypatch.setattr(core, "TURN_SECONDS", 0)
 
 
-def serve_backlogs(scene, *, edition=True, slots=1, **options):
+def serve_backlogs(scene, *, slots=1, **options):
     """Two entities get three messages each. Returns them in the order in which they were handled."""
 
     def say(ctx, state, text):
@@ -31,7 +31,7 @@ def serve_backlogs(scene, *, edition=True, slots=1, **options):
     async def chat(ctx, state=None):
         await plain_chat(ctx, state)
 
-    function = scene.workflow(chat if scene.mode.startswith("async") else plain_chat, edition=edition, max_retries=0)
+    function = scene.workflow(chat if scene.mode.startswith("async") else plain_chat, max_retries=0)
     runs = {key: function.submit() for key in "ab"}
     for key, run in runs.items():
         for count in "123":
@@ -64,8 +64,3 @@ def test_turns_do_not_put_off_a_restart_for_good(scene):
 def test_a_worker_with_a_free_slot_ends_no_turn(scene):
     serve_backlogs(scene, slots=3)
     assert scene.notes()[: min(map(scene.notes().index, ("a3", "b3")))].count("start") <= 2
-
-
-@only_async
-def test_there_are_no_turns_without_the_edition(scene):
-    assert serve_backlogs(scene, edition=False) == "a1 a2 a3 b1 b2 b3"

@@ -53,7 +53,7 @@ def test_busy_entities_take_turns_across_a_failover(tmp_path: Path, monkeypatch:
 
     with Cluster() as cluster, closing(Client(cluster.url)) as client, ExitStack() as stack:
         scene = Scene(SimpleNamespace(url=cluster.url, client=client), "async", tmp_path, stack)
-        counters = scene.workflow(counter, edition=True).with_options(client=client, submit_timeout=SECONDS)
+        counters = scene.workflow(counter).with_options(client=client, submit_timeout=SECONDS)
         for key in KEYS:
             counters.keyed(key, key).signal("count", 0)
         scene.work(SLOTS)

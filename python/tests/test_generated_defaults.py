@@ -1,4 +1,4 @@
-"""Under edition 2028, a constant default is code. A generated one is recorded, or refused if it cannot be."""
+"""A constant default is code. A generated one is recorded, or refused if it cannot be."""
 
 import threading
 from dataclasses import dataclass, field, make_dataclass
@@ -10,6 +10,7 @@ from zoneinfo import ZoneInfo
 
 import pytest
 from durable_scene import scene, stop  # noqa: F401
+from old_runs import begin_old_run
 from pydantic import BaseModel, Field, PrivateAttr, SecretStr, create_model
 from waiting_for import SECONDS
 
@@ -26,13 +27,13 @@ def new_id():
     return uuid4().hex
 
 
-def decode(hint, data, memo, edition=2028):
+def decode(hint, data, memo):
     def remember(fields):
         memo.update({**fields, **memo})
         return memo
 
     codec = Codec.of(hint, "value", is_strict=True)
-    return with_first_defaults(data, codec.decode, remember, has_edition_2028=edition == 2028)
+    return with_first_defaults(data, codec.decode, remember, has_edition_2028=True)
 
 
 class Size(NamedTuple):
@@ -63,13 +64,12 @@ def test_only_generated_defaults_are_recorded():
     first = decode(Order, data, memo)
     assert sorted(memo) == ["/at", "/lines/7/id", "/token"]
     assert repr(decode(Order, data, memo)) == repr(first)
-    assert repr(decode(Order, data, memo, 2027)) == repr(first)
 
 
-def test_a_zoned_default_that_edition_2027_has_recorded_stays_valid():
+def test_a_zoned_default_that_was_recorded_without_its_zones_name_stays_valid():
     start = datetime(2027, 3, 27, 9, tzinfo=OSLO)
-    memo, kind = {}, make_dataclass("Season", [("start", datetime, start)])
-    assert [decode(kind, {}, memo, edition).start.tzinfo for edition in (2027, 2028)] == [OSLO, OSLO]
+    kind = make_dataclass("Season", [("start", datetime, start)])
+    assert decode(kind, {}, {"/start": "2027-03-27T09:00:00+01:00"}).start.tzinfo == OSLO
 
 
 class Private(BaseModel):
@@ -85,7 +85,6 @@ class Private(BaseModel):
     ],
 )
 def test_a_generated_default_that_cannot_be_recorded_is_refused(kind):
-    assert isinstance(decode(kind, {}, {}, 2027), kind)
     with pytest.raises(InvalidArgumentError, match=r"cannot be recorded.*nonce"):
         decode(kind, {}, {})
 
@@ -105,12 +104,12 @@ def test_a_hidden_default_that_is_the_same_each_time_is_accepted():
     assert (again.id, again.key.get_secret_value()) == (first.id, "from the settings")
 
 
-@pytest.mark.parametrize(("first_edition", "version"), [(2028, 2), (2027, 1)])
-def test_a_changed_constant_reaches_a_run_unless_it_was_recorded(scene, first_edition, version):
-    def deploy(edition, number):
+@pytest.mark.parametrize(("is_old", "version"), [(False, 2), (True, 1)])
+def test_a_changed_constant_reaches_a_run_unless_it_was_recorded(scene, is_old, version):
+    def deploy(number):
         reply = make_dataclass("Reply", [("key", str, f"key-{number}"), ("id", str, field(default_factory=new_id))])
 
-        @scene.workflow(edition=edition)
+        @scene.workflow
         def charge(ctx, api_key: str = f"key-{number}", fee=Decimal(number)):
             got = yield ctx.signal("reply", result_type=reply)
             yield ctx.step("note", scene.note, got.id)
@@ -119,13 +118,17 @@ def test_a_changed_constant_reaches_a_run_unless_it_was_recorded(scene, first_ed
 
         return charge
 
-    handle = deploy(first_edition, 1).submit()
+    handle = deploy(1).submit()
     handle.signal("reply", {})
-    worker = scene.work()
-    scene.wait_suspended(handle)
-    stop(worker)
-    deploy(2028, 2)
+    if is_old:
+        begin_old_run(scene, "edition 2027 has recorded constant defaults")
+    else:
+        worker = scene.work()
+        scene.wait_suspended(handle)
+        stop(worker)
+    (noted,) = (entry.value for entry in handle.journal() if entry.name == "note")
+    deploy(2)
     scene.work()
     handle.signal("go")
-    assert handle.result(SECONDS) == [f"key-{version}", str(version), f"key-{version}", *scene.notes()]
-    assert ("key-" in repr(handle.journal())) == (first_edition == 2027)
+    assert handle.result(SECONDS) == [f"key-{version}", str(version), f"key-{version}", noted]
+    assert ("key-" in repr(handle.journal())) == is_old

@@ -1,4 +1,4 @@
-"""Under edition 2028, a step's end travels with the next report."""
+"""A step's end travels with the next report."""
 
 import asyncio
 import contextvars
@@ -11,10 +11,12 @@ from types import SimpleNamespace
 
 import pytest
 from durable_scene import Scene, as_async, as_plain, in_all_modes, only_async, outcomes, result, scene  # noqa: F401 - a fixture
+from unprefixed import new_app
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import Client, Context, Hive, TaskError, UnavailableError, outbox
+from hive_orchestration import Client, Context, TaskError, UnavailableError, outbox
 from hive_orchestration.context import current, held_end
+from hive_orchestration.durable.machine.policy import Policy
 from hive_orchestration.testing import Server
 from hive_orchestration.worker import held_ends
 from hive_orchestration.worker.session import Session
@@ -65,11 +67,10 @@ def refunded(scene, ctx, block):
 
 
 @in_all_modes
-@pytest.mark.parametrize("edition", [2027, 2028])
-def test_each_end_goes_with_the_next_report(scene, requests, edition):
+def test_each_end_goes_with_the_next_report(scene, requests):
     values = [None, 1.0, {"b": [2**70, "é"], "a": 1e-7}]
 
-    @scene.workflow(edition=edition)
+    @scene.workflow
     def order(ctx):
         got = []
         for name, value in zip("abc", values, strict=False):
@@ -79,14 +80,13 @@ def test_each_end_goes_with_the_next_report(scene, requests, edition):
     scene.work()
     run = order.submit()
     assert run.result(SECONDS) == [repr(entry.get("value")) for entry in run.journal()] == list(map(repr, values))
-    mark = "!" * (edition == 2028)
-    last = "completed" if scene.mode.endswith("processes") else f"completed{mark}"
-    assert requests() == ["open a", "end a", f"open b{mark}", "end b", f"open c{mark}", "end c", last]
+    last = "completed" if scene.mode.endswith("processes") else "completed!"
+    assert requests() == ["open a", "end a", "open b!", "end b", "open c!", "end c", last]
 
 
 @pytest.mark.parametrize("case", ["one try", "large value", "open sleep", "group"])
 def test_other_steps_wait_for_the_answer_to_their_end(scene, requests, case):
-    @scene.workflow(edition=2028)
+    @scene.workflow
     def order(ctx):
         if case == "open sleep":
             ctx.start(ctx.sleep, "later", 3600)
@@ -105,7 +105,7 @@ def test_other_steps_wait_for_the_answer_to_their_end(scene, requests, case):
 @in_all_modes
 @pytest.mark.parametrize("then", ["step", "return", "sleep", "failure", "restart"])
 def test_the_attempt_goes_on_after_a_signal_during_a_step(scene, requests, then):
-    @scene.workflow(edition=2028)
+    @scene.workflow
     def order(ctx, is_done: bool = False):
         if is_done:
             return 7
@@ -135,7 +135,7 @@ def test_the_attempt_goes_on_after_a_signal_during_a_step(scene, requests, then)
 
 
 @in_all_modes
-def test_signals_during_steps_leave_the_folder_and_the_journal_as_without_held_ends(scene, requests):
+def test_signals_during_steps_leave_the_folder_and_the_journal_as_without_held_ends(scene, requests, monkeypatch):
     def order(ctx):
         def block():
             yield ctx.step("ship", lambda: signal_from_outside(scene, ctx))
@@ -146,8 +146,8 @@ def test_signals_during_steps_leave_the_folder_and_the_journal_as_without_held_e
         ctx.publish("stage", "fetched")
         yield refunded(scene, ctx, block)
 
-    def numbers(edition):
-        run = scene.workflow(order, edition=edition)
+    def numbers():
+        run = scene.workflow(order)
         worker = scene.work()
         task = scene.ended(handle := run.submit())
         worker.stop()
@@ -158,13 +158,19 @@ def test_signals_during_steps_leave_the_folder_and_the_journal_as_without_held_e
         after = [(entry.get("position"), entry.get("undo", {}).get("after_number")) for entry in entries]
         return [(entry.name, *map(number_of.get, places)) for entry, places in zip(entries, after, strict=False)]
 
-    assert numbers(2028) == numbers(2027)
+    with_held_ends, count = numbers(), len(requests())
+    monkeypatch.setattr(Policy, "holds_ends", False)
+    assert numbers() == with_held_ends
+    assert [any(one.endswith("!") for one in part) for part in (requests()[:count], requests()[count:])] == [
+        True,
+        False,
+    ]
 
 
 @in_all_modes
 @pytest.mark.parametrize("has_hook", [False, True])
 def test_a_signal_during_the_last_step_is_logged_as_dropped(scene, requests, has_hook):
-    @scene.workflow(edition=2028)
+    @scene.workflow
     def order(ctx):
         yield ctx.step("charge", lambda: signal_from_outside(scene, ctx))
 
@@ -183,7 +189,7 @@ def test_a_signal_with_a_start_during_the_last_step_moves_to_a_successor(scene, 
         with closing(Client(scene.server.url)) as client:
             order.with_options(client=client).keyed("k").signal("go", 2)
 
-    @scene.workflow(edition=2028)
+    @scene.workflow
     def order(ctx):
         value = yield ctx.signal("go")
         yield ctx.step("charge", charge if value == 1 else lambda: scene.note("second"))
@@ -199,7 +205,7 @@ def test_an_outbox_insert_outside_the_workflow_does_not_wait_for_the_end(scene, 
             outbox.create_table(connection)
             outbox.submit(connection, order)
 
-    @scene.workflow(edition=2028)
+    @scene.workflow
     def order(ctx):
         yield ctx.step("charge", str)
         contextvars.Context().run(insert)
@@ -212,7 +218,7 @@ def test_an_outbox_insert_outside_the_workflow_does_not_wait_for_the_end(scene, 
 
 @in_all_modes
 def test_a_signal_during_a_step_wins_a_later_race_against_it(scene, requests):
-    @scene.workflow(edition=2028)
+    @scene.workflow
     def order(ctx):
         charge = ctx.start(ctx.step, "charge", lambda: signal_from_outside(scene, ctx))
         yield result(charge)
@@ -224,7 +230,7 @@ def test_a_signal_during_a_step_wins_a_later_race_against_it(scene, requests):
 
 @only_async
 def test_a_signal_during_a_step_is_done_after_it(scene, requests):
-    @scene.workflow(edition=2028)
+    @scene.workflow
     async def order(ctx):
         news = ctx.start(ctx.signal, "news")
         await ctx.step("charge", lambda: signal_from_outside(scene, ctx))
@@ -238,7 +244,7 @@ def test_a_signal_during_a_step_is_done_after_it(scene, requests):
 @pytest.mark.parametrize("has_signal", [False, True])
 @pytest.mark.parametrize("call", ["create", "read"])
 def test_a_client_call_waits_for_the_end(scene, requests, call, has_signal):
-    @scene.workflow(edition=2028)
+    @scene.workflow
     def order(ctx):
         client = scene.client
         yield ctx.step("charge", lambda: signal_from_outside(scene, ctx) if has_signal else 7)
@@ -261,7 +267,7 @@ def test_a_submit_from_a_thread_without_the_context_waits_for_the_end(scene, req
             client.create_task("mail")
             return [entry.outcome for entry in client.get_journal(task_id)]
 
-    @scene.workflow(edition=2028)
+    @scene.workflow
     def order(ctx):
         yield ctx.step("charge", str)
         with ThreadPoolExecutor(1) as pool:
@@ -273,7 +279,7 @@ def test_a_submit_from_a_thread_without_the_context_waits_for_the_end(scene, req
 
 @pytest.fixture
 def echo(hive_server):
-    app = Hive("shared", edition=2028, url=hive_server.url)
+    app = new_app("shared", url=hive_server.url)
     task = app.task("echo")(lambda value: value)
     with app:
         yield task
@@ -311,7 +317,7 @@ def test_a_false_result_does_not_unwind_a_request_that_others_share(echo, call):
 @in_all_modes
 @pytest.mark.parametrize("has_signal", [False, True])
 def test_a_hook_sees_a_result_only_after_the_end_is_stored(scene, requests, has_signal):
-    @scene.workflow(edition=2028)
+    @scene.workflow
     def order(ctx):
         yield ctx.step("charge", lambda: signal_from_outside(scene, ctx) if has_signal else scene.note("charge"))
 
@@ -327,7 +333,7 @@ def test_a_hook_sees_a_result_only_after_the_end_is_stored(scene, requests, has_
 
 @in_all_modes
 def test_the_end_is_sent_while_the_function_blocks(scene):
-    @scene.workflow(edition=2028)
+    @scene.workflow
     def order(ctx):
         yield ctx.step("charge", str)
         scene.wait_note("stored")
@@ -340,7 +346,7 @@ def test_the_end_is_sent_while_the_function_blocks(scene):
 
 
 def test_the_end_is_sent_when_the_function_rests_without_a_record(scene, requests):
-    @scene.workflow(edition=2028)
+    @scene.workflow
     def order(ctx):
         yield ctx.step("charge", str)
         yield ctx.signal("go")
@@ -356,7 +362,7 @@ def test_a_refused_value_fails_its_step_once_and_is_undone(tmp_path, requests, m
     with Server(["--set", "tasks.payload_bytes_max=2048"]) as server, ExitStack() as stack:
         scene = Scene(server, mode, tmp_path, stack)
 
-        @scene.workflow(edition=2028)
+        @scene.workflow
         def order(ctx):
             def block():
                 yield ctx.step("charge", lambda: scene.note("charge") * 1000)
@@ -377,7 +383,7 @@ def test_a_refused_value_fails_its_step_once_and_is_undone(tmp_path, requests, m
 
 @pytest.mark.parametrize("scene", ["plain-processes", "async-processes"], indirect=True)
 def test_the_end_outlasts_the_child_process_that_has_held_it(scene, requests):
-    @scene.workflow(edition=2028)
+    @scene.workflow
     def order(ctx):
         yield ctx.step("charge", scene.note, "charge")
         if ctx.attempt == 1:
@@ -389,7 +395,7 @@ def test_the_end_outlasts_the_child_process_that_has_held_it(scene, requests):
 
 
 def test_a_worker_that_stops_sends_the_end_and_begins_no_further_step(scene, requests):
-    @scene.workflow(edition=2028)
+    @scene.workflow
     def order(ctx):
         yield ctx.step("charge", worker.stop)
         yield ctx.step("ship", scene.note, "ship")

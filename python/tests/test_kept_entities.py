@@ -39,7 +39,7 @@ def _ignore_the_block_that_counts_live_functions(monkeypatch):
 class Counters:
     """Entities that count. Each message is sent only when its entity is suspended."""
 
-    def __init__(self, scene, *handlers, edition=True, before=lambda _: None, idle=None, **options):
+    def __init__(self, scene, *handlers, before=lambda _: None, idle=None, **options):
         self.scene, self.seen, self.runs = scene, Counter(), {}
 
         async def add(ctx, state, amount):
@@ -49,7 +49,7 @@ class Counters:
                 raise TaskError("negative")
             return state["total"]
 
-        @scene.workflow(edition=edition, **options)
+        @scene.workflow(**options)
         async def counter(ctx, state=None):
             self.seen["live"] += 1
             before(ctx)
@@ -126,7 +126,6 @@ def test_every_cache_size_gives_the_results_of_a_model(scene, monkeypatch, size,
 @pytest.mark.parametrize(
     ("entity", "worker"),
     [
-        ({"edition": False}, {}),
         ({"before": lambda ctx: ctx.folder}, {}),
         ({"before": lambda ctx: asyncio.create_task(ctx.sleep("branch", "1h"))}, {}),
         ({}, {"journal_cache_bytes": 0}),
@@ -300,7 +299,7 @@ def test_an_entity_is_kept_only_if_it_has_left_its_with_block(scene, holds_lock)
     async def serve(ctx, state):
         await ctx.serve(state or {}, {"add": add})
 
-    @scene.workflow(edition=True)
+    @scene.workflow
     async def locking(ctx, state=None):
         with lock:
             if holds_lock:
@@ -390,7 +389,7 @@ def test_a_kept_entity_leaves_a_draining_version_with_its_state(scene, monkeypat
 PROGRAM = """
 from hive_orchestration import Hive
 
-app = Hive("bank", edition=2027)
+app = Hive("bank", edition=2028)
 
 async def add(ctx, state, amount):
     state["total"] += amount

@@ -17,7 +17,7 @@ def deposit(ctx, state, cents: int):
 
 @pytest.mark.parametrize("now", [False, True])
 def test_a_retry_continues_an_entity_that_was_canceled_while_loading(scene, now):
-    @scene.workflow(edition=True, max_attempts=1000, backoff_max="50ms")
+    @scene.workflow(max_attempts=1000, backoff_max="50ms")
     def account(ctx, state=None):
         cents = yield ctx.step("load", bank_of(scene), 100)
         yield ctx.serve({"cents": cents} if state is None else state, {"deposit": deposit})
@@ -39,7 +39,7 @@ def test_a_retry_continues_an_entity_that_was_canceled_while_loading(scene, now)
 
 
 def test_the_next_run_books_the_signal_of_a_failed_load_once(scene):
-    @scene.workflow(edition=True, max_attempts=1)
+    @scene.workflow(max_attempts=1)
     def account(ctx, state=None):
         cents = yield ctx.step("load", bank_of(scene), 100)
         yield ctx.serve({"cents": cents} if state is None else state, {"deposit": deposit})
@@ -59,7 +59,7 @@ def test_the_next_run_books_the_signal_of_a_failed_load_once(scene):
 
 
 def test_an_ordinary_keyed_workflow_whose_first_step_fails_frees_its_key(scene):
-    @scene.workflow(edition=True, max_attempts=1)
+    @scene.workflow(max_attempts=1)
     def account(ctx):
         yield ctx.step("check", bank_of(scene), 100)
         return (yield ctx.signal("go"))

@@ -1,21 +1,20 @@
-"""Edition 2028 parks a run that would go on with a wrong idea of a signal or of its state. Edition 2027 warns."""
+"""A run is parked if it would go on with a wrong idea of a signal or of its state."""
 
 import asyncio
 import functools
 
 import pytest
 from durable_scene import only_async, scene, stop  # noqa: F401
+from old_runs import begin_old_run
 from waiting_for import SECONDS
 
 from hive_orchestration import SignalTimeoutError
 
 # ruff: noqa: F811 - the fixture is imported
 
-editions = pytest.mark.parametrize("edition", [2027, 2028])
 
-
-def subscription(scene, edition):
-    @scene.workflow(edition=edition)
+def subscription(scene):
+    @scene.workflow
     def subscribe(ctx):
         is_stopped = yield ctx.signal("stop", timeout="1h", default=False)
         yield ctx.step("note", scene.note, "stopped" if is_stopped else "billed")
@@ -25,14 +24,14 @@ def subscription(scene, edition):
 
 
 def test_a_bare_signal_for_a_false_default_parks_the_run_until_the_code_is_fixed(scene):
-    handle = subscription(scene, 2028).submit()
+    handle = subscription(scene).submit()
     handle.signal("stop")
     worker = scene.work()
     assert "the signal stop has no value" in scene.wait_parked(handle)
     assert scene.notes() == []
     stop(worker)
 
-    @scene.workflow(edition=2028)
+    @scene.workflow
     def subscribe(ctx):
         try:
             yield ctx.signal("stop", timeout="1h")
@@ -45,14 +44,10 @@ def test_a_bare_signal_for_a_false_default_parks_the_run_until_the_code_is_fixed
     assert handle.result(SECONDS) == "stopped"
 
 
-def test_a_run_that_was_warned_of_a_bare_signal_continues_under_2028(scene):
-    handle = subscription(scene, 2027).submit()
+def test_a_run_that_was_warned_of_a_bare_signal_continues(scene):
+    handle = subscription(scene).submit()
     handle.signal("stop")
-    worker = scene.work()
-    scene.wait_note("billed")
-    scene.wait_suspended(handle)
-    stop(worker)
-    subscription(scene, 2028)
+    begin_old_run(scene, "edition 2027 has gone on after a signal without a value")
     scene.work()
     handle.signal("end", 1)
     assert handle.result(SECONDS) == 1
@@ -60,7 +55,7 @@ def test_a_run_that_was_warned_of_a_bare_signal_continues_under_2028(scene):
 
 
 def test_a_run_that_a_bare_signal_has_parked_can_be_canceled(scene):
-    handle = subscription(scene, 2028).submit()
+    handle = subscription(scene).submit()
     handle.signal("stop")
     scene.work()
     scene.wait_parked(handle)
@@ -70,7 +65,7 @@ def test_a_run_that_a_bare_signal_has_parked_can_be_canceled(scene):
 
 @pytest.mark.parametrize(("default", "value"), [(False, False), (None, None), (True, None)])
 def test_other_signals_and_defaults_are_no_mistake(scene, default, value):
-    @scene.workflow(edition=2028)
+    @scene.workflow
     def wait(ctx):
         return [(yield ctx.signal("stop", timeout="1h", default=default))]
 
@@ -89,10 +84,9 @@ def is_listed(blocked, ctx, state, user):
     return user in blocked
 
 
-@editions
 @pytest.mark.parametrize("way", ["closure", "partial"])
-def test_a_handler_with_a_stale_part_of_the_state_is_reported(scene, edition, way):
-    @scene.workflow(edition=edition)
+def test_a_handler_with_a_stale_part_of_the_state_is_reported(scene, way):
+    @scene.workflow
     def payouts(ctx, state):
         blocked = state["users"]["blocked"]
         check = (lambda _, __, user: user in blocked) if way == "closure" else functools.partial(is_listed, blocked)
@@ -103,17 +97,13 @@ def test_a_handler_with_a_stale_part_of_the_state_is_reported(scene, edition, wa
     assert handle.request("check", "eve", timeout=SECONDS) is False
     handle.request("block", "eve", timeout=SECONDS)
     assert not scene.log(handle)
-    if edition == 2028:
-        handle.signal("check", "eve")
-        finding = scene.wait_parked(handle)
-    else:
-        handle.request("check", "eve", timeout=SECONDS)
-        finding = scene.log(handle)
+    handle.signal("check", "eve")
+    finding = scene.wait_parked(handle)
     assert "the handler of 'check' refers to state['users']['blocked'] from before ctx.serve" in finding
 
 
 def test_a_handler_may_capture_the_whole_state_and_its_unchanged_parts(scene):
-    @scene.workflow(edition=2028)
+    @scene.workflow
     def payouts(ctx, state):
         admins = state["admins"]
         handlers = {"block": block, "check": lambda _, __, user: [user in state["users"]["blocked"], user in admins]}
@@ -126,9 +116,8 @@ def test_a_handler_may_capture_the_whole_state_and_its_unchanged_parts(scene):
 
 
 @only_async
-@editions
-def test_a_loser_that_is_still_acting_on_the_signal_of_a_later_wait_is_reported(scene, edition):
-    @scene.workflow(edition=edition)
+def test_a_loser_that_is_still_acting_on_the_signal_of_a_later_wait_is_reported(scene):
+    @scene.workflow
     async def subscribe(ctx):
         async def stopped():
             await ctx.signal("stop")
@@ -142,11 +131,11 @@ def test_a_loser_that_is_still_acting_on_the_signal_of_a_later_wait_is_reported(
     for name in ("month", "stop", "billed"):
         handle.signal(name)
     scene.work()
-    assert "has lost a race is acting on the signal 'stop'" in scene.finding(handle, is_bug=edition == 2028)
+    assert "has lost a race is acting on the signal 'stop'" in scene.wait_parked(handle)
 
 
-def race_a_batch(scene, edition, then):
-    @scene.workflow(edition=edition)
+def race_a_batch(scene, then):
+    @scene.workflow
     async def cart(ctx):
         async def collect():
             return await ctx.batch("add", max_wait="1h", max_size=1)
@@ -166,12 +155,12 @@ def race_a_batch(scene, edition, then):
 
 
 @only_async
-@pytest.mark.parametrize(("edition", "then"), [(2027, "return"), (2028, "return"), (2028, "wait")])
-def test_a_losing_batch_that_takes_keyed_signals_is_reported(scene, edition, then):
-    finding = scene.finding(race_a_batch(scene, edition, then), is_bug=edition == 2028)
+@pytest.mark.parametrize("then", ["return", "wait"])
+def test_a_losing_batch_that_takes_keyed_signals_is_reported(scene, then):
+    finding = scene.wait_parked(race_a_batch(scene, then))
     assert "the batch 'add' has returned 1 value to a task" in finding
 
 
 @only_async
 def test_a_losing_batch_may_be_read_later(scene):
-    assert race_a_batch(scene, 2028, "read").result(SECONDS) == ["add"]
+    assert race_a_batch(scene, "read").result(SECONDS) == ["add"]

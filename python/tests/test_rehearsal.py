@@ -5,24 +5,23 @@ import os
 import subprocess
 import sys
 import threading
-import uuid
 
 import pytest
 from durable_scene import only_plain, scene, stop  # noqa: F401 - a fixture
+from unprefixed import new_app, workflow
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import DivergedError, InvalidArgumentError, PlanBuilder, Worker, task, workflow
-from hive_orchestration.authoring.durable_options import WORKFLOW_DEFAULTS
+from hive_orchestration import DivergedError, InvalidArgumentError, Worker
 from hive_orchestration.testing import replay
 from hive_orchestration.worker import rehearsal, rehearsal_output
 
 # ruff: noqa: F811 - the fixture is imported
 
 
-def order_of(scene, names, options=WORKFLOW_DEFAULTS, extra=0):
+def order_of(scene, names, extra=0, **options):
     """A function that makes a step for each of ``names``, and then waits."""
 
-    @scene.task(**options)
+    @scene.workflow(**options)
     def order(ctx, cents):
         for name in names:
             yield ctx.step(name, scene.note, f"{name} {cents + extra}")
@@ -70,8 +69,8 @@ def test_a_reader_finds_the_runs_that_new_code_would_break_and_changes_nothing(s
 def test_the_options_of_the_new_code_decide_between_a_bug_and_a_warning(scene):
     suspended(scene, order_of(scene, ["charge"]))
     assert outcomes(order_of(scene, ["charge"], extra=1)) == (1, ["bug"])
-    assert outcomes(order_of(scene, ["charge"], {"on_change": "fail"}, extra=1)) == (1, ["warning"])
-    assert outcomes(order_of(scene, ["screen", "charge"], {})) == (1, ["warning"])
+    assert outcomes(order_of(scene, ["charge"], extra=1, on_change="fail")) == (1, ["warning"])
+    assert outcomes(order_of(scene, ["screen", "charge"], on_change="fail")) == (1, ["bug"])
 
 
 def test_a_removed_step_is_found_although_the_run_would_only_wait_again(scene):
@@ -80,10 +79,9 @@ def test_a_removed_step_is_found_although_the_run_would_only_wait_again(scene):
     assert (run.outcome, "it waits, but has not asked for screen" in run.messages[0]) == ("warning", True)
 
 
-@pytest.mark.parametrize("edition", [False, 2027, 2028])
-def test_a_run_is_not_called_clean_unless_the_replay_reaches_its_wait(scene, edition):
+def test_a_run_is_not_called_clean_unless_the_replay_reaches_its_wait(scene):
     def deploy(*calls):
-        @scene.workflow(edition=edition)
+        @scene.workflow
         def order(ctx, cents):
             yield ctx.step("charge", scene.note, "charge")
             yield ctx.signal("early", timeout=0.001, default=None)  # its entry stays open
@@ -104,14 +102,14 @@ def test_a_run_is_not_called_clean_unless_the_replay_reaches_its_wait(scene, edi
     unconfirmed = (0, "1 run checked: 1 unconfirmed")
     assert verdict("wait", "step") == (0, "1 run checked: all would continue")
     assert verdict("step") == verdict("step", "wait") == unconfirmed
-    assert verdict() == ((1, "1 run checked: 1 with a warning") if edition == 2028 else unconfirmed)
+    assert verdict() == (1, "1 run checked: 1 with a warning")
     assert scene.notes() == ["charge"]
 
 
 def test_a_guard_passes_and_an_exception_or_a_changed_signature_is_a_bug(scene):
     suspended(scene, order_of(scene, ["charge"]))
 
-    @scene.task(**WORKFLOW_DEFAULTS)
+    @scene.workflow
     def order(ctx, cents):
         if (yield ctx.changed("screening")):
             yield ctx.step("screen", scene.note, "screen")
@@ -148,12 +146,12 @@ def test_steps_and_items_of_a_plan_get_their_real_arguments(scene):
     def prices():
         return {"all": [3, 4], "tax": 7}
 
-    @scene.task(**WORKFLOW_DEFAULTS)
+    @scene.workflow
     def pay(ctx, cents, tax):
         ctx.step("pay", repr, [cents, tax, ctx.step_name, ctx.item_index, ctx.item_count, ctx.inputs, ctx.task_id])
         ctx.signal("never")
 
-    plan = PlanBuilder("payments")
+    plan = new_app().plan("payments")
     first = plan.call(prices)
     plan.call(pay, 1, first["tax"])
     plan.call(pay.with_options(items=first["all"]), tax=first["tax"])
@@ -172,32 +170,33 @@ def test_steps_and_items_of_a_plan_get_their_real_arguments(scene):
 @only_plain
 def test_hooks_run_only_on_request_and_a_function_that_blocks_is_unchecked(scene):
     suspended(scene, order_of(scene, []))
-    worker, is_open, calls = Worker(), threading.Event(), []
-    worker.on_start(is_open.set)
-    worker.on_stop(lambda: calls.append("stop"))
+    app, is_open, calls = new_app(), threading.Event(), []
+    app.on_start(is_open.set)
+    app.on_stop(lambda: calls.append("stop"))
 
-    @worker.workflow
+    @app.workflow(prefix=False)
     def order(ctx, cents):
         is_open.wait()
         ctx.signal("delivered")
 
-    found = worker.rehearse(timeout=0.05)
+    found = app.rehearse(timeout=0.05)
     assert (found.checked, [run.outcome for run in found], calls) == (0, ["unchecked"], [])
     assert rehearsal_output.exit_status(found) == 2
     assert rehearsal_output.as_text(found).endswith("\n0 runs checked; 1 could not be checked")
-    assert (worker.rehearse(with_hooks=True), calls) == ([], ["stop"])
+    assert (app.rehearse(with_hooks=True), calls) == ([], ["stop"])
 
 
 MODULE = """
 import os, threading
-from hive_orchestration import workflow
+from hive_orchestration import Hive
 
 print("noise")
+app = Hive("shop", edition=2028)
 MODE = os.environ["MODE"]
 if MODE == "exits":
     raise SystemExit(0)
 
-@workflow
+@app.workflow(prefix=False)
 def order(ctx, cents):
     if MODE == "blocks":
         threading.Event().wait()
@@ -252,17 +251,5 @@ def test_replay_has_the_checks_of_a_worker_for_every_form_of_a_journal(scene, tm
         assert not replay(order_of(scene, ["charge"]), form, 0).is_finished
         with pytest.raises(DivergedError, match=r"charge.*arguments"):
             replay(order_of(scene, ["charge"]), form, 1)
-        (warning,) = replay(order_of(scene, ["charge"], {}), form, 1).warnings
+        (warning,) = replay(order_of(scene, ["charge"], on_change="fail"), form, 1).warnings
         assert "charge" in warning
-
-
-@only_plain
-def test_replay_accepts_a_plain_task_whose_arguments_differ_on_every_run(scene):
-    @task
-    def function(ctx):
-        return [ctx.step("tag", len, uuid.uuid4().hex) for _ in range(2)]
-
-    with Worker(tasks=[function]):
-        handle = function.submit()
-        assert handle.result(SECONDS) == [32, 32]
-    assert replay(function, handle.journal()).result == [32, 32]

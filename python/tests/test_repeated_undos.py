@@ -10,7 +10,7 @@ from hive_orchestration import StepFailed, TaskError
 # ruff: noqa: F811 - the fixture is imported
 
 
-def trip_of(scene, edition=2028, *, catches=()):
+def trip_of(scene, *, catches=()):
     """Books a car and a hotel, and fails at the signal "go". The hotel's undo fails until "repaired" is noted."""
 
     def undo_hotel():
@@ -36,7 +36,7 @@ def trip_of(scene, edition=2028, *, catches=()):
                 await ctx.step("alert", scene.note, "alert")
             raise
 
-    return scene.workflow(trip, edition=edition)
+    return scene.workflow(trip)
 
 
 class NoFlightError(TaskError):
@@ -57,9 +57,8 @@ def fail_and_retry(scene, trip, end):
 
 @only_async
 @pytest.mark.parametrize("end", ["failed", "canceled"])
-@pytest.mark.parametrize("edition", [2027, 2028])
-def test_a_retry_repeats_only_the_inner_undo(scene, edition, end):
-    handle = fail_and_retry(scene, trip_of(scene, edition), end)
+def test_a_retry_repeats_only_the_inner_undo(scene, end):
+    handle = fail_and_retry(scene, trip_of(scene), end)
     assert (scene.ended(handle).state, scene.notes()[5:]) == (end, ["undo hotel"])
 
 

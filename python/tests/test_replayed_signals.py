@@ -4,9 +4,10 @@ from contextlib import suppress
 
 import pytest
 from durable_scene import scene  # noqa: F401
+from unprefixed import task, workflow
 from waiting_for import SECONDS
 
-from hive_orchestration import Context, Handle, TaskError, get_client, task, testing, workflow
+from hive_orchestration import Context, Handle, TaskError, get_client, testing
 
 # ruff: noqa: F811 - the fixture is imported
 
@@ -60,24 +61,17 @@ def test_a_step_or_an_idempotency_key_sends_once(scene):
     assert "outside a step" not in scene.log(run)
 
 
-def test_a_plain_task_is_only_warned_and_only_if_it_has_a_journal(scene):
+def test_a_task_may_send_a_signal(scene):
     receiver = inbox.submit()
-
-    @scene.task
-    def durable(ctx):
-        yield ctx.step("first", int)
-        yield receiver.signal("go")
 
     @scene.task
     def ordinary():
         yield receiver.signal("go")
 
     scene.work()
-    for function, warnings in ((durable, 1), (ordinary, 0)):
-        run = function.submit()
-        run.result(timeout=SECONDS)
-        assert scene.log(run).count("hive: the function sends the signal 'go' outside a step") == warnings
-    assert len(receiver.journal()) == 2
+    run = ordinary.submit()
+    run.result(timeout=SECONDS)
+    assert (scene.log(run), len(receiver.journal())) == ("", 1)
 
 
 def test_unit_tests_find_the_mistake():

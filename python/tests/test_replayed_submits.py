@@ -6,9 +6,10 @@ from contextlib import closing, suppress
 
 import pytest
 from durable_scene import in_all_modes, only_async, scene  # noqa: F401
+from unprefixed import new_app, task, workflow
 from waiting_for import SECONDS
 
-from hive_orchestration import Context, PlanBuilder, TaskError, Worker, get_client, outbox, task, testing, workflow
+from hive_orchestration import Context, TaskError, Worker, get_client, outbox, testing
 
 # ruff: noqa: F811 - the fixture is imported
 
@@ -26,7 +27,7 @@ def through_outbox():
 
 
 def through_builder():
-    plan = PlanBuilder("letters")
+    plan = new_app().plan("letters")
     plan.call(mail)
     plan.submit()
 
@@ -125,22 +126,15 @@ def test_steps_keys_children_and_hooks_may_create_tasks(scene):
 
 
 @in_all_modes
-def test_a_plain_task_is_only_warned_and_only_if_it_has_a_journal(scene):
-    @scene.task
-    def durable(ctx):
-        yield ctx.step("first", int)
-        mail.map(range(2))
-
+def test_a_task_may_create_tasks(scene):
     @scene.task
     def ordinary():
         mail.submit()
 
     scene.work()
-    for function, warnings in ((durable, 1), (ordinary, 0)):
-        run = function.submit()
-        run.result(timeout=SECONDS)
-        assert scene.log(run).count("hive: the function creates the task mail outside a step") == warnings
-    assert mails(scene) == 3
+    run = ordinary.submit()
+    run.result(timeout=SECONDS)
+    assert (scene.log(run), mails(scene)) == ("", 1)
 
 
 def test_unit_tests_find_the_mistake():

@@ -18,7 +18,7 @@ class Name(str, enum.Enum):
 
 @in_all_modes
 def test_a_function_that_took_a_signal_returns_a_file(scene):  # noqa: F811
-    @scene.task(resources={"cpus": 1})
+    @scene.workflow(resources={"cpus": 1})
     def function(ctx):
         (ctx.folder / "out").write_text((yield ctx.signal(Name.TEXT)))
         return File(ctx.folder / "out")

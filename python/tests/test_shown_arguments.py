@@ -1,4 +1,4 @@
-"""Under edition 2028, the journal shows a step's arguments, without secrets and in at most 1 KiB."""
+"""The journal shows a step's arguments, without secrets and in at most 1 KiB."""
 
 import asyncio
 import dataclasses
@@ -11,6 +11,7 @@ from decimal import Decimal
 import pydantic
 import pytest
 from durable_scene import in_all_modes, only_plain, scene, stop  # noqa: F401
+from old_runs import begin_old_run
 from waiting_for import SECONDS
 
 from hive_orchestration import TaskError, Worker
@@ -143,11 +144,11 @@ def test_large_arguments_are_cut_without_being_copied_and_leave_room_for_the_oth
     assert shown_arguments(dict, (), {f"name{number}": 1 for number in range(500)}) == {"...": "..."}
 
 
-def deploy(scene, text, *, edition=2028, api_key="hunter2", **options):
+def deploy(scene, text, *, api_key="hunter2", **options):
     def mail(text, api_key):
         return scene.note(text) and len(api_key)
 
-    @scene.workflow(edition=edition, **options)
+    @scene.workflow(**options)
     def welcome(ctx):
         yield ctx.step("mail", mail, text, api_key)
         return (yield ctx.signal("go"))
@@ -155,8 +156,8 @@ def deploy(scene, text, *, edition=2028, api_key="hunter2", **options):
     return welcome
 
 
-def suspended_run(scene, **options):
-    welcome = deploy(scene, "Helo", **options)
+def suspended_run(scene):
+    welcome = deploy(scene, "Helo")
     worker = scene.work()
     scene.wait_suspended(handle := welcome.submit())
     stop(worker)
@@ -191,7 +192,7 @@ def test_a_step_that_is_tried_again_with_accepted_arguments_shows_those(scene):
             raise TaskError("no such host", retry_after=3600)
 
     def deploy_with(host):
-        @scene.workflow(edition=2028, on_change="fail")
+        @scene.workflow(on_change="fail")
         def notify(ctx):
             yield ctx.step("post", post, host)
 
@@ -210,16 +211,19 @@ def test_a_step_that_is_tried_again_with_accepted_arguments_shows_those(scene):
 
 @only_plain
 @pytest.mark.parametrize(
-    ("first", "change", "expected"),
+    ("is_old", "change", "expected"),
     [
-        (2028, {"text": "Helo", "api_key": "rotated"}, "arguments (they differ in a part that is masked or left out"),
-        (2027, {"text": "Hello"}, 'arguments (now: {"text": "Hello", "api_key": "***"});'),
-        (2027, {"text": "Hello", "edition": 2027}, "other arguments; if the code"),
+        (False, {"text": "Helo", "api_key": "rotated"}, "arguments (they differ in a part that is masked or left out"),
+        (True, {"text": "Hello"}, 'arguments (now: {"text": "Hello", "api_key": "***"});'),
     ],
 )
-def test_a_message_shows_only_the_arguments_that_may_be_stored(scene, first, change, expected):
-    handle = suspended_run(scene, edition=first)
-    assert ("Helo" in repr(handle.journal())) == (first == 2028)
+def test_a_message_shows_only_the_arguments_that_may_be_stored(scene, is_old, change, expected):
+    if is_old:
+        handle = deploy(scene, "Helo").submit()
+        begin_old_run(scene, "edition 2027 has recorded a step without its arguments")
+    else:
+        handle = suspended_run(scene)
+    assert ("Helo" in repr(handle.journal())) != is_old
     deploy(scene, **change)
     scene.work()
     handle.signal("go")

@@ -19,7 +19,7 @@ def run_after_record(scene, monkeypatch, record):
     look = Engine._look_after_tasks
     monkeypatch.setattr(Engine, "_look_after_tasks", lambda *args: scene.notes() and look(*args))
 
-    @scene.task
+    @scene.workflow
     def function(ctx):
         record(ctx)
         scene.note("recorded")

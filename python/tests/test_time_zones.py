@@ -1,4 +1,4 @@
-"""Under edition 2028, a datetime keeps its named zone."""
+"""A datetime keeps its named zone."""
 
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta, tzinfo
@@ -8,9 +8,10 @@ from zoneinfo import ZoneInfo
 import pytest
 from durable_scene import only_plain, scene, stop  # noqa: F401
 from pydantic import BaseModel, ConfigDict, Field, RootModel
+from unprefixed import new_app
 from waiting_for import SECONDS
 
-from hive_orchestration import Hive, InvalidArgumentError
+from hive_orchestration import InvalidArgumentError
 from hive_orchestration.values.codec import Codec
 
 # ruff: noqa: F811 - the fixture is imported
@@ -81,7 +82,7 @@ def test_a_zone_that_would_not_arrive_is_still_refused(hive_eager, hint, value):
 
     remind.__annotations__["at"] = hint
     with pytest.raises(InvalidArgumentError, match="would lose its time zone"):
-        Hive("shop", edition=2028).task(remind).submit(value)
+        new_app("shop").task(remind).submit(value)
 
 
 def next_day(at: datetime) -> datetime:
@@ -89,7 +90,7 @@ def next_day(at: datetime) -> datetime:
 
 
 def test_arguments_results_and_messages_keep_their_zones(scene):
-    @scene.workflow(edition=2028)
+    @scene.workflow
     def remind(ctx, at: datetime) -> list[datetime]:
         later = yield ctx.step("next", next_day, at)
         yield ctx.send(ctx.task_id, "own", Meeting(later))
@@ -115,27 +116,10 @@ def test_an_entity_keeps_zones_through_its_restarts(scene):
         state.days.append(at)
         return next_day(state.days[0])
 
-    @scene.workflow(edition=2028)
+    @scene.workflow
     def calendar(ctx, state: Optional[Calendar] = None):
         yield ctx.serve(state or Calendar(), {"add": add}, restart_every=1)
 
     scene.work()
     replies = [calendar.keyed("ada").request("add", EVE, timeout=SECONDS) for _ in range(3)]
     assert replies == ["2027-03-28T09:00:00+02:00[Europe/Oslo]"] * 3
-
-
-@only_plain
-def test_a_run_continues_with_its_zone_after_a_rollback(scene):
-    def remind(ctx, at: datetime):
-        later = yield ctx.step("next", next_day, at)
-        yield ctx.signal("go")
-        return str(later.tzinfo)
-
-    handle = scene.workflow(remind, edition=2028).submit(EVE)
-    worker = scene.work()
-    scene.wait_suspended(handle)
-    stop(worker)
-    scene.workflow(remind, edition=2027)
-    scene.work()
-    handle.signal("go")
-    assert handle.result(SECONDS) == "Europe/Oslo"

@@ -13,9 +13,10 @@ import aiohttp
 import pydantic
 import pytest
 from durable_scene import in_all_modes, only_plain, scene  # noqa: F401
+from unprefixed import workflow
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import Context, InvalidArgumentError, StepFailed, TaskError, TaskFailedError, workflow
+from hive_orchestration import Context, InvalidArgumentError, StepFailed, TaskError, TaskFailedError
 from hive_orchestration.testing import replay
 
 # ruff: noqa: F811 - the fixture is imported
@@ -54,11 +55,16 @@ def throw(failure):
     raise failure
 
 
+def in_workflow(call):
+    """Returns the result or the exception of ``call(ctx)`` in a direct call of a workflow."""
+    return workflow("function")(lambda ctx: raised_by(call, ctx))()
+
+
 def caught(failure, raises):
-    with pytest.raises(Exception) as raised:  # noqa: PT011 - the tests look at the class
-        Context().step("step", throw, failure, raises=raises, max_attempts=1)
-    assert raised.value is not failure
-    return raised.value
+    raised = in_workflow(lambda ctx: ctx.step("step", throw, failure, raises=raises, max_attempts=1))
+    assert isinstance(raised, Exception)
+    assert raised is not failure
+    return raised
 
 
 class PaymentError(Exception):
@@ -79,7 +85,7 @@ def test_a_field_that_is_not_json_does_not_read_as_its_default(kind, field):
 
 @in_all_modes
 def test_the_function_gets_the_same_class_and_fields_live_and_on_replay(scene):
-    @scene.workflow
+    @scene.workflow(max_attempts=3)
     def function(ctx):
         try:
             yield ctx.step("ask", lambda: throw(OverloadedError(529, body={"wait": [1]})), raises=[ModelError])
@@ -99,15 +105,14 @@ def test_the_function_gets_the_same_class_and_fields_live_and_on_replay(scene):
 
 
 @only_plain
-@pytest.mark.parametrize("kind", ["task", "workflow"])
 @pytest.mark.parametrize("failure", [KeyError("user"), TaskError("busy")])
 @pytest.mark.sampled
-def test_an_uncaught_one_fails_the_task_like_a_failed_step(scene, kind, failure):
+def test_an_uncaught_one_fails_the_task_like_a_failed_step(scene, failure):
     def function(ctx):
         scene.note("attempt")
         yield ctx.step("ask", lambda: throw(failure), raises=[type(failure)], max_attempts=1)
 
-    handle = getattr(scene, kind)(function).submit()
+    handle = scene.workflow(function).submit()
     scene.work()
     with pytest.raises(TaskFailedError) as raised:
         handle.result(SECONDS)
@@ -142,11 +147,7 @@ def test_classes_keep_fields_that_are_not_in_their_dict():
 
 
 def test_a_frozen_dataclass_is_rebuilt():
-    try:
-        Context().step("step", throw, FrozenError(7), raises=[FrozenError], max_attempts=1)
-    except FrozenError as failure:
-        code = failure.code
-    assert code == 7
+    assert caught(FrozenError(7), [FrozenError]) == FrozenError(7)
 
 
 def test_other_and_oversized_exceptions_become_step_failed(capsys):
@@ -163,9 +164,8 @@ def test_a_task_error_decides_the_retries_and_its_cause_the_class():
         tries.append(1)
         raise TaskError("no use", is_retryable=False) from ModelError(401)
 
-    with pytest.raises(ModelError) as raised:
-        Context().step("ask", ask, raises=[ModelError])
-    assert (raised.value.status, len(tries)) == (401, 1)
+    raised = in_workflow(lambda ctx: ctx.step("ask", ask, raises=[ModelError]))
+    assert (type(raised), raised.status, len(tries)) == (ModelError, 401, 1)
 
 
 def test_classes_with_one_name_are_told_apart_by_their_bases():
@@ -187,9 +187,9 @@ def test_a_subclass_that_is_not_loaded_becomes_its_listed_base():
     assert replay(function, [{**entry, "error_fields": recorded}]).result == (ModelError, 1)
 
 
-def test_a_function_that_takes_the_keyword_still_gets_it():
-    assert Context().step("declared", lambda raises: raises, raises=3) == 3
-    assert Context().step("any", lambda **keywords: keywords, raises=3) == {"raises": 3}
+def test_only_a_function_that_declares_the_keyword_gets_it():
+    assert in_workflow(lambda ctx: ctx.step("declared", lambda raises: raises, raises=3)) == 3
+    assert in_workflow(lambda ctx: ctx.step("any", lambda **keywords: keywords, raises=[KeyError])) == {}
 
 
 @pytest.mark.parametrize("raises", ["ModelError", [ModelError(1)], [KeyboardInterrupt]])

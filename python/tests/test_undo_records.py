@@ -1,4 +1,4 @@
-"""Under edition 2028, the journal knows which undo blocks are open, so a deployment cannot lose their undos."""
+"""The journal knows which undo blocks are open, so a deployment cannot lose their undos."""
 
 import asyncio
 from concurrent.futures import ThreadPoolExecutor
@@ -6,6 +6,7 @@ from contextlib import ExitStack, suppress
 
 import pytest
 from durable_scene import in_all_modes, only_async, only_plain, scene, stop  # noqa: F401
+from old_runs import begin_old_run
 from waiting_for import SECONDS
 
 from hive_orchestration import StepFailed, TaskError, Worker, testing
@@ -14,7 +15,7 @@ from hive_orchestration.durable.links.link import NodeLink
 # ruff: noqa: F811 - the fixture is imported
 
 
-def deploy(scene, *, edition=2028, name="refund", cents=900, waits_inside=True, by_keyword=False, **options):
+def deploy(scene, *, name="refund", cents=900, waits_inside=True, by_keyword=False, **options):
     """Declares an order that charges inside an undo block, and then waits for two signals."""
 
     def refund(amount):
@@ -41,11 +42,11 @@ def deploy(scene, *, edition=2028, name="refund", cents=900, waits_inside=True, 
             await ctx.signal("packed")
         return await ctx.signal("rated")
 
-    return scene.workflow(looping if "async" in scene.mode else plain, edition=edition, **options)
+    return scene.workflow(looping if "async" in scene.mode else plain, **options)
 
 
-def suspended_order(scene, **code):
-    order = deploy(scene, **code)
+def suspended_order(scene):
+    order = deploy(scene)
     worker = scene.work()
     scene.wait_suspended(handle := order.submit())
     stop(worker)
@@ -106,34 +107,13 @@ def test_a_block_that_has_ended_may_change(scene):
     assert testing.replay(order, handle.journal()).result == 5
 
 
-def test_a_warning_accepts_the_new_undo(scene):
-    handle = suspended_order(scene)
-    deploy(scene, cents=1000, on_change="warn")
+def test_an_open_block_without_a_record_is_undone(scene):
+    handle = deploy(scene).submit()
+    begin_old_run(scene, "edition 2027 has charged inside an undo block")
+    assert (blocks(handle), rehearsed(scene)) == ([], [])
     scene.work()
     handle.cancel()
-    assert (scene.ended(handle).state, scene.notes()) == ("canceled", ["charge", "refund 1000"])
-    assert "was entered with other arguments" in scene.log(handle)
-
-
-@pytest.mark.parametrize(("first", "second"), [(2027, 2028), (2028, 2027)])
-def test_an_open_block_is_undone_under_another_edition(scene, first, second):
-    handle = suspended_order(scene, edition=first)
-    assert len(blocks(handle)) == (first == 2028)
-    deploy(scene, edition=second)
-    assert rehearsed(scene) == []
-    scene.work()
-    handle.cancel()
-    assert (scene.ended(handle).state, scene.notes()) == ("canceled", ["charge", "refund 900"])
-
-
-def test_a_block_that_has_ended_during_a_rollback_is_not_missed_afterwards(scene):
-    handle = suspended_order(scene)
-    deploy(scene, edition=2027)
-    wake(scene, handle, "packed", "rated")
-    deploy(scene)
-    scene.work()
-    handle.signal("rated", 5)
-    assert handle.result(SECONDS) == 5
+    assert (scene.ended(handle).state, scene.notes()) == ("canceled", ["refund 900"])
 
 
 @only_plain
@@ -156,7 +136,7 @@ def test_a_retry_repeats_an_undo_that_a_later_block_has_followed(scene):
         if scene.count("release") == 1:
             raise TaskError("locked", is_retryable=False)
 
-    @scene.workflow(edition=2028)
+    @scene.workflow
     def order(ctx):
         try:
             with ctx.undo("release", release):
@@ -181,7 +161,7 @@ def test_a_retry_forgets_only_the_blocks_that_follow_the_removed_failure(scene):
 
     names = ["release"]
 
-    @scene.workflow(edition=2028)
+    @scene.workflow
     async def order(ctx):
         try:
             await ctx.step("pay", pay)
@@ -217,7 +197,7 @@ def test_a_retry_repeats_a_failed_undo_only_with_its_recorded_arguments(scene):
 
     prices = [900]
 
-    @scene.workflow(edition=2028)
+    @scene.workflow
     def order(ctx):
         with ctx.undo("refund", refund, prices[0]):
             ctx.step("charge", int)
@@ -236,7 +216,7 @@ def test_a_retry_repeats_a_failed_undo_only_with_its_recorded_arguments(scene):
 def test_a_guard_keeps_the_old_block_for_the_runs_that_are_inside_it(scene):
     is_new = []
 
-    @scene.workflow(edition=2028)
+    @scene.workflow
     async def order(ctx):
         name = "new" if is_new and await ctx.changed("new undo") else "old"
         async with ctx.undo(name, scene.note, name):
@@ -253,7 +233,7 @@ def test_a_guard_keeps_the_old_block_for_the_runs_that_are_inside_it(scene):
 def test_equal_blocks_are_counted(scene):
     inside = ["a", "b"]
 
-    @scene.workflow(edition=2028)
+    @scene.workflow
     async def order(ctx):
         async def book(what):
             async with ctx.undo("release", int):
@@ -275,7 +255,7 @@ def test_unchanged_loops_failures_and_threads_pass_every_replay(scene):
         with ctx.undo("thread", int):
             ctx.step("book", int)
 
-    @scene.workflow(edition=2028)
+    @scene.workflow
     def order(ctx):
         with ExitStack() as stack:
             for seat in range(3):
@@ -302,9 +282,9 @@ def test_a_block_needs_no_record_to_be_awaited_or_to_ask_for_news(scene, monkeyp
 
 
 @only_async
-@pytest.mark.parametrize("first", [2027, 2028])
-def test_an_entity_is_parked_only_for_the_block_of_its_current_message(scene, first):
-    def declare(edition, name):
+@pytest.mark.parametrize("is_old", [False, True])
+def test_an_entity_is_parked_only_for_the_block_of_its_current_message(scene, is_old):
+    def declare(name):
         async def pay(ctx, state, cents):
             async with ctx.undo(name, scene.note, cents):
                 state["paid"] += await ctx.step("charge", int, cents)
@@ -312,27 +292,32 @@ def test_an_entity_is_parked_only_for_the_block_of_its_current_message(scene, fi
                     await ctx.signal("confirmed")
             return state["paid"]
 
-        @scene.workflow(edition=edition)
+        @scene.workflow
         async def wallet(ctx, state=None):
             await ctx.serve(state or {"paid": 0}, {"pay": pay})
 
         return wallet
 
-    wallet = declare(first, "refund")
-    worker = scene.work()
-    handle = wallet.submit()
-    assert [handle.request("pay", 1, timeout=SECONDS) for _ in range(3)] == [1, 2, 3]
-    stop(worker)
-    declare(2028, "repay")
+    handle = declare("refund").submit()
+    for _ in range(3):
+        handle.signal("pay", 1)
+    if is_old:
+        begin_old_run(scene, "edition 2027 has handled three messages inside undo blocks")
+    else:
+        worker = scene.work()
+        scene.wait_suspended(handle)
+        stop(worker)
+    assert handle.published("state") == {"paid": 3}
+    declare("repay")
     worker = scene.work()
     handle.signal("pay", 9)
     handle.wait_until_asked("confirmed", timeout=SECONDS)
     stop(worker)
-    declare(2028, "refund")
+    declare("refund")
     worker = scene.work()
     handle.signal("confirmed")
     assert "inside ctx.undo('repay')" in scene.wait_parked(handle)
     stop(worker)
-    declare(2027, "refund")
+    declare("repay")
     scene.work()
     assert handle.request("pay", 1, timeout=SECONDS) == 13

@@ -5,10 +5,11 @@ import functools
 import json
 import threading
 from dataclasses import dataclass, field
-from datetime import UTC, date, datetime, timedelta, tzinfo
+from datetime import UTC, date, datetime
 from pathlib import Path
 from typing import Annotated, Any, Generic, Literal, NamedTuple, Optional, TypeVar, Union
 from uuid import UUID
+from zoneinfo import ZoneInfo
 
 import attr
 import msgspec
@@ -17,9 +18,10 @@ import pytest
 from durable_scene import scene  # noqa: F401 - a fixture
 from pydantic import BaseModel, Field, PrivateAttr
 from typing_extensions import TypedDict
+from unprefixed import new_app, task
 from waiting_for import SECONDS
 
-from hive_orchestration import Hive, HiveExecutor, InvalidArgumentError, PlanBuilder, TaskFailedError, Worker, task
+from hive_orchestration import InvalidArgumentError, TaskFailedError, Worker
 from hive_orchestration.testing import replay
 from hive_orchestration.values import change_warnings
 
@@ -32,20 +34,26 @@ def _nothing_was_warned(monkeypatch):
     monkeypatch.setattr(change_warnings, "_warned", {})
 
 
-def echo_of(hint, **options):
+def echo_of(hint):
     def echo(value):
         return value
 
     echo.__annotations__ = {"value": hint, "return": hint}
-    return task(echo, **options)
+    return task(echo)
 
 
-def sent(hint, value, **options):
-    return json.loads(json.dumps(echo_of(hint, **options).signature.payload_of((value,), {})))["value"]
+def sent(hint, value):
+    return json.loads(json.dumps(echo_of(hint).signature.payload_of((value,), {})))["value"]
 
 
 def received(hint, plain):
     return echo_of(hint).signature.arguments_of({"value": plain}, {})["value"]
+
+
+def refused_field(call, *args, **kwargs):
+    with pytest.raises(InvalidArgumentError) as refused:
+        call(*args, **kwargs)
+    return refused.value.field
 
 
 def warned(caplog):
@@ -192,11 +200,6 @@ class Color(str, enum.Enum):
     RED = "red"
 
 
-class RepeatedHour(tzinfo):
-    def utcoffset(self, moment):
-        return timedelta(hours=2 - moment.fold)
-
-
 @dataclass
 class Job:
     path: Path
@@ -241,7 +244,7 @@ def changed(value, **attributes):
     ],
 )
 def test_the_json_that_a_class_writes_rebuilds_its_value(hint, value, plain, caplog):
-    assert sent(hint, value, strict=True) == plain
+    assert sent(hint, value) == plain
     assert (type(received(hint, plain)), received(hint, plain)) == (type(value), value)
     assert caplog.messages == []
 
@@ -266,20 +269,17 @@ def test_payloads_from_elsewhere_are_read_and_validated_by_the_model():
         (list[Price], [Price(1), Price(2)], "[0].gross"),
         (frozenset[Price], frozenset([Price(1)]), "[...].gross"),
         (Box[Total], Box(Total(1)), ".content.gross"),
-        (Box[Any], Box({1: "a"}), ".content[...]"),
+        (Box[Any], Box({1: "a"}), ".content.1"),
         (Box[Union[str, UUID]], Box(UUID(int=1)), ".content"),
         (Union[dict, Point], Point(1), ""),
     ],
 )
-def test_a_field_that_changes_warns_once_and_a_strict_task_raises(hint, value, path, caplog):
-    assert sent(hint, value) == sent(hint, value)
-    assert warned(caplog) == ["payload.value" + path]
+def test_a_field_that_changes_is_refused(hint, value, path):
     with pytest.raises(InvalidArgumentError) as refused:
-        sent(hint, value, strict=True)
-    assert refused.value.field == "payload.value" + path.replace("content[...]", "content.1")
+        sent(hint, value)
+    assert refused.value.field == "payload.value" + path
 
 
-@pytest.mark.parametrize("strict", [False, True])
 @pytest.mark.parametrize(
     ("hint", "value", "plain", "path"),
     [
@@ -291,8 +291,8 @@ def test_a_field_that_changes_warns_once_and_a_strict_task_raises(hint, value, p
         (Union[str, Path], Path("a"), "a", ""),
     ],
 )
-def test_private_fields_and_plain_alternatives_only_warn(hint, value, plain, path, *, strict, caplog):
-    assert sent(hint, value, strict=strict) == plain
+def test_private_fields_and_plain_alternatives_only_warn_once(hint, value, plain, path, caplog):
+    assert sent(hint, value) == sent(hint, value) == plain
     assert warned(caplog) == ["payload.value" + path]
 
 
@@ -303,16 +303,16 @@ def test_a_model_of_pydantic_1_is_compared_too(caplog):
         user: str = v1.Field("", alias="userName")
         token: str = v1.Field("", exclude=True)
 
-    assert sent(OldLogin, OldLogin(userName="a", token=SECRET), strict=True) == {"userName": "a"}
+    assert sent(OldLogin, OldLogin(userName="a", token=SECRET)) == {"userName": "a"}
     assert warned(caplog) == ["payload.value.token"]
 
 
 def test_a_value_that_only_takes_its_annotated_type_has_not_changed(caplog):
-    job = Job("a", Path("b"), 1, (1, 2), datetime(2030, 10, 27, 2, 30, tzinfo=RepeatedHour()), {"red": 1})
+    job = Job("a", Path("b"), 1, (1, 2), datetime(2030, 10, 27, 2, 30, tzinfo=ZoneInfo("Europe/Oslo")), {"red": 1})
     assert job.title == Path("b")
-    assert received(Job, sent(Job, job, strict=True)).at == datetime(2030, 10, 27, 0, 30, tzinfo=UTC)
-    assert sent(Price, {"gross": 1}, strict=True) == {"gross": 1}
-    assert sent(dict, {"1": (2, 3)}, strict=True) == {"1": [2, 3]}
+    assert received(Job, sent(Job, job)).at.astimezone(UTC) == datetime(2030, 10, 27, 0, 30, tzinfo=UTC)
+    assert sent(Price, {"gross": 1}) == {"gross": 1}
+    assert sent(dict, {"1": (2, 3)}) == {"1": [2, 3]}
     assert caplog.messages == []
 
 
@@ -371,10 +371,10 @@ class WideRow(Row):
         (Row, PrintableRow(1), True),
     ],
 )
-def test_a_strict_task_accepts_a_value_that_arrives_equal(hint, value, is_other_class, caplog):
-    plain = sent(hint, value, strict=True)
+def test_a_value_that_arrives_equal_is_accepted(hint, value, is_other_class, caplog):
+    plain = sent(hint, value)
     assert received(hint, plain) == value
-    assert json.loads(json.dumps(echo_of(hint, strict=True).signature.encode_result(value))) == plain
+    assert json.loads(json.dumps(echo_of(hint).signature.encode_result(value))) == plain
     assert bool(warned(caplog)) == is_other_class
 
 
@@ -384,7 +384,7 @@ def test_a_strict_task_accepts_a_value_that_arrives_equal(hint, value, is_other_
 )
 def test_equality_does_not_hide_a_lost_field_or_an_unrelated_class(hint, value, path):
     with pytest.raises(InvalidArgumentError) as refused:
-        sent(hint, value, strict=True)
+        sent(hint, value)
     assert refused.value.field == "payload.value" + path
 
 
@@ -398,22 +398,22 @@ class Article:
         self.tags = sorted(set(self.tags))
 
 
-def test_a_strict_task_only_warns_about_a_field_that_its_class_normalizes(caplog):
+def test_a_field_that_its_class_normalizes_only_gives_a_warning(caplog):
     article = changed(Article([]), tags=["b", "a", "b"])
-    assert received(Article, sent(Article, article, strict=True)) == Article(["a", "b"])
+    assert received(Article, sent(Article, article)) == Article(["a", "b"])
     assert warned(caplog) == ["payload.value.tags"]
-    plan = PlanBuilder("articles")
+    plan = new_app().plan("articles")
     article.views = plan.step("count", "count")
-    plan.call(echo_of(Article, strict=True), article)
+    plan.call(echo_of(Article), article)
     assert plan.document()["steps"][1]["needs"] == ["count"]
 
 
 def test_a_normalized_field_does_not_hide_another_change():
     with pytest.raises(InvalidArgumentError) as refused:
-        sent(Article, changed(Article([], {1: "a"}), tags=["b", "a"]), strict=True)
+        sent(Article, changed(Article([], {1: "a"}), tags=["b", "a"]))
     assert refused.value.field == "payload.value.extra.1"
     with pytest.raises(InvalidArgumentError) as refused:
-        sent(tuple[Article, Price], (changed(Article([]), tags=["b", "a"]), Price(1)), strict=True)
+        sent(tuple[Article, Price], (changed(Article([]), tags=["b", "a"]), Price(1)))
     assert refused.value.field == "payload.value[1].gross"
 
 
@@ -428,26 +428,20 @@ class Queued:
 
 def test_a_field_that_is_not_compared_does_not_excuse_the_fields_inside_it():
     with pytest.raises(InvalidArgumentError) as refused:
-        sent(Queued, Queued(Price(1)), strict=True)
+        sent(Queued, Queued(Price(1)))
     assert refused.value.field == "payload.value.item.gross"
 
 
-def test_only_an_app_refuses_a_changed_field_that_is_not_compared(caplog):
-    sent(Queued, Queued(), strict=True)
-    assert warned(caplog) == ["payload.value.loads"]
-
-    @Hive("shop", edition=2027).task
-    def load(value: Queued) -> None: ...
-
+def test_a_changed_field_that_is_not_compared_is_refused():
     with pytest.raises(InvalidArgumentError) as refused:
-        PlanBuilder("loads").call(load, Queued())
+        sent(Queued, Queued())
     assert refused.value.field == "payload.value.loads"
 
 
 def test_a_field_that_was_never_set_may_get_its_default(caplog):
     cat = Cat(name="Tom")
     del cat.lives
-    assert sent(Cat, cat, strict=True) == {"name": "Tom"}
+    assert sent(Cat, cat) == {"name": "Tom"}
     assert caplog.messages == []
 
 
@@ -458,7 +452,7 @@ def test_private_fields_may_form_a_cycle(caplog):
 
         _owner: Any = PrivateAttr(None)
 
-    assert sent(Node, Node(), strict=True) == {}
+    assert sent(Node, Node()) == {}
     assert caplog.messages == []
 
 
@@ -468,20 +462,20 @@ def test_the_comparison_leaves_the_json_alone():
         tags: Any
 
         def __post_init__(self):
-            self.tags.append("tag")
+            self.tags.sort()
 
-    assert sent(Tagged, Tagged([])) == echo_of(Tagged).signature.encode_result(Tagged([])) == {"tags": ["tag"]}
+    tagged = changed(Tagged([]), tags=["b", "a"])
+    assert sent(Tagged, tagged) == echo_of(Tagged).signature.encode_result(tagged) == {"tags": ["b", "a"]}
 
 
 @pytest.mark.parametrize(
     ("hint", "value", "path"),
-    [(Union[Dog, Wolf], Wolf(name="Rex"), ""), (Password, Password(text=SECRET), ".text"), (Line, Point(1), None)],
+    [(Union[Dog, Wolf], Wolf(name="Rex"), ""), (Password, Password(text=SECRET), ".text"), (Line, Point(1), "")],
 )
-def test_a_result_that_changes_warns_and_fails_only_a_strict_task(hint, value, path, caplog):
-    assert echo_of(hint).signature.encode_result(value)
-    assert warned(caplog) == ([] if path is None else ["result" + path])  # the receiver warns if it does not fit
-    with pytest.raises(InvalidArgumentError):
-        echo_of(hint, strict=True).signature.encode_result(value)
+def test_a_result_that_changes_is_refused(hint, value, path):
+    with pytest.raises(InvalidArgumentError) as refused:
+        echo_of(hint).signature.encode_result(value)
+    assert (refused.value.field, SECRET in str(refused.value)) == ("result" + path, False)
 
 
 def test_values_beside_steps_are_compared(caplog):
@@ -491,42 +485,42 @@ def test_values_beside_steps_are_compared(caplog):
     @task
     def bill(prices: list[Price], charges: list[Charge]) -> None: ...
 
-    plan = PlanBuilder("bills")
+    plan = new_app().plan("bills")
     step = plan.call(count)
     plan.call(bill, [Price(0, step), step["price"]], [step])
     assert warned(caplog) == []
-    plan.call(bill, [Price(1, step)], [step, Charge(cents=5)])
-    assert warned(caplog) == ["payload.prices[0].gross", "payload.charges[1].cents"]
+    assert refused_field(plan.call, bill, [Price(1, step)], [step]) == "payload.prices[0].gross"
+    assert refused_field(plan.call, bill, [], [step, Charge(cents=5)]) == "payload.charges[1].cents"
 
 
-def test_every_way_to_a_worker_keeps_aliases_and_reports_changes(hive_server, caplog):
+def test_every_way_to_a_worker_keeps_aliases_and_refuses_changes(hive_server):
     echo, charge = echo_of(Cleanup), Charge(cents=5)
     value = Cleanup(dry_run=True)
-    plan = PlanBuilder("cleanups")
+    plan = new_app().plan("cleanups")
     plan.call(echo, plan.call(echo, value))
-
-    def plain(once: Charge) -> None: ...
 
     @task
     def bill(item: Charge, scheduled: Optional[Charge] = None) -> None: ...
 
-    @task(strict=True)
-    def strict() -> Charge:
+    @task
+    def charged() -> Charge:
         return charge
 
-    with Worker(tasks=[echo, task(plain), strict]), HiveExecutor() as executor:
+    with Worker(tasks=[echo, charged]):
         assert echo.submit(value).result(SECONDS) == plan.submit().result(SECONDS) == value
         assert echo.with_options(items=[value]).submit().result(SECONDS) == [value]
-        list(executor.map(plain, [charge, charge]))
         with pytest.raises(TaskFailedError, match=r"result\.cents"):
-            strict.submit().result(SECONDS)
-    bill.with_options(items=[charge]).submit()
-    hive_server.client.set_schedule("bills", bill, {"item": {"cents": 1}, "scheduled": charge}, every=3600)
-    assert warned(caplog) == ["payload.once.cents", "payload.item.cents", "payload.scheduled.cents"]
+            charged.submit().result(SECONDS)
+    assert refused_field(bill.map, [charge, charge]) == "payload.item.cents"
+    assert refused_field(bill.with_options(items=[charge]).submit) == "payload.item.cents"
+    payload = {"item": {"cents": 1}, "scheduled": charge}
+    assert (
+        refused_field(hive_server.client.set_schedule, "bills", bill, payload, every=3600) == "payload.scheduled.cents"
+    )
 
 
 def test_a_replay_sees_the_steps_and_signals_that_the_first_run_saw(scene, caplog):  # noqa: F811
-    @scene.task
+    @scene.workflow
     def order(ctx):
         cleanup = yield ctx.step("cleanup", lambda: Cleanup(dry_run=True), result_type=Cleanup)
         charge = yield ctx.step("charge", lambda: Charge(cents=5), result_type=Charge)

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any, Dict
 
 import pytest
+from unprefixed import new_app, task
 from waiting_for import eventually
 
 from hive_orchestration import (
@@ -33,83 +34,83 @@ def result_of(task_id: str) -> Any:
 
 
 def test_plain_and_async_functions_return_results(hive_server: Server) -> None:
-    worker = Worker(capabilities=["python"], slots=2)
+    app = new_app(capabilities=["python"], slots=2)
 
-    @worker.task("plain")
+    @app.task("plain", prefix=False)
     def plain(script: str) -> Dict[str, str]:
         return {"ran": script, "thread": threading.current_thread().name}
 
-    @worker.task("async")
+    @app.task("async", prefix=False)
     async def in_loop(script: str) -> str:
         await asyncio.sleep(0)
         return threading.current_thread().name
 
-    with worker:
+    with app:
         assert result_of(create_task("plain", {"script": "a.py"}, required_capabilities=["python"]))["ran"] == "a.py"
         assert plain.submit("b.py").result(SECONDS)["thread"].startswith("hive-slot")
         assert in_loop.submit(script="c.py").result(SECONDS) == "hive-async"
 
 
 def test_a_lone_payload_parameter_gets_it_whole(hive_server: Server) -> None:
-    worker = Worker()
+    app = new_app()
 
-    @worker.task("echo")
+    @app.task("echo", prefix=False)
     def echo(ctx: Context, payload: Any) -> Any:
         assert ctx is current_context()
         return [ctx.task_type, ctx.attempt, payload]
 
-    with worker:
+    with app:
         for payload in ({"a": [1, None, "ü"]}, [1, 2], "text", 0):
             assert result_of(create_task("echo", payload)) == ["echo", 1, payload]
 
 
 def test_bytes_travel_both_ways(hive_server: Server) -> None:
-    worker = Worker()
+    app = new_app()
 
-    @worker.task("reverse")
+    @app.task("reverse", prefix=False)
     def reverse(payload: bytes) -> bytes:
         return payload[::-1]
 
-    with worker:
+    with app:
         assert result_of(create_task("reverse", b"\x00\x01\xff")) == b"\xff\x01\x00"
 
 
 def test_progress_and_logs_reach_the_node(hive_server: Server) -> None:
-    worker = Worker()
+    app = new_app()
     may_end = threading.Event()
 
-    @worker.task("slow")
+    @app.task("slow")
     def slow(ctx: Context) -> None:
         ctx.log("first")
         ctx.log("second\n")
         ctx.progress(0.5, "half")
         may_end.wait(SECONDS)
 
-    with worker:
+    with app:
         seen = hive_server.client
         handle = slow.submit()
         for event in get_async_event_bus().subscribe("task.progressed", task_id=handle.task_id, after="0"):
             assert event.task_id == handle.task_id
             break
-        task = seen.get_task(handle.task_id)
-        assert (task.status, task.progress, task.progress_message) == ("running", 0.5, "half")
+        running = seen.get_task(handle.task_id)
+        assert (running.status, running.progress, running.progress_message) == ("running", 0.5, "half")
         may_end.set()
         assert handle.result(SECONDS) is None
         assert seen.get_task_logs(handle.task_id) == "first\nsecond\n"
 
 
 def test_a_failure_is_tried_again_and_told_with_its_traceback(hive_server: Server) -> None:
-    worker = Worker()
+    app = new_app()
 
-    @worker.task(max_attempts=1)
+    @app.task(max_attempts=1)
     def broken(word: str) -> None:
         raise ValueError(word)
 
-    @worker.task()
+    @app.task
     def hopeless() -> None:
         raise TaskError("no use", is_retryable=False)
 
-    with worker:
+    with app:
         handle = broken.submit("no such word")
         with pytest.raises(TaskFailedError, match="ValueError: no such word") as failure:
             handle.result(SECONDS)
@@ -129,12 +130,12 @@ def test_a_failure_is_tried_again_and_told_with_its_traceback(hive_server: Serve
     ],
 )
 def test_a_payload_that_does_not_fit_fails_for_good(payload: Any, told: str, hive_server: Server) -> None:
-    worker = Worker()
+    app = new_app()
 
-    @worker.task()
+    @app.task(prefix=False)
     def resize(path: str, width: int = 800) -> None: ...
 
-    with worker, pytest.raises(TaskFailedError) as failure:
+    with app, pytest.raises(TaskFailedError) as failure:
         result_of(create_task("resize", payload))
     assert all(word in str(failure.value) for word in told.split(": "))
     assert failure.value.task["attempt"] == 1
@@ -149,20 +150,20 @@ class MuteTaskError(MuteError, TaskError): ...
 
 
 def test_an_exception_that_cannot_be_told_fails_its_task_alone(hive_server: Server) -> None:
-    worker = Worker(slots=1)
+    app = new_app(slots=1)
 
-    @worker.task(max_attempts=1)
+    @app.task(max_attempts=1)
     def broken(is_task_error: bool) -> None:
         raise MuteTaskError("") if is_task_error else MuteError()
 
-    with worker:
+    with app:
         for is_task_error, told in ((False, "MuteError"), (True, "MuteTaskError")):
             with pytest.raises(TaskFailedError, match=f": {told}$"):
                 broken.submit(is_task_error).result(SECONDS)
 
 
 def test_workers_without_names_work_side_by_side(hive_server: Server) -> None:
-    first, second = Worker(), Worker()
+    first, second = new_app(), new_app()
     first.add(print_nothing)
     second.add(result_of)
     with first, second:
@@ -173,44 +174,44 @@ def test_workers_without_names_work_side_by_side(hive_server: Server) -> None:
 
 
 def test_a_coroutine_returned_by_mistake_is_no_result(hive_server: Server) -> None:
-    worker = Worker()
+    app = new_app()
 
     async def inner() -> int:
         return 1
 
-    @worker.task()
+    @app.task
     def forgotten() -> Any:
         return inner()
 
-    with worker, pytest.raises(TaskFailedError, match="returned a coroutine: declare it as async def"):
+    with app, pytest.raises(TaskFailedError, match="returned a coroutine: declare it as async def"):
         forgotten.submit().result(SECONDS)
 
 
 def test_a_result_that_is_no_json_fails_for_good(hive_server: Server) -> None:
-    worker = Worker()
+    app = new_app()
 
-    @worker.task()
+    @app.task
     def strange() -> Any:
         return {1, 2}
 
     with (
-        worker,
+        app,
         pytest.raises(TaskFailedError, match="the result cannot be serialized as JSON: a set is not JSON serializable"),
     ):
         strange.submit().result(SECONDS)
 
 
 def test_texts_that_are_no_unicode_do_no_harm(hive_server: Server) -> None:
-    worker = Worker()
+    app = new_app()
 
-    @worker.task(max_attempts=1)
+    @app.task(max_attempts=1)
     def name_of_file(ctx: Context, fails: bool) -> str:
         ctx.log("caf\udce9")
         if fails:
             raise ValueError("caf\udce9")
         return "caf\udce9"
 
-    with worker:
+    with app:
         for fails, told in ((True, r"ValueError: caf\\udce9"), (False, "the result cannot be serialized as JSON")):
             handle = name_of_file.submit(fails)
             with pytest.raises(TaskFailedError, match=told):
@@ -219,17 +220,17 @@ def test_texts_that_are_no_unicode_do_no_harm(hive_server: Server) -> None:
 
 
 def test_cancel_reaches_both_kinds_of_functions(hive_server: Server) -> None:
-    worker = Worker(slots=2)
+    app = new_app(slots=2)
     begun = threading.Semaphore(0)
     ends = []
 
-    @worker.task()
+    @app.task
     def plain(ctx: Context) -> None:
         begun.release()
         ends.append(ctx.canceled.wait(SECONDS))
         ctx.raise_if_canceled()
 
-    @worker.task()
+    @app.task
     async def in_loop() -> None:
         begun.release()
         try:
@@ -238,7 +239,7 @@ def test_cancel_reaches_both_kinds_of_functions(hive_server: Server) -> None:
             ends.append(True)
             raise
 
-    with worker:
+    with app:
         for handle in (plain.submit(), in_loop.submit()):
             assert begun.acquire(timeout=SECONDS)
             handle.cancel()
@@ -248,16 +249,16 @@ def test_cancel_reaches_both_kinds_of_functions(hive_server: Server) -> None:
 
 
 def test_a_running_task_outlives_its_node(hive_server: Server) -> None:
-    worker = Worker()
+    app = new_app()
     begun, may_end = threading.Event(), threading.Event()
 
-    @worker.task()
+    @app.task
     def patient(ctx: Context) -> int:
         begun.set()
         may_end.wait(SECONDS)
         return ctx.attempt
 
-    with worker:
+    with app:
         handle = patient.submit()
         assert begun.wait(SECONDS)
         hive_server.kill()
@@ -268,16 +269,16 @@ def test_a_running_task_outlives_its_node(hive_server: Server) -> None:
 
 WORKER = """
 import sys
-from hive_orchestration import Worker
-worker = Worker("drained", slots=1)
+from hive_orchestration import Hive
+app = Hive("shop", edition=2028, worker_name="drained", slots=1)
 
-@worker.task()
+@app.task(prefix=False)
 def work() -> str:
     print("begun", flush=True)
     sys.stdin.read()
     return "done"
 
-worker.run()
+app.run()
 print("ended", flush=True)
 """
 
@@ -305,8 +306,7 @@ def test_sigterm_lets_running_tasks_end(hive_server: Server, tmp_path: Path) -> 
 def test_a_worker_is_refused_with_the_reason(hive_server: Server) -> None:
     with pytest.raises(InvalidArgumentError, match="slots"):
         Worker(slots=0)
-    worker = Worker("x" * 200)
-    worker.add(print_nothing)
+    worker = Worker("x" * 200, tasks=[task(print_nothing)])
     with pytest.raises(InvalidArgumentError, match="name"):
         worker.run()
 

@@ -5,9 +5,10 @@ import json
 import pytest
 from fake_node import FakeNode
 from scripted_node import Script, assignment
+from unprefixed import task
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import File, TaskError, Worker, task
+from hive_orchestration import File, TaskError, Worker
 from hive_orchestration.reports.advice import advice_for
 
 FAILURE = {"action": "fail_attempt", "message": "as advised", "is_retryable": True}
@@ -23,7 +24,7 @@ def ends_after(job, advice, **assigned):
         return {"status": {"code": "internal", "message": "no"}, "advice": waiting.pop(0)} if waiting else {}
 
     script = Script(lambda reports: {"items": list(map(item_for, reports))})
-    with FakeNode(script) as node, Worker(tasks=[job], url=node.url) as worker:
+    with FakeNode(script) as node, Worker(tasks=[task(job)], url=node.url) as worker:
         script.claims.put([{**assignment(1), **assigned}])
         eventually(lambda: script.reports and not worker._engine._held, "the worker has forgotten the attempt")
     return [(kind, one[kind]) for one in script.reports for kind in ("completed", "failed", "canceled") if kind in one]
@@ -81,7 +82,7 @@ def test_only_the_refused_failure_loses_a_field():
         return [report["failed"] for report in script.reports if "failed" in report]
 
     script = Script(on_reports)
-    with FakeNode(script) as node, Worker(tasks=[job], url=node.url):
+    with FakeNode(script) as node, Worker(tasks=[task(job)], url=node.url):
         script.claims.put([assignment(1)])
         eventually(lambda: len(failures()) == 2, "the failure is sent again")
         script.claims.put([assignment(2)])

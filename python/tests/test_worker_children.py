@@ -15,22 +15,23 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
+from unprefixed import new_app, task
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import Context, InvalidArgumentError, Worker, create_task, get_client, get_task, task
+from hive_orchestration import Context, InvalidArgumentError, Worker, create_task, get_client, get_task
 from hive_orchestration.worker import child
 
 APP = """
 import atexit, os, socket
 from pathlib import Path
-from hive_orchestration import Worker, create_task, set_client, Client, task
+from hive_orchestration import Hive, create_task, set_client, Client
 
 database = socket.socket()
 database.bind(("127.0.0.1", 0))
 hooks = []
 atexit.register(Path(f"exited-{os.getpid()}").touch)
 
-@task
+@Hive("shop", edition=2028).task(prefix=False)
 def describe():
     print("captured")
     return {"pid": os.getpid(), "port": database.getsockname()[1], "hooks": hooks, "child": create_task("unused")}
@@ -39,8 +40,8 @@ def around(ctx):
     hooks.append("around")
     yield
 
-def new_worker(**options):
-    worker = Worker(tasks=[describe], processes=1, tasks_per_process_max=1, capture_output=True, **options)
+def new_worker():
+    worker = Hive("shop", edition=2028, tasks=[describe], processes=1, tasks_per_process_max=1, capture_output=True)
     worker.around_task(around)
     return worker
 """
@@ -73,9 +74,9 @@ def check_spawned(folder, results, hooks):
 @pytest.mark.parametrize(
     ("setup", "hooks"),
     [
-        ('worker = new_worker(start_method="spawn")\nworker.on_start(lambda: hooks.append("start"))\nGUARD', ["start"]),
-        ('GUARD\n    worker = new_worker(start_method="spawn")', []),
-        ('worker = new_worker(start_method="spawn")\nGUARD\n    worker.around_task(around)', ["around"]),
+        ('worker = new_worker()\nworker.on_start(lambda: hooks.append("start"))\nGUARD', ["start"]),
+        ("GUARD\n    worker = new_worker()", []),
+        ("worker = new_worker()\nGUARD\n    worker.around_task(around)", ["around"]),
     ],
     ids=["global worker", "worker under the guard", "hook under the guard"],
 )
@@ -87,16 +88,18 @@ def test_spawned_children_import_a_script_themselves(hive_server, tmp_path, setu
 
 
 FAILING = """
-from hive_orchestration import TaskFailedError, Worker, task
+from hive_orchestration import Hive, TaskFailedError
+
+app = Hive("shop", edition=2028, processes=1)
 
 class Declined(Exception): ...
 
-@task(max_attempts=1)
+@app.task(max_attempts=1)
 def pay():
     raise Declined
 
 if __name__ == "__main__":
-    with Worker(tasks=[pay], processes=1, start_method="spawn"):
+    with app:
         try:
             pay.submit().result(timeout=60)
         except TaskFailedError as failure:
@@ -115,7 +118,7 @@ def test_the_command_line_spawns_children_with_connections_of_their_own(hive_ser
     with socket.create_server(("127.0.0.1", 0)) as database:
         connect = f"database = socket.create_connection({database.getsockname()})\n"
         (tmp_path / "app.py").write_text(APP + connect + "worker = new_worker()\n")
-        command = [sys.executable, "-m", "hive_orchestration", "worker", "app", "--start-method=spawn"]
+        command = [sys.executable, "-m", "hive_orchestration", "worker", "app"]
         environment = {**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)}
         with subprocess.Popen(command, cwd=tmp_path, env=environment, stderr=subprocess.PIPE, text=True) as worker:
             try:
@@ -130,7 +133,7 @@ def test_the_command_line_spawns_children_with_connections_of_their_own(hive_ser
 
 @pytest.mark.long
 def test_a_script_without_a_guard_is_told_to_add_one(hive_server, tmp_path):
-    ended = run_script(tmp_path, APP + 'new_worker(start_method="spawn").run()')
+    ended = run_script(tmp_path, APP + "new_worker().run()")
     assert ended.returncode == 1
     assert 'start the worker under if __name__ == "__main__"' in ended.stderr
 
@@ -140,7 +143,7 @@ def test_a_function_that_no_child_can_import_is_refused_at_the_start():
         pass
 
     with pytest.raises(InvalidArgumentError, match=r"cannot import a task function.*local.*top level of a module"):
-        Worker(tasks=[local], processes=1, start_method="spawn").start()
+        new_app(tasks=[local], processes=1).start()
     with pytest.raises(InvalidArgumentError, match=r'"fork" or "spawn".*start_method'):
         Worker(processes=1, start_method="clone")
     with pytest.raises(InvalidArgumentError, match=r"only applies to process mode.*start_method"):
@@ -153,7 +156,7 @@ def nothing():
 
 
 def test_each_inherited_connection_gets_one_warning(hive_server, tmp_path, caplog, request):
-    worker = Worker(tasks=[nothing], processes=2, tasks_per_process_max=1)
+    worker = Worker(tasks=[nothing], processes=2, start_method="fork", tasks_per_process_max=1)
     with contextlib.ExitStack() as files:
         server = files.enter_context(socket.create_server(("127.0.0.1", 0)))
         *shared, reopened = (files.enter_context(socket.create_connection(server.getsockname())) for _ in range(3))
@@ -182,10 +185,10 @@ def test_each_inherited_connection_gets_one_warning(hive_server, tmp_path, caplo
 
 
 def test_a_child_runs_its_own_exit_handlers_and_no_inherited_one(hive_server, tmp_path, request):
-    worker = Worker(processes=1, tasks_per_process_max=2)
+    app = new_app(processes=1, start_method="fork", tasks_per_process_max=2)
     kept = []
 
-    @worker.task
+    @app.task
     def register(number: int):
         atexit.register((tmp_path / f"own-{number}").touch)
         kept.append(tempfile.TemporaryDirectory(dir=tmp_path))
@@ -193,7 +196,7 @@ def test_a_child_runs_its_own_exit_handlers_and_no_inherited_one(hive_server, tm
     inherited = atexit.register((tmp_path / "inherited").touch)
     request.addfinalizer(lambda: atexit.unregister(inherited))
     with tempfile.TemporaryDirectory(dir=tmp_path) as folder:
-        with worker:
+        with app:
             for number in range(3):
                 register.submit(number).result(timeout=SECONDS)
         assert {path.name for path in tmp_path.iterdir()} == {"own-0", "own-1", "own-2", Path(folder).name}
@@ -201,25 +204,25 @@ def test_a_child_runs_its_own_exit_handlers_and_no_inherited_one(hive_server, tm
 
 def test_a_replaced_child_finishes_its_threads_while_the_next_task_runs(hive_server, tmp_path, monkeypatch):
     monkeypatch.setattr(child, "THREADS_SECONDS", SECONDS)
-    worker = Worker(processes=1, tasks_per_process_max=1)
+    app = new_app(processes=1, start_method="fork", tasks_per_process_max=1)
     pool = ThreadPoolExecutor(1)
 
     def send(name):
         eventually((tmp_path / "go").exists, "the next task has run")
         (tmp_path / name).touch()
 
-    @worker.task
+    @app.task
     def hand_over():
         threading.Thread(target=send, args=["thread"]).start()
         for name in ("running", "queued"):
             pool.submit(send, name)
         atexit.register(lambda: (tmp_path / "seen").write_text(" ".join(sorted(os.listdir(tmp_path)))))
 
-    @worker.task
+    @app.task
     def release():
         (tmp_path / "go").touch()
 
-    with worker:
+    with app:
         hand_over.submit().result(timeout=SECONDS)
         release.submit().result(timeout=SECONDS)
     assert (tmp_path / "seen").read_text() == "go queued running thread"
@@ -230,16 +233,16 @@ def test_a_thread_that_never_ends_is_named_and_dropped(hive_server, tmp_path, mo
     monkeypatch.setattr(child, "THREADS_SECONDS", 0.01)
     monkeypatch.setattr(child, "_ONE_TASK_THREADS_SECONDS", 0.01)
     (tmp_path / "memory.limit_in_bytes").touch()
-    worker = Worker(processes=1, cgroup=str(tmp_path), resources={"memory": "1GiB"})
+    app = new_app(processes=1, start_method="fork", cgroup=str(tmp_path), resources={"memory": "1GiB"})
 
-    @worker.task(resources={"memory": "32MiB"} if is_for_one_task else None)
+    @app.task(resources={"memory": "32MiB"} if is_for_one_task else None)
     def leave():
         logging.root.addHandler(logging.FileHandler(tmp_path / "log"))
         threading.Thread(target=threading.Event().wait, name="poller").start()
         atexit.register((tmp_path / "exited").touch)
         return 1
 
-    with worker:
+    with app:
         assert leave.submit().result(timeout=SECONDS) == 1
     assert "threads=poller" in (tmp_path / "log").read_text()
     assert (tmp_path / "exited").exists()
@@ -250,18 +253,21 @@ def test_a_thread_that_never_ends_is_named_and_dropped(hive_server, tmp_path, mo
 def test_an_attempt_fails_if_a_subprocess_was_killed_for_memory(hive_server, tmp_path, is_durable):
     """A folder stands for a cgroup of version 1, and the task writes there what the kernel would."""
     (tmp_path / "memory.limit_in_bytes").touch()
-    worker = Worker(processes=1, cgroup=str(tmp_path), resources={"memory": "1GiB"})
+    app = new_app(processes=1, start_method="fork", cgroup=str(tmp_path), resources={"memory": "1GiB"})
 
     def count_lines():
         for group in tmp_path.glob("hive-*"):
             (group / "memory.oom_control").write_text("oom_kill_disable 0\nunder_oom 0\noom_kill 1\n")
         return 0
 
-    @worker.task(resources={"memory": "32MiB"}, max_attempts=1)
+    @(app.workflow if is_durable else app.task)(resources={"memory": "32MiB"}, max_attempts=1)
     def pipeline(ctx: Context):
         return ctx.step("count", count_lines) if is_durable else count_lines()
 
-    with worker:
-        ended = get_task(pipeline.submit().task_id, wait=SECONDS)
-    assert (ended.state, ended.message) == ("failed", "out of memory: killed at its limit of 32MiB")
-    assert not get_client().get_journal(ended.id)
+    with app:
+        task_id = pipeline.submit().task_id
+        eventually(lambda: (seen := get_task(task_id)).is_final or seen.is_parked, "the attempt has ended")
+    ended = get_task(task_id)
+    assert (ended.state, ended.is_parked) == (("scheduled", True) if is_durable else ("failed", False))
+    assert ended.message.endswith("out of memory: killed at its limit of 32MiB")
+    assert not any(entry.outcome for entry in get_client().get_journal(task_id))

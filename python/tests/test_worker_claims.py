@@ -6,9 +6,10 @@ from types import SimpleNamespace
 
 import pytest
 from lossy_proxy import LossyProxy
+from unprefixed import task
 from waiting_for import SECONDS
 
-from hive_orchestration import Worker, task
+from hive_orchestration import Worker
 from hive_orchestration.errors import UnavailableError
 from hive_orchestration.messages.exchange import Reply
 from hive_orchestration.worker.session import Session

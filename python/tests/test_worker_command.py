@@ -9,21 +9,23 @@ from datetime import timedelta
 
 import pytest
 from test_commands import command
+from unprefixed import task
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import InvalidArgumentError, Worker, outbox, task
+from hive_orchestration import InvalidArgumentError, Worker, outbox
 from hive_orchestration.__main__ import main
 from hive_orchestration.commands.flags import add_worker_flags, worker_arguments
 from hive_orchestration.commands.loading import find_worker
 
 SOURCES = {
-    "of_mail": "@task(cron='0 3 29 2 *')\ndef send(): return 'sent'",
-    "of_shop": "import of_mail\nurgent = of_mail.send.with_options(priority=9)\n@task\ndef sell(): return 'sold'",
-    "of_clash": "@task\ndef send(): ...",
-    "of_base": "worker = Worker(capabilities=['own'])",
-    "of_user": "from of_base import worker\n@worker.task\ndef greet(): return 'hello'",
-    "of_other": "worker = Worker()",
-    "inner/of_mail": "@task\ndef hidden(): ...",
+    "of_base": "app = Hive('shop', edition=2028, capabilities=['own'])",
+    "of_mail": "from of_base import app\n@app.task(cron='0 3 29 2 *')\ndef send(): return 'sent'",
+    "of_shop": "import of_base, of_mail\nurgent = of_mail.send.with_options(priority=9)\n"
+    "@of_base.app.task(prefix=False)\ndef sell(): return 'sold'",
+    "of_clash": "from of_base import app\n@app.task\ndef send(): ...",
+    "of_user": "from of_base import app\n@app.task\ndef greet(): return 'hello'",
+    "of_other": "app = Hive('other', edition=2028)",
+    "inner/of_mail": "from of_base import app\n@app.task\ndef hidden(): ...",
 }
 
 
@@ -36,7 +38,7 @@ def sell():
 def project(tmp_path, monkeypatch):
     (tmp_path / "inner").mkdir()
     for name, source in SOURCES.items():
-        (tmp_path / f"{name}.py").write_text(f"from hive_orchestration import Worker, task\n{source}\n")
+        (tmp_path / f"{name}.py").write_text(f"from hive_orchestration import Hive\n{source}\n")
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(sys, "path", list(sys.path))
     yield tmp_path
@@ -57,12 +59,12 @@ def waiting_row(tmp_path):
 @pytest.mark.long
 def test_a_spawning_worker_of_several_modules_declares_and_relays(hive_server, project, waiting_row):
     client, (url, find) = hive_server.client, waiting_row
-    words = "worker of_shop of_base of_user of_mail.py --processes 1 --start-method spawn --app shop --outbox"
+    words = "worker of_shop of_base of_user of_mail.py --processes 1 --outbox"
     with command(project, *words.split(), url) as (process, output):
         (schedule,) = eventually(client.list_schedules, "the schedule exists")
         assert not schedule.spec["task"].get("priority")
         assert client.get_task(client.trigger_schedule("shop.send")[0], wait=SECONDS).result == "sent"
-        greeting = client.create_task("greet", required_capabilities=["own"])
+        greeting = client.create_task("shop.greet", required_capabilities=["own"])
         assert client.get_task(greeting, wait=SECONDS).result == "hello"
         assert eventually(find, "the row is relayed").result(SECONDS) == "sold"
     assert process.returncode == 0, output()
@@ -103,8 +105,7 @@ def test_modules_that_do_not_fit_together_are_named(project, targets, message):
 def test_flags_reach_the_worker_that_dev_starts():
     parser = argparse.ArgumentParser()
     add_worker_flags(parser)
-    words = "--processes 2 --queue a --queue b --label k=v=w --lifetime 1h --no-schedules --capture-output --app x"
-    words += " --no-sentry"
+    words = "--processes 2 --queue a --queue b --label k=v=w --lifetime 1h --no-schedules --capture-output --no-sentry"
     parsed = parser.parse_args(words.split())
     assert parser.parse_args(worker_arguments(vars(parsed))) == parsed
 

@@ -9,17 +9,17 @@ from contextlib import suppress
 
 import pytest
 from programs import ended_task, hivectl, running
+from unprefixed import new_app
 from waiting_for import SECONDS, eventually, is_alive
 
-from hive_orchestration import Worker
 from hive_orchestration.testing import Server
 
 FUNCTIONS = """
 import asyncio, os, subprocess, sys, threading
 from pathlib import Path
-from hive_orchestration import Worker
+from hive_orchestration import Hive
 
-worker = Worker(processes=1, kill_grace=0.1, resources={"gpus": "[0]", "seats": 1})
+app = Hive("shop", edition=2028, processes=1, kill_grace=0.1, resources={"gpus": "[0]", "seats": 1})
 
 def note(path, *pids):
     Path(path + ".new").write_text(" ".join(map(str, pids)))
@@ -38,20 +38,20 @@ def hang(path, *pids):
     note(path, *pids)
     threading.Event().wait()
 
-@worker.task("completes")
+@app.task("completes", prefix=False)
 def completes(path):
     note(path, start_child(), start_orphan())
 
-@worker.task("hangs")
+@app.task("hangs", prefix=False)
 def hangs(path):
     hang(path, start_child(), start_orphan())
 
-@worker.task("crashes")
+@app.task("crashes", prefix=False)
 def crashes(path):
     note(path, start_orphan())
     os._exit(1)
 
-@worker.task("awaits_thread")
+@app.task("awaits_thread", prefix=False)
 async def awaits_thread(path):
     await asyncio.to_thread(hang, path, os.getpid(), start_orphan())
 """
@@ -116,10 +116,10 @@ def test_a_thread_keeps_the_gpu_only_if_its_async_task_was_stopped(is_canceled):
             await job
 
     with Server(environment={"HIVE_TASKS_CANCEL_GRACE_MS": "1"}) as server:
-        client, worker = server.client, Worker(url=server.url, slots=2, resources={"gpus": ["a"]})
-        worker.task("first")(first)
-        worker.task("second")(has_thread_ended)
-        with worker:
+        client, app = server.client, new_app(url=server.url, slots=2, resources={"gpus": ["a"]})
+        app.task("first", prefix=False)(first)
+        app.task("second", prefix=False)(has_thread_ended)
+        with app:
             try:
                 task = client.create_task("first", resources={"gpus": 1})
                 assert has_begun.wait(SECONDS)

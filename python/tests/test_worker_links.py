@@ -11,6 +11,7 @@ import pytest
 from fake_node import FakeNode
 from lossy_proxy import LossyProxy
 from scripted_node import Script, assignment
+from unprefixed import new_app, task
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import Client, Context, Worker
@@ -45,7 +46,7 @@ def test_other_tasks_end_while_a_large_result_is_on_its_way():
             has_arrived.wait(SECONDS)
         return script(action, place, body)
 
-    with FakeNode(answer) as node, Worker(tasks=[job], url=node.url):
+    with FakeNode(answer) as node, Worker(tasks=[task(job)], url=node.url):
         script.claims.put([assignment(LARGE)])
         assert is_sending.wait(SECONDS)
         assert any("log" in report for report in script.reports)
@@ -65,7 +66,7 @@ def test_a_result_that_the_node_never_reads_in_time_fails_its_attempt(monkeypatc
             return 408, {"code": "deadline_exceeded"}
         return script(action, place, body)
 
-    with FakeNode(answer) as node, Worker(tasks=[job], url=node.url):
+    with FakeNode(answer) as node, Worker(tasks=[task(job)], url=node.url):
         script.claims.put([assignment(LARGE)])
         (failed,) = eventually(lambda: [one["failed"] for one in script.reports if "failed" in one], "it has failed")
     assert (len(tries), failed["is_retryable"], "link is too slow" in failed["message"]) == (2, True, True)
@@ -122,7 +123,7 @@ def test_a_stopping_worker_does_not_wait_for_a_stalled_report(monkeypatch):
             is_over.wait(2 * SECONDS)
         return script(action, place, body)
 
-    with FakeNode(answer) as node, Worker(tasks=[job], url=node.url) as worker:
+    with FakeNode(answer) as node, Worker(tasks=[task(job)], url=node.url) as worker:
         script.claims.put([assignment(1)])
         assert is_stalled.wait(SECONDS)
         worker.stop()
@@ -159,7 +160,7 @@ def test_after_a_silence_a_task_with_a_free_slot_waits_for_an_answer():
             may_answer.wait(SECONDS)
         return script(action, place, body)
 
-    with FakeNode(answer) as node, Worker(tasks=[job], url=node.url) as worker:
+    with FakeNode(answer) as node, Worker(tasks=[task(job)], url=node.url) as worker:
         assert is_stalled.wait(SECONDS)
         session = worker._engine._registration.wait_open(0)
         session.heard_at, session.grace = -math.inf, SECONDS
@@ -184,7 +185,7 @@ def test_after_a_silence_during_its_download_a_task_waits_for_an_answer(monkeypa
     def holds_leases(_registration):
         if is_silent.is_set() and next(checks) == 2:  # the worker has asked in vain twice
             if not is_kept:
-                worker._engine._heed_cancels([assignment(1)])
+                app._engine._heed_cancels([assignment(1)])
             answered.touch()
         return not is_silent.is_set() or answered.exists()
 
@@ -202,9 +203,9 @@ def test_after_a_silence_during_its_download_a_task_waits_for_an_answer(monkeypa
     monkeypatch.setattr(Registration, "holds_leases", holds_leases)
     spec = {"type": "job", "input_files": [{"path": "in", "file": {"tree": "a" * 64}}]}
     with FakeNode(answer) as node:
-        worker = Worker(url=node.url, **({"processes": 1} if mode == "processes" else {}))
-        worker.task("job")(on_loop if mode == "async" else on_thread)
-        with worker:
+        app = new_app(url=node.url, **({"processes": 1, "start_method": "fork"} if mode == "processes" else {}))
+        app.task("job", prefix=False)(on_loop if mode == "async" else on_thread)
+        with app:
             script.claims.put([{**assignment(1), "spec": spec}])
             assert eventually(ends, "the task has ended") == [end]
 
@@ -220,7 +221,7 @@ def test_a_task_that_waited_for_a_blocked_event_loop_checks_for_a_silence(monkey
         return checks[:]
 
     monkeypatch.setattr(Registration, "holds_leases", holds_leases)
-    with FakeNode(script) as node, Worker(tasks=[job], url=node.url):
+    with FakeNode(script) as node, Worker(tasks=[task(job)], url=node.url):
         script.claims.put([assignment(1)])
         eventually(script.completed, "the task has ended")
     assert [one["completed"]["result"] for one in script.reports if "completed" in one] == [[True, False, False, True]]
@@ -240,4 +241,4 @@ def test_a_change_is_not_sent_on_a_connection_that_was_closed_while_idle(hive_se
         proxy.cut()
         create_once("after")
         asyncio.run(create_twice())
-    assert sorted(task.task_type for task in hive_server.client.list_tasks()) == ["after", "after", "before", "before"]
+    assert sorted(one.task_type for one in hive_server.client.list_tasks()) == ["after", "after", "before", "before"]

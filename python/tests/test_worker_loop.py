@@ -4,9 +4,10 @@ import asyncio
 import contextvars
 
 import pytest
+from unprefixed import task, workflow
 from waiting_for import SECONDS
 
-from hive_orchestration import Suspended, Worker, task
+from hive_orchestration import Suspended, Worker
 
 tenant = contextvars.ContextVar("tenant", default=None)
 
@@ -41,7 +42,7 @@ def test_async_tasks_that_arrive_together_have_their_own_context_variables(hive_
 def test_a_call_that_is_awaited_after_its_function_has_ended_does_not_hang(hive_server):
     left = []
 
-    @task
+    @workflow
     async def leave(ctx):
         await ctx.step("first", asyncio.sleep, 0)
         left.append(ctx.signal("never"))

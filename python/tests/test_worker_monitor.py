@@ -30,7 +30,7 @@ from hive_orchestration import Hive
 from hive_orchestration.worker import exiting, watchdog
 
 exiting.THREADS_SECONDS = 0.1
-app = Hive("shop", edition=int(os.environ.get("EDITION", 2028)), slots=4, kill_grace=0.05)
+app = Hive("shop", edition=2028, slots=4, kill_grace=0.05)
 
 exec(os.environ.get("AT_IMPORT", ""))
 
@@ -372,10 +372,9 @@ def test_a_silent_task_beside_a_hung_handler_runs_once_and_then_the_process_ends
         assert "hung=1: one has not ended in time" in worker.output()
 
 
-@pytest.mark.parametrize("edition", ["2027", pytest.param("2028", marks=pytest.mark.long)])
-def test_the_command_refuses_an_import_that_replaces_threads(hive_server, tmp_path, edition) -> None:
+def test_the_command_refuses_an_import_that_replaces_threads(hive_server, tmp_path) -> None:
     at_import = "from gevent import monkey; monkey.patch_all()"
-    with program(tmp_path, *COMMAND, AT_IMPORT=at_import, EDITION=edition) as worker:
+    with program(tmp_path, *COMMAND, AT_IMPORT=at_import) as worker:
         assert worker.process.wait(START_SECONDS) == 1
         assert "an import has replaced Python's threads" in worker.output()
 
@@ -536,9 +535,8 @@ def test_the_command_and_its_worker_die_together(hive_server, tmp_path, victim) 
         eventually(lambda: not is_alive(pid), "the worker has died")
 
 
-@pytest.mark.parametrize(("words", "more"), [(COMMAND, {"EDITION": "2027"}), (("app.py",), {"NO_PROCESSES": "1"})])
-def test_a_worker_without_a_monitor_has_no_further_process(hive_server, tmp_path, words, more) -> None:
-    with program(tmp_path, *words, **more) as worker:
+def test_a_worker_without_a_monitor_has_no_further_process(hive_server, tmp_path) -> None:
+    with program(tmp_path, "app.py", NO_PROCESSES="1") as worker:
         assert (worker_pid(), _children_of(worker.process.pid)) == (worker.process.pid, set())
 
 

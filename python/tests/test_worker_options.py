@@ -8,17 +8,16 @@ from typing import List
 
 import pytest
 from lossy_proxy import LossyProxy
+from unprefixed import new_app, task
 
 from hive_orchestration import (
     Context,
     DeadlineExceededError,
     Handle,
-    HiveExecutor,
     TaskCanceledError,
     Worker,
     create_task,
     get_client,
-    task,
 )
 from hive_orchestration.testing import Server
 
@@ -28,14 +27,14 @@ SECONDS = 10.0
 def test_a_worker_is_seen_as_it_was_made(hive_server: Server) -> None:
     token = (hive_server.folder / "data" / "token").read_text().strip()
     with LossyProxy(hive_server.url) as proxy:
-        worker = Worker("w", role="trainer", labels={"zone": "a"}, slots=2, url=proxy.url, token=token)
+        app = new_app(worker_name="w", role="trainer", labels={"zone": "a"}, slots=2, url=proxy.url, token=token)
 
-        @worker.task()
+        @app.task(prefix=False)
         def see() -> List[str]:
             return [task.id for task in get_client().list_tasks(worker_id=get_client().get_worker("w").id)]
 
-        with worker:
-            assert worker.wait_active(SECONDS)
+        with app:
+            assert app.wait_active(SECONDS)
             known = get_client().get_worker("w")
             assert (known.role, known.labels, known.slots, known.task_types) == ("trainer", {"zone": "a"}, 2, ["see"])
             handle = see.submit()
@@ -45,13 +44,13 @@ def test_a_worker_is_seen_as_it_was_made(hive_server: Server) -> None:
 
 def test_a_task_goes_to_a_worker_with_the_labels_that_it_asks_for(hive_server: Server) -> None:
     def make(zone: str) -> Worker:
-        worker = Worker(zone, labels={"zone": zone}, slots=4)
+        app = new_app(worker_name=zone, labels={"zone": zone}, slots=4)
 
-        @worker.task("where")
+        @app.task("where", prefix=False)
         def where() -> str:
             return zone
 
-        return worker
+        return app
 
     with make("a"), make("b"):
         ids = [create_task("where", worker_selector={"zone": zone}) for zone in "abba"]
@@ -60,55 +59,55 @@ def test_a_task_goes_to_a_worker_with_the_labels_that_it_asks_for(hive_server: S
 
 @pytest.mark.parametrize("way", ["drain_timeout", "stop"])
 def test_what_runs_too_long_is_canceled_when_the_worker_ends(way: str, hive_server: Server) -> None:
-    worker = Worker(drain_timeout=0.1 if way == "drain_timeout" else 60)
+    app = new_app(drain_timeout=0.1 if way == "drain_timeout" else 60)
     begun = threading.Event()
     canceled: List[bool] = []
 
-    @worker.task()
+    @app.task
     def endless(ctx: Context) -> None:
         begun.set()
         canceled.append(ctx.canceled.wait(SECONDS))
         ctx.raise_if_canceled()
 
-    worker.start()
+    app.start()
     handle = endless.submit()
     assert begun.wait(SECONDS)
     if way == "stop":
-        worker.stop()
+        app.stop()
     else:
-        worker.drain()
-    assert worker.wait(SECONDS)
+        app.drain()
+    assert app.wait(SECONDS)
     assert canceled == [True]
     assert not handle.is_done()  # another worker shall do it
 
 
 @pytest.mark.long
 def test_without_prefetch_a_worker_holds_no_more_than_its_slots(hive_server: Server) -> None:
-    worker = Worker(slots=2, prefetch_max=0)
+    app = new_app(slots=2, prefetch_max=0)
 
-    @worker.task()
+    @app.task(prefix=False)
     def short() -> None: ...
 
-    @worker.task()
+    @app.task(prefix=False)
     def count_held() -> int:
         return len(get_client().list_tasks(status="running"))
 
     calls = [{"task_type": "short"}] * 30 + [{"task_type": "count_held"}]
-    with worker:
+    with app:
         ids = get_client().create_tasks(calls * 10)
         held = [Handle[int](task_id, get_client()).result(SECONDS) for task_id in ids[30::31]]
     assert set(held) <= {1, 2}
 
 
 def test_a_log_keeps_both_streams(hive_server: Server) -> None:
-    worker = Worker()
+    app = new_app()
 
-    @worker.task()
+    @app.task
     def speak(ctx: Context) -> None:
         ctx.log("told")
         ctx.log("warned", stream="stderr")
 
-    with worker:
+    with app:
         handle = speak.submit()
         handle.result(SECONDS)
     request = urllib.request.Request(
@@ -120,15 +119,15 @@ def test_a_log_keeps_both_streams(hive_server: Server) -> None:
 
 
 def test_a_function_that_does_not_heed_cancel_is_given_up_after_the_grace(hive_server: Server) -> None:
-    worker = Worker()
+    app = new_app()
     begun, may_end = threading.Event(), threading.Event()
 
-    @worker.task()
+    @app.task
     def deaf() -> None:
         begun.set()
         may_end.wait(SECONDS)
 
-    with worker:
+    with app:
         handle = deaf.submit()
         assert begun.wait(SECONDS)
         get_client().cancel_task(handle.task_id, grace=0.1)
@@ -159,5 +158,3 @@ def test_calls_of_coroutines_have_the_same_options(hive_server: Server) -> None:
 
     with Worker(slots=3, tasks=[patient]):
         assert asyncio.run(main()) == [1, 2, 3]
-        with HiveExecutor(client=hive_server.client) as executor:
-            assert executor.submit(patient, 4).result(SECONDS) == 4

@@ -11,19 +11,18 @@ from concurrent.futures import ThreadPoolExecutor
 from types import SimpleNamespace
 
 import pytest
+from unprefixed import new_app, task
 from waiting_for import SECONDS, eventually, is_alive
 
 from hive_orchestration import (
     Context,
     InternalError,
     InvalidArgumentError,
-    PlanBuilder,
     TaskFailedError,
     Worker,
     create_task,
     get_client,
     get_task,
-    task,
     wait_all,
 )
 from hive_orchestration.worker.channel import framed
@@ -36,13 +35,13 @@ def own_pid():
 
 
 def test_functions_run_in_reused_children_with_their_context(hive_server):
-    worker = Worker(tasks=[own_pid], processes=2)
+    app = new_app(tasks=[own_pid], processes=2, start_method="fork")
 
-    @worker.task
+    @app.task
     def large(size: int):
         return "x" * size
 
-    @worker.task(run_timeout=60)
+    @app.task(run_timeout=60)
     async def describe(ctx: Context, text: str):
         await asyncio.sleep(0)
         ctx.log("out")
@@ -50,9 +49,9 @@ def test_functions_run_in_reused_children_with_their_context(hive_server):
         return [len(text), ctx.attempt, 0 < ctx.seconds_left <= 60, own_pid.function() != parent]
 
     parent = os.getpid()
-    plan = PlanBuilder()
+    plan = new_app().plan()
     plan.call(describe, plan.call(large, 900_000))
-    with worker:
+    with app:
         pids = set(wait_all([own_pid.submit() for _ in range(50)], SECONDS))
         step = get_client().get_plan_steps(plan.submit().plan_id)[1]
         ended = get_task(step.id, wait=SECONDS)
@@ -63,15 +62,15 @@ def test_functions_run_in_reused_children_with_their_context(hive_server):
 
 
 def test_a_hung_function_is_killed_with_its_subprocesses_at_its_timeout(hive_server):
-    worker = Worker(tasks=[own_pid], processes=1, kill_grace=0.1)
+    app = new_app(tasks=[own_pid], processes=1, start_method="fork", kill_grace=0.1)
 
-    @worker.task(run_timeout=2, max_attempts=1)
+    @app.task(run_timeout=2, max_attempts=1)
     def hang(ctx: Context):
         with subprocess.Popen(["sleep", "600"]) as sleeper:
             ctx.log(f"{os.getpid()} {sleeper.pid}")
             ctypes.PyDLL(None).sleep(600)  # keeps the GIL
 
-    with worker:
+    with app:
         task_id = hang.submit().task_id
         assert get_task(task_id, wait=SECONDS).reason == "run_timeout"
         pids = [int(word) for word in get_client().get_task_logs(task_id).split()]
@@ -80,23 +79,23 @@ def test_a_hung_function_is_killed_with_its_subprocesses_at_its_timeout(hive_ser
 
 
 def test_a_function_that_keeps_the_gil_does_not_starve_the_heartbeat(hive_server):
-    worker = Worker(processes=1, grace=1)
+    app = new_app(processes=1, start_method="fork", grace=1)
 
-    @worker.task
+    @app.task
     def keeps_the_gil(ctx: Context):
         time.sleep(0.1)
         ctx.log("ends the open claim")
         ctypes.PyDLL(None).sleep(3)
         return ctx.attempt
 
-    with worker:
+    with app:
         assert keeps_the_gil.submit().result(SECONDS) == 1
 
 
 def test_a_crash_fails_only_its_task(hive_server):
-    worker = Worker(tasks=[own_pid], processes=1)
+    app = new_app(tasks=[own_pid], processes=1, start_method="fork")
 
-    @worker.task(max_attempts=1)
+    @app.task(max_attempts=1)
     def crash(code: int):
         if os.fork() == 0:
             time.sleep(600)  # must not keep the connection to the parent open
@@ -104,7 +103,7 @@ def test_a_crash_fails_only_its_task(hive_server):
             os._exit(code)
         os.kill(os.getpid(), signal.SIGKILL)
 
-    with worker:
+    with app:
         for code, message in ((3, "exited with code 3"), (0, "killed by signal 9")):
             with pytest.raises(TaskFailedError, match=message):
                 crash.submit(code).result(SECONDS)
@@ -115,7 +114,7 @@ def test_a_crash_fails_only_its_task(hive_server):
 
 
 def test_a_child_that_dies_before_it_reads_a_task_costs_no_attempt(hive_server):
-    with Worker(tasks=[own_pid], processes=1):
+    with new_app(tasks=[own_pid], processes=1):
         idle = own_pid.submit().result(SECONDS)
         os.kill(idle, signal.SIGSTOP)
         task_id = own_pid.submit().task_id
@@ -126,7 +125,7 @@ def test_a_child_that_dies_before_it_reads_a_task_costs_no_attempt(hive_server):
 
 
 def test_a_child_is_replaced_after_so_many_tasks(hive_server):
-    with Worker(tasks=[own_pid], processes=1, tasks_per_process_max=2):
+    with new_app(tasks=[own_pid], processes=1, tasks_per_process_max=2):
         pids = [own_pid.submit().result(SECONDS) for _ in range(5)]
     assert [pids.index(pid) for pid in pids] == [0, 0, 2, 2, 4]
 
@@ -135,38 +134,38 @@ def test_a_child_is_replaced_after_so_many_tasks(hive_server):
 def test_a_child_is_replaced_above_its_memory_bound(hive_server):
     with open("/proc/self/statm") as sizes:
         resident = int(sizes.read().split()[1]) * os.sysconf("SC_PAGE_SIZE")
-    worker = Worker(processes=1, process_memory_max=resident + 2**25)
+    app = new_app(processes=1, start_method="fork", process_memory_max=resident + 2**25)
 
-    @worker.task
+    @app.task
     def use(size: int):
         return len(b"x" * size) and os.getpid()
 
-    with worker:
+    with app:
         pids = [use.submit(size).result(SECONDS) for size in (1, 1, 2**27, 1)]
     assert [pids.index(pid) for pid in pids] == [0, 0, 0, 3]
 
 
 def test_a_failing_start_hook_keeps_the_worker_from_starting(hive_server):
-    worker = Worker(tasks=[own_pid], processes=2)
+    worker = Worker(tasks=[own_pid], processes=2, start_method="fork")
     worker.on_start(lambda: 1 / 0)
     with pytest.raises(InternalError, match="ZeroDivisionError"):
         worker.start()
 
 
 def test_a_worker_that_can_start_no_more_children_ends(hive_server):
-    worker = Worker(processes=1)
+    app = new_app(processes=1, start_method="fork")
 
-    @worker.task(max_attempts=1)
+    @app.task(max_attempts=1)
     def kill_forker():
         os.kill(os.getppid(), signal.SIGKILL)
         os._exit(1)
 
-    worker.start()
+    app.start()
     first = kill_forker.submit().task_id
     assert get_task(first, wait=SECONDS).state == "failed"
     second = kill_forker.submit().task_id
     with pytest.raises(InternalError, match="has died"):
-        worker.wait(SECONDS)
+        app.wait(SECONDS)
     assert not get_task(second).is_final
 
 
@@ -188,23 +187,23 @@ def test_wrong_options_are_refused_by_name(options, field):
 
 PROGRAM = """
 import os, sys, time
-from hive_orchestration import Worker
+from hive_orchestration import Hive
 
-worker = Worker(processes=int(sys.argv[1]))
+app = Hive("shop", edition=2028, processes=int(sys.argv[1]), start_method="fork")
 
-@worker.task
+@app.task(prefix=False)
 def nap(seconds):
     print(os.getpid(), flush=True)
     time.sleep(seconds)
     return "rested"
 
-@worker.task
+@app.task(prefix=False)
 def fork():
     if os.fork() == 0:
         print(os.getpid(), flush=True)
     time.sleep(600)
 
-worker.run()
+app.run()
 """
 
 

@@ -5,6 +5,7 @@ import threading
 import pytest
 from fake_node import FakeNode
 from scripted_node import Script, assignment
+from unprefixed import task
 from waiting_for import eventually
 
 from hive_orchestration import Worker
@@ -25,7 +26,7 @@ def test_the_answer_to_an_end_brings_the_next_task_and_a_late_claim_does_not_rep
     def job(number):
         ran.append(number)
 
-    with FakeNode(script) as node, Worker(tasks=[job], url=node.url, slots=4):
+    with FakeNode(script) as node, Worker(tasks=[task(job)], url=node.url, slots=4):
         script.claims.put([assignment(1)])
         eventually(lambda: len(script.completed()) == 20, "the chain has ended")
         eventually(lambda: script.claim_count == 2, "the second claim waits")
@@ -50,7 +51,7 @@ def test_a_question_follows_earlier_reports_and_gets_its_own_answer():
         asked.append((engine, ctx))
 
     with FakeNode(script) as node:
-        worker = Worker(tasks=[job], url=node.url)
+        worker = Worker(tasks=[task(job)], url=node.url)
         with worker:
             script.claims.put([assignment(1)])
             eventually(script.completed, "the task has ended")
@@ -74,6 +75,6 @@ def test_a_worker_keeps_registering_while_the_rules_level_is_too_low():
     def job(number):
         return number
 
-    with FakeNode(answer) as node, Worker(tasks=[job], url=node.url):
+    with FakeNode(answer) as node, Worker(tasks=[task(job)], url=node.url):
         script.claims.put([assignment(1)])
         assert eventually(script.completed, "the task has ended") == ["task-1"]

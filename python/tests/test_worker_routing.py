@@ -7,9 +7,9 @@ import urllib.request
 
 import pytest
 from fake_node import FakeNode
+from unprefixed import new_app
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import Worker
 from hive_orchestration.testing import Server
 
 
@@ -50,13 +50,13 @@ def test_tasks_wait_until_the_routing_is_sticky(misrouted, caplog):
         balancer = Balancer(node.url, misrouted)
         task = node.client.create_task("work", {})
         with FakeNode(balancer.answer) as front:
-            worker = Worker(url=front.url, grace=60)
+            app = new_app(url=front.url, grace=60)
 
-            @worker.task("work")
+            @app.task("work", prefix=False)
             def work():
                 return "done"
 
-            with worker:
+            with app:
                 eventually(lambda: len(balancer.sessions) >= 6, "the worker has opened six sessions")
                 balancer.is_sticky.set()
                 assert node.client.get_task(task, wait=SECONDS).state == "completed"

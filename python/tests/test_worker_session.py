@@ -7,6 +7,7 @@ from typing import Any, Dict, Iterator, List, Tuple
 
 import pytest
 from fake_node import FakeNode
+from unprefixed import new_app
 
 from hive_orchestration import Worker
 
@@ -66,14 +67,14 @@ def test_a_result_that_a_node_could_not_take_is_told_again_at_once(
 ) -> None:
     scene.refusals = [refusal]
     with FakeNode(scene.answer) as node:
-        worker = Worker(url=node.url)
+        app = new_app(url=node.url)
 
-        @worker.task()
+        @app.task(prefix=False)
         def work() -> None:
             scene.claim_waits.wait(SECONDS)
             scene.skipped_seconds += 2 * GRACE_SECONDS
 
-        with worker:
+        with app:
             has_ended = scene.has_ended.wait(SECONDS)
             scene.may_claim.set()
     assert has_ended
@@ -145,12 +146,12 @@ def test_a_task_that_comes_after_the_worker_has_ended_is_not_begun() -> None:
 
 
 def worker_that_notes(runs: List[str], url: str) -> Worker:
-    worker = Worker(url=url)
+    app = new_app(url=url)
 
-    @worker.task()
+    @app.task(prefix=False)
     def work() -> None:
         runs.append("begun")
         time.sleep(0.1)
         runs.append("done")
 
-    return worker
+    return app

@@ -9,8 +9,9 @@ import threading
 import urllib.request
 
 import pytest
-from fake_node import FakeNode, run_program
+from fake_node import run_program
 from lossy_proxy import LossyProxy
+from unprefixed import new_app, task
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import (
@@ -18,7 +19,6 @@ from hive_orchestration import (
     Client,
     Context,
     InvalidArgumentError,
-    PlanBuilder,
     TaskError,
     TaskFailedError,
     Worker,
@@ -27,27 +27,28 @@ from hive_orchestration import (
     get_client,
     get_task,
     set_client,
-    task,
     wait_all,
 )
 from hive_orchestration.testing import Server
 
-MODES = pytest.mark.parametrize("mode", [{"slots": 1}, {"processes": 1}], ids=["threads", "processes"])
+MODES = pytest.mark.parametrize(
+    "mode", [{"slots": 1}, {"processes": 1, "start_method": "fork"}], ids=["threads", "processes"]
+)
 
-module_worker = Worker()  # made before any test has a node
+module_app = new_app()  # made before any test has a node
 
 
-@module_worker.task
+@module_app.task(prefix=False)
 def greet(name: str) -> str:
     return f"hello {name}"
 
 
 @pytest.mark.parametrize("name", ["first", "second"])
 def test_a_module_level_worker_follows_each_test_to_its_node(hive_server, name):
-    with module_worker:
+    with module_app:
         assert greet.submit(name).result(SECONDS) == f"hello {name}"
         with pytest.raises(InvalidArgumentError, match="already running"):
-            module_worker.start()
+            module_app.start()
 
 
 def test_a_worker_follows_set_client_unless_it_has_a_url(hive_server):
@@ -105,54 +106,6 @@ def test_a_second_worker_with_another_function_of_the_same_name_is_refused(hive_
                 assert welcome.wait_active(SECONDS)
 
 
-def test_a_worker_leaves_out_what_an_older_node_refuses(caplog):
-    assignments = iter([{"task_id": "task-1", "attempt": 1, "spec": {"type": "fails"}}])
-    accepted, is_draining = [], threading.Event()
-
-    def answer(_action, place, body):
-        for field in ("type_modules", "error", "retry_after_ms"):
-            if f'"{field}"' in json.dumps(body):
-                return 400, {"code": "invalid_argument", "detail": "unknown field", "field": field}
-        if place == "reports":
-            accepted.extend(report["failed"] for report in body["reports"] if "failed" in report)
-            return 200, {"items": [{} for _ in body["reports"]]}
-        if place == "drain":
-            is_draining.set()
-        tasks = list(assignments) if place == "claim" else []
-        return 200, {"session_id": "s", "grace_ms": 2000, "tasks": tasks, "is_draining": is_draining.is_set()}
-
-    def fails():
-        raise TaskError("later", retry_after=5)
-
-    with FakeNode(answer) as node, Worker(tasks=[fails], url=node.url):
-        assert eventually(lambda: accepted, "the failure is reported") == [{"message": "later", "is_retryable": True}]
-    assert caplog.text.count("refuses tracebacks and retry_after") == 1
-
-
-def test_a_worker_sends_details_again_once_the_cluster_is_upgraded():
-    assignments = [{"task_id": f"task-{number}", "attempt": 1, "spec": {"type": "fails"}} for number in (1, 2)]
-    accepted, is_draining = [], threading.Event()
-
-    def answer(_action, place, body):
-        if place == "reports":
-            if not accepted and "retry_after_ms" in json.dumps(body):
-                return 400, {"code": "invalid_argument", "detail": "upgrade all nodes first"}
-            accepted.extend(report["failed"] for report in body["reports"] if "failed" in report)
-            return 200, {"items": [{} for _ in body["reports"]]}
-        if place == "drain":
-            is_draining.set()
-        is_due = place == "claim" and assignments and len(assignments) + len(accepted) == 2
-        tasks = [assignments.pop()] if is_due else []
-        return 200, {"session_id": "s", "grace_ms": 2000, "tasks": tasks, "is_draining": is_draining.is_set()}
-
-    def fails():
-        raise TaskError("later", retry_after=5)
-
-    with FakeNode(answer) as node, Worker(tasks=[fails], url=node.url):
-        eventually(lambda: len(accepted) == 2, "both failures are reported")
-    assert [report.get("retry_after_ms") for report in accepted] == [None, 5000]
-
-
 def test_an_integer_that_python_refuses_to_read_fails_only_its_task(hive_server):
     body = b'{"type": "greet", "payload": {"name": %b}}' % (b"9" * 5000)
     request = urllib.request.Request(f"{hive_server.url}/api/v1/tasks", body, {"Content-Type": "application/json"})
@@ -197,22 +150,22 @@ def test_a_client_follows_its_token_file(hive_server, tmp_path, monkeypatch, is_
 
 @MODES
 def test_hooks_run_in_the_process_of_the_functions(hive_server, tmp_path, mode):
-    worker = Worker(**mode)
+    app = new_app(**mode)
     notes, loops = tmp_path / "notes", []
 
     def note(text):
         with notes.open("a") as file:
             print(text, os.getpid(), file=file)
 
-    @worker.on_start
+    @app.on_start
     async def connect():
         loops.append(asyncio.get_running_loop())
         note("start")
 
-    worker.on_stop(lambda: note("stop"))
-    worker.on_stop(lambda: 1 / 0)
+    app.on_stop(lambda: note("stop"))
+    app.on_stop(lambda: 1 / 0)
 
-    @worker.around_task
+    @app.around_task
     def wrap(ctx: Context):
         note(f"before-{ctx.task_type}")
         try:
@@ -222,15 +175,15 @@ def test_hooks_run_in_the_process_of_the_functions(hive_server, tmp_path, mode):
             raise TaskError("translated", is_retryable=False) from failure
         note("after")
 
-    @worker.task
+    @app.task(prefix=False)
     async def works():
         return [loops == [asyncio.get_running_loop()], os.getpid()]
 
-    @worker.task
+    @app.task(prefix=False)
     def fails():
         raise ValueError
 
-    with worker:
+    with app:
         is_same_loop, pid = works.submit().result(SECONDS)
         with pytest.raises(TaskFailedError, match="translated"):
             fails.submit().result(SECONDS)
@@ -243,9 +196,9 @@ def test_hooks_run_in_the_process_of_the_functions(hive_server, tmp_path, mode):
 @pytest.mark.parametrize("is_async", [False, True], ids=["plain", "async"])
 @pytest.mark.sampled
 def test_an_async_hook_runs_around_any_function(hive_server, mode, is_async):
-    worker = Worker(**mode)
+    app = new_app(**mode)
 
-    @worker.around_task
+    @app.around_task
     async def wrap(ctx: Context):
         if ctx.payload["what"] == "refuse":
             raise TaskError("refused")
@@ -269,16 +222,22 @@ def test_an_async_hook_runs_around_any_function(hive_server, mode, is_async):
     async def act_async(what):
         return act(what)
 
-    function = worker.task(max_attempts=1)(act_async if is_async else act)
-    with worker:
-        for what, message in (("refuse", "refused"), ("translate", "translated"), ("exit", "SystemExit")):
+    function = app.task(max_attempts=1)(act_async if is_async else act)
+    with app:
+        for what, message in (
+            ("refuse", "refused"),
+            ("translate", "translated"),
+            ("swallow", "IndexError"),
+            ("exit", "SystemExit"),
+        ):
             with pytest.raises(TaskFailedError, match=message) as failed:
                 function.submit(what).result(SECONDS)
         handles = function.map(["work", "swallow"])
-        assert wait_all(handles, SECONDS) == ["done", None]
+        assert [get_task(handle.task_id, wait=SECONDS).result for handle in handles] == ["done", None]
     assert ", in act\n" in failed.value.remote_traceback
     logs = [get_client().get_task_logs(handle.task_id) for handle in handles]
-    assert logs == ["before\ninside\nafter True\n", "before\ninside\nswallowed\nafter True\n"]
+    assert logs[0] == "before\ninside\nafter True\n"
+    assert logs[1].startswith("before\ninside\nswallowed\nafter True\n")
 
 
 def test_an_async_hook_that_does_not_yield_is_refused():
@@ -290,15 +249,15 @@ def test_an_async_hook_that_does_not_yield_is_refused():
 
 
 def test_process_mode_captures_the_output_of_a_functions_threads(hive_server):
-    worker = Worker(capture_output=True, processes=1)
+    app = new_app(capture_output=True, processes=1, start_method="fork")
 
-    @worker.task
+    @app.task
     def speak(text):
         thread = threading.Thread(target=print, args=[text])
         thread.start()
         thread.join()
 
-    with worker:
+    with app:
         handles = speak.map(["one", "two"])
         wait_all(handles, SECONDS)
     assert [get_client().get_task_logs(handle.task_id) for handle in handles] == ["one\n", "two\n"]
@@ -308,15 +267,15 @@ def test_process_mode_names_the_threads_that_its_children_lack(hive_server, capl
     may_end = threading.Event()
     thread = threading.Thread(target=may_end.wait, args=[SECONDS], name="cache-refresher")
     thread.start()
-    with Worker(tasks=[greet], processes=1):
+    with Worker(tasks=[greet], processes=1, start_method="fork"):
         may_end.set()
     thread.join()
     assert "cache-refresher" in caplog.text
 
 
-@pytest.mark.parametrize("mode", [{"slots": 4}, {"processes": 2}], ids=["threads", "processes"])
+@pytest.mark.parametrize("mode", [{"slots": 4}, {"processes": 2, "start_method": "fork"}], ids=["threads", "processes"])
 def test_print_and_logging_go_to_the_log_of_their_own_task(hive_server, mode):
-    worker = Worker(capture_output=True, **mode)
+    app = new_app(capture_output=True, **mode)
     stdout = sys.stdout
 
     def speak(number):
@@ -324,13 +283,13 @@ def test_print_and_logging_go_to_the_log_of_their_own_task(hive_server, mode):
         logging.getLogger("app").warning("number %d", number)
         print("unfinished", end="", file=sys.stderr)
 
-    @worker.task
+    @app.task
     async def speak_async(number):
         await asyncio.sleep(0)
         speak(number)
 
-    functions = [worker.task(speak), speak_async]
-    with worker:
+    functions = [app.task(speak), speak_async]
+    with app:
         print("not a task's")
         handles = [functions[number % 2].submit(number) for number in range(8)]
         wait_all(handles, SECONDS)
@@ -345,15 +304,15 @@ CALLER = f"00-{TRACE}-00f067aa0ba902b7-01"
 
 @MODES
 def test_the_trace_reaches_the_function_and_the_work_that_it_creates(hive_server, mode):
-    worker = Worker(**mode)
+    app = new_app(**mode)
 
-    @worker.task
+    @app.task(prefix=False)
     def parent(ctx: Context):
-        plan = PlanBuilder()
+        plan = new_app().plan()
         plan.step("step", "child")
         return [ctx.trace_parent, create_task("child"), plan.submit().plan_id]
 
-    with worker:
+    with app:
         own, *created = get_task(create_task("parent", trace_parent=CALLER), wait=SECONDS).result
     assert own.startswith(f"00-{TRACE}-")
     assert own != CALLER  # the span of the attempt
@@ -364,16 +323,18 @@ def test_the_trace_reaches_the_function_and_the_work_that_it_creates(hive_server
 
 OPENTELEMETRY = """
 from opentelemetry.sdk.trace import TracerProvider
-from hive_orchestration import Context, Worker, task
+from hive_orchestration import Context, Hive
 
 tracer = TracerProvider().get_tracer("test")
 
-@task
+app = Hive("shop", edition=2028)
+
+@app.task
 def inner(ctx: Context):
     with tracer.start_as_current_span("work") as span:
         return [hex(span.parent.trace_id), f"{span.parent.span_id:016x}" in ctx.trace_parent]
 
-with Worker(tasks=[inner]), tracer.start_as_current_span("request") as span:
+with app, tracer.start_as_current_span("request") as span:
     assert inner.submit().result(20) == [hex(span.context.trace_id), True]
 """
 

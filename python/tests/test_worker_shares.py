@@ -14,9 +14,10 @@ import threading
 import pytest
 from programs import ended_task, hivectl, running, shell
 from raw_http import ask
+from unprefixed import new_app
 from waiting_for import SECONDS, eventually, is_alive
 
-from hive_orchestration import Context, InvalidArgumentError, Worker
+from hive_orchestration import Context, InvalidArgumentError
 from hive_orchestration.resources import Share
 from hive_orchestration.resources.lingering import Lingering
 from hive_orchestration.testing import Server
@@ -25,15 +26,15 @@ CORE = max(os.sched_getaffinity(0))
 POOLS = ("--resource", f"cpus=[{CORE}]", "--resource", "gpus=[GPU-aa,amd:3]", "--resource", "my-licences=3")
 FUNCTIONS = """
 import os, subprocess
-from hive_orchestration import Worker
+from hive_orchestration import Hive
 
-worker = Worker(processes=2)
+app = Hive("shop", edition=2028, processes=2)
 
-@worker.on_start
+@app.on_start
 def note_gpus():
     os.environ["GPUS_AT_START"] = os.environ.get("CUDA_VISIBLE_DEVICES", "")
 
-@worker.task("process")
+@app.task("process", prefix=False)
 def process(argv):
     ended = subprocess.run(argv, stdout=subprocess.PIPE, text=True, check=True)
     return {"stdout": ended.stdout}
@@ -197,17 +198,17 @@ def test_a_python_task_with_a_gpu_has_a_process_of_its_own(node, tmp_path):
 
 
 def test_a_function_on_a_thread_sees_its_share(node):
-    worker = Worker(url=node.url, resources={"gpus": ["a"], "licences": 3})
+    app = new_app(url=node.url, resources={"gpus": ["a"], "licences": 3})
 
-    @worker.task("look")
+    @app.task("look", prefix=False)
     def look(ctx: Context):
         return {name: [share.amount, share.items] for name, share in ctx.resources.items()}
 
-    with worker:
+    with app:
         task = node.client.create_task("look", resources={"licences": 2, "variants": [{"gpus": 2}, {"gpus": 0.25}]})
         assert node.client.get_task(task, wait=SECONDS).result == {"gpus": [0.25, ["a"]], "licences": [2, []]}
     with pytest.raises(InvalidArgumentError, match="only applies to process mode"):
-        Worker(cgroup="/sys/fs/cgroup")
+        new_app(cgroup="/sys/fs/cgroup")
 
 
 def test_a_missing_program_fails_also_with_a_share(node):
@@ -267,15 +268,15 @@ def test_a_python_task_waits_for_the_share_of_a_function_that_ignores_its_timeou
         order.append(name)
 
     with Server(environment={"HIVE_TASKS_CANCEL_GRACE_MS": "1"}) as node:
-        worker = Worker(url=node.url, name="w", slots=4, resources=pools)
-        worker.task("stuck")(hold)
-        worker.task("next")(hold_async if is_async else hold)
+        app = new_app(url=node.url, worker_name="w", slots=4, resources=pools)
+        app.task("stuck", prefix=False)(hold)
+        app.task("next", prefix=False)(hold_async if is_async else hold)
         client = node.client
 
         def start(name, **resources):
             return client.create_task("next", {"name": name}, resources=resources)
 
-        with worker:
+        with app:
             share = {"gpus": 0.6, "memory": "1GiB"}
             stuck = client.create_task("stuck", {"name": "stuck"}, resources=share, run_timeout=2, max_attempts=1)
             assert client.get_task(stuck, wait=SECONDS).state == "failed"
@@ -304,13 +305,13 @@ def test_a_canceled_function_that_still_runs_leaves_the_other_gpu_to_later_tasks
         return ctx.resources["gpus"].items
 
     with Server(environment={"HIVE_TASKS_CANCEL_GRACE_MS": "1"}) as node:
-        client, worker = node.client, Worker(url=node.url, slots=4, resources={"gpus": ["a", "b"]})
-        worker.task("train")(train)
+        client, app = node.client, new_app(url=node.url, slots=4, resources={"gpus": ["a", "b"]})
+        app.task("train", prefix=False)(train)
 
         def start(gpus, is_stuck=False):
             return client.create_task("train", {"is_stuck": is_stuck}, resources={"gpus": gpus})
 
-        with worker:
+        with app:
             try:
                 stuck = start(1, is_stuck=True)
                 assert has_begun.wait(SECONDS)

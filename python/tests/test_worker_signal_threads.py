@@ -9,16 +9,16 @@ from waiting_for import SECONDS
 
 PROGRAM = """
 import signal, sys, threading
-from hive_orchestration import Worker
+from hive_orchestration import Hive
 
-worker = Worker(grace=60)
+app = Hive("shop", edition=2028, grace=60)
 
-@worker.task
+@app.task(prefix=False)
 def take_signal():
     signal.pthread_kill(threading.get_ident(), signal.Signals[sys.argv[1]])
 
 take_signal.with_options(delay=0.5).submit()  # by then, the main thread is waiting
-worker.run()
+app.run()
 """
 
 

@@ -11,21 +11,24 @@ import urllib.request
 from datetime import UTC, datetime, timedelta
 
 import pytest
+from unprefixed import new_app, task
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import (
     Context,
     NotFoundError,
-    PlanBuilder,
     TaskError,
     TaskFailedError,
     Worker,
     get_client,
     get_task,
-    task,
 )
 
-MODES = pytest.mark.parametrize("mode", [{"slots": 6}, {"processes": 6}], ids=["threads", "processes"])
+MODES = pytest.mark.parametrize("mode", ["threads", "processes"])
+
+
+def slots_of(mode, count):
+    return {"slots": count} if mode == "threads" else {"processes": count, "start_method": "fork"}
 
 
 @task(max_attempts=1)
@@ -74,7 +77,7 @@ def begin(function):
 
 @MODES
 def test_a_stopping_worker_requeues_the_functions_that_noticed(hive_server, mode):
-    with Worker(tasks=[*STOPPED, returns_a_value], drain_timeout=0, **mode):
+    with Worker(tasks=[*STOPPED, returns_a_value], drain_timeout=0, **slots_of(mode, 6)):
         stopped = [begin(function) for function in STOPPED]
         finished = begin(returns_a_value)
     assert {get_task(task_id).status for task_id in stopped} <= {"pending", "queued"}  # with max_attempts=1
@@ -84,14 +87,14 @@ def test_a_stopping_worker_requeues_the_functions_that_noticed(hive_server, mode
 @MODES
 @pytest.mark.long
 def test_a_cancel_cancels_the_functions_that_noticed(hive_server, mode):
-    with Worker(tasks=STOPPED, **mode):
+    with Worker(tasks=STOPPED, **slots_of(mode, 6)):
         for task_id in [begin(function) for function in STOPPED]:
             get_client().cancel_task(task_id, grace=3600)
             assert get_task(task_id, wait=SECONDS).state == "canceled"
 
 
 def test_a_plan_does_not_go_on_behind_a_stopped_step(hive_server):
-    plan = PlanBuilder()
+    plan = new_app().plan()
     plan.step("publish", "nobody", needs=[plan.call(waits_for_event)])
     with Worker(tasks=[waits_for_event], drain_timeout=0):
         plan_id = plan.submit().plan_id
@@ -101,31 +104,31 @@ def test_a_plan_does_not_go_on_behind_a_stopped_step(hive_server):
 
 def test_a_function_that_never_looked_completes_with_none(hive_server):
     may_end = threading.Event()
-    worker = Worker(drain_timeout=0)
+    app = new_app(drain_timeout=0)
 
-    @worker.task
+    @app.task
     def finishes(ctx: Context):
         ctx.log("begun")
         may_end.wait(SECONDS)
 
-    with worker:
+    with app:
         task_id = begin(finishes)
-        worker.stop()
-        eventually(lambda: all(run.stop_reason for run in worker._engine._held.values()), "it is asked to stop")
+        app.stop()
+        eventually(lambda: all(run.stop_reason for run in app._engine._held.values()), "it is asked to stop")
         may_end.set()
     assert get_task(task_id).state == "completed"
 
 
 def test_a_hung_function_is_logged_and_explained(hive_server, caplog):
     may_end = threading.Event()
-    worker = Worker("stuck", kill_grace=0.1)
+    app = new_app(worker_name="stuck", kill_grace=0.1)
 
-    @worker.task
+    @app.task
     def hang(ctx: Context):
         ctx.log("begun")
         may_end.wait(SECONDS)
 
-    with worker:
+    with app:
         task_id = begin(hang)
         get_client().cancel_task(task_id, grace=0.1)
         waiting = hang.submit()
@@ -164,13 +167,13 @@ class HostileError(Exception):
 )
 @pytest.mark.sampled
 def test_any_exception_fails_only_its_task(hive_server, mode, failure, message):
-    worker = Worker(**dict.fromkeys(mode, 1))
+    app = new_app(**slots_of(mode, 1))
 
-    @worker.task(max_attempts=1)
+    @app.task(max_attempts=1)
     def fails():
         raise failure
 
-    with worker:
+    with app:
         for _ in range(2):
             ended = get_task(fails.submit().task_id, wait=SECONDS)
             assert (ended.state, ended.message) == ("failed", message)
@@ -178,22 +181,22 @@ def test_any_exception_fails_only_its_task(hive_server, mode, failure, message):
 
 @MODES
 def test_nothing_in_an_async_function_stops_the_loop(hive_server, mode):
-    worker = Worker(**dict.fromkeys(mode, 1))
+    app = new_app(**slots_of(mode, 1))
 
-    @worker.task(max_attempts=1)
+    @app.task(max_attempts=1)
     async def exits():
         async def inner():
             sys.exit(2)
 
         await asyncio.wait_for(asyncio.ensure_future(inner()), SECONDS)
 
-    @worker.task
+    @app.task
     async def stops_the_loop():
         asyncio.get_running_loop().stop()
         await asyncio.sleep(0.01)
         return "alive"
 
-    with worker:
+    with app:
         with pytest.raises(TaskFailedError, match="SystemExit: 2"):
             exits.submit().result(SECONDS)
         assert stops_the_loop.submit().result(SECONDS) == "alive"
@@ -201,33 +204,33 @@ def test_nothing_in_an_async_function_stops_the_loop(hive_server, mode):
 
 @MODES
 def test_a_forked_child_that_returns_from_the_function_exits(hive_server, mode):
-    worker = Worker(**dict.fromkeys(mode, 1))
+    app = new_app(**slots_of(mode, 1))
 
-    @worker.task
+    @app.task
     def forks():
         child = os.fork()
         return os.waitpid(child, 0)[1] if child else None
 
-    with worker:
+    with app:
         assert forks.submit().result(SECONDS) == 0
 
 
 @MODES
 def test_a_failure_carries_the_remote_type_and_traceback(hive_server, mode):
-    worker = Worker(**dict.fromkeys(mode, 1))
+    app = new_app(**slots_of(mode, 1))
 
-    @worker.task
+    @app.task(max_attempts=1)
     def chained():
         try:
             {}["price"]
         except KeyError as failure:
             raise NotFoundError("no price") from failure
 
-    @worker.task(max_attempts=1)
+    @app.task(max_attempts=1)
     def verbose():
         raise ValueError("é" * 100_000 + "end")
 
-    with worker:
+    with app:
         handle = chained.submit()
         with pytest.raises(TaskFailedError) as caught:
             handle.result(SECONDS)
@@ -250,13 +253,13 @@ def test_a_failure_carries_the_remote_type_and_traceback(hive_server, mode):
 
 
 def test_retry_after_replaces_the_backoff(hive_server):
-    worker = Worker()
+    app = new_app()
 
-    @worker.task
+    @app.task
     def throttled():
         raise TaskError("429", retry_after=timedelta(hours=2))
 
-    with worker:
+    with app:
         task_id = throttled.submit().task_id
         eventually(lambda: get_task(task_id).state == "scheduled", "it waits for its retry")
     with urllib.request.urlopen(f"{hive_server.url}/api/v1/tasks/{task_id}", timeout=SECONDS) as answer:
@@ -265,26 +268,26 @@ def test_retry_after_replaces_the_backoff(hive_server):
 
 
 def test_only_the_chosen_exceptions_are_retried(hive_server):
-    worker = Worker(slots=3)
+    app = new_app(slots=3)
     failures = {"chosen": ConnectionError(), "excluded": BrokenPipeError(), "other": ValueError()}
 
-    @worker.task(max_attempts=2, retry_on=(ConnectionError,), no_retry_on=(BrokenPipeError,))
+    @app.task(max_attempts=2, retry_on=(ConnectionError,), no_retry_on=(BrokenPipeError,))
     def fails(name: str):
         raise failures[name]
 
-    with worker:
+    with app:
         attempts = [get_task(handle.task_id, wait=SECONDS).attempt for handle in fails.map(failures)]
     assert attempts == [2, 1, 1]
 
 
 def test_a_worker_logs_its_start_failures_and_drain(hive_server, caplog):
-    worker = Worker("talker")
+    app = new_app(worker_name="talker")
 
-    @worker.task(max_attempts=1)
+    @app.task(max_attempts=1, prefix=False)
     def fails():
         raise ValueError("bad")
 
-    with caplog.at_level(logging.INFO, "hive_orchestration"), worker:
+    with caplog.at_level(logging.INFO, "hive_orchestration"), app:
         task_id = fails.submit().task_id
         get_task(task_id, wait=SECONDS)
     assert [message.partition(" tasks")[0] for message in caplog.messages] == [

@@ -11,9 +11,10 @@ from typing import Iterator, List
 import pytest
 from file_rig import Rig
 from lossy_proxy import LossyProxy
+from unprefixed import new_app, task
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import Context, PlanBuilder, TaskFailedError, Worker, get_client, task, wait_all
+from hive_orchestration import Context, TaskFailedError, Worker, get_client, wait_all
 from hive_orchestration.client import set_client
 from hive_orchestration.testing import Server
 
@@ -57,21 +58,21 @@ def test_heartbeats_go_on_beside_a_blocked_loop_and_a_busy_thread(hive_server: S
 
 @pytest.mark.long
 def test_no_function_holds_up_the_heartbeat(strict_server: Server) -> None:
-    worker = Worker(slots=2)
+    app = new_app(slots=2)
 
-    @worker.task()
+    @app.task
     async def blocks_the_loop(ctx: Context) -> int:
         time.sleep(5)  # what nobody should do in async def
         return ctx.attempt
 
-    @worker.task()
+    @app.task
     def keeps_the_processor(ctx: Context) -> int:
         ends_at = time.monotonic() + 5
         while time.monotonic() < ends_at:
             pass
         return ctx.attempt
 
-    with worker:
+    with app:
         assert wait_all([blocks_the_loop.submit(), keeps_the_processor.submit()], SECONDS) == [1, 1]
 
 
@@ -92,15 +93,15 @@ def test_prefetched_tasks_that_arrive_after_the_grace_do_not_start(strict_server
 
     with LossyProxy(strict_server.url) as proxy:
         proxy.on_answer = freeze
-        worker = Worker(url=proxy.url, slots=1)
+        app = new_app(url=proxy.url, slots=1)
 
-        @worker.task()
+        @app.task
         def short(ctx: Context, _: int) -> None:
             if ctx.attempt == 1:
                 first_attempts.append(ctx.task_id)
 
         handles = short.map(range(150))
-        with worker:
+        with app:
             assert frozen.wait(SECONDS)
             deadline = time.monotonic() + SECONDS
             while get_client().get_task(late[-1])["status"] != "queued":
@@ -132,18 +133,18 @@ def test_short_tasks_do_not_wait_behind_a_long_one(hive_server: Server) -> None:
     long_may_end = threading.Event()
 
     def make(name: str) -> Worker:
-        worker = Worker(name)
+        app = new_app(worker_name=name)
 
-        @worker.task("short")
+        @app.task("short", prefix=False)
         def short(number: int) -> str:
             return name
 
-        @worker.task("long")
+        @app.task("long", prefix=False)
         def long() -> str:
             long_may_end.wait(SECONDS)
             return name
 
-        return worker
+        return app
 
     client = get_client()
     with make("first"):
@@ -159,17 +160,17 @@ def test_short_tasks_do_not_wait_behind_a_long_one(hive_server: Server) -> None:
 @pytest.mark.long
 def test_reports_whose_answers_are_lost_are_told_again(hive_server: Server) -> None:
     with LossyProxy(hive_server.url) as proxy:
-        worker = Worker(url=proxy.url, slots=4)
+        app = new_app(url=proxy.url, slots=4)
         runs: List[int] = []
 
-        @worker.task()
+        @app.task
         def count(ctx: Context, number: int) -> int:
             ctx.log(f"line {number}")
             runs.append(number)
             return number
 
-        with worker:
-            assert worker.wait_active(SECONDS)
+        with app:
+            assert app.wait_active(SECONDS)
             for _ in range(5):
                 handles = count.map(range(50))
                 proxy.lose_answers(2)
@@ -183,13 +184,13 @@ def test_reports_whose_answers_are_lost_are_told_again(hive_server: Server) -> N
 
 @pytest.mark.parametrize("size", [3 * 2**19, 2**22], ids=["a task's limit", "a message's limit"])
 def test_a_result_that_the_node_refuses_fails_its_task_alone(size: int, hive_server: Server) -> None:
-    worker = Worker(slots=4)
+    app = new_app(slots=4)
 
-    @worker.task()
+    @app.task
     def repeat(times: int) -> str:
         return "x" * times
 
-    with worker:
+    with app:
         small, large, other = repeat.map([10, size, 20])
         with pytest.raises(TaskFailedError, match="the node rejected the result") as failure:
             large.result(SECONDS)
@@ -198,42 +199,42 @@ def test_a_result_that_the_node_refuses_fails_its_task_alone(size: int, hive_ser
 
 
 def test_a_task_whose_time_is_over_is_stopped(hive_server: Server) -> None:
-    worker = Worker()
+    app = new_app()
     stopped = threading.Event()
 
-    @worker.task(run_timeout=2, max_attempts=1)
+    @app.task(run_timeout=2, max_attempts=1)
     async def endless() -> None:
         try:
             await asyncio.sleep(SECONDS)
         finally:
             stopped.set()
 
-    with worker, pytest.raises(TaskFailedError) as failure:
+    with app, pytest.raises(TaskFailedError) as failure:
         endless.submit().result(SECONDS)
     assert failure.value.task["reason"] == "run_timeout"
     assert stopped.wait(SECONDS)
 
 
 def test_large_results_reach_the_next_steps(hive_server: Server) -> None:
-    worker = Worker(slots=4)
+    app = new_app(slots=4)
 
-    @worker.task()
+    @app.task
     def make(size: int) -> str:
         return "x" * size
 
-    @worker.task()
+    @app.task
     def measure(ctx: Context, a: str, b: str) -> List[int]:
         return [len(a), len(b), len(ctx.inputs)]
 
-    @worker.task()
+    @app.task
     async def measure_async(a: str, b: str) -> List[int]:
         return [len(a), len(b)]
 
-    plan = PlanBuilder()
+    plan = new_app().plan()
     parts = plan.call(make, 200_000), plan.call(make, 900_000)
     plan.call(measure, *parts)
     plan.call(measure_async, *parts)
-    with worker:
+    with app:
         created = plan.submit()
         assert get_client().get_execution_plan_status(created.plan_id, wait=SECONDS).status == "completed"
     results = {

@@ -34,7 +34,7 @@ def suspended_run(worker):
 def test_a_restore_repeats_the_keys_of_children_but_not_those_of_new_tasks(node, tmp_path):
     def keys_of_child_and_new_task():
         with closing(Connection(node.url)) as api:
-            parents, children = (Session(api, name, journal_level=21) for name in ("order", "pay"))
+            parents, children = (Session(api, name, journal_level=23) for name in ("order", "pay"))
             parent = parents.claim()
             parents.record(entry_key("call", "pay"), call={"task": {"type": "pay"}})
             child = children.claim()
@@ -62,7 +62,7 @@ def test_a_restore_repeats_the_keys_of_children_but_not_those_of_new_tasks(node,
 
 def test_a_deployment_drains_a_version_and_moves_its_runs(node, api, tmp_path):
     rig = Rig([node], tmp_path)
-    old = Session(api, "order", name="old", journal_level=21, version="v41")
+    old = Session(api, "order", name="old", journal_level=23, version="v41")
     runs = [suspended_run(old) for _ in range(2)]
     assert "draining  1 worker, 2 unfinished runs" in rig.ctl("worker", "drain", "--version", "v41")
     assert "v41 (draining)" in rig.ctl("worker", "list")
@@ -87,7 +87,7 @@ def test_a_deployment_drains_a_version_and_moves_its_runs(node, api, tmp_path):
         again.ask("SignalTask", {}, task_id=runs[1], name="go")
         assert rig.json("demand", "--type", "order", "--version", "v42")["startable"] == 1
         assert "pinned to version v42" in rig.ctl("demand", "--type", "order")
-        assert Session(again, "order", name="new", journal_level=21, version="v42").claim()["task_id"] == runs[1]
+        assert Session(again, "order", name="new", journal_level=23, version="v42").claim()["task_id"] == runs[1]
     rig.ctl("task", "move", runs[1], "--unpin")
     rig.ctl("worker", "drain", "--version", "v41", "--undo")
     assert rig.json("worker", "versions")["versions"] == [
@@ -98,7 +98,7 @@ def test_a_deployment_drains_a_version_and_moves_its_runs(node, api, tmp_path):
 
 
 def test_a_waiting_worker_gets_work_when_a_drain_ends_or_a_run_moves_to_it(api):
-    old, new = (Session(api, "order", name=name, journal_level=21, version=name) for name in ("v1", "v2"))
+    old, new = (Session(api, "order", name=name, journal_level=23, version=name) for name in ("v1", "v2"))
     api.ask("DrainVersion", {}, version="v2")
     run = suspended_run(old)
     api.ask("DrainWorker", {}, worker_id="v1")
@@ -113,7 +113,7 @@ def test_a_waiting_worker_gets_work_when_a_drain_ends_or_a_run_moves_to_it(api):
 
 
 def test_a_refused_registration_leaves_the_open_session_alone(api):
-    worker = Session(api, "order", journal_level=21)
+    worker = Session(api, "order", journal_level=23)
     refused = api.ask("OpenSession", {"name": "order", "version": "a/b"}, status=400)
     assert refused["field"].endswith("version")
     worker.begin()
@@ -125,7 +125,7 @@ def test_a_refused_registration_leaves_the_open_session_alone(api):
 @pytest.mark.long
 def test_a_worker_learns_that_too_many_versions_have_runs(api):
     for number in range(100):
-        suspended_run(Session(api, "order", journal_level=21, version=f"v{number}"))
+        suspended_run(Session(api, "order", journal_level=23, version=f"v{number}"))
     refused = api.ask("OpenSession", {"name": "order", "version": "v100"}, status=429)
     assert "100 other versions have unfinished runs" in refused["detail"]
 
@@ -150,8 +150,8 @@ def test_hivectl_refuses_an_empty_or_ambiguous_version(node, tmp_path, arguments
 @pytest.mark.long
 def test_bulk_commands_select_by_version_and_by_parking(node, api, tmp_path):
     rig = Rig([node], tmp_path)
-    old = Session(api, "order", journal_level=21, version="v1")
-    new = Session(api, "refund", journal_level=21, version="v2")
+    old = Session(api, "order", journal_level=23, version="v1")
+    new = Session(api, "refund", journal_level=23, version="v2")
 
     def recorded_run(worker):
         task = worker.begin()
@@ -191,7 +191,7 @@ def test_bulk_commands_select_by_version_and_by_parking(node, api, tmp_path):
 @pytest.mark.long
 def test_scale_starts_a_worker_only_for_the_version_that_a_run_is_pinned_to(node, api, tmp_path):
     rig = Rig([node], tmp_path)
-    task = suspended_run(Session(api, "order", journal_level=21, version="v1"))
+    task = suspended_run(Session(api, "order", journal_level=23, version="v1"))
     (worker,) = api.ask("ListWorkers")["workers"]
     api.ask("DeregisterWorker", worker_id=worker["id"])
     rig.ctl("task", "signal", task, "go")

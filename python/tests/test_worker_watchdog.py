@@ -14,12 +14,12 @@ import pytest
 from durable_scene import expire_step_timeout
 from fake_node import FakeNode
 from scripted_node import Script, assignment
+from unprefixed import new_app, task
 from waiting_for import SECONDS, eventually, is_alive
 
 from hive_orchestration import (
     Context,
     FailedPreconditionError,
-    Hive,
     StepFailed,
     TaskError,
     Worker,
@@ -37,8 +37,8 @@ pytestmark = pytest.mark.filterwarnings("ignore:This process .* is multi-threade
 class Shop:
     """An app whose functions hang until the test ends, or sets ``released``."""
 
-    def __init__(self, released: threading.Event, edition: int = 2028, **options: object) -> None:
-        self.app = app = Hive("shop", edition=edition, kill_grace=0.05, worker_name="shop", **options)
+    def __init__(self, released: threading.Event, **options: object) -> None:
+        self.app = app = new_app("shop", kill_grace=0.05, worker_name="shop", **options)
         self.started: SimpleQueue[None] = SimpleQueue()
 
         def hang() -> None:
@@ -100,18 +100,6 @@ def test_a_hung_handler_gives_its_slot_back_only_once(released, caplog, kind) ->
         eventually(lambda: not shop.app._engine._slots._slotless and shop.app._engine._slots._free, "all is idle")
         assert shop.app._engine._slots._free == 1
     assert caplog.text.count("a handler is hung") == 1
-
-
-def test_under_edition_2027_a_hung_handler_is_named_and_keeps_its_slot(released, caplog) -> None:
-    shop = Shop(released, 2027)
-    with shop.app:
-        task_id = shop.cancel_running(shop.hang)
-        mail = shop.mail.submit()
-        eventually(lambda: f"a handler is hung task={task_id}" in caplog.text, "it is logged")
-        assert eventually(hung_at_node, "the node knows") == [(task_id, "", True)]
-        assert (mail.status(), shop.app._engine._handlers.monitor) == ("queued", None)
-        released.set()
-        assert mail.result(SECONDS) == "sent"
 
 
 def test_a_handler_is_not_hung_within_the_grace_of_its_cancel(released, caplog) -> None:
@@ -199,7 +187,7 @@ def test_a_worker_that_has_given_up_keeps_its_results_until_a_node_takes_them(
         return script(action, place, body)
 
     with FakeNode(answer) as node:
-        app = Hive("shop", edition=2028, url=node.url, drain_timeout=0.001)
+        app = new_app("shop", url=node.url, drain_timeout=0.001)
         app.task("job", prefix=False)(lambda number: number)
         app.start()
         script.claims.put([assignment(1)])
@@ -310,7 +298,7 @@ def test_a_late_step_counts_until_a_cancel_and_delays_no_task(released, monkeypa
 def test_process_mode_keeps_the_child_of_a_late_step(released, monkeypatch) -> None:
     monkeypatch.setattr(steps, "_ABANDON_SECONDS", 1)
     monkeypatch.setattr(steps, "_LATE_SECONDS", 3600)
-    app = Hive("shop", edition=2028, processes=1, start_method="fork", kill_grace=0.05)
+    app = new_app("shop", processes=1, start_method="fork", kill_grace=0.05)
 
     @app.workflow
     def order(ctx: Context) -> int:
@@ -352,23 +340,9 @@ def test_a_step_that_ignores_the_cancel_of_its_workflow_is_given_up(released, is
         assert shop.app._engine._slots._free == 1
 
 
-def test_under_edition_2027_a_step_that_ignores_the_cancel_of_its_workflow_is_only_named(released) -> None:
-    shop = Shop(released, 2027)
-
-    @shop.app.workflow
-    def order(ctx: Context) -> None:
-        ctx.step("fetch", shop.block)
-
-    with shop.app:
-        task_id = shop.cancel_running(order, grace=3600)
-        assert eventually(hung_at_node, "the node knows")[0][:2] == (task_id, "fetch")
-        assert shop.mail.submit().status() == "queued"
-        released.set()
-
-
 @pytest.mark.long
 def test_a_step_that_blocks_the_loop_uses_up_its_own_attempts(released) -> None:
-    app, effects = Hive("shop", edition=2028, kill_grace=0.05), []
+    app, effects = new_app("shop", kill_grace=0.05), []
 
     async def charge() -> None:
         effects.append("charge")
@@ -412,7 +386,7 @@ def test_a_worker_that_is_embedded_keeps_a_workflow_whose_undo_must_wait_for_a_h
 @pytest.mark.parametrize("kind", ["plain", "async"])
 @pytest.mark.parametrize("is_declined", [False, True])
 def test_a_hung_try_in_an_undo_block_holds_up_only_the_undo(released, kind, is_declined) -> None:
-    app, tries, refunds = Hive("shop", edition=2028, slots=4, kill_grace=0.05), [], []
+    app, tries, refunds = new_app("shop", slots=4, kill_grace=0.05), [], []
 
     def charge() -> None:
         tries.append(current_context().step_key)
@@ -446,7 +420,7 @@ def test_a_hung_try_in_an_undo_block_holds_up_only_the_undo(released, kind, is_d
 
 
 def test_process_mode_replaces_the_child_of_a_step_that_was_given_up(released) -> None:
-    app = Hive("shop", edition=2028, processes=1, start_method="fork")
+    app = new_app("shop", processes=1, start_method="fork")
 
     @app.workflow
     def order(ctx: Context) -> int:
@@ -464,9 +438,8 @@ def test_process_mode_replaces_the_child_of_a_step_that_was_given_up(released) -
         eventually(lambda: not is_alive(first), "the first child has ended")
 
 
-@pytest.mark.parametrize("edition", [2027, 2028])
-def test_process_mode_lists_a_step_that_hangs_in_a_child(released, caplog, tmp_path, edition) -> None:
-    app = Hive("shop", edition=edition, processes=1, start_method="fork", worker_name="shop")
+def test_process_mode_lists_a_step_that_hangs_in_a_child(released, caplog, tmp_path) -> None:
+    app = new_app("shop", processes=1, start_method="fork", worker_name="shop")
 
     def await_file(name: str) -> None:
         while not (tmp_path / name).exists():
@@ -489,7 +462,7 @@ def test_process_mode_lists_a_step_that_hangs_in_a_child(released, caplog, tmp_p
 
 
 def test_process_mode_kills_the_child_that_a_step_blocks(released) -> None:
-    app = Hive("shop", edition=2028, processes=1, start_method="fork", kill_grace=0.05)
+    app = new_app("shop", processes=1, start_method="fork", kill_grace=0.05)
 
     def parse() -> int:
         return ctypes.PyDLL(None).sleep(600) if current_context().attempt == 1 else 7
@@ -506,23 +479,23 @@ def test_process_mode_kills_the_child_that_a_step_blocks(released) -> None:
 
 def test_a_blocked_loop_returns_the_tasks_that_it_has_not_started(hive_server) -> None:
     blocked, may_go_on, starts = threading.Event(), threading.Event(), []
-    worker, other = Worker(slots=4), Worker(slots=4)
+    app, other = new_app(slots=4), new_app(slots=4)
 
-    @worker.task
+    @app.task
     async def block() -> None:
         blocked.set()
         may_go_on.wait()
 
-    @worker.task(max_attempts=1)
+    @app.task(max_attempts=1)
     async def mail(number: int) -> None:
         starts.append(number)
 
-    @worker.task
+    @app.task
     def plain() -> str:
         return "ran"
 
     other.add(mail)
-    with worker:
+    with app:
         try:
             block.submit()
             assert blocked.wait(SECONDS)
@@ -534,8 +507,8 @@ def test_a_blocked_loop_returns_the_tasks_that_it_has_not_started(hive_server) -
         finally:
             may_go_on.set()
         block.submit().result(SECONDS)  # the loop has then passed the returned tasks
-        eventually(lambda: worker._engine._slots._free >= 4, "all slots are free")
-        assert (sorted(starts), worker._engine._slots._free) == ([0, 1], 4)
+        eventually(lambda: app._engine._slots._free >= 4, "all slots are free")
+        assert (sorted(starts), app._engine._slots._free) == ([0, 1], 4)
 
 
 def test_a_task_goes_back_before_its_run_timeout_even_if_the_block_has_not_been_noticed(released, monkeypatch) -> None:
@@ -547,9 +520,9 @@ def test_a_task_goes_back_before_its_run_timeout_even_if_the_block_has_not_been_
         released.wait()
 
     with FakeNode(script) as node:
-        worker = Worker(url=node.url, slots=2)
-        worker.task("job")(job)
-        with worker:
+        app = new_app(url=node.url, slots=2)
+        app.task("job", prefix=False)(job)
+        with app:
             script.claims.put([assignment(1)])
             assert started.get(timeout=SECONDS) == 1
             script.claims.put([{**assignment(2), "run_limit_ms": 200}])
@@ -559,9 +532,8 @@ def test_a_task_goes_back_before_its_run_timeout_even_if_the_block_has_not_been_
     assert started.empty()
 
 
-@pytest.mark.parametrize("edition", [2027, 2028])
-def test_a_retiring_worker_lets_a_plain_task_finish_beside_a_hung_blocker(released, edition) -> None:
-    shop, may_end = Shop(released, edition, slots=2, lifetime=1, drain_timeout=0.1), threading.Event()
+def test_a_retiring_worker_lets_a_plain_task_finish_beside_a_hung_blocker(released) -> None:
+    shop, may_end = Shop(released, slots=2, lifetime=1, drain_timeout=0.1), threading.Event()
 
     @shop.app.task
     async def block() -> None:
@@ -587,7 +559,7 @@ def test_a_retiring_worker_lets_a_plain_task_finish_beside_a_hung_blocker(releas
 
 
 def test_a_worker_whose_only_loop_is_blocked_says_so_and_ends_if_the_blocker_hangs(released, caplog) -> None:
-    app, started = Hive("shop", edition=2028, slots=2, kill_grace=0.05, worker_name="shop"), SimpleQueue()
+    app, started = new_app("shop", slots=2, kill_grace=0.05, worker_name="shop"), SimpleQueue()
 
     @app.task
     async def wait() -> None:
@@ -617,33 +589,9 @@ def test_a_worker_whose_only_loop_is_blocked_says_so_and_ends_if_the_blocker_han
     assert f"a handler is hung task={blocker}" in caplog.text
 
 
-def test_an_older_node_gets_no_news_and_hung_handlers_keep_their_slots(released, caplog, monkeypatch) -> None:
-    monkeypatch.setattr(watchdog, "GRACE_SECONDS", 0.0)
-    script, heartbeats = Script(), []
-
-    def answer(action, place, body):
-        if place == "heartbeat":
-            heartbeats.append(body)
-        return script(action, place, body)
-
-    with FakeNode(answer) as node:
-        app = Hive("shop", edition=2028, url=node.url, slots=2, kill_grace=0.05)
-        app.task("job", prefix=False)(lambda number: released.wait())  # noqa: ARG005
-        app.start()
-        script.claims.put([{**assignment(1), "run_limit_ms": 1000}])
-        eventually(lambda: "a handler is hung task=task-1" in caplog.text, "the first is hung")
-        count = len(heartbeats)
-        eventually(lambda: len(heartbeats) > count + 1, "more heartbeats have come")
-        script.claims.put([{**assignment(2), "run_limit_ms": 1000}])
-        with pytest.raises(FailedPreconditionError):
-            app.wait(SECONDS)
-    assert not any(heartbeats)
-    eventually(lambda: "hung=2: they keep all slots" in caplog.text, "it says why")
-
-
 def test_a_subclass_of_worker_may_have_a_supervisor_of_its_own(hive_server) -> None:
     worker = Worker()
     worker._supervisor = "the program's own"
-    double = worker.task("double")(lambda number: 2 * number)
+    worker.add(double := task("double")(lambda number: 2 * number))
     with worker:
         assert double.submit(4).result(SECONDS) == 8

@@ -8,16 +8,19 @@ import time
 
 import pytest
 from programs import ended_task, hivectl, program, running, shell
+from unprefixed import new_app
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import Context, InvalidArgumentError, Worker
+from hive_orchestration import Context, InvalidArgumentError
 from hive_orchestration.testing import Server
 
 FUNCTIONS = """
 import subprocess
-from hive_orchestration import task
+from hive_orchestration import Hive
 
-@task("process")
+app = Hive("shop", edition=2028)
+
+@app.task("process", prefix=False)
 def process(argv):
     subprocess.run(argv, check=True)
 """
@@ -126,13 +129,13 @@ def test_demand_leaves_out_tasks_whose_label_is_held(node):
 
 
 def test_demand_counts_delays_schedules_and_sleeping_functions_that_are_due_soon(node):
-    worker = Worker(url=node.url)
+    app = new_app(url=node.url)
 
-    @worker.task("nap")
+    @app.workflow("nap", prefix=False)
     def nap(ctx: Context):
         ctx.sleep("rest", 600)
 
-    with worker:
+    with app:
         task = node.client.create_task("nap")
         eventually(lambda: node.client.get_task(task).state == "blocked", "the function sleeps")
     node.client.create_task("delayed", delay=600)
@@ -155,6 +158,7 @@ def test_demand_counts_the_items_and_first_steps_that_are_due_soon(node, tmp_pat
             -(-count // 5),
         )
     (tmp_path / "plan.yaml").write_text("""
+edition: 2028
 name: fan
 steps:
   - {name: one, run: 'true'}

@@ -5,7 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import anyio
 import pytest
-from durable_scene import editions, only_async, outcomes, scene  # noqa: F401
+from durable_scene import only_async, outcomes, scene  # noqa: F401
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import StepFailed, TaskError
@@ -118,11 +118,10 @@ def test_a_group_takes_back_the_cancel_of_a_body_that_was_shielded(scene):
     assert handle.result(SECONDS) == "after"
 
 
-@pytest.mark.parametrize("structured", [False, True])
 @replays
 @pytest.mark.sampled
-def test_the_cancel_of_the_task_waits_for_a_branch_that_is_inside_a_shield(scene, structured, replay_always):
-    @scene.workflow(structured=structured)
+def test_the_cancel_of_the_task_waits_for_a_branch_that_is_inside_a_shield(scene, replay_always):
+    @scene.workflow
     async def function(ctx):
         async def transfer():
             with ctx.shield():
@@ -195,12 +194,11 @@ async def as_completed(*branches):
         await one
 
 
-@editions
 @pytest.mark.parametrize(
     ("join", "keys", "findings"), [(as_completed, "aaa", 1), (as_completed, "abc", 0), (asyncio.gather, "aaa", 0)]
 )
-def test_equal_calls_of_unordered_branches_are_a_finding(scene, edition, join, keys, findings):
-    @scene.workflow(edition=edition)
+def test_equal_calls_of_unordered_branches_are_a_finding(scene, join, keys, findings):
+    @scene.workflow
     async def function(ctx):
         async def branch(key):
             await ctx.step("upper", str.upper, key)
@@ -210,11 +208,11 @@ def test_equal_calls_of_unordered_branches_are_a_finding(scene, edition, join, k
         await join(*map(branch, keys))
 
     scene.work()
-    assert scene.finding(function.submit(), is_bug=edition and findings).count("may swap the results") == findings
+    assert scene.finding(function.submit(), is_bug=findings).count("may swap the results") == findings
 
 
 def test_wait_takes_ensured_calls_and_leaves_a_losing_signal(scene):
-    @scene.task
+    @scene.workflow
     async def function(ctx):
         word, limit = asyncio.ensure_future(ctx.signal("word")), asyncio.ensure_future(ctx.sleep("limit", 0.01))
         done, _ = await asyncio.wait({word, limit}, return_when="FIRST_COMPLETED")
@@ -271,16 +269,6 @@ def test_a_withdrawn_handle_is_a_canceled_future_and_fails_the_task_if_nobody_ca
     assert "the function has canceled the sleep nap" in ended.message
 
 
-def test_without_structure_a_cancel_only_stops_waiting(scene):
-    @scene.task
-    async def function(ctx):
-        step = ctx.step("save", scene.note, "saved")
-        return step.cancel(), step.cancelled()
-
-    scene.work()
-    assert (function.submit().result(SECONDS), scene.notes()) == ([True, True], ["saved"])
-
-
 def test_the_end_awaits_a_step_in_a_forgotten_task_and_tells_of_a_forgotten_branch(scene):
     @scene.workflow
     async def function(ctx):
@@ -299,9 +287,8 @@ def test_the_end_awaits_a_step_in_a_forgotten_task_and_tells_of_a_forgotten_bran
     assert "its branch is canceled at the step hang" in scene.log(handle)
 
 
-@pytest.mark.parametrize("structured", [False, True])
-def test_the_error_of_a_branch_counts_only_if_nobody_has_handled_it(scene, structured, caplog):
-    @scene.workflow(structured=structured)
+def test_the_error_of_a_branch_counts_only_if_nobody_has_handled_it(scene, caplog):
+    @scene.workflow
     async def function(ctx):
         async def branch(text):
             await ctx.sleep(text, 0)
@@ -314,11 +301,7 @@ def test_the_error_of_a_branch_counts_only_if_nobody_has_handled_it(scene, struc
     scene.work()
     handle = function.submit()
     ended = scene.ended(handle)
-    if structured:
-        assert (ended.state, ended.message) == ("failed", "forgotten")
-    else:
-        assert ended.state == "completed"
-        assert "nobody has handled the error of a branch: forgotten" in scene.log(handle)
+    assert (ended.state, ended.message) == ("failed", "forgotten")
     assert "TaskError: handled" not in caplog.text
 
 
@@ -496,21 +479,6 @@ JOINS = [
 ]
 
 
-@pytest.mark.parametrize("join", JOINS)
-@pytest.mark.sampled
-def test_a_restart_that_ends_the_attempt_at_once_is_never_a_value(scene, join):
-    @scene.task
-    async def function(ctx, is_restarted=False):
-        async def branch():
-            await ctx.step("work", int)
-            ctx.restart(is_restarted=True)
-
-        scene.note("restarted" if is_restarted else await join(ctx, branch))
-
-    scene.work()
-    assert (scene.ended(function.submit()).state, scene.notes()) == ("completed", ["restarted"])
-
-
 @pytest.mark.parametrize(
     "join", [lambda task: asyncio.gather(task, return_exceptions=True), lambda task: asyncio.wait([task])]
 )
@@ -531,13 +499,12 @@ def test_the_cleanup_after_a_join_runs_when_a_branch_has_restarted(scene, join):
     assert (scene.ended(function.submit()).state, scene.notes()) == ("completed", ["flushed"])
 
 
-@editions
-def test_only_the_edition_keeps_a_done_callback_from_creating_a_task_at_a_suspension(scene, caplog, edition):
+def test_a_done_callback_cannot_create_a_task_at_a_suspension(scene, caplog):
     @scene.task
     def reversal():
         pass
 
-    @scene.workflow(edition=edition)
+    @scene.workflow
     async def function(ctx):
         def release(task):
             if not task.cancelled():
@@ -555,7 +522,7 @@ def test_only_the_edition_keeps_a_done_callback_from_creating_a_task_at_a_suspen
 
     scene.work()
     scene.wait_suspended(handle := function.submit())
-    assert (scene.notes(), len(scene.client.list_tasks(task_type="reversal"))) == (["released"], 0 if edition else 1)
+    assert (scene.notes(), len(scene.client.list_tasks(task_type="reversal"))) == (["released"], 0)
     assert "creates the task reversal after its suspension" in scene.log(handle)
     assert [record for record in caplog.records if record.name == "asyncio"] == []
 
@@ -599,11 +566,10 @@ def test_cleanup_that_gathers_suspended_branches_is_not_cut_short(scene, in_grou
 
 
 @pytest.mark.parametrize("join", [gather_calls, gather_thread, gather_job, gather_fast_job, *JOINS])
-@editions
-def test_a_suspension_is_never_a_value_and_branches_still_clean_up(scene, join, edition):
+def test_a_suspension_is_never_a_value_and_branches_still_clean_up(scene, join):
     resources = []
 
-    @scene.workflow(edition=edition)
+    @scene.workflow
     async def function(ctx):
         async def branch():
             resources.append("open")
@@ -652,10 +618,9 @@ def test_a_caught_gather_drops_the_failure_that_its_other_group_still_holds(scen
 
 @groups
 @pytest.mark.parametrize("error", [KeyError, TaskError])
-@editions
 @pytest.mark.sampled
-def test_a_run_is_told_of_a_call_that_a_past_error_has_canceled(scene, in_group, error, edition):
-    @scene.workflow(edition=edition, backoff=0.01)
+def test_a_run_is_told_of_a_call_that_a_past_error_has_canceled(scene, in_group, error):
+    @scene.workflow(backoff=0.01)
     async def function(ctx):
         async def fail_once():
             await ctx.step("first", int)
@@ -666,13 +631,12 @@ def test_a_run_is_told_of_a_call_that_a_past_error_has_canceled(scene, in_group,
 
     scene.work()
     handle = function.submit()
-    eventually(lambda: scene.finding(handle, is_bug=edition).count("has canceled the sleep nap") == 1, "it is told")
-    if edition:
-        handle.cancel()
-        assert scene.ended(handle).state == "canceled"
+    eventually(lambda: scene.wait_parked(handle).count("has canceled the sleep nap") == 1, "it is told")
+    handle.cancel()
+    assert scene.ended(handle).state == "canceled"
 
 
-def test_a_retry_goes_on_without_the_branch_that_its_finally_has_canceled(scene):
+def test_a_retry_is_parked_for_the_call_that_its_finally_has_canceled(scene):
     @scene.workflow(backoff=0.01)
     async def function(ctx):
         reminder = asyncio.create_task(ctx.sleep("reminder", HOUR))
@@ -686,7 +650,7 @@ def test_a_retry_goes_on_without_the_branch_that_its_finally_has_canceled(scene)
             await asyncio.wait([reminder])
 
     scene.work()
-    assert function.submit().result(SECONDS) == "ok"
+    assert "an earlier attempt has canceled the sleep reminder" in scene.wait_parked(function.submit())
 
 
 @replays
@@ -722,9 +686,8 @@ def test_a_stopped_step_tells_of_its_unfinished_thread_job(scene):
     assert "the step charge was stopped, but its thread job runs on" in scene.log(handle)
 
 
-@editions
-def test_a_shield_that_a_generator_leaves_open_is_a_finding(scene, edition):
-    @scene.workflow(edition=edition)
+def test_a_shield_that_a_generator_leaves_open_is_a_finding(scene):
+    @scene.workflow
     async def function(ctx):
         async def pages():
             with ctx.shield():
@@ -736,33 +699,36 @@ def test_a_shield_that_a_generator_leaves_open_is_a_finding(scene, edition):
         await ctx.step("after", int)
 
     scene.work()
-    assert "its own task stays shielded" in scene.finding(function.submit(), is_bug=edition)
+    assert "its own task stays shielded" in scene.wait_parked(function.submit())
 
 
 def test_a_workflow_that_returns_before_any_call_tells_of_its_unfinished_branch(scene):
     @scene.workflow
-    async def function():
-        return asyncio.create_task(asyncio.sleep(0)).done()
+    async def function(ctx):
+        async def branch():
+            await ctx.step("mail", scene.note, "mailed")
+
+        return asyncio.create_task(branch()).done()
 
     scene.work()
     handle = function.submit()
     assert handle.result(SECONDS) is False
-    assert "its unfinished branches can record no calls" in scene.log(handle)
+    assert "the function has ended, so" in scene.log(handle)
+    assert scene.notes() == []
 
 
-@editions
 @pytest.mark.parametrize(
     "join", [lambda one: asyncio.gather(one, return_exceptions=True), lambda one: asyncio.wait([one])]
 )
-def test_the_code_after_a_suspended_join_runs_only_without_the_edition(scene, join, edition):
-    @scene.workflow(edition=edition)
+def test_the_code_after_a_suspended_join_does_not_run(scene, join):
+    @scene.workflow
     async def function(ctx):
         await join(asyncio.create_task(ctx.signal("go")))
         scene.note("released")
 
     scene.work()
     scene.wait_suspended(function.submit())
-    assert scene.notes() == ([] if edition else ["released"])
+    assert scene.notes() == []
 
 
 @pytest.mark.parametrize(("method", "makes_call"), [("exception", False), ("exception", True), ("result", True)])

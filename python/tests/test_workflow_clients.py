@@ -4,6 +4,7 @@ import asyncio
 
 import pytest
 from durable_scene import only_plain, scene, stop  # noqa: F401 - a fixture
+from unprefixed import task
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import (
@@ -12,7 +13,6 @@ from hive_orchestration import (
     InvalidArgumentError,
     NotFoundError,
     TaskError,
-    task,
 )
 
 # ruff: noqa: F811 - the fixture is imported
@@ -27,7 +27,7 @@ def ids(tasks):
 def test_a_handle_waits_until_the_function_asks(scene, monkeypatch):
     monkeypatch.setattr("hive_orchestration.transport.retries._LATE_SECONDS", SECONDS)  # the node may answer late
 
-    @scene.task
+    @scene.workflow
     def function(ctx):
         answer = ctx.approval("release", prompt="Ship it?")
         return [answer.approved, ctx.signal("address")]
@@ -52,7 +52,7 @@ def test_a_handle_waits_until_the_function_asks(scene, monkeypatch):
 
 
 def test_waiting_for_a_question_raises_when_the_task_ends(scene):
-    @scene.task
+    @scene.workflow
     def function(ctx):
         ctx.sleep("nap", 0.05)
         raise TaskError("out of stock", is_retryable=False)
@@ -81,7 +81,7 @@ def test_a_signal_warns_when_its_key_had_another_value(scene, caplog):
 
 
 def test_a_parked_run_is_listed_with_its_bug_and_can_be_retried(scene):
-    @scene.task(on_bug="park")
+    @scene.workflow
     def function(ctx):
         ctx.step("first", len, "abc")
         if "fixed" not in scene.notes():
@@ -108,7 +108,7 @@ def test_a_parked_run_is_listed_with_its_bug_and_can_be_retried(scene):
 
 def test_runs_stay_on_their_version_until_they_are_moved(scene):
     def deploy(version):
-        @scene.task
+        @scene.workflow
         def function(ctx):
             ctx.signal("go")
             return version

@@ -1,4 +1,4 @@
-"""The rules that an app's edition adds to workflows, and the warnings that other workflows get instead."""
+"""The rules for the attempts, arguments, signals, children and guards of workflows."""
 
 import asyncio
 import dataclasses
@@ -7,14 +7,14 @@ from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime, timedelta
 
 import pytest
-from durable_scene import as_async, as_plain, editions, expire_step_timeout, only_async, only_plain, scene, stop  # noqa: F401
+from durable_scene import as_async, as_plain, expire_step_timeout, only_async, only_plain, scene, stop  # noqa: F401
+from old_runs import begin_old_run
+from unprefixed import new_app
 from waiting_for import SECONDS
 
 from hive_orchestration import (
     Context,
-    Hive,
     InvalidArgumentError,
-    PlanBuilder,
     SignalTimeoutError,
     StepFailed,
     TaskError,
@@ -28,19 +28,19 @@ FAST = {"backoff": 0.001, "backoff_max": 0.001}
 
 
 def call_directly(function, *args):
-    return Hive("app", edition=2027).workflow(function)(*args)
+    return new_app("app").workflow(function)(*args)
 
 
 @only_plain
 @pytest.mark.parametrize(
     ("declared", "sent", "own", "tries"),
-    [(0, 0, 0, 10), (1, 0, 0, 1), (5, 0, 0, 5), (5, 2, 0, 2), (2, 9, 0, 2), (2, 0, 4, 4)],
+    [(1, 0, 0, 1), (5, 0, 0, 5), (5, 2, 0, 2), (2, 9, 0, 2), (2, 0, 4, 4)],
 )
 def test_the_tries_of_a_step_in_a_run_that_is_started_by_name(scene, declared, sent, own, tries):
     def attempts(count):
         return {"max_attempts": count} if count else {}
 
-    @scene.workflow(edition=True, **FAST, **attempts(declared))
+    @scene.workflow(**FAST, **attempts(declared))
     def function(ctx):
         ctx.step("wire", lambda: scene.count("try") / 0, **attempts(own))
 
@@ -51,7 +51,7 @@ def test_the_tries_of_a_step_in_a_run_that_is_started_by_name(scene, declared, s
 
 @only_plain
 def test_declared_attempts_are_a_ceiling_and_a_missing_timeout_is_named(scene):
-    @scene.task(edition=True, max_attempts=2, run_timeout="1h")
+    @scene.task(max_attempts=2, run_timeout="1h")
     def function(ctx):
         raise TaskError(str(scene.note(ctx.is_last_attempt)))
 
@@ -74,7 +74,7 @@ def test_a_step_with_too_many_attempts_gets_the_limit(scene):
 
 
 def test_a_signal_raises_at_its_timeout_unless_it_has_a_default(scene):
-    @scene.workflow(edition=True)
+    @scene.workflow
     def function(ctx):
         assert (yield ctx.signal("paid", timeout="1ms", default=None)) is None
         assert (yield ctx.request("paid", timeout=0)) is None
@@ -87,11 +87,10 @@ def test_a_signal_raises_at_its_timeout_unless_it_has_a_default(scene):
     assert SignalTimeoutError.__name__ in ended.message
 
 
-@editions
-def test_a_changed_prompt_is_a_finding_also_in_a_rehearsal(scene, edition):
+def test_a_changed_prompt_is_a_finding_also_in_a_rehearsal(scene):
     cents = 100
 
-    @scene.workflow(edition=edition)
+    @scene.workflow
     def function(ctx):
         if (yield ctx.approval("payout", prompt=f"Pay {cents}?")):
             yield ctx.step("pay", scene.note, cents)
@@ -100,10 +99,10 @@ def test_a_changed_prompt_is_a_finding_also_in_a_rehearsal(scene, edition):
     scene.wait_suspended(handle := function.submit())
     cents = 9000
     (rehearsed,) = Worker(tasks=[function], url=scene.server.url).rehearse()
-    assert rehearsed.outcome == ("bug" if edition else "warning")
+    assert rehearsed.outcome == "bug"
     handle.approve("payout")
-    assert "asked as 'Pay 100?', but the code now asks 'Pay 9000?'" in scene.finding(handle, is_bug=edition)
-    assert scene.notes() == ([] if edition else ["9000"])
+    assert "asked as 'Pay 100?', but the code now asks 'Pay 9000?'" in scene.wait_parked(handle)
+    assert scene.notes() == []
 
 
 def test_each_try_gets_the_lists_and_dicts_as_they_were_at_the_call(capsys):
@@ -141,19 +140,17 @@ def test_an_option_that_the_steps_function_declares_gives_a_warning(capsys):
     assert "max_attempts is an option of the step 'fetch'" in capsys.readouterr().err
 
 
-def test_keys_that_would_become_strings_fail_a_step_unless_it_has_a_type(caplog):
+def test_keys_that_would_become_strings_fail_a_step_unless_it_has_a_type():
     def function(ctx):
         assert ctx.step("typed", lambda: {7: 1}, result_type=dict[int, int]) == {7: 1}
         ctx.step("untyped", lambda: {7: 1})
 
     with pytest.raises(StepFailed, match=r"untyped.*no string"):
         call_directly(function)
-    assert Context().step("lenient", lambda: {7: 1}) == {"7": 1}
-    assert "the step lenient" in caplog.text
 
 
 def plan_without_result():
-    plan = PlanBuilder("plan")
+    plan = new_app().plan("plan")
     plan.step("only", "item")
     return plan
 
@@ -187,7 +184,7 @@ def test_a_call_can_ask_for_no_result(scene):
     def item():
         scene.note("ran")
 
-    @scene.workflow(edition=True)
+    @scene.workflow
     def function(ctx):
         ctx.call(item.with_options(items=[1]), result=False)
         ctx.call(plan_without_result(), result=False)
@@ -201,7 +198,7 @@ def test_a_call_can_ask_for_no_result(scene):
 
 
 def test_a_task_cannot_use_the_journal(scene):
-    @scene.task(edition=True)
+    @scene.task
     def function(ctx):
         yield ctx.step("charge", scene.note, "charged")
 
@@ -212,7 +209,7 @@ def test_a_task_cannot_use_the_journal(scene):
 
 @only_plain
 def test_a_restart_must_pass_every_given_argument(scene):
-    @scene.workflow(edition=True)
+    @scene.workflow
     def function(ctx, page=0, dry_run=False):
         ctx.step("import", int)
         return dry_run if page else ctx.restart(page=1)
@@ -222,8 +219,7 @@ def test_a_restart_must_pass_every_given_argument(scene):
     assert "was given dry_run" in scene.wait_parked(function.submit(dry_run=True))
 
 
-@editions
-def test_the_value_of_a_step_that_has_noticed_its_timeout(scene, edition):
+def test_the_value_of_a_step_that_has_noticed_its_timeout(scene):
     async def read_async():
         expire_step_timeout()
         try:
@@ -235,7 +231,7 @@ def test_the_value_of_a_step_that_has_noticed_its_timeout(scene, edition):
         expire_step_timeout()
         return current_context().canceled.wait(SECONDS) and "half"
 
-    @scene.workflow(edition=edition)
+    @scene.workflow
     def function(ctx):
         body = read if scene.mode == "plain" else read_async
         try:
@@ -245,8 +241,8 @@ def test_the_value_of_a_step_that_has_noticed_its_timeout(scene, edition):
 
     scene.work()
     handle = function.submit()
-    assert handle.result(SECONDS) == ("StepTimeout" if edition else "half")
-    assert ("has returned a value" in scene.log(handle)) != edition
+    assert handle.result(SECONDS) == "StepTimeout"
+    assert "has returned a value" not in scene.log(handle)
 
 
 def test_a_step_that_overruns_its_timeout_unaware_keeps_its_result(capsys):
@@ -261,8 +257,8 @@ async def in_coroutine(call):
     return await call
 
 
-def subscription(scene, wrap, *, edition=True):
-    @scene.workflow(edition=edition)
+def subscription(scene, wrap):
+    @scene.workflow
     async def function(ctx):
         while True:
             stopped = asyncio.create_task(wrap(ctx.signal("stop")), name="stop")
@@ -294,18 +290,17 @@ def test_a_coroutine_that_has_lost_a_race_and_still_listens_parks_the_run(scene)
 
 
 @only_async
-@editions
-def test_a_signal_that_a_loser_has_taken_is_a_finding(scene, edition):
-    handle = subscription(scene, in_coroutine, edition=edition)
+def test_a_signal_that_a_loser_has_taken_is_a_finding(scene):
+    handle = subscription(scene, in_coroutine)
     handle.signal("stop")
     scene.work()
     handle.signal("stop")
-    assert "has taken the signal 'stop'" in scene.finding(handle, is_bug=edition)
+    assert "has taken the signal 'stop'" in scene.wait_parked(handle)
 
 
 @only_async
 def test_a_loser_that_the_function_races_again_has_lost_nothing(scene):
-    @scene.workflow(edition=True)
+    @scene.workflow
     async def function(ctx):
         listener = asyncio.create_task(in_coroutine(ctx.signal("edit")))
         await ctx.first(listener, ctx.signal("month"))
@@ -326,35 +321,18 @@ def test_a_past_timeout_parks_a_run_that_has_moved_into_an_app(scene):
         ctx.signal("coupon", timeout=0)
         ctx.signal("go")
 
-    handle = scene.workflow(function).submit()
-    worker = scene.work()
-    scene.wait_open(handle, "go")
-    stop(worker)
-    moved = scene.workflow(function, edition=True)
+    moved = scene.workflow(function)
+    handle = moved.submit()
+    begin_old_run(scene, "a workflow outside an app has gone on after a signal's timeout")
     assert [run.outcome for run in Worker(tasks=[moved], url=scene.server.url).rehearse()] == ["bug"]
     scene.work()
     handle.signal("go")
     assert "pass default=" in scene.wait_parked(handle)
 
 
-@only_plain
-def test_a_failed_child_that_nobody_has_awaited_gives_a_warning(scene):
-    @scene.task(max_attempts=1)
-    def child(divisor):
-        return 1 / divisor
-
-    @scene.workflow
-    def function(ctx):
-        ctx.start(child.with_options(priority=1), 0)
-        ctx.call(child, 1)
-
-    scene.work()
-    assert "has returned without awaiting it" in scene.finding(function.submit(), is_bug=False)
-
-
 @only_async
 def test_a_batch_or_a_canceled_task_that_has_lost_a_race_parks_nothing(scene):
-    @scene.workflow(edition=True)
+    @scene.workflow
     async def function(ctx):
         for _ in range(2):
             listener = asyncio.create_task(in_coroutine(ctx.signal("stop")))
@@ -390,7 +368,7 @@ def test_a_rehearsal_does_not_blame_the_code_for_a_slow_thread(scene):
 
 @pytest.mark.parametrize(("races", "advice"), [(False, "return its .approved"), (True, "test its result()")])
 def test_a_missing_approval_never_counts_as_true(scene, races, advice):
-    @scene.workflow(edition=True)
+    @scene.workflow
     def function(ctx):
         if races:
             return bool((yield ctx.first(ctx.start(ctx.approval, "pay"), ctx.start(ctx.sleep, "limit", 0))))
@@ -400,22 +378,12 @@ def test_a_missing_approval_never_counts_as_true(scene, races, advice):
     assert advice in scene.wait_parked(function.submit())
 
 
-@only_plain
-def test_a_forgotten_child_gives_a_warning(scene):
-    @scene.workflow
-    def function(ctx):
-        ctx.start("unserved")
-
-    scene.work()
-    assert "pass detach=True" in scene.finding(function.submit(), is_bug=False)
-
-
 def test_a_return_awaits_a_forgotten_child_and_takes_its_failure(scene):
     @scene.task(max_attempts=1)
     def child(divisor):
         return scene.note(1 // divisor)
 
-    @scene.workflow(edition=True)
+    @scene.workflow
     def function(ctx, divisor):
         yield ctx.step("first", int)
         ctx.start(child, divisor)
@@ -430,7 +398,7 @@ def test_a_return_awaits_a_forgotten_child_and_takes_its_failure(scene):
 def test_a_guard_that_reorders_equal_calls_is_a_bug(scene, guarded, outcomes):
     deployed = ""
 
-    @scene.workflow(edition=True)
+    @scene.workflow
     async def function(ctx):
         async def charge(who):
             if who in deployed:
@@ -449,7 +417,7 @@ def test_a_guard_that_reorders_equal_calls_is_a_bug(scene, guarded, outcomes):
 def test_a_step_that_moves_behind_a_wait_runs_once_in_old_and_new_runs(scene):
     is_deployed = False
 
-    @scene.workflow(edition=True)
+    @scene.workflow
     def function(ctx, who):
         if not (is_deployed and (yield ctx.changed("late"))):
             yield ctx.step("charge", scene.note, f"{who} early")
@@ -476,7 +444,7 @@ def test_an_entity_takes_the_new_branch_with_its_next_message(scene):
         state.append([before, (yield ctx.changed("late"))])
         return state
 
-    @scene.workflow(edition=True)
+    @scene.workflow
     def function(ctx, state=None):
         yield ctx.serve(state or [], {"order": form(order)})
 
@@ -493,7 +461,7 @@ def test_an_entity_takes_the_new_branch_with_its_next_message(scene):
 def test_threads_can_share_a_guard(scene):
     is_deployed = False
 
-    @scene.workflow(edition=True)
+    @scene.workflow
     def function(ctx):
         both = threading.Barrier(2)
 
@@ -525,7 +493,7 @@ def test_an_argument_can_change_between_position_and_keyword(scene, is_child):
 
     child = scene.task(charge)
 
-    @scene.workflow(edition=True)
+    @scene.workflow
     def function(ctx):
         for _ in range(2):
             ctx.call(child, *args, **kwargs) if is_child else ctx.step("charge", charge, *args, **kwargs)
@@ -548,7 +516,7 @@ def test_an_argument_can_change_between_position_and_keyword(scene, is_child):
 @only_plain
 @pytest.mark.parametrize("left", [-5, timedelta(seconds=-5), "-1h"])
 def test_a_wait_whose_time_has_passed_is_due(scene, left):
-    @scene.workflow(edition=True)
+    @scene.workflow
     def function(ctx):
         ctx.sleep("nap", left)
         return [

@@ -14,6 +14,7 @@ import anyio
 import pytest
 from durable_scene import expire_step_timeout, in_all_modes, only_async, only_plain, outcomes, result, scene  # noqa: F401
 from programs import running
+from unprefixed import workflow
 from waiting_for import SECONDS
 
 from hive_orchestration import (
@@ -25,8 +26,6 @@ from hive_orchestration import (
     TaskCanceledError,
     TaskStoppedError,
     current_context,
-    task,
-    workflow,
 )
 from hive_orchestration.durable.drivers import steps
 from hive_orchestration.testing import eager
@@ -41,8 +40,7 @@ def streamed(handle):
 
 
 @in_all_modes
-@pytest.mark.parametrize("kind", ["task", "workflow"])
-def test_a_failed_try_is_retracted_and_a_replay_emits_nothing(scene, kind):
+def test_a_failed_try_is_retracted_and_a_replay_emits_nothing(scene):
     def function(ctx):
         def answer():
             token = {"try": scene.count("try")}
@@ -56,7 +54,7 @@ def test_a_failed_try_is_retracted_and_a_replay_emits_nothing(scene, kind):
         yield ctx.step("answer", answer)
         yield ctx.step("end", ctx.emit, "end")
 
-    handle = getattr(scene, kind)(function).submit()
+    handle = scene.workflow(function).submit()
     scene.work(replay_always=True)
     assert streamed(handle) == [{"try": 1}, DISCARD, {"try": 2}, *range(1200), "end"]
 
@@ -86,7 +84,7 @@ def test_concurrent_async_steps_stream_while_they_run(scene):
 def test_a_shared_reader_cannot_emit_into_the_run_that_has_started_it(reader_is):
     refusals = []
 
-    @task
+    @workflow
     async def chat(ctx, user):
         await ctx.step("answer", answer, user)
 
@@ -272,9 +270,11 @@ def test_a_cancel_retracts_a_step_but_not_its_shielded_cleanup(scene):
 
 PROGRAM = """
     import threading
-    from hive_orchestration import Worker, workflow
+    from hive_orchestration import Hive
 
-    @workflow
+    app = Hive("shop", edition=2028, grace=1)
+
+    @app.workflow(prefix=False)
     def chat(ctx):
         def answer():
             for index in range(100):
@@ -285,7 +285,7 @@ PROGRAM = """
         ctx.step("greet", ctx.emit, "hello")
         ctx.step("answer", answer)
 
-    Worker(tasks=[chat], grace=1).run()
+    app.run()
 """
 
 
@@ -370,7 +370,7 @@ class Token:
 def test_an_eager_task_has_a_stream_and_published_state():
     tries = threading.Semaphore(1)
 
-    @task
+    @workflow
     def function(ctx):
         def answer():
             ctx.emit(Token(datetime.date(2030, 1, 31)))

@@ -6,9 +6,11 @@ from contextlib import suppress
 import pytest
 from durable_scene import only_async, outcomes, scene  # noqa: F401 - a fixture
 from test_workflow_local import directly, eagerly
-from waiting_for import SECONDS
+from unprefixed import workflow
+from waiting_for import SECONDS, eventually
 
-from hive_orchestration import FailedPreconditionError, StepFailed, TaskError, TaskStoppedError, workflow
+from hive_orchestration import FailedPreconditionError, StepFailed, TaskError, TaskStoppedError
+from hive_orchestration.durable.drivers.places import in_step
 
 # ruff: noqa: F811 - the fixture is imported
 
@@ -111,10 +113,10 @@ def test_the_end_reaches_a_branch_whatever_it_awaits(scene, replay_always):
 
 @only_async
 def test_a_branch_receives_the_result_of_a_step_that_ends_anyway(scene):
-    async def debit():
+    def debit():
+        step = in_step.get()
         scene.note("began")
-        with suppress(asyncio.CancelledError):
-            await asyncio.Event().wait()
+        eventually(lambda: step._reasons, "the step is asked to stop")  # a step that notices would lose its result
         return "debited"
 
     @scene.workflow

@@ -10,9 +10,10 @@ from typing import Optional
 
 import pytest
 from durable_scene import as_async, as_plain, in_all_modes, only_plain, scene  # noqa: F401
+from unprefixed import workflow
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import Context, InvalidArgumentError, RequestRejectedError, TaskError, Worker, workflow
+from hive_orchestration import Context, InvalidArgumentError, RequestRejectedError, TaskError, Worker
 from hive_orchestration.durable.machine import progress
 from hive_orchestration.testing import replay
 
@@ -70,31 +71,29 @@ def test_a_typed_state_is_restored_after_failures_and_survives_restarts(scene):
 
 
 @pytest.mark.usefixtures("short_generations")
-@pytest.mark.parametrize("kind", ["task", "workflow"])
-def test_messages_of_all_names_are_handled_once_in_order_of_arrival(scene, kind):
+def test_messages_of_all_names_are_handled_once_in_order_of_arrival(scene):
     def only_numbers(ctx, state, value: int):
         state.append(value)
 
     def log(ctx, state: list = []):  # noqa: B006 - serve must not change a default
         yield ctx.serve(state, {"a": append, "b": only_numbers}, idle=HOUR)
 
-    log = getattr(scene, kind)(log)
+    log = scene.workflow(log)
     one, other = log.keyed("one"), log.keyed("other")
     for index in range(20):
         one.signal("ab"[index % 3 == 0], index)
-    sent = one.signal("b", "no number")
     scene.work()
+    with pytest.raises(RequestRejectedError, match="does not fit"):
+        one.request("b", "no number", timeout=SECONDS)
     assert (one.request("a", 20, timeout=SECONDS), one.published("state")) == (21, list(range(21)))
     assert other.request("a", 0, timeout=SECONDS) == 1
-    assert "is rejected, and changes no state" in scene.client.get_task_logs(sent.task_id)
 
 
-@pytest.mark.parametrize("kind", ["task", "workflow"])
-def test_an_entity_has_one_open_timer_and_passes_a_rehearsal(scene, kind):
+def test_an_entity_has_one_open_timer_and_passes_a_rehearsal(scene):
     def log(ctx, state):
         yield ctx.serve(state, {"add": append, "other": append}, idle=HOUR)
 
-    log = getattr(scene, kind)(log)
+    log = scene.workflow(log)
     handle = log.submit([])
     scene.work()
     for index in range(3):
@@ -174,14 +173,11 @@ def test_an_entity_that_replays_for_each_message_restarts_early_if_that_costs_no
     assert scene.client.get_task(handle.task_id).payload == {"state": [] if obstacle else [0, 1, 2]}
 
 
-def test_restart_every_replays_alike_in_a_cleanup_and_can_be_changed(scene):
+def test_restart_every_can_be_changed(scene):
     def version(restart_every):
         @scene.workflow
         def log(ctx, state):
-            try:
-                yield ctx.serve(state, {"add": append}, restart_every=restart_every)
-            finally:
-                yield ctx.approval("clean_up")
+            yield ctx.serve(state, {"add": append}, restart_every=restart_every)
 
         return log
 
@@ -198,10 +194,9 @@ def test_restart_every_replays_alike_in_a_cleanup_and_can_be_changed(scene):
     eventually(lambda: handle.published("state") == [0, 1, 2], "the signals are taken")
     worker = deploy(worker, 1)
     handle.signal("add", 3)
-    scene.wait_open(handle, "clean_up")
-    handle.signal("add", 4)
+    eventually(lambda: scene.client.get_task(handle.task_id).payload["state"], "the entity has restarted")
     deploy(worker, 100)
-    scene.client.approve_task(handle.task_id, "clean_up")
+    handle.signal("add", 4)
     assert (handle.request("add", 5, timeout=SECONDS), handle.published("state")) == (6, list(range(6)))
     assert scene.client.get_task(handle.task_id).payload == {"state": [0, 1, 2, 3]}
 
@@ -310,8 +305,7 @@ def test_a_direct_call_serves_its_signals_without_a_restart():
 
 
 @in_all_modes
-@pytest.mark.parametrize("kind", ["task", "workflow"])
-def test_a_batch_ends_by_size_pause_deadline_or_timeout(scene, kind):
+def test_a_batch_ends_by_size_pause_deadline_or_timeout(scene):
     def function(ctx):
         batches = []
         for options in ({"max_size": 1}, {"max_size": 3, "quiet": HOUR}, {"quiet": 0.01}):
@@ -321,7 +315,7 @@ def test_a_batch_ends_by_size_pause_deadline_or_timeout(scene, kind):
         batches += [(yield ctx.batch("edit", max_wait=0.01, quiet=HOUR, result_type=datetime.date))[0].year]
         return batches
 
-    function = getattr(scene, kind)(function)
+    function = scene.workflow(function)
     handle = function.submit()
     for index in range(6):
         handle.signal("edit", index)
@@ -363,7 +357,7 @@ def test_a_batch_goes_on_without_a_signal_that_does_not_fit(scene):
     assert scene.log(handle).count("the batch skips a signal") == 1
 
 
-@pytest.mark.parametrize("options", [{"max_wait": None}, {"max_size": 0}, {"quiet": -1}, {"timeout": "soon"}])
+@pytest.mark.parametrize("options", [{"max_wait": None}, {"max_size": 0}, {"quiet": "soon"}, {"timeout": "soon"}])
 def test_batch_refuses_bad_options(options):
     with pytest.raises(InvalidArgumentError, match=f"field: {min(options)}"):
         Context().batch("edit", **{"max_wait": 1, **options})

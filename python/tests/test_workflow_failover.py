@@ -7,15 +7,16 @@ from api_document import Connection
 from cluster import Cluster
 from file_rig import Rig
 from journal_session import Session, entry_key
+from unprefixed import new_app
 from waiting_for import SECONDS
 
-from hive_orchestration import Context, Hive, TaskFailedError
+from hive_orchestration import Context, TaskFailedError
 
-WORKFLOWS = [{"type": "order", "is_structured": True, "keeps_limits": True}]
+WORKFLOWS = [{"type": "order", "is_structured": True, "keeps_limits": True, "is_guarded": True}]
 
 
 def worker_of(api, version):
-    return Session(api, "order", name=version, version=version, journal_level=21, workflows=WORKFLOWS)
+    return Session(api, "order", name=version, version=version, journal_level=23, workflows=WORKFLOWS)
 
 
 def test_a_parked_run_keeps_its_version_and_its_limit_when_the_leader_is_killed(tmp_path):
@@ -94,7 +95,7 @@ def test_steps_are_resolved_before_and_after_the_leader_is_killed(tmp_path):
         leader = cluster.leader()
         others = [node for node in cluster.nodes if node is not leader]
         rig = Rig(others, tmp_path)
-        app = Hive("shop", edition=2028, url=[node.url for node in others])
+        app = new_app("shop", url=[node.url for node in others])
         paid = []
 
         def pay(name):
@@ -125,7 +126,7 @@ def test_steps_are_resolved_before_and_after_the_leader_is_killed(tmp_path):
 def test_a_held_end_and_the_next_step_outlast_the_leader():
     with Cluster({"HIVE_WORKERS_GRACE_MS": "60000"}) as cluster:
         leader = cluster.leader()
-        app = Hive("shop", edition=2028, url=[node.url for node in cluster.nodes if node is not leader])
+        app = new_app("shop", url=[node.url for node in cluster.nodes if node is not leader])
         done = []
 
         def work(name):

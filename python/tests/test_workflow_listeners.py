@@ -6,9 +6,10 @@ from contextlib import suppress
 import pytest
 from durable_scene import only_async, scene, stop  # noqa: F401 - a fixture
 from test_workflow_local import dry
+from unprefixed import workflow
 from waiting_for import SECONDS
 
-from hive_orchestration import Worker, workflow
+from hive_orchestration import Worker
 from hive_orchestration.durable.checks import stalls
 
 # ruff: noqa: F811 - the fixture is imported
@@ -18,12 +19,11 @@ replays = pytest.mark.parametrize("replay_always", [False, True])
 
 @only_async
 @replays
-@pytest.mark.parametrize("kind", ["task", "workflow"])
 @pytest.mark.sampled
-def test_a_later_signal_does_not_overtake_false_guards(scene, kind, replay_always):
+def test_a_later_signal_does_not_overtake_false_guards(scene, replay_always):
     guards = []
 
-    @getattr(scene, kind)
+    @scene.workflow
     async def order(ctx):
         prices = [100]
 

@@ -5,6 +5,7 @@ import threading
 
 import pytest
 from durable_scene import as_async, as_plain, expire_step_timeout, result
+from unprefixed import task, workflow
 from waiting_for import SECONDS
 
 from hive_orchestration import (
@@ -16,8 +17,6 @@ from hive_orchestration import (
     TaskError,
     TaskFailedError,
     current_context,
-    task,
-    workflow,
 )
 from hive_orchestration.durable import digests
 from hive_orchestration.durable.drivers import steps
@@ -113,14 +112,12 @@ def test_several_direct_calls_share_the_signals_of_a_context(style):
         assert [directly(outer), directly(outer)] == [["a", "b"], ["c", "d"]]
 
 
-def test_only_a_workflow_refuses_a_signal_that_does_not_fit():
+def test_a_workflow_refuses_a_signal_that_does_not_fit():
     def function(ctx):
         return ctx.signal("count", result_type=int)
 
-    with Context(signals={"count": ["five", "five"]}):
-        assert task(function)() == "five"
-        with pytest.raises(InvalidArgumentError, match="the signal count#2 does not fit"):
-            workflow(function)()
+    with Context(signals={"count": ["five"]}), pytest.raises(InvalidArgumentError, match="signal count does not fit"):
+        workflow(function)()
 
 
 def test_a_type_that_cannot_be_checked_refuses_no_signal():
@@ -133,7 +130,7 @@ def test_a_type_that_cannot_be_checked_refuses_no_signal():
 
 
 def test_several_tasks_can_wrap_one_call():
-    @task
+    @workflow
     async def function(ctx):
         call = ctx.step("once", int, 1)
         both = await asyncio.gather(asyncio.create_task(call), asyncio.create_task(call))
@@ -175,6 +172,7 @@ def test_a_cancel_by_a_test_reaches_a_running_step():
 @styles
 def test_the_result_of_an_abandoned_try_does_not_reach_the_next_one(style, monkeypatch, capsys):
     monkeypatch.setattr(steps, "_ABANDON_SECONDS", 0.01)
+    monkeypatch.setattr(steps, "_LATE_SECONDS", 0.01)
     tries, second_began, first_ended = [], threading.Event(), threading.Event()
 
     def body():
@@ -203,7 +201,7 @@ def step_entry(name, number, *args, count=1, **fields):
 
 
 def dry(function, *entries, **page):
-    run = {"step_key_prefix": "seed/0", "is_structured": function.durable.structured}
+    run = {"step_key_prefix": "seed/0", "is_structured": True, "is_guarded": True}
     return dry_run(function, {**run, "journal": {"entries": entries, **page}})
 
 
@@ -227,9 +225,7 @@ def paying(style, *amounts, **options):
         ((3, 2), "strict", [("arguments", True)], None),
         ((3, 2), "fail", [("arguments", False)], [1, 2]),
         ((3, 1), "fail", [("arguments", False), ("swapped", True)], None),
-        ((3, 1), "warn", [("arguments", False), ("swapped", False)], [1, 2]),
         ((2, 3), "fail", [("ambiguous", True)], None),
-        ((2, 3), "warn", [("ambiguous", False)], [2, 1]),
         ((1,), "strict", [("unasked", True)], None),
         ((1,), "fail", [], [1]),
     ],
@@ -277,7 +273,7 @@ def test_a_branch_behind_a_new_guard_asks_for_its_entries_before_divergence_is_j
     assert (run.findings, run.next) == ((), ("was running",))
 
 
-@pytest.mark.parametrize("on_change", ["strict", "fail", "warn"])
+@pytest.mark.parametrize("on_change", ["strict", "fail"])
 def test_a_new_call_does_not_take_the_entry_of_a_branch_that_waits_at_a_new_guard(on_change):
     @workflow(on_change=on_change)
     async def function(ctx):
@@ -300,7 +296,7 @@ def test_a_new_call_does_not_take_the_entry_of_a_branch_that_waits_at_a_new_guar
 def test_a_long_replay_with_changed_arguments_warns_once(is_concurrent):
     count = 5000
 
-    @task
+    @workflow(on_change="fail")
     async def function(ctx):
         async def branch(numbers):
             return [await ctx.step("pay", pytest.fail, -number) for number in numbers]
@@ -335,14 +331,6 @@ def test_every_step_of_every_direct_call_has_its_own_key(call):
             keys += call()
     assert len(set(keys)) == 12
     assert all(keys)
-
-
-def test_a_step_of_a_plain_task_has_a_key_in_a_direct_call():
-    @task
-    def function(ctx):
-        return ctx.step("charge", step_key)
-
-    assert function() == "local/0/charge#1"
 
 
 @pytest.mark.parametrize("approved", [True, False])

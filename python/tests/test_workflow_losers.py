@@ -12,7 +12,7 @@ from waiting_for import SECONDS
 @only_async
 @pytest.mark.parametrize("restarts", [False, True])
 def test_a_loser_may_store_its_batch_in_a_shared_list(scene, restarts):
-    @scene.workflow(edition=True)
+    @scene.workflow
     async def function(ctx, earlier):
         edits = list(earlier)
 
@@ -38,7 +38,7 @@ def test_a_loser_may_store_its_batch_in_a_shared_list(scene, restarts):
 @only_async
 @pytest.mark.parametrize("use", ["none", "read", "step"])
 def test_a_return_warns_of_a_signal_that_a_loser_has_taken_to_no_use(scene, use):
-    @scene.workflow(edition=True)
+    @scene.workflow
     async def function(ctx):
         async def wait_for_stop():
             await ctx.signal("stop")

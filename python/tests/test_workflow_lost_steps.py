@@ -90,7 +90,8 @@ def test_it_uses_up_the_attempts_and_keeps_its_key_in_a_retry(scene):
 
     scene.work()
     run = order.submit()
-    assert (scene.ended(run).state, len(scene.notes())) == ("failed", 2)
+    scene.wait_parked(run)
+    assert (scene.client.get_task(run.task_id).parking["cause"], len(scene.notes())) == ("attempts", 2)
     scene.client.retry_task(run.task_id)
     assert (scene.client.get_task(run.task_id, wait=SECONDS).state, scene.notes()) == (
         "completed",

@@ -1,23 +1,24 @@
 """Deployments and mistakes that could repeat, lose or hide an effect."""
 
 import asyncio
+import dataclasses
 
 import pytest
 from durable_scene import in_all_modes, only_async, scene, stop  # noqa: F401 - a fixture
 from test_workflow_local import directly, dry, step_entry, styles
+from unprefixed import workflow
 from waiting_for import SECONDS
 
-from hive_orchestration import Context, FailedPreconditionError, TaskError, TaskStoppedError, Worker, task, workflow
+from hive_orchestration import Context, FailedPreconditionError, TaskError, TaskStoppedError, Worker
 from hive_orchestration.testing import replay
 
 # ruff: noqa: F811 - the fixture is imported
 
 
 @styles
-@pytest.mark.parametrize("decorator", [task, workflow])
 @pytest.mark.parametrize("lost_after_number", [0, 1])
-def test_a_lost_attempt_does_not_make_a_guard_false(style, decorator, lost_after_number):
-    @decorator
+def test_a_lost_attempt_does_not_make_a_guard_false(style, lost_after_number):
+    @workflow
     @style
     def function(ctx):
         if lost_after_number:
@@ -104,52 +105,45 @@ def test_a_cleanup_step_that_fails_is_in_the_message_of_the_canceled_run(scene, 
     assert "the step refund failed: OSError: the bank is down" in ended.message
 
 
-def batches(scene):
-    async def payout(ctx):
-        await ctx.step("load", int)
-        batch = ["ann"]
-        paid = ctx.step("pay", lambda names: scene.note(f"pay {names}"), batch)
-        batch.clear()
-        return await paid
+@dataclasses.dataclass
+class Batch:
+    """A step gets a copy of a list or dict, but not of such an object."""
 
-    return payout
+    items: list
 
 
 @only_async
 def test_a_workflow_does_not_run_a_step_whose_arguments_were_modified(scene):
-    payout = scene.workflow(batches(scene))
+    @scene.workflow
+    async def payout(ctx):
+        await ctx.step("load", int)
+        batch = Batch(["ann"])
+        paid = ctx.step("pay", lambda names: scene.note(f"pay {names}"), batch)
+        batch.items.clear()
+        return await paid
+
     scene.work()
     assert "the arguments of the step pay were modified" in scene.wait_parked(payout.submit())
     assert scene.notes() == []
 
 
-@only_async
-def test_a_plain_task_warns_of_modified_arguments(scene):
-    payout = scene.task(batches(scene))
-    scene.work()
-    run = payout.submit()
-    assert run.result(timeout=SECONDS) == "pay []"
-    assert "the arguments of the step pay were modified" in scene.log(run)
+def test_a_step_can_still_fill_its_argument_in_several_tries(capsys):
+    def fill(batch):
+        batch.items.append(len(batch.items))
+        return 1 / batch.items[-1]
 
-
-@pytest.mark.parametrize("decorator", [task, workflow])
-def test_a_step_can_still_fill_its_argument_in_several_tries(decorator, capsys):
-    def fill(items):
-        items.append(len(items))
-        return 1 / items[-1]
-
-    @decorator
+    @workflow
     async def function(ctx):
-        items = []
-        await ctx.step("fill", fill, items)
-        return items
+        batch = Batch([])
+        await ctx.step("fill", fill, batch)
+        return batch.items
 
     assert directly(function) == [0, 1]
     assert "modified" not in capsys.readouterr().err
 
 
 @pytest.mark.parametrize("method", ["approval", "signal", "changed"])
-def test_an_answer_that_is_tested_without_await_stops_a_workflow_and_warns_a_plain_task(method, capsys):
+def test_an_answer_that_is_tested_without_await_stops_a_workflow(method):
     paid = []
 
     async def function(ctx):
@@ -160,8 +154,6 @@ def test_an_answer_that_is_tested_without_await_stops_a_workflow_and_warns_a_pla
     with pytest.raises(TaskError, match=r"release.* is used as a condition without await"):
         directly(workflow(function))
     assert paid == []
-    directly(task(function))
-    assert (paid, "without await" in capsys.readouterr().err) == ([True], True)
 
 
 def test_other_handles_are_true():
@@ -179,7 +171,6 @@ def test_a_workflow_has_no_step_key_outside_its_steps(style):
     def function(ctx):
         return (yield ctx.step("pay", str, ctx.step_key))
 
-    assert directly(task(style(function))) == ""
     with pytest.raises(FailedPreconditionError, match="outside a step"):
         directly(workflow(style(function)))
 
@@ -199,9 +190,8 @@ def test_a_new_check_that_would_fail_a_run_is_rehearsed_and_parks_it(scene, is_r
         raise TaskError("below the minimum", is_retryable=is_retryable)
         yield
 
-    for decorator in (scene.task, scene.workflow):
-        (found,) = Worker(tasks=[decorator(order)]).rehearse()
-        assert (found.outcome, "has not asked for charge" in found.messages[0]) == ("bug", True)
+    (found,) = Worker(tasks=[scene.workflow(order)]).rehearse()
+    assert (found.outcome, "has not asked for charge" in found.messages[0]) == ("bug", True)
     scene.work()
     run.signal("go")
     assert "it fails with 'below the minimum', but has not asked for charge" in scene.wait_parked(run)
@@ -244,16 +234,15 @@ def test_a_poll_that_says_no_takes_no_signal_and_leaves_a_step_to_the_end():
 
 
 @styles
-@pytest.mark.parametrize(("decorator", "following"), [(task, "guard"), (workflow, "new")])
-def test_the_replay_of_a_plain_task_stops_at_a_new_guard(style, decorator, following):
-    @decorator
+def test_a_replay_goes_past_a_new_guard(style):
+    @workflow
     @style
     def function(ctx):
         yield ctx.step("load", pytest.fail)
         if (yield ctx.changed("guard")):
             yield ctx.step("new", pytest.fail)
 
-    assert replay(function, [step_entry("load", 1)]).next == (following,)
+    assert replay(function, [step_entry("load", 1)]).next == ("new",)
 
 
 FAILED_SHIP = {**step_entry("ship", 2), "outcome": "failed", "position": 1}

@@ -40,20 +40,18 @@ def test_a_timeout_stops_only_its_own_step(scene):
     assert scene.notes() == ["try", "try", "failed"]
 
 
-@pytest.mark.parametrize(("kind", "given"), [("task", {"step_timeout": HOUR}), ("workflow", {})])
-def test_only_a_plain_task_passes_step_timeout_to_a_function_that_takes_any_keyword(scene, kind, given):
+def test_step_timeout_does_not_reach_a_function_that_takes_any_keyword(scene):
     def function(ctx):
         own = yield ctx.step("own", lambda **keywords: keywords, step_timeout=HOUR)
         return own, (yield ctx.step("built-in", dict, step_timeout=HOUR))
 
-    run = getattr(scene, kind)(function).submit()
+    run = scene.workflow(function).submit()
     scene.work()
-    assert run.result(SECONDS) == [given, given]
-    assert scene.log(run).count("step_timeout is no time limit") == len(given)
+    assert run.result(SECONDS) == [{}, {}]
+    assert scene.log(run) == ""
 
 
-@pytest.mark.parametrize(("kind", "given"), [("task", HOUR), ("workflow", None)])
-def test_step_timeout_reaches_a_wrapper_as_it_would_any_other_function(scene, kind, given):
+def test_step_timeout_reaches_a_wrapper_as_it_would_any_other_function(scene):
     def inner():
         pass
 
@@ -68,20 +66,21 @@ def test_step_timeout_reaches_a_wrapper_as_it_would_any_other_function(scene, ki
             received[index] = yield ctx.step("wrapped", wrapper, step_timeout=HOUR)
         return list(received.values())
 
-    run = getattr(scene, kind)(function).submit()
+    run = scene.workflow(function).submit()
     scene.work()
-    assert run.result(SECONDS) == [HOUR, given, given, given]
+    assert run.result(SECONDS) == [HOUR, None, None, None]
 
 
 @in_all_modes
-def test_a_canceled_step_is_withdrawn_unless_it_returns_a_result(scene):
+def test_a_canceled_step_is_withdrawn_unless_it_returns_a_result_unaware(scene):
     @scene.workflow
     def function(ctx):
         obedient = ctx.start(ctx.step, "obedient", until_stopped, scene, ctx, "obedient")
-        stubborn = ctx.start(ctx.step, "stubborn", lambda: scene.note("stubborn") and ctx.canceled.wait(SECONDS))
+        stubborn = ctx.start(ctx.step, "stubborn", lambda: scene.note("stubborn") and not scene.wait_note("canceled"))
         yield ctx.step("wait", lambda: eventually(lambda: len(scene.notes()) == 2, "both run"))
         obedient.cancel()
         stubborn.cancel()
+        scene.note("canceled")
         with pytest.raises((TaskCanceledError, asyncio.CancelledError)):
             yield result(obedient)
         return (yield result(stubborn))
@@ -147,7 +146,9 @@ def test_a_bug_parks_the_run_and_leaves_its_work_alone(scene):
         yield ctx.first(flaky, ctx.start(ctx.sleep, "limit", 0.01))
         if "fixed" not in scene.notes():
             raise ValueError("typo")
-        return (yield child.id())
+        child_id = yield child.id()
+        child.cancel()
+        return child_id
 
     scene.work()
     handle = function.submit()
@@ -158,9 +159,8 @@ def test_a_bug_parks_the_run_and_leaves_its_work_alone(scene):
     assert ("flaky", "withdrawn") in outcomes(handle)
 
 
-@pytest.mark.parametrize("on_bug", ["park", "fail"])
-def test_a_signal_that_does_not_fit_is_rejected_also_beside_a_running_step(scene, on_bug, caplog):
-    @scene.workflow(on_bug=on_bug, structured=False)
+def test_a_signal_that_does_not_fit_is_rejected_also_beside_a_running_step(scene, caplog):
+    @scene.workflow
     def function(ctx):
         yield ctx.step("first", int)
         ctx.start(ctx.step, "beside", scene.wait_note, "raised")
@@ -173,14 +173,10 @@ def test_a_signal_that_does_not_fit_is_rejected_also_beside_a_running_step(scene
     for value in ("five", 5):
         handle.signal("amount", value)
     scene.work()
-    if on_bug == "fail":
-        assert "the signal amount does not fit its result_type" in scene.ended(handle).message
-        scene.client.retry_task(handle.task_id)
     assert scene.ended(handle).result == 5
-    if on_bug == "park":
-        assert "the signal amount does not fit" in scene.log(handle)
-        assert "Traceback" not in caplog.text
-        assert "has met a bug" not in caplog.text
+    assert "the signal amount does not fit" in scene.log(handle)
+    assert "Traceback" not in caplog.text
+    assert "has met a bug" not in caplog.text
 
 
 def test_a_bug_is_logged_at_once_and_parks_the_run_when_its_running_step_has_ended(scene):

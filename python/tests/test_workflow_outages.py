@@ -1,4 +1,4 @@
-"""Under edition 2028, a workflow outlasts an outage."""
+"""A workflow outlasts an outage."""
 
 import asyncio
 import threading
@@ -9,11 +9,11 @@ from types import SimpleNamespace
 import pytest
 from durable_scene import as_async, as_plain, expire_step_timeout
 from raw_http import hivectl
+from unprefixed import new_app
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import (
     Context,
-    Hive,
     RequestTimeoutError,
     StepFailed,
     TaskError,
@@ -57,7 +57,7 @@ def service():
 
 @pytest.fixture
 def app(hive_server):
-    return Hive("shop", edition=2028, slots=1)
+    return new_app("shop", slots=1)
 
 
 def parking_of(task_id):
@@ -299,12 +299,9 @@ def test_a_failed_sibling_does_not_end_cleanup_in_a_shield(app, service, is_in_e
     assert service.calls["mail"] == 10
 
 
-@pytest.mark.parametrize(("edition", "raised"), [(2027, "mail"), (2028, "pay")])
 @pytest.mark.parametrize("form", ["calls", "groups", "coroutines"])
-def test_a_group_raises_the_failure_that_has_ended_its_steps_also_in_a_replay(
-    hive_server, service, edition, raised, form
-):
-    app, caught = Hive("shop", edition=edition), []
+def test_a_group_raises_the_failure_that_has_ended_its_steps_also_in_a_replay(app, service, form):
+    caught = []
 
     @app.workflow(**FAST)
     async def order(ctx: Context):
@@ -326,7 +323,7 @@ def test_a_group_raises_the_failure_that_has_ended_its_steps_also_in_a_replay(
         run.signal("go", 1)
         run.result(SECONDS)
     assert len(caught) > 1
-    assert all(f"the step {raised} failed" in text for text in caught)
+    assert all("the step pay failed" in text for text in caught)
 
 
 @both_kinds
@@ -441,7 +438,7 @@ def test_a_child_fails_after_the_attempts_that_its_queue_sets(app, service):
 @pytest.mark.parametrize(("options", "message"), [({}, "would park"), ({"max_attempts": 10}, "503")])
 def test_a_direct_call_says_that_a_child_would_park_the_run(service, options, message):
     with pytest.raises((TaskError, TaskFailedError), match=message):
-        parent_of(Hive("shop", edition=2028), service, **options)()
+        parent_of(new_app("shop"), service, **options)()
     assert service.calls == Counter(mail=10, refund=len(options))
 
 
@@ -498,7 +495,7 @@ def test_django_commits_a_late_step_as_long_as_it_counts(monkeypatch, is_in_time
         finally:
             has_ended.set()
 
-    @Hive("shop", edition=2028).workflow
+    @new_app("shop").workflow
     def order(ctx: Context):
         with suppress(StepFailed):
             ctx.step("charge", charge, step_timeout=3600, max_attempts=1)
@@ -535,7 +532,7 @@ def test_an_entity_keeps_a_request_through_an_outage_and_rejects_a_declined_sign
 
 @both_kinds
 def test_a_direct_call_says_that_the_run_would_park(service, kind):
-    @Hive("shop", edition=2028).workflow
+    @new_app("shop").workflow
     @kind
     def order(ctx: Context):
         with suppress(StepFailed):
@@ -547,7 +544,7 @@ def test_a_direct_call_says_that_the_run_would_park(service, kind):
 
 
 def test_eager_mode_says_that_a_run_its_parent_or_an_entity_would_park(service):
-    app = Hive("shop", edition=2028)
+    app = new_app("shop")
     order, wallet = order_of(app, service), wallet_of(app, service)
 
     @app.workflow
@@ -562,39 +559,19 @@ def test_eager_mode_says_that_a_run_its_parent_or_an_entity_would_park(service):
     assert service.calls == {"mail": 30}
 
 
-@pytest.mark.parametrize(("edition", "message"), [(2027, "503"), (2028, "would park")])
-def test_a_local_undo_that_keeps_failing_ends(service, edition, message):
-    @Hive("shop", edition=edition).workflow
+def test_a_local_undo_that_keeps_failing_ends(service):
+    @new_app("shop").workflow
     def order(ctx: Context):
         with ctx.undo("refund", service.call):
             decline()
 
-    with pytest.raises((TaskError, StepFailed), match=message) as raised:
+    with pytest.raises(TaskError, match="would park") as raised:
         order()
-    assert (isinstance(raised.value, StepFailed), service.calls) == (edition == 2027, {"mail": 10})
+    assert (isinstance(raised.value, StepFailed), service.calls) == (False, {"mail": 10})
 
 
-@pytest.mark.parametrize("error", [TaskError("no", is_retryable=False), LookupError("no")])
-def test_edition_2027_marks_each_error_that_ends_a_persistent_step_as_final(hive_server, error):
-    app = Hive("shop", edition=2027)
-
-    def refuse():
-        raise error
-
-    @app.workflow(no_retry_on=(LookupError,))
-    def order(ctx: Context):
-        with ctx.undo("refund", refuse):
-            ctx.step("pay", refuse)
-
-    with app:
-        run = order.submit()
-        get_client().get_task(run.task_id, wait=SECONDS)
-    assert {one.name: one.get("error_fields") for one in run.journal()} == {"pay": None, "refund": {"is_final": True}}
-
-
-@pytest.mark.parametrize("edition", [2027, 2028])
-def test_a_plain_task_has_one_key_for_all_its_attempts(hive_server, caplog, edition):
-    app, keys = Hive(f"keys{edition}", edition=edition), []
+def test_a_plain_task_has_one_key_for_all_its_attempts(app):
+    keys = []
 
     @app.task(**FAST)
     def pay(ctx: Context, who: str):
@@ -609,8 +586,7 @@ def test_a_plain_task_has_one_key_for_all_its_attempts(hive_server, caplog, edit
     with app:
         payroll.submit().result(SECONDS)
     distinct = {key for _, key in keys}
-    assert (len(keys), len(set(keys)), len(distinct - {""})) == (6, 3, 3 if edition == 2028 else 0)
-    assert ("where it is empty before edition 2028" in caplog.text) == (edition == 2027)
+    assert (len(keys), len(set(keys)), len(distinct - {""})) == (6, 3, 3)
 
 
 @pytest.mark.parametrize(
@@ -632,7 +608,7 @@ def test_a_rehearsal_reports_an_open_child_that_cannot_start(hive_server, change
 
     mail.__module__ = renamed.__module__ = "shop"
     renamed.__name__ = "mail"
-    unstarted, old, new = (Hive("shop", edition=2028) for _ in range(3))
+    unstarted, old, new = (new_app("shop") for _ in range(3))
     child = unstarted.task(mail)
     parent = old.workflow(order)
     with old:
@@ -664,7 +640,7 @@ def test_a_child_that_the_deployed_code_cannot_start_parks_its_parent(hive_serve
     def moved(to: str):
         return to
 
-    parent, right, wrong = (Hive("shop", edition=2028) for _ in range(3))
+    parent, right, wrong = (new_app("shop") for _ in range(3))
     mail.__module__ = renamed.__module__ = renamed_async.__module__ = "shop"
     moved.__module__ = "orders"
     deployed = {"parameter": renamed, "async parameter": renamed_async, "module": moved}[change]
@@ -685,24 +661,6 @@ def test_a_child_that_the_deployed_code_cannot_start_parks_its_parent(hive_serve
                 assert (alone.state, alone.attempt) == ("failed", 1)
         with right:
             assert (run.result(SECONDS), service.calls["refund"]) == ("ada", 0)
-
-
-def test_edition_2027_warns_of_a_canceled_step_that_followed_a_failure(hive_server, service):
-    app = Hive("shop", edition=2027)
-
-    @app.workflow(backoff=3600, backoff_max=3600)
-    def order(ctx: Context):
-        with suppress(StepFailed):
-            ctx.step("ship", decline)
-        ctx.step("refund", service.call)
-
-    with app:
-        run = order.submit()
-        eventually(lambda: get_client().get_task(run.task_id).reason == "suspended", "the step waits for its retry")
-        run.cancel()
-        task = get_client().get_task(run.task_id, wait=SECONDS)
-    assert (task.state, "the cancel has ended" in task.message) == ("canceled", False)
-    assert "the cancel has ended the step refund" in get_client().get_task_logs(run.task_id)
 
 
 @pytest.mark.parametrize("form", ["saga", "fallback", "plain"])

@@ -3,7 +3,6 @@
 import asyncio
 import contextlib
 import contextvars
-import functools
 import socket
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -16,23 +15,16 @@ import pytest
 from durable_scene import in_all_modes, only_async, only_plain, scene  # noqa: F401
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import Worker, current_context
+from hive_orchestration import Worker
 from hive_orchestration.base.interpreter import handles_of, waiter_of
 from hive_orchestration.durable.checks import outside, stalls
 from hive_orchestration.durable.checks.outside_waits import OutsideWait, OutsideWaits
 from hive_orchestration.durable.event_loop import activity, turns
-from hive_orchestration.worker import run
 
 # ruff: noqa: F811 - the fixture is imported
 
 HOUR = 3600
 PAUSE = 0.05
-
-
-@pytest.fixture(autouse=True)
-def standard_rules(monkeypatch):
-    """So that the tests also show under uvloop that every timer is seen."""
-    monkeypatch.setattr(outside, "is_standard_loop", lambda: True)
 
 
 @pytest.fixture
@@ -109,16 +101,15 @@ OUTSIDE = {
 
 
 @only_async
-@pytest.mark.parametrize(("work", "on_change"), [*((work, "fail") for work in OUTSIDE), ("sleep", "warn")])
+@pytest.mark.parametrize("work", OUTSIDE)
 @pytest.mark.sampled
-def test_a_suspension_and_a_replay_wait_for_outside_work(scene, monkeypatch, work, on_change):
+def test_a_suspension_and_a_replay_wait_for_outside_work(scene, monkeypatch, work):
     with contextlib.closing(asyncio.new_event_loop()) as loop:
         hides_sockets = not isinstance(loop, asyncio.BaseEventLoop)  # uvloop connects without frames
     may_be_unknown = work == "unknown driver" or (hides_sockets and work in ("socket", "stream", "anyio socket"))
     monkeypatch.setattr(outside, "UNKNOWN_WAIT_SECONDS", SECONDS if may_be_unknown else 0)
-    declare = functools.partial(scene.workflow, edition=True) if may_be_unknown else scene.task
 
-    @declare(on_change=on_change)
+    @scene.workflow(on_change="fail")
     async def function(ctx):
         async def ask():
             await OUTSIDE[work]()
@@ -180,7 +171,7 @@ def test_queues_locks_and_the_timers_of_steps_and_hooks_are_not_outside_work(sce
 
 
 @only_async
-@pytest.mark.parametrize("on_change", ["warn", "strict"])
+@pytest.mark.parametrize("on_change", ["fail", "strict"])
 def test_outside_work_that_does_not_end_is_told(scene, impatient, on_change):
     release = threading.Event()
 
@@ -212,11 +203,6 @@ async def against_scope(ctx, call, seconds):
     return False
 
 
-def only_due_at_first(ctx):
-    """The seconds of a timer that wins in the first attempt, and loses in a replay, however slow that is."""
-    return PAUSE if ctx.attempt == 1 else HOUR
-
-
 races = pytest.mark.parametrize("race", [against_sleep, against_scope])
 
 
@@ -234,105 +220,7 @@ def test_a_timer_beside_a_call_parks_a_workflow_before_the_call_starts(scene, ra
     assert scene.notes() == []
 
 
-@only_async
-@races
-def test_a_lenient_workflow_fails_before_a_replay_takes_the_other_side_of_a_race(scene, race):
-    @scene.workflow(on_change="warn", on_bug="fail", structured=False)
-    async def function(ctx):
-        is_paid = await race(ctx, ctx.step("pay", scene.wait_note, "refund"), only_due_at_first(ctx))
-        name = "ship" if is_paid else "refund"
-        await ctx.step(name, scene.note, name)
-        await ctx.signal("go")
-
-    scene.work()
-    handle = function.submit()
-    scene.wait_suspended(handle)
-    handle.signal("go")
-    ended = scene.ended(handle)
-    assert (ended.state, scene.notes()) == ("failed", ["refund"])
-    assert "races a timer" in ended.message
-
-
-@only_async
-def test_a_plain_task_is_only_warned_when_a_replay_skips_a_reminder(scene):
-    @scene.task
-    async def function(ctx):
-        payment = ctx.step("pay", scene.wait_note, "reminded")
-        if not await against_sleep(ctx, payment, only_due_at_first(ctx)):
-            await ctx.step("remind", scene.note, "reminded")
-        await payment
-        await ctx.signal("go")
-        await ctx.step("ship", scene.note, "shipped")
-
-    scene.work()
-    handle = function.submit()
-    scene.wait_suspended(handle)
-    handle.signal("go")
-    assert (scene.ended(handle).state, scene.notes()) == ("completed", ["reminded", "shipped"])
-    assert "races a timer" in scene.log(handle)
-
-
-async def with_watchdog(ctx, call):
-    watchdog = asyncio.get_running_loop().call_later(HOUR, asyncio.current_task().cancel)
-    await call
-    watchdog.cancel()
-
-
-async def with_deadline(ctx, call):
-    deadline = asyncio.create_task(asyncio.sleep(HOUR))
-    await ctx.first(call, deadline)
-    deadline.cancel()
-
-
-@only_async
-@pytest.mark.parametrize("limited", [with_watchdog, with_deadline])
-@pytest.mark.parametrize("edit", ["name", "argument", "guard"])
-@pytest.mark.sampled
-def test_a_replay_of_an_edited_plain_task_does_not_wait_for_its_deadline(scene, monkeypatch, limited, edit):
-    monkeypatch.setattr(outside, "stalls", SimpleNamespace(WAIT_SECONDS=2 * HOUR))  # not for the shared watcher
-    edits = []
-
-    @scene.task
-    async def function(ctx):
-        await limited(ctx, ctx.step("kept", int))
-        if "guard" in edits:
-            await limited(ctx, ctx.changed("guard"))
-        await limited(ctx, ctx.step("new" if "name" in edits else "old", int, "argument" in edits))
-        return await ctx.signal("go")
-
-    scene.work()
-    handle = function.submit()
-    scene.wait_suspended(handle)
-    edits.append(edit)
-    handle.signal("go", "done")
-    assert handle.result(SECONDS) == "done"
-
-
-@only_async
-def test_a_plain_task_with_a_heartbeat_still_survives_changed_code(scene, impatient):
-    steps = ["kept", "removed"]
-
-    @scene.task
-    async def function(ctx):
-        async def beat():
-            while True:
-                await asyncio.sleep(0.01)
-
-        beating = asyncio.create_task(beat())
-        for name in steps:
-            await ctx.step(name, scene.note, name)
-        await ctx.signal("go")
-        beating.cancel()
-
-    scene.work()
-    handle = function.submit()
-    scene.wait_suspended(handle)
-    steps[1] = "added"
-    handle.signal("go")
-    assert (scene.ended(handle).state, scene.notes()) == ("completed", ["kept", "removed", "added"])
-
-
-def waiting_for_lock(scene, **options):
+def waiting_for_lock(scene):
     """Only the second run waits, and it does so before its first call."""
 
     def function(ctx, waits):
@@ -345,13 +233,13 @@ def waiting_for_lock(scene, **options):
             await asyncio.to_thread(scene.wait_note, "unlocked")
         return await ctx.step("work", int, 1)
 
-    made = scene.task(function_async if scene.mode.startswith("async") else function, **options)
+    made = scene.workflow(function_async if scene.mode.startswith("async") else function)
     scene.work()
     assert made.submit(False).result(SECONDS) == 1
     return made.submit(True)
 
 
-@in_all_modes
+@pytest.mark.parametrize("scene", ["plain", "plain-processes"], indirect=True)
 def test_a_function_that_makes_no_call_for_long_is_warned_of_shared_locks(impatient, scene):
     handle = waiting_for_lock(scene)
     eventually(lambda: "shared lock" in scene.log(handle), "the function is warned")
@@ -360,17 +248,17 @@ def test_a_function_that_makes_no_call_for_long_is_warned_of_shared_locks(impati
 
 
 @only_async
-def test_under_strict_that_is_a_bug(impatient, scene):
-    ended = scene.ended(waiting_for_lock(scene, on_change="strict"))
+def test_in_an_async_function_that_is_a_bug(impatient, scene):
+    ended = scene.ended(waiting_for_lock(scene))
     scene.note("unlocked")
     assert ended.state == "failed"
     assert "neither made nor awaited a journal call" in ended.message
 
 
 @only_async
-@pytest.mark.parametrize("on_change", ["fail", "warn"])
-def test_in_an_app_it_is_a_bug_whatever_on_change_says(impatient, scene, on_change):
-    @scene.workflow(edition=True, on_change=on_change)
+@pytest.mark.parametrize("on_change", ["fail", "strict"])
+def test_after_a_call_it_parks_the_run_whatever_on_change_says(impatient, scene, on_change):
+    @scene.workflow(on_change=on_change)
     async def function(ctx):
         await ctx.step("work", int)
         await asyncio.Event().wait()
@@ -380,7 +268,7 @@ def test_in_an_app_it_is_a_bug_whatever_on_change_says(impatient, scene, on_chan
 
 
 @only_async
-def test_without_an_edition_a_replay_still_awaits_the_future_that_precedes_a_recorded_call(scene, monkeypatch):
+def test_a_replay_awaits_the_future_that_precedes_a_recorded_call(scene, monkeypatch):
     monkeypatch.setattr(outside, "UNKNOWN_WAIT_SECONDS", HOUR)
 
     @scene.workflow
@@ -400,11 +288,10 @@ def test_without_an_edition_a_replay_still_awaits_the_future_that_precedes_a_rec
 
 
 @only_async
-@pytest.mark.parametrize("edition", [False, True])
-def test_an_unknown_wait_that_does_not_end_gives_one_warning_and_does_not_park(scene, monkeypatch, edition):
-    monkeypatch.setattr(outside, "UNKNOWN_WAIT_SECONDS", PAUSE if edition else HOUR)  # only an app waits
+def test_an_unknown_wait_that_does_not_end_gives_one_warning_and_does_not_park(scene, monkeypatch):
+    monkeypatch.setattr(outside, "UNKNOWN_WAIT_SECONDS", PAUSE)
 
-    @scene.workflow(edition=edition)
+    @scene.workflow
     async def function(ctx):
         await ctx.first(asyncio.Future(), ctx.signal("go"))
 
@@ -451,7 +338,7 @@ def test_a_timer_from_before_the_first_call_on_the_functions_own_loop_is_waited_
             """Stands still until the function is about to be suspended, so that the timer cannot fire earlier."""
             return super().time() if objections else 0
 
-    @scene.task
+    @scene.workflow(on_change="fail")
     def function(ctx):
         async def main():
             loop, is_due = asyncio.get_running_loop(), asyncio.Event()
@@ -488,57 +375,16 @@ def test_a_watch_leaves_no_timer_of_its_own_on_the_loop():
 
 
 @only_async
-@pytest.mark.parametrize("decorator", ["task", "workflow"])
-def test_timeouts_only_give_warnings_on_another_loop_than_asyncios(scene, monkeypatch, decorator):
+def test_every_loop_has_the_rules_of_asyncios(scene, monkeypatch):
     monkeypatch.setattr(outside, "is_standard_loop", lambda: False)
 
-    @getattr(scene, decorator)
-    async def function(ctx):
-        await asyncio.wait_for(ctx.step("ask", scene.note, "asked"), HOUR)
-        reply = await asyncio.wait_for(ctx.signal("reply"), HOUR)
-        with contextlib.suppress(asyncio.TimeoutError):
-            await asyncio.wait_for(ctx.signal("never"), PAUSE)
-        return reply
-
-    scene.work()
-    handle = function.submit()
-    scene.wait_suspended(handle)
-    handle.signal("reply", "yes")
-    assert (handle.result(SECONDS), scene.notes()) == ("yes", ["asked"])
-    assert "uses an asyncio timeout" in scene.log(handle)
-    assert "has a timer outside steps" in scene.log(handle)
-
-
-@only_async
-def test_the_edition_gives_every_loop_the_rules_of_asyncios(scene, monkeypatch):
-    monkeypatch.setattr(outside, "is_standard_loop", lambda: False)
-
-    @scene.workflow(edition=True)
+    @scene.workflow
     async def function(ctx):
         await ctx.step("first", int)
         await asyncio.wait_for(ctx.signal("reply"), HOUR)
 
     scene.work()
     assert "uses an asyncio timeout" in scene.wait_parked(function.submit())
-
-
-@only_async
-def test_another_loop_tells_of_a_timeout_that_precedes_the_first_call_of_a_task_type(scene, monkeypatch):
-    for module in (outside, run):
-        monkeypatch.setattr(module, "is_standard_loop", lambda: False)
-    monkeypatch.setattr(activity, "handles_of", lambda *_, **__: None)
-
-    async def ask():
-        await current_context().step("ask", int)
-
-    @scene.task
-    async def function():
-        await asyncio.wait_for(ask(), HOUR)
-
-    scene.work()
-    handle = function.submit()
-    handle.result(SECONDS)
-    assert "uses an asyncio timeout" in scene.log(handle)
 
 
 @only_async
@@ -617,7 +463,7 @@ def test_a_patch_of_the_loops_class_outlasts_the_watch():
 def test_an_unknown_wait_holds_up_neither_a_replay_nor_a_cancel(scene, monkeypatch):
     monkeypatch.setattr(outside, "UNKNOWN_WAIT_SECONDS", HOUR)
 
-    @scene.workflow(edition=True)
+    @scene.workflow
     async def function(ctx):
         await ctx.first(asyncio.Future(), ctx.step("first", int))
         scene.note("waiting")
@@ -631,15 +477,14 @@ def test_an_unknown_wait_holds_up_neither_a_replay_nor_a_cancel(scene, monkeypat
 
 
 @only_async
-@pytest.mark.parametrize(("replayed_timeout", "verdict", "warnings"), [(0, "late", 0), (HOUR, "on time", 1)])
-def test_a_due_timeout_goes_before_a_result_and_one_that_loses_in_a_replay_is_told(
-    scene, replayed_timeout, verdict, warnings
-):
+@pytest.mark.parametrize("replayed_timeout", [0, HOUR])
+def test_a_due_timeout_goes_before_a_result_and_one_that_loses_in_a_replay_parks_the_run(scene, replayed_timeout):
     @scene.workflow
     async def function(ctx):
         payment = asyncio.ensure_future(ctx.step("pay", scene.wait_note, "late"))
         done, _ = await asyncio.wait([payment], timeout=0 if ctx.attempt == 1 else replayed_timeout)
-        scene.note("on time" if done else "late")
+        if not done:
+            scene.note("late")
         await payment
         await ctx.signal("go")
 
@@ -647,13 +492,13 @@ def test_a_due_timeout_goes_before_a_result_and_one_that_loses_in_a_replay_is_to
     handle = function.submit()
     scene.wait_suspended(handle)
     handle.signal("go")
-    assert (scene.ended(handle).state, scene.notes()) == ("completed", ["late", verdict])
-    assert scene.log(handle).count("uses an asyncio timeout") == warnings
+    is_lost = replayed_timeout > 0
+    assert ("uses an asyncio timeout" in scene.finding(handle, is_bug=is_lost)) == is_lost
+    assert scene.notes() == ["late"] * (1 if is_lost else 2)
 
 
 @only_async
-@pytest.mark.parametrize("kind", ["task", "workflow"])
-def test_a_replayed_result_does_not_overtake_the_thread_job_that_it_followed(scene, kind):
+def test_a_replayed_result_does_not_overtake_the_thread_job_that_it_followed(scene):
     async def function(ctx):
         async def pay(who, ready):
             await ready
@@ -666,7 +511,7 @@ def test_a_replayed_result_does_not_overtake_the_thread_job_that_it_followed(sce
 
         return await asyncio.gather(pay("Ann", look_up()), pay("Bob", ctx.signal("go")))
 
-    handle = getattr(scene, kind)(function).submit()
+    handle = scene.workflow(function).submit()
     scene.work()
     scene.wait_suspended(handle)
     handle.signal("go")
@@ -675,7 +520,7 @@ def test_a_replayed_result_does_not_overtake_the_thread_job_that_it_followed(sce
 
 @only_async
 @pytest.mark.parametrize("name", ["pay", "other"])
-def test_equal_calls_whose_order_a_thread_job_decides_give_a_warning(scene, name):
+def test_equal_calls_whose_order_a_thread_job_decides_park_the_run(scene, name):
     @scene.workflow
     async def function(ctx):
         async def early():
@@ -683,19 +528,21 @@ def test_equal_calls_whose_order_a_thread_job_decides_give_a_warning(scene, name
 
         async def late():
             await asyncio.to_thread(scene.wait_note, "early")
-            await ctx.step(name, lambda: scene.note("late"))
+            try:
+                call = ctx.step(name, lambda: None)
+            finally:
+                scene.note("late")
+            await call
 
         await asyncio.gather(early(), late())
 
     scene.work()
-    handle = function.submit()
-    handle.result(SECONDS)
-    assert ("may swap the results" in scene.log(handle)) == (name == "pay")
+    assert ("may swap the results" in scene.finding(function.submit(), is_bug=name == "pay")) == (name == "pay")
 
 
 @only_async
-def test_the_edition_parks_a_run_whose_timer_loses_against_a_recorded_result(scene):
-    @scene.workflow(edition=True)
+def test_a_timer_that_loses_against_a_recorded_result_parks_the_run(scene):
+    @scene.workflow
     async def function(ctx):
         payment = asyncio.ensure_future(ctx.step("pay", int))
         await asyncio.wait([payment], timeout=None if ctx.attempt == 1 else HOUR)

@@ -6,9 +6,10 @@ import pydantic
 import pytest
 from durable_scene import as_plain, only_plain, scene, stop  # noqa: F401 - a fixture
 from test_workflow_local import dry, step_entry
+from unprefixed import workflow
 from waiting_for import SECONDS
 
-from hive_orchestration import Worker, workflow
+from hive_orchestration import Worker
 
 # ruff: noqa: F811 - the fixture is imported
 

@@ -30,8 +30,7 @@ class Item:
 
 
 @in_all_modes
-@pytest.mark.parametrize("kind", ["task", "workflow"])
-def test_a_reply_comes_with_what_was_published_before_it(scene, kind):
+def test_a_reply_comes_with_what_was_published_before_it(scene):
     def function(ctx):
         seen = []
         while (request := (yield ctx.request("add", result_type=Item))).expects_reply:
@@ -45,9 +44,9 @@ def test_a_reply_comes_with_what_was_published_before_it(scene, kind):
             seen.pop()
         yield request.reply("goes nowhere")
 
-    function = getattr(scene, kind)(function)
+    function = scene.workflow(function)
     handle = function.submit()
-    scene.work(replay_always=kind == "workflow")
+    scene.work(replay_always=True)
     assert (handle.request("add", Item(5), timeout=SECONDS), handle.published("seen")) == ({"count": 2}, [5])
     with pytest.raises(RequestRejectedError, match="not zero"):
         handle.request("add", Item(0), timeout=SECONDS)
@@ -134,8 +133,8 @@ def test_a_shielded_reply_is_sent_after_a_cancel(scene):
 
 
 @only_plain
-def test_a_plain_task_marks_a_request_as_taken_before_its_effects(scene):
-    @scene.task
+def test_a_request_is_marked_as_taken_before_its_effects(scene):
+    @scene.workflow
     def function(ctx):
         request = yield ctx.request("ask")
         yield request.reply((yield ctx.step("look", lambda: scene.client.explain_task(ctx.task_id))))
@@ -147,7 +146,7 @@ def test_a_plain_task_marks_a_request_as_taken_before_its_effects(scene):
 
 @only_plain
 def test_threads_can_answer_requests(scene):
-    @scene.task
+    @scene.workflow
     def function(ctx):
         def answer(name):
             request = ctx.request(name)
@@ -166,7 +165,7 @@ def test_threads_can_answer_requests(scene):
 
 @in_all_modes
 def test_published_values_are_visible_during_a_step_and_outlast_restarts_and_failures(scene):
-    @scene.task
+    @scene.workflow
     def function(ctx, is_first=True):
         if not is_first:
             ctx.publish("stage", "failed")
@@ -230,9 +229,8 @@ def test_many_removed_names_fit_and_names_from_before_a_restart_count(scene):
 
     handle = function.submit()
     scene.work()
-    task = scene.ended(handle)
-    assert (task.state, len(handle.published()), scene.notes()) == ("failed", 20, ["0"])
-    assert "the published state would have 40 names" in task.message
+    assert "the published state would have 40 names" in scene.wait_parked(handle)
+    assert (len(handle.published()), scene.notes()) == (20, ["0"])
 
 
 def test_publish_refuses_bad_places_names_and_sizes_at_once():

@@ -5,14 +5,14 @@ import os
 from dataclasses import dataclass
 
 import pytest
-from durable_scene import editions, only_async, only_plain, scene  # noqa: F401
+from durable_scene import only_async, only_plain, scene  # noqa: F401
 from file_rig import Rig
+from unprefixed import new_app
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import (
     Context,
     FailedPreconditionError,
-    Hive,
     InvalidArgumentError,
     RequestRejectedError,
     TaskError,
@@ -52,7 +52,7 @@ def test_a_single_try_whose_process_died_after_its_effect_is_not_repeated(scene)
         scene.note("pay")
         os._exit(9)
 
-    @scene.workflow(edition=2027)
+    @scene.workflow
     def order(ctx: Context):
         return (yield ctx.step("pay", pay, max_attempts=1)).cents
 
@@ -66,7 +66,7 @@ def test_a_single_try_whose_process_died_after_its_effect_is_not_repeated(scene)
 
 
 def test_every_way_to_repeat_a_single_try_warns(hive_server, tmp_path, caplog):
-    app, rig = Hive("shop", edition=2028), Rig([hive_server], tmp_path)
+    app, rig = new_app("shop"), Rig([hive_server], tmp_path)
     warning = "repeats step pay, which may have had its effect already: for a step that had, use hivectl task resolve"
 
     def pay():
@@ -96,7 +96,7 @@ def test_every_way_to_repeat_a_single_try_warns(hive_server, tmp_path, caplog):
 
 @only_async
 def test_a_parked_step_that_is_given_up_runs_the_undo(scene):
-    @scene.workflow(edition=2028, **FAST)
+    @scene.workflow(**FAST)
     async def order(ctx: Context):
         async with ctx.undo("refund", scene.note, "refund"):
             await ctx.step("charge", scene.note, "charge")
@@ -128,7 +128,7 @@ def test_an_inner_undo_that_has_failed_is_resolved_and_no_undo_runs_again(scene)
         async with ctx.undo("refund", scene.note, "refund"), ctx.undo("release", decline, "release"):
             await ctx.step("ship", decline, "ship")
 
-    run = scene.workflow(order_async if scene.mode == "async" else order, edition=2028).submit()
+    run = scene.workflow(order_async if scene.mode == "async" else order).submit()
     scene.work()
     assert "release is declined" in scene.ended(run).message
     run.resolve("release", result=None)
@@ -144,13 +144,12 @@ def lose_receipt() -> Receipt:
     raise ConnectionError("the response was lost")
 
 
-@editions
 @pytest.mark.parametrize(
     ("pay", "wrong", "right"),
     [(lose_text, 42, "42"), (lose_receipt, {"cent": 9}, Receipt(9)), (lose_receipt, None, Receipt(9))],
 )
-def test_a_result_of_another_type_parks_the_run_until_it_is_resolved_again(scene, edition, pay, wrong, right):
-    @scene.workflow(edition=edition and 2028)
+def test_a_result_of_another_type_parks_the_run_until_it_is_resolved_again(scene, pay, wrong, right):
+    @scene.workflow
     def order(ctx: Context):
         receipt = yield ctx.step("pay", pay, max_attempts=1)
         yield ctx.step("ship", scene.note, repr(receipt))
@@ -166,7 +165,7 @@ def test_a_result_of_another_type_parks_the_run_until_it_is_resolved_again(scene
 
 
 def test_a_bug_after_a_result_without_a_type_advises_to_resolve_again(scene):
-    @scene.workflow(edition=2028, **FAST)
+    @scene.workflow(**FAST)
     def order(ctx: Context):
         yield ctx.step("reserve", scene.note, "reserve")
         return (yield ctx.step("pay", lambda: stay_down(scene)))["cents"]
@@ -183,7 +182,7 @@ def test_a_bug_after_a_result_without_a_type_advises_to_resolve_again(scene):
 def test_a_run_that_has_gone_on_keeps_its_result_when_the_type_changes(scene):
     hints = [str]
 
-    @scene.workflow(edition=2028, **FAST)
+    @scene.workflow(**FAST)
     def order(ctx: Context):
         receipt = yield ctx.step("pay", lambda: stay_down(scene), result_type=hints[-1])
         yield ctx.signal("go")
@@ -200,15 +199,14 @@ def test_a_run_that_has_gone_on_keeps_its_result_when_the_type_changes(scene):
 
 
 @only_async
-@pytest.mark.parametrize("edition", [2027, 2028])
-def test_an_entity_takes_a_result_and_rejects_the_message_of_a_failed_step(scene, edition):
+def test_an_entity_takes_a_result_and_rejects_the_message_of_a_failed_step(scene):
     async def withdraw(ctx, state, cents: int):
         state["balance"] -= cents
         if cents:
             await ctx.step("pay", lambda: stay_down(scene, f"try {cents}"))
         return state["balance"]
 
-    @scene.workflow(edition=edition, **FAST)
+    @scene.workflow(**FAST)
     async def wallet(ctx: Context, state=None):
         await ctx.serve(state or {"balance": 100}, {"withdraw": withdraw})
 
@@ -220,18 +218,17 @@ def test_an_entity_takes_a_result_and_rejects_the_message_of_a_failed_step(scene
         wait_for_pause(scene, run.task_id, "503")
         run.resolve("pay", **outcome)
     assert run.request("withdraw", 0, timeout=SECONDS) == 95
-    if edition == 2028:
-        with pytest.raises(TimeoutError):
-            run.request("withdraw", 7, idempotency_key="seven", timeout=0.1)
-        eventually(lambda: scene.notes().count("try 7") == 10, "the step has paused")
-        wait_for_pause(scene, run.task_id, "503")
-        run.resolve("pay", fail="no such account")
-        with pytest.raises(RequestRejectedError, match="no such account"):
-            run.request("withdraw", 7, idempotency_key="seven", timeout=SECONDS)
+    with pytest.raises(TimeoutError):
+        run.request("withdraw", 7, idempotency_key="seven", timeout=0.1)
+    eventually(lambda: scene.notes().count("try 7") == 10, "the step has paused")
+    wait_for_pause(scene, run.task_id, "503")
+    run.resolve("pay", fail="no such account")
+    with pytest.raises(RequestRejectedError, match="no such account"):
+        run.request("withdraw", 7, idempotency_key="seven", timeout=SECONDS)
 
 
 def test_a_plan_continues_with_the_result_of_its_failed_step(hive_server):
-    app = Hive("shop", edition=2028)
+    app = new_app("shop")
 
     @app.task(max_attempts=1)
     def pay() -> Receipt:

@@ -6,9 +6,10 @@ from contextlib import asynccontextmanager, suppress
 import pytest
 from durable_scene import in_all_modes, only_async, scene  # noqa: F401 - a fixture
 from test_workflow_local import directly, dry, eagerly, styles
+from unprefixed import workflow
 from waiting_for import SECONDS
 
-from hive_orchestration import Restarted, TaskError, workflow
+from hive_orchestration import Restarted, TaskError
 
 # ruff: noqa: F811 - the fixture is imported
 
@@ -38,14 +39,6 @@ def test_a_cleanup_that_fails_prevents_the_restart(scene):
     scene.work()
     ended = scene.ended(function.submit())
     assert (ended.state, "the step release failed" in ended.message) == ("failed", True)
-
-
-def test_a_plain_task_names_the_call_that_its_restart_skips(scene):
-    function = scene.task(rounds(scene.note))
-    scene.work()
-    run = function.submit()
-    assert (run.result(SECONDS), scene.notes()) == ("restarted", [])
-    assert "ctx.restart skips the sleep 'settle'" in scene.log(run)
 
 
 @styles
@@ -119,8 +112,8 @@ def test_the_restart_of_a_branch_unwinds_that_branch_first_and_then_the_others(s
     assert (scene.notes()[0], sorted(scene.notes()[1:])) == ("inner", ["other", "outer"])
 
 
-def test_a_plain_task_that_has_taken_a_request_runs_the_step_that_it_starts_before_its_restart(scene):
-    @scene.task
+def test_a_step_that_starts_after_a_request_runs_before_the_restart(scene):
+    @scene.workflow
     def function(ctx, is_restarted=False):
         if not is_restarted:
             yield ctx.request("go")

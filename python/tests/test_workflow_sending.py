@@ -9,21 +9,19 @@ from types import SimpleNamespace
 import pytest
 from cluster import Cluster
 from durable_scene import Scene, in_all_modes, only_plain, scene  # noqa: F401
+from unprefixed import new_app, workflow
 from waiting_for import SECONDS
 
 from hive_orchestration import (
     Client,
     Context,
-    Hive,
     HiveError,
     InvalidArgumentError,
     RequestTimeoutError,
     StepFailed,
     TaskError,
     testing,
-    workflow,
 )
-from hive_orchestration.worker import offer
 
 # ruff: noqa: F811 - the fixture is imported
 
@@ -57,9 +55,9 @@ def test_messages_arrive_once_and_need_no_second_slot(scene):
 
 @in_all_modes
 def test_sends_wait_in_order_until_a_canceled_entity_is_continued(scene):
-    entity = scene.workflow(stock, edition=True)
+    entity = scene.workflow(stock)
 
-    @scene.workflow(edition=True)
+    @scene.workflow
     def order(ctx):
         yield ctx.all([ctx.start(ctx.send, entity.keyed("books"), "add", count) for count in (5, -6)])
         return (yield ctx.ask(entity.keyed("books"), "add", 2))
@@ -138,14 +136,14 @@ def test_an_open_request_and_its_undo_outlast_the_leader(tmp_path):
     with Cluster() as cluster, closing(Client(cluster.url)) as client, ExitStack() as stack:
         scene = Scene(SimpleNamespace(url=cluster.url, client=client), "plain-processes", tmp_path, stack)
 
-        @scene.workflow(edition=True)
+        @scene.workflow
         def clerk(ctx):
             request = ctx.request("reserve")
             ctx.signal("decide")
             request.reject("sold out")
             return [ctx.signal("release"), *(ctx.signal(name, timeout=0, default=0) for name in ("reserve", "release"))]
 
-        @scene.workflow(edition=True)
+        @scene.workflow
         def order(ctx, other):
             with ctx.undo("release", ctx.send, other, "release", 1):
                 ctx.ask(other, "reserve", 1)
@@ -158,20 +156,6 @@ def test_an_open_request_and_its_undo_outlast_the_leader(tmp_path):
         asked.signal("decide")
         assert "sold out" in scene.ended(asking).message
         assert asked.result(SECONDS) == [1, 0, 0]
-
-
-@only_plain
-def test_an_older_journal_level_refuses_the_new_calls(scene, monkeypatch):
-    monkeypatch.setattr(offer, "JOURNAL_LEVEL", 21)
-
-    @scene.workflow
-    def function(ctx):
-        for call in (ctx.send, ctx.ask, ctx.undo):
-            with pytest.raises(HiveError, match=r"release 1\.3\.0"):
-                call("t1", "name")
-
-    scene.work()
-    assert scene.ended(function.submit()).state == "completed"
 
 
 def test_times_and_ids_are_the_same_in_each_replay(scene):
@@ -205,7 +189,7 @@ def test_a_local_id_without_await_is_a_bug():
 
 
 def test_local_messages_need_a_target_and_eager_mode():
-    entity = Hive("shop", edition=2027).workflow(stock)
+    entity = new_app("shop").workflow(stock)
 
     @workflow
     def order(ctx):

@@ -8,8 +8,9 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import AsyncExitStack, ExitStack, suppress
 
 import pytest
-from durable_scene import editions, expire_step_timeout, in_all_modes, only_async, only_plain, scene, stop  # noqa: F401
+from durable_scene import expire_step_timeout, in_all_modes, only_async, only_plain, scene, stop  # noqa: F401
 from file_rig import Rig
+from unprefixed import workflow
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import (
@@ -20,7 +21,6 @@ from hive_orchestration import (
     TaskStoppedError,
     current_context,
     testing,
-    workflow,
 )
 from hive_orchestration.durable.checks import stalls
 from hive_orchestration.durable.drivers import steps
@@ -30,7 +30,7 @@ from hive_orchestration.durable.drivers import steps
 FAST = {"backoff": 0.001, "backoff_max": 0.001}
 
 
-def order_of(scene, block, refund=None, *, edition=True, **undo_options):
+def order_of(scene, block, refund=None, **undo_options):
     """A workflow that charges, and then makes the call ``block(ctx)``."""
     refund = refund or (lambda: scene.note("refund"))
 
@@ -44,7 +44,7 @@ def order_of(scene, block, refund=None, *, edition=True, **undo_options):
             await ctx.step("charge", scene.note, "charge")
             return await block(ctx)
 
-    return scene.workflow(order_async if scene.mode.startswith("async") else order, edition=edition, **FAST)
+    return scene.workflow(order_async if scene.mode.startswith("async") else order, **FAST)
 
 
 def decline(*_):
@@ -52,9 +52,8 @@ def decline(*_):
 
 
 @in_all_modes
-@editions
-def test_a_cancel_undoes_but_a_suspension_and_a_return_do_not(scene, edition):
-    order = order_of(scene, lambda ctx: ctx.signal("address"), edition=edition)
+def test_a_cancel_undoes_but_a_suspension_and_a_return_do_not(scene):
+    order = order_of(scene, lambda ctx: ctx.signal("address"))
     scene.work()
     kept, canceled = order.submit(), order.submit()
     scene.wait_suspended(kept)
@@ -88,16 +87,6 @@ def test_a_retryable_error_after_an_undo_is_final(scene):
     order = order_of(scene, lambda _: decline(scene.note("attempt")))
     scene.work()
     assert (scene.ended(order.submit()).state, scene.notes()) == ("failed", ["charge", "attempt", "refund"])
-
-
-@only_async
-def test_only_a_workflow_can_undo_in_a_branch(scene):
-    @scene.task
-    async def function(ctx):
-        await asyncio.gather(restart_inside(ctx))
-
-    scene.work()
-    assert "needs a workflow" in scene.ended(function.submit()).message
 
 
 def test_after_a_bug_even_a_cancel_undoes_only_once_the_code_is_fixed(scene):
@@ -168,7 +157,7 @@ def test_the_blocks_work_has_ended_before_the_undo_begins(scene):
 @pytest.mark.parametrize("end", ["failed", "canceled"])
 @pytest.mark.sampled
 def test_concurrent_branches_undo_before_the_block_around_them(scene, end, has_outer):
-    @scene.workflow(edition=True)
+    @scene.workflow
     async def trip(ctx):
         async def book(what):
             async with ctx.undo("release", scene.note, what):
@@ -192,7 +181,7 @@ def test_an_entity_lives_on_and_restarts_after_a_handler_has_undone(scene):
             state["paid"] += ctx.step("charge", int, cents)
             return decline() if cents > 5 else state["paid"]
 
-    @scene.workflow(edition=True)
+    @scene.workflow
     def wallet(ctx, state=None):
         ctx.serve(state or {"paid": 0}, {"pay": pay}, restart_every=1)
 
@@ -400,7 +389,7 @@ def test_a_local_undo_checks_its_arguments_before_the_block():
 
 
 def test_a_cleanup_that_the_cancel_refuses_is_listed_as_a_failure(scene, tmp_path):
-    @scene.workflow(edition=True)
+    @scene.workflow
     def function(ctx):
         try:
             yield ctx.signal("go")
@@ -419,7 +408,8 @@ def test_a_cleanup_that_the_cancel_refuses_is_listed_as_a_failure(scene, tmp_pat
 
 
 @pytest.mark.parametrize(
-    "start", [lambda ctx: ctx.start(ctx.step, "ship", decline), lambda ctx: ctx.start(ctx.ask, "999", "ship")]
+    "start",
+    [lambda ctx: ctx.start(ctx.step, "ship", decline, max_attempts=2), lambda ctx: ctx.start(ctx.ask, "999", "ship")],
 )
 def test_a_failure_that_the_block_has_not_awaited_undoes(scene, start):
     order = order_of(scene, lambda ctx: [start(ctx), ctx.step("last", int)][1])
@@ -430,7 +420,7 @@ def test_a_failure_that_the_block_has_not_awaited_undoes(scene, start):
 @only_async
 @pytest.mark.parametrize("cancels", [False, True])
 def test_only_a_swallowed_cancel_from_outside_the_block_undoes(scene, cancels):
-    @scene.workflow(edition=True)
+    @scene.workflow
     async def trip(ctx):
         async def book(canceler):
             async with ctx.undo("release", scene.note, canceler):
