@@ -55,6 +55,7 @@ export class TaskFunction<Input, Result, Parsed = Input, Output = Result> implem
   ) {
     if (typeof type !== "string" || !type) throw invalid("type", "must be a string that names the task");
     const { input, output, retryIf, onChange, onBug, structured, keepLimits, ...options } = config;
+    if (app) checkChoice("onChange", onChange, ["warn", "fail", "strict"]);
     checkChoice("onBug", onBug, ["fail", "park"]);
     checkChoice("structured", structured, [true, false]);
     checkChoice("keepLimits", keepLimits, [true, false]);
