@@ -3,29 +3,25 @@ import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { promisify } from "node:util";
-import { type Api, Client, type Handle, Hive, outbox, PlanBuilder, task, TaskError } from "hive-orchestration";
-import { expect, expectTypeOf, onTestFinished, test, vi } from "vitest";
+import { type Api, Client, type Handle, Hive, outbox } from "hive-orchestration";
+import { expect, expectTypeOf, test } from "vitest";
 import { z } from "zod";
-import { childEnv, freePorts, gate, launch, newApp, ownNode, pathOf, sharedNode, work } from "./scene.js";
+import { appNamed, newPlan, task } from "./declared.js";
+import { bugOf, childEnv, freePorts, gate, launch, newApp, ownNode, pathOf, sharedNode } from "./scene.js";
 
 const { client, server, warnings } = await sharedNode();
 const specOf = async (handle: Promise<Handle>) => (await (await handle).get()).spec;
 
-test("a failed cleanup fails only an app's plan, unless the step says otherwise", () => {
-  const app = newApp({}, "shop");
-  const plans = [app.plan("day"), app.plan("day", { strict: false }), new PlanBuilder("day", { strict: true })];
-  const chosen = plans.map((plan) => {
-    plan.call("release", 1, { isFinally: true });
-    plan.add({ name: "notify", is_finally: true, fails_plan: false });
-    return plan.document().steps?.filter((step) => step.fails_plan).map((step) => step.name);
-  });
-  expect(chosen).toEqual([["release"], [], []]);
+test("a failed cleanup fails its plan, unless the step says otherwise", () => {
+  const plan = newPlan("day");
+  plan.call("release", 1, { isFinally: true });
+  plan.add({ name: "notify", is_finally: true, fails_plan: false });
+  expect(plan.document().steps?.filter((step) => step.fails_plan).map((step) => step.name)).toEqual(["release"]);
 });
 
 test("an app's requests equal those with written-out options", () => {
   const app = newApp({}, "shop");
-  const flags = { has_guarded_steps: true, has_hermetic_cache: true, strict: true };
-  const [short, long] = [app.plan("day"), new PlanBuilder("day", flags)];
+  const [short, long] = [app.plan("day"), app.plan("day")];
   const checked = { key: "42", is_type_checked: true };
   short.call(app.task<number>("ship"), 1, { unique: { key: "42", on_conflict: "replace" } });
   long.call("shop.ship", 1, { name: "ship", unique: { key: "shop.ship:42", on_conflict: "replace" } });
@@ -47,7 +43,7 @@ test("an app's requests equal those with written-out options", () => {
   expect(short.document()).toEqual(expected);
 });
 
-test("every way to send a task applies the edition", async () => {
+test("every way to send a task applies the app's defaults and hooks", async () => {
   const app = newApp({}, "ways");
   const ship = app.task<number>("ship");
   app.onSubmit(({ labels }) => Object.assign(labels, { user: "Ada" }));
@@ -72,20 +68,7 @@ test("every way to send a task applies the edition", async () => {
   expect(specs.map(({ labels }) => labels?.user)).toEqual(["Ada", "Ada", "Ada", undefined, "Ada"]);
 });
 
-test("without an edition, the limits of a call replace the declared ones with a warning", async () => {
-  const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
-  const { isTTY } = process.stderr;
-  process.stderr.isTTY = true;
-  onTestFinished(() => void Object.assign(process.stderr, { isTTY }));
-  onTestFinished(() => warn.mockRestore());
-  const bare = task<number>("bare-limits", { limits: ["db"] });
-  for (const limits of [[], ["db=2"]]) await bare.submit(1, { limits });
-  expect(warn).not.toHaveBeenCalled();
-  expect((await specOf(bare.submit(1, { limits: ["api"] }))).limits).toMatchObject([{ name: "api" }]);
-  expect(warn.mock.calls).toEqual([[expect.stringContaining("db does not apply")]]);
-});
-
-test("a run's steps get ten tries, unless its sender or its queue has chosen a number", async () => {
+test("a run parks after ten tries of a step, and fails if its sender or its queue has chosen a number", async () => {
   const app = newApp();
   const tries = new Map<string, number>();
   const flow = app.workflow("flow", { backoff: "1ms", backoffMax: "1ms" }, (_, ctx) =>
@@ -96,15 +79,14 @@ test("a run's steps get ten tries, unless its sender or its queue has chosen a n
   );
   await client.request("POST", "/queues", { body: { name: "twice", retry: { max_attempts: 2 } } });
   await app.start();
-  const runs = await Promise.all([
-    flow.submit(undefined, { queue: "mail" }),
-    flow.submit(undefined, { queue: "twice" }),
-    flow.submit(undefined, { maxAttempts: 3 }),
-    client.submit(flow.type),
-  ]);
-  const ended = await Promise.all(runs.map((run) => run.ended()));
-  expect(ended.map(({ spec }) => spec.retry?.max_attempts)).toEqual([10, 2, 3, 3]);
-  expect(runs.map(({ id }) => tries.get(id))).toEqual([10, 2, 3, 10]);
+  const chosen = [await flow.submit(undefined, { queue: "twice" }), await flow.submit(undefined, { maxAttempts: 3 })];
+  for (const run of chosen) await expect(run.result()).rejects.toThrow("down");
+  expect(chosen.map(({ id }) => tries.get(id))).toEqual([2, 3]);
+  for (const run of [await flow.submit(undefined, { queue: "mail" }), await client.submit(flow.type)]) {
+    expect(await bugOf(run)).toContain("down");
+    expect(tries.get(run.id)).toBeGreaterThanOrEqual(10);
+    await run.cancel();
+  }
 });
 
 test("the same name or key in two apps, two types or an array gives separate results", async () => {
@@ -144,8 +126,8 @@ test("an app hashes long keys, except a workflow's unique key", async () => {
   expect(limits).toMatchObject([{ key: fits + fits }, { key: hash(fits + path) }]);
   const scan = app.task("scan");
   expect((await specOf(scan.submit(undefined, { unique: path }))).unique?.key).toBe(hash(`long.scan:${path}`));
-  for (const other of [app.workflow("order"), task("plain")])
-    await expect(client.submit(other, undefined, { unique: path })).rejects.toMatchObject({ field: "unique.key" });
+  const order = app.workflow("order");
+  await expect(order.submit(undefined, { unique: path })).rejects.toMatchObject({ field: "unique.key" });
 });
 
 test("find gives the task that holds a function's key", async () => {
@@ -171,20 +153,16 @@ test("find gives the task that holds a function's key", async () => {
   await expect(client.findTask("")).rejects.toThrow("uniqueKey: must be a string of 1 to 128 bytes");
 });
 
-test.each([2027, 2028] as const)("a key that lasts while waiting is serial from edition 2028: %i", async (edition) => {
-  const reindex = newApp({ edition }).task("reindex", { unique: { lasting: "waiting" } }, () => {});
+test("a key that lasts while waiting is serial", async () => {
+  const reindex = newApp().task("reindex", { unique: { lasting: "waiting" } }, () => {});
   const waiting = await specOf(reindex.submit(undefined, { unique: "a" }));
   const active = await specOf(reindex.submit(undefined, { unique: { key: "b", lasting: "active" } }));
-  expect([waiting, active].map(({ unique }) => unique?.is_serial ?? false)).toEqual([edition === 2028, false]);
-});
-
-test.each([2027, 2028] as const)("a function has its app's edition, %i", (edition) => {
-  expect(new Hive("shop", { edition }).task("ship").app?.edition).toBe(edition);
+  expect([waiting, active].map(({ unique }) => unique?.is_serial ?? false)).toEqual([true, false]);
 });
 
 test("the compiler and the app refuse a wrong name, edition or option", () => {
   const app = newApp();
-  expect(() => new Hive("a.b", { edition: 2027 })).toThrow("name: must be 1 to 64 letters");
+  expect(() => appNamed("a.b")).toThrow("name: must be 1 to 64 letters");
   // @ts-expect-error
   expect(() => new Hive("shop")).toThrow("edition: must be 2027 or 2028, got undefined");
   // @ts-expect-error
@@ -204,13 +182,12 @@ test("the compiler and the app refuse a wrong name, edition or option", () => {
 });
 
 test.each([{ maxAttempts: 0 }, { backoff: 0 }, { backoffMax: "0s" }, { backoffMultiplier: 0 }] as const)(
-  "%o is refused in an app, where it would mean the default",
+  "%o is refused, because it would mean the default",
   async (options) => {
     const app = newApp();
     const message = `${Object.keys(options)}: must be more than 0; omit it for the default`;
     expect(() => app.task("zero", options)).toThrow(message);
     await expect(client.submit(app.task("zero"), undefined, options)).rejects.toThrow(message);
-    expect((await specOf(task("zero", options).submit())).retry?.max_attempts).toBe(3);
   },
 );
 
@@ -253,15 +230,6 @@ test("both sides check an input, and a transform applies once", async () => {
   expect(await unparsed.run({ day: new Date(0) })).toBe("string");
 });
 
-test("the edition belongs to the function, so a hook swallows only the error of a plain task", async () => {
-  const fail = () => Promise.reject(new TaskError("declined", { isRetryable: false }));
-  const around = (_: unknown, next: () => Promise<unknown>) => next().catch(() => "fine");
-  const [plain, ofApp] = [task("plain", fail), newApp().task("strict", fail)];
-  await Promise.all([newApp({ around, tasks: [plain] }).start(), work([ofApp], { around })]);
-  expect(await plain.run()).toBe("fine");
-  await expect(ofApp.run()).rejects.toThrow("declined");
-});
-
 test("one url serves an app's functions, plans and worker", async () => {
   const node = await ownNode();
   const app = newApp({ url: node.url, token: "" });
@@ -290,11 +258,11 @@ test("an app says why its worker cannot run a function", async () => {
   await expect(app.start()).rejects.toThrow("repeats the type");
 });
 
-test("under --frozen-intrinsics, only an app's workflows are refused", async () => {
+test("under --frozen-intrinsics, only workflows are refused", async () => {
   const args = ["--frozen-intrinsics", pathOf("programs/frozen.js")];
   const { stdout } = await promisify(execFile)(process.execPath, args, { env: childEnv({ HIVE_URL: server.url }) });
   const refusal = expect.stringContaining("Promise is frozen; run them without --frozen-intrinsics");
-  expect(stdout.trim().split("\n")).toEqual(["1 2", refusal, refusal]);
+  expect(stdout.trim().split("\n")).toEqual(["2", refusal, refusal]);
 });
 
 test("without a node, submits and messages end at the submit timeout", async () => {

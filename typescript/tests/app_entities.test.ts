@@ -1,16 +1,9 @@
 // An app's entity loses no acknowledged message and no state.
 import { AsyncLocalStorage } from "node:async_hooks";
-import {
-  type Handle,
-  type Hive,
-  Restarting,
-  type Started,
-  TaskError,
-  type WorkflowContext,
-  workflow,
-} from "hive-orchestration";
+import { type Handle, type Hive, Restarting, type Started, TaskError, type WorkflowContext } from "hive-orchestration";
 import { describe, expect } from "vitest";
 import { z } from "zod";
+import { workflow } from "./declared.js";
 import { longTest, shortOnlyIf, test } from "./run_length.js";
 import { bugOf, gate, launch, newApp, ownCluster, pathOf, reaches, sharedNode, work } from "./scene.js";
 
@@ -48,19 +41,8 @@ async function failuresOf(run: Handle): Promise<string[]> {
   return groups.map(({ reason, message }) => `${reason}: ${message}`);
 }
 
-test("outside an app, a signal that has failed is dropped and listed", async () => {
-  const account = workflow("plain", ({ state = {} }: { state?: object }, ctx) =>
-    ctx.serve(state, { deposit: () => ctx.step("book", newBank().book, { maxAttempts: 1 }) }),
-  );
-  await work([account]);
-  const run = await account.keyed("plain", {}).signal("deposit");
-  await expect(run.request("deposit")).rejects.toThrow("503");
-  const dropped = { count: 1, reason: "message_dropped", message: expect.stringMatching(/signal deposit.*503/) };
-  expect(await client.listFailureGroups({ type: "plain" })).toMatchObject([dropped]);
-});
-
 test("the sender and the operator learn of a request with an unknown outcome", async () => {
-  const app = newApp({ edition: 2028 });
+  const app = newApp();
   const account = accountOf(app, (ctx, cents) => ctx.step("pay", cents ? newBank().book : decline, { maxAttempts: 1 }));
   await app.start();
   const run = await account.signal("balance");
@@ -89,7 +71,7 @@ test("an app's run parks instead of losing a batch to a race", async () => {
   const run = await flow.submit();
   for (const name of ["stop", "edit"]) await run.signal(name);
   await app.start();
-  expect(await bugOf(run)).toContain("the signal edit may be lost");
+  expect(await bugOf(run)).toContain("has lost a race still waits for the signal edit");
 });
 
 longTest("a signal outlasts an outage, killed workers and a failover, under one step key", async () => {
@@ -138,15 +120,13 @@ describe.each([false, true])("with replayAlways %s, an app's entity", (replayAlw
     return { app, account, run };
   }
 
-  test("retries a signal's step beyond the task's attempts, but not a request's", async () => {
+  test("retries a signal's step beyond the task's attempts", async () => {
     const bank = newBank();
     const { account, run } = await start((ctx) => ctx.step("book", bank.book, { backoff: "1ms", backoffMax: "1ms" }));
     const tries = async () => (await run.journal()).find(({ key }) => key.name === "book")?.tries;
     await expect.poll(tries).toBeGreaterThan(10);
     bank.isDown = false;
     expect([await account.request("balance"), await failuresOf(run)]).toEqual([50, []]);
-    bank.isDown = true;
-    await expect(account.request("deposit", 1)).rejects.toThrow("503");
   });
 
   test.each<[string, Book]>([
@@ -298,21 +278,6 @@ describe.each([false, true])("with replayAlways %s, an app's entity", (replayAlw
     await old.stop();
     expect(await account.request("balance")).toBe(50);
   });
-
-  test("keeps its key and state when it moves into the app", async () => {
-    const type = `moved-${replayAlways}`;
-    const handlers = { add: (own: Account) => ++own.cents };
-    const before = workflow(type, ({ state = { cents: 0 } }: { state?: Account }, ctx) => ctx.serve(state, handlers));
-    const worker = await work([before]);
-    await before.keyed(type, {}).request("add");
-    await worker.drain();
-    const app = newApp({ replayAlways });
-    const after = app.workflow(type, { prefix: false }, ({ state = { cents: 0 } }: { state?: Account }, ctx) =>
-      ctx.serve(state, handlers),
-    );
-    await app.start();
-    expect(await after.keyed(type, {}).request("add")).toBe(2);
-  });
 });
 
 describe("blocks around serve", () => {
@@ -389,17 +354,15 @@ test("a value of an AsyncLocalStorage ends with its handler", async () => {
   expect([...seen]).toEqual([undefined]);
 });
 
-test.each([false, true])("a change through a reference from before serve is reported; app: %s", async (isApp) => {
-  const serve = ({ state = { items: [] } }: { state?: { items: number[] } }, ctx: WorkflowContext) => {
+test("a change through a reference from before serve parks the run", async () => {
+  type Cart = { count: number; items: number[] };
+  const serve = ({ state = { count: 0, items: [] } }: { state?: Cart }, ctx: WorkflowContext) => {
     const { items } = state;
-    return ctx.serve(state, { add: (own) => own.items.push(1), lose: () => items.push(0) });
+    return ctx.serve(state, { add: (own) => ++own.count, lose: () => items.push(0) });
   };
-  const app = newApp();
-  const cart = isApp ? app.workflow("cart", serve) : workflow("cart", serve);
-  await (isApp ? app.start() : work([cart]));
+  const cart = workflow("cart", serve);
+  await work([cart]);
   const run = await cart.keyed(cart.type, {}).signal("add");
   await run.signal("lose");
-  if (isApp) return expect(await bugOf(run)).toContain("only for reading");
-  expect(await run.request("add")).toBe(2);
-  await expect.poll(() => run.logs()).toContain("only for reading");
+  expect(await bugOf(run)).toContain("only for reading");
 });

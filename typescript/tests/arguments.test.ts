@@ -2,10 +2,11 @@
 import * as hive from "hive-orchestration";
 import * as testing from "hive-orchestration/testing";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { appNamed, newPlan, task, workflow } from "./declared.js";
 import { collect, sharedNode, work } from "./scene.js";
 
 const { client, server, warnings } = await sharedNode();
-const { outbox, task, workflow } = hive;
+const { outbox } = hive;
 const idle = task("idle", () => {});
 
 /** Calls a method as JavaScript can, without the compiler's check. */
@@ -40,7 +41,7 @@ async function instances(): Promise<object[]> {
   const handles = [client.handle("task-1"), client.plan("task-1"), client.keyed(idle, "key")];
   const services = [server, new hive.Worker({ tasks: [idle] }), new outbox.Relay("postgresql://127.0.0.1/unused")];
   const values = [idle, builder, builder.call(idle, undefined), new hive.StreamView()];
-  const app = new hive.Hive("shop", { edition: 2027 });
+  const app = appNamed("shop");
   return [app, app.plan("plan"), client, client.files, ...handles, ...services, ...values, ...inside];
 }
 
@@ -86,7 +87,7 @@ test("every public method, function and constructor checks its arguments before 
   expect(unchecked).toEqual([]);
 });
 
-const order = workflow("order", async (_, ctx) => (await ctx.approval("release")).approved);
+const order = workflow("order", (_, ctx) => ctx.approval("release").then(() => true, () => false));
 
 async function asking(): Promise<hive.Handle<boolean>> {
   const run = await order.submit();
@@ -108,20 +109,18 @@ test("a refusal in the wrong form leaves the approval open", async () => {
     await expect(call(run, "approve", name)).rejects.toMatchObject({ code: "invalid_argument" });
   const raw = client.request("POST", `/tasks/${run.id}/approve`, { body: { approved: false } });
   await expect(raw).rejects.toMatchObject({ code: "invalid_argument" });
-  await call(run, "approve", "release", { approved: false, reject: true });
+  await call(run, "approve", "release", { reject: true });
   expect(await run.result()).toBe(false);
 });
 
-test("a consent in the wrong form approves, and warns", async () => {
+test("a consent in the wrong form is refused too", async () => {
   await work([order]);
-  const seen = watchWarnings();
+  const run = await asking();
   const extras = [{ comment: "no objections" }, { notify: false }, { urgent: "no" }];
-  for (const answer of [true, { approve: true }, { rejected: false }, ...extras]) {
-    const run = await asking();
-    await call(run, "approve", "release", answer);
-    expect(await run.result()).toBe(true);
-    expect(seen.splice(0)).toEqual([expect.stringContaining("handle.approve(): ")]);
-  }
+  for (const answer of [true, { approve: true }, { rejected: false }, ...extras])
+    await expect(call(run, "approve", "release", answer)).rejects.toMatchObject({ code: "invalid_argument" });
+  await run.approve("release");
+  expect(await run.result()).toBe(true);
 });
 
 test("a rerun never ignores its step", async () => {
@@ -134,7 +133,7 @@ test("a rerun never ignores its step", async () => {
   await run.result();
   for (const how of ["mail", ["mail"], { start_at: "mail" }, { fromStep: "mail" }, { form: "mail" }])
     await expect(call(run, "rerun", how)).rejects.toThrow("it takes { from, keepApprovals }");
-  await (await run.rerun({ from: "mail", reason: "bounced" } as object)).result();
+  await (await run.rerun({ from: "mail" })).result();
   expect(steps).toEqual(["charge", "mail", "mail"]);
 });
 
@@ -172,22 +171,18 @@ test("a strict method refuses any unknown option in the way of its other errors"
   expect(() => call(client, "keyed", idle, "key", 1, unknown)).toThrow(message);
   await expect(call(handle, "move", unknown)).rejects.toThrow(message);
   await expect(collect(call<AsyncIterable<unknown>>(handle, "stream", unknown))).rejects.toThrow(message);
-  await expect(task("defaults", unknown as object).submit()).rejects.toThrow(message);
+  expect(() => task("defaults", unknown as object)).toThrow(message);
   await expect(call(idle, "submit", 1, "urgent")).rejects.toThrow("options: is not a plain object");
   await expect(collect(client.listTasks({ colour: "red" } as object))).rejects.toThrow("colour");
 });
 
-test("a harmless stray warns once, and the other options apply", async () => {
-  const run = await client.submit("nobody");
-  const seen = watchWarnings();
-  for (const _ of [1, 2]) await expect(call(run, "result", { timeout: 1, poll: 5 })).rejects.toThrow("has not ended");
-  await call(run, "cancel", { message: "mine", dryRun: false });
-  expect((await run.ended()).status).toMatchObject({ state: "canceled", reason_text: expect.stringContaining("mine") });
-  call(hive, "task", "late", () => {}, { maxAttempts: 1 });
-  call(new hive.PlanBuilder("plan"), "call", "idle", 1, { cache: { tll: "1h" } });
-  expect(seen[0]).toBe("handle.result(): poll is not an option here, and has no effect; it takes { timeout, signal }");
-  const subjects = seen.slice(1).map((text) => text.split(" is not")[0]);
-  expect(subjects).toEqual(["handle.cancel(): dryRun", "hive: task(): maxAttempts", "hive: cache.tll"]);
+test("a harmless stray is refused too, and the call has no effect", async () => {
+  const run = await task("nobody").submit();
+  const refusal = "poll: is not an option here; it takes { timeout, signal }";
+  await expect(call(run, "result", { timeout: "1ms", poll: 5 })).rejects.toThrow(refusal);
+  await expect(call(run, "cancel", { message: "mine", dryRun: false })).rejects.toMatchObject({ field: "dryRun" });
+  expect((await run.get()).status.state).toBe("queued");
+  expect(() => call(newPlan("plan"), "call", "idle", 1, { cache: { tll: "1h" } })).toThrow("cache.tll: is not");
 });
 
 test("methods serve as callbacks without a warning", async () => {

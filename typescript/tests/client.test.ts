@@ -1,8 +1,9 @@
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type Api, Client, PlanBuilder, TaskCanceledError, TaskError, TaskFailedError, task } from "hive-orchestration";
+import { type Api, Client, TaskCanceledError, TaskError, TaskFailedError } from "hive-orchestration";
 import { expect, onTestFinished, vi } from "vitest";
+import { newPlan, task } from "./declared.js";
 import { longTest, test } from "./run_length.js";
 import { collect, reaches, sharedNode, temporaryFolder, work } from "./scene.js";
 
@@ -42,7 +43,7 @@ test("options reach the node, and those of a call override the function's", asyn
   const options = {
     priority: 2,
     delay: "1h",
-    runTimeout: 500,
+    runTimeout: "500ms",
     limits: ["api:a:b"],
     fairKey: "acme",
     unique: "one",
@@ -107,7 +108,7 @@ longTest("concurrent waits share requests, and an unknown id fails only its own"
 test("a timeout or an abort ends one wait, but neither the others nor the task", async () => {
   const handle = await square.submit(3);
   const patient = handle.result({ timeout: "30d" });
-  await expect(handle.result({ timeout: 10 })).rejects.toMatchObject({ code: "deadline_exceeded" });
+  await expect(handle.result({ timeout: "10ms" })).rejects.toMatchObject({ code: "deadline_exceeded" });
   await expect(handle.result({ signal: AbortSignal.timeout(10) })).rejects.toMatchObject({ name: "TimeoutError" });
   const { signal } = new AbortController();
   const warn = vi.spyOn(process, "emitWarning");
@@ -147,7 +148,7 @@ test("a plan passes results on, and waits for an approval", async () => {
   const numbers = task("numbers", () => ({ list: [1, 2, 3] }));
   const sum = task("sum", ({ of }: { of: number[] }) => of.reduce((left, right) => left + right));
   await work([numbers, square, sum]);
-  const plan = new PlanBuilder("squares", { result: "steps.sum.json + 1" });
+  const plan = newPlan("squares", { result: "steps.sum.json + 1" });
   const squares = plan.map(square, plan.call(numbers, undefined).get("list"));
   const total = plan.call(sum, { of: squares }, { needs: [plan.add({ name: "ask", wait: { is_approval: true } })] });
   const run = await client.submitPlan(plan);
@@ -165,7 +166,7 @@ test("a failed plan throws the error of its step, also if it went on after the f
   });
   await work([fail]);
   for (const failure_policy of ["fail_fast", "continue"] as const) {
-    const plan = new PlanBuilder("failing", { failure_policy });
+    const plan = newPlan("failing", { failure_policy });
     plan.call(fail, "fatal", { needs: [plan.call(fail, "allowed", { allowFailure: true })] });
     const run = await client.submitPlan(plan);
     const message = expect.stringContaining("fatal");
@@ -177,7 +178,7 @@ test("results that are too large for an assignment still reach the next step", a
   const text = task("text", (letter: string) => letter.repeat(100_000));
   const sizes = task("sizes", (texts: string[]) => texts.map((one) => `${one[0]} ${one.length}`));
   await work([text, sizes]);
-  const plan = new PlanBuilder("large");
+  const plan = newPlan("large");
   const step = plan.call(
     sizes,
     [..."abcde"].map((letter) => plan.call(text, letter)),
@@ -190,7 +191,7 @@ test("a result that looks like a marker, and an item's large integer, reach the 
   const large = task("large", (power: number) => 2n ** BigInt(power));
   const parsed = task("parsed", (text: string): unknown => JSON.parse(text));
   await work([same, large, parsed]);
-  const plan = new PlanBuilder("lookalikes");
+  const plan = newPlan("lookalikes");
   const lookalike = [{ hive_result_of: "parsed" }];
   const first = plan.call(parsed, JSON.stringify(lookalike));
   const step = plan.call(same, [first, plan.map(large, [70])]);
@@ -204,7 +205,7 @@ test("an item whose output cannot be read fails only the step that takes it", as
   const same = task("same", (value: unknown) => value);
   const byte = task("byte", (value: number) => Uint8Array.of(value));
   await work([same, byte]);
-  const plan = new PlanBuilder("bytes", { failure_policy: "continue" });
+  const plan = newPlan("bytes", { failure_policy: "continue" });
   const bytes = plan.map(byte, [0x61, 0xff]);
   const first = plan.call(same, bytes.get(0));
   const all = plan.call(same, bytes);
@@ -218,13 +219,13 @@ test("a step without a result passes undefined, and one that returns null passes
   const nothing = task("nothing", () => {});
   const none = task("none", () => null);
   await work([kind, nothing, none]);
-  const plan = new PlanBuilder("void");
+  const plan = newPlan("void");
   const step = plan.call(kind, [plan.call(nothing, undefined), plan.call(none, undefined)]);
   expect(await (await client.submitPlan(plan)).result({ step })).toEqual(["undefined", "null"]);
 });
 
 test("a step in the API's form needs the steps in its payload", () => {
-  const plan = new PlanBuilder("added");
+  const plan = newPlan("added");
   const first = plan.call("first", 1);
   plan.add({ name: "second", task: { type: "second", payload: { value: first } } });
   expect(plan.document().steps?.[1]?.needs).toEqual(["first"]);
@@ -235,7 +236,7 @@ test("a session that is opened with a raw request gets the values of markers", a
   await work([named]);
   const body = { name: "raw", task_types: ["raw"], grace_ms: 60_000 };
   const { session_id } = await client.request<Api.Session>("POST", "/sessions", { body });
-  const plan = new PlanBuilder("raw");
+  const plan = newPlan("raw");
   plan.call(task<string, void>("raw"), plan.call(named, undefined));
   await client.submitPlan(plan);
   const path = `/sessions/${session_id}/claim`;
@@ -249,7 +250,7 @@ test("a failed plan names its step, and can be run again", async () => {
     if (seen.push(number) === 2) throw new Error("once");
     return number + 1;
   });
-  const plan = new PlanBuilder("flaky");
+  const plan = newPlan("flaky");
   plan.call(flaky, plan.call(flaky, 0));
   const run = await client.submitPlan(plan);
   await run.pause();
@@ -269,7 +270,7 @@ test("noCache runs a cached step again, in a plan and in a definition", async ()
   let runs = 0;
   const count = task("count", () => ++runs);
   await work([count]);
-  const plan = new PlanBuilder("cached");
+  const plan = newPlan("cached");
   const step = plan.call(count, undefined, { cache: true });
   await client.definePlan(plan);
   const results = [];
@@ -282,7 +283,7 @@ test("noCache runs a cached step again, in a plan and in a definition", async ()
 });
 
 test("a step can follow another to its worker", async () => {
-  const plan = new PlanBuilder("placed");
+  const plan = newPlan("placed");
   const first = plan.call(square, 1);
   plan.call(square, 2, { sameWorkerAs: first });
   const step = plan.call(square, 3, { sameWorkerAs: { step: "square", soft: true } });
@@ -296,7 +297,8 @@ test("a step can follow another to its worker", async () => {
 
 test("plan files are run, stored as definitions, and scheduled", async () => {
   const file = join(temporaryFolder(), "plan.yaml");
-  writeFileSync(file, `name: stored\nparams: {n: {type: integer}}\nresult: $\{{ params.n + 1 }}\nsteps: [{name: a}]\n`);
+  const text = `name: stored\nparams: {n: {type: integer}}\nresult: $\{{ params.n + 1 }}\nsteps: [{name: a}]\n`;
+  writeFileSync(file, `edition: 2028\n${text}`);
   expect(await (await client.submitPlanFile(file, { params: { n: 2n ** 60n } })).result()).toBe(2n ** 60n + 1n);
   expect((await client.definePlan({ file })).definition?.version).toBe(1);
   const run = await client.runDefinition("stored@1", { params: { n: 1 } });
@@ -323,7 +325,7 @@ test("a schedule starts a task function", async () => {
 });
 
 test("the statistics of a type count its failed attempts", async () => {
-  const flaky = task("counted", { backoff: 1 }, (_, ctx) => ctx.attempt > 1 || Promise.reject(new Error("down")));
+  const flaky = task("counted", { backoff: "1ms" }, (_, ctx) => ctx.attempt > 1 || Promise.reject(new Error("down")));
   await work([flaky]);
   await flaky.run();
   const types = [{ type: flaky.type, current: { attempts_ended: 2, attempts_failed: 1 } }];
@@ -380,7 +382,7 @@ test("a limit's text gives units, except after a colon", async () => {
     { name: "tenant", key: "id=7" },
     { name: "user", key: "YQ==" },
   ];
-  const plan = new PlanBuilder("limited", { limits });
+  const plan = newPlan("limited", { limits });
   plan.call("nobody", 1, { limits });
   expect([plan.document().limits, plan.document().steps?.[0]?.task?.limits]).toEqual([uses, uses]);
   const { spec } = await (await task("limited", { limits }).submit()).get();

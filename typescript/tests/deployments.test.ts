@@ -1,27 +1,24 @@
 import { execFile, spawn } from "node:child_process";
-import { once } from "node:events";
 import { writeFileSync } from "node:fs";
-import { createServer, request } from "node:http";
-import type { AddressInfo } from "node:net";
 import { join } from "node:path";
-import { buffer } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
-import { Client, type Context, PlanBuilder, TaskError, task, Worker, workflow } from "hive-orchestration";
+import { type Context, TaskError, Worker, type WorkflowContext } from "hive-orchestration";
 import { replay } from "hive-orchestration/testing";
 import { expect, expectTypeOf, onTestFinished } from "vitest";
+import { newPlan, task, workflow } from "./declared.js";
 import { longTest, test } from "./run_length.js";
-import { childEnv, collect, gate, newApp, reaches, sharedNode, temporaryFolder, work } from "./scene.js";
+import { childEnv, collect, newApp, sharedNode, temporaryFolder, work } from "./scene.js";
 
 const { server, client, warnings } = await sharedNode();
 const pathOf = (name: string) => fileURLToPath(new URL(name, import.meta.url));
 
-test("workflow() is task() with other defaults, which can be overridden", () => {
-  const declared = workflow<string, number>("count", { keepLimits: false, onBug: undefined, maxAttempts: 2 });
+test("a workflow keeps its options when it is implemented, and wrong ones are refused", () => {
+  const declared = workflow<string, number>("count", { keepLimits: false, onChange: undefined, maxAttempts: 2 });
   const { config, options } = declared.implement((text) => text.length);
-  expect(config).toMatchObject({ onChange: "strict", onBug: "park", structured: true, keepLimits: false });
+  expect(config).toMatchObject({ onChange: "strict", keepLimits: false });
   expect(options).toEqual({ maxAttempts: 2 });
   expectTypeOf(workflow("now", async () => new Date()).run).returns.resolves.toEqualTypeOf<string>();
-  for (const field of ["onChange", "onBug", "structured", "keepLimits"]) {
+  for (const field of ["onChange", "keepLimits"]) {
     expect(() => workflow("wrong", { [field]: "stirct" })).toThrow(`${field}: must be`);
   }
   expect(() => new Worker({ tasks: [task("t", () => {})], version: "v".repeat(65) })).toThrow("version: must be");
@@ -34,7 +31,7 @@ test("a workflow keeps its limit while it waits", async () => {
   const first = await flow.submit();
   await first.waitUntilAsked();
   const second = await flow.submit();
-  await expect(second.waitUntilAsked("go", { timeout: 200 })).rejects.toMatchObject({ code: "deadline_exceeded" });
+  await expect(second.waitUntilAsked("go", { timeout: "0.2s" })).rejects.toMatchObject({ code: "deadline_exceeded" });
   await first.signal("go");
   expect((await second.waitUntilAsked()).key).toEqual({ kind: "signal", name: "go", count: 1 });
   await expect(first.waitUntilAsked()).rejects.toThrow("has ended as completed");
@@ -63,64 +60,32 @@ test("a run stays with its version until it is moved", async () => {
   expect([await finish(1), await finish(2)]).toEqual(["v2", "v2"]);
 });
 
-test("a worker takes its workflows once the cluster is upgraded, and keeps its running task", async () => {
-  let isUpgraded = false;
-  const proxy = createServer(async (incoming, response) => {
-    const body = await buffer(incoming);
-    if (!isUpgraded && body.includes('"workflows"')) {
-      response.writeHead(409).end(JSON.stringify({ code: "failed_precondition", field: "workflows" }));
-      return;
-    }
-    const { method, headers } = incoming;
-    request(server.url + incoming.url, { method, headers }, (answer) => {
-      answer.pipe(response.writeHead(answer.statusCode ?? 0, answer.headers));
-    })
-      .on("error", () => response.destroy())
-      .end(body);
-  });
-  await once(proxy.listen(0, "127.0.0.1"), "listening");
-  onTestFinished(() => void proxy.close().closeAllConnections());
-  const url = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
-  const logged: string[] = [];
-  const taken = gate();
-  const [plain, flow] = [
-    task("holding", (_, ctx) => taken.opened.then(() => ctx.attempt)),
-    workflow("later", taken.open),
-  ];
-  await work([plain, flow], { client: new Client({ url, token: "", logger: { warn: (text) => logged.push(text) } }) });
-  const [running, waiting] = [await plain.submit(), await flow.submit()];
-  await reaches(running, "running");
-  expect((await waiting.get()).status.state).toBe("queued");
-  isUpgraded = true;
-  expect([await running.result(), logged]).toEqual([1, [expect.stringContaining("takes no workflows")]]);
-});
-
 test("a rehearsal finds the runs that new code would break, and changes nothing", async () => {
   let steps = 0;
-  const old = async (_: string, ctx: Context) => {
-    await ctx.step("reserve", () => ++steps);
+  const old = async (_: string, ctx: WorkflowContext) => {
+    await ctx.step("reserve", (_seats) => ++steps, { args: [1] });
     await ctx.signal("go");
   };
-  const edited = async (edit: string, ctx: Context) => {
+  const edited = async (edit: string, ctx: WorkflowContext) => {
     if (edit === "throws") throw new TaskError("no");
     if (edit === "guarded" && (await ctx.changed("v2"))) await ctx.step("new", () => ++steps);
     if (edit === "added") await ctx.step("new", () => ++steps);
-    if (edit !== "removed") await ctx.step("reserve", () => ++steps);
+    if (edit !== "removed") await ctx.step("reserve", (_seats) => ++steps, { args: [edit === "argument" ? 2 : 1] });
     await ctx.signal("go");
   };
-  const [flow, plain] = [workflow("rehearsed", old), task("plain", old)];
-  const worker = await work([flow, plain], { version: "old" });
-  const plan = new PlanBuilder("plan");
+  const [flow, lenient] = [workflow("rehearsed", old), workflow("lenient", { onChange: "fail" }, old)];
+  const worker = await work([flow, lenient], { version: "old" });
+  const plan = newPlan("plan");
   plan.call(flow, "guarded");
   await client.submitPlan(plan);
   await flow.submitArray(["same", "added"]);
-  const runs = await Promise.all([flow.submit("removed"), flow.submit("throws"), plain.submit("added")]);
+  const runs = await Promise.all([flow.submit("removed"), flow.submit("throws"), lenient.submit("argument")]);
   const suspended = () => collect(client.listTasks({ version: "old", states: ["blocked"] }));
   await expect.poll(suspended).toHaveLength(6);
   await worker.stop();
   const before = await suspended();
 
-  const newer = new Worker({ tasks: [workflow("rehearsed", edited), task("plain", edited)] });
+  const newer = new Worker({ tasks: [flow.implement(edited), lenient.implement(edited)] });
   const progress: number[] = [];
   const rehearsal = await newer.rehearse({ onProgress: ({ checked }) => progress.push(checked) });
   const added = expect.stringContaining("it starts new work, but has not asked for reserve");
@@ -129,23 +94,23 @@ test("a rehearsal finds the runs that new code would break, and changes nothing"
       ["bug", added],
       ["bug", "the code has changed: it does not ask for reserve"],
       ["bug", "the function throws no"],
-      ["warning", added],
+      ["warning", expect.stringContaining("other arguments")],
     ]),
   );
   expect(rehearsal.runs).toContainEqual(
-    expect.objectContaining({ taskId: runs[2].id, taskType: "plain", version: "old" }),
+    expect.objectContaining({ taskId: runs[2].id, taskType: "lenient", version: "old" }),
   );
   expect([rehearsal.runs.length, progress]).toEqual([4, [1, 2, 3, 4, 5, 6]]);
   for (const version of ["other", ""]) expect(await newer.rehearse({ version })).toEqual({ checked: 0, runs: [] });
-  const stuck = new Worker({ tasks: [plain], around: () => new Promise(() => {}) });
+  const stuck = new Worker({ tasks: [lenient], around: () => new Promise(() => {}) });
   expect(await stuck.rehearse()).toEqual({ checked: 1, runs: [] });
   expect(await stuck.rehearse({ withHooks: true, timeout: 1 })).toMatchObject({ runs: [{ outcome: "unchecked" }] });
   expect([await worker.rehearse(), await suspended(), steps]).toEqual([{ checked: 6, runs: [] }, before, 6]);
 });
 
-test.each([2027, 2028] as const)("a run is called clean only if the replay ends at its wait: %i", async (edition) => {
+test("a run is called clean only if the replay ends at its wait", async () => {
   const deploy = (...calls: string[]) => {
-    const app = newApp({ edition, slots: 1 }, `asleep${edition}`);
+    const app = newApp({ slots: 1 }, "asleep");
     const flow = app.workflow("flow", async (_: unknown, ctx) => {
       await ctx.signal("early", { timeout: "1ms" }).catch(() => {}); // its entry stays open
       // The step has the signal's name, but must not count as its wait.
@@ -163,7 +128,7 @@ test.each([2027, 2028] as const)("a run is called clean only if the replay ends 
   expect(await deploy("wait", "step").app.rehearse()).toEqual({ checked: 1, runs: [] });
   expect(await deploy("step").app.rehearse()).toEqual(unconfirmed);
   expect(await deploy("step", "wait").app.rehearse()).toEqual(unconfirmed);
-  expect(await deploy().app.rehearse()).toEqual(edition === 2028 ? warned : unconfirmed);
+  expect(await deploy().app.rehearse()).toEqual(warned);
 });
 
 test("the command rehearses a worker's program without starting it", async () => {
@@ -209,34 +174,23 @@ test("replay() makes the same checks against a saved journal", async () => {
     expect(await replay(flow, path, 2)).toEqual({ isFinished: true, result: 5, next: [] });
   }
   await expect(replay(flow, path, 3)).rejects.toThrow("the call double was recorded with other arguments");
-  await expect(replay(task("saved", code), path, 3)).rejects.toMatchObject({ code: "failed_precondition" });
   const failing = (_: number) => Promise.reject(new TaskError("no address", { isRetryable: false }));
   await expect(replay(workflow("saved", failing), path, 2)).rejects.toThrow("no address, but has not asked for double");
-  await expect(replay(task("saved", failing), path, 2)).rejects.toThrow("the function throws no address");
   await expect(replay(flow, {} as never, 2)).rejects.toMatchObject({ field: "journal" });
 });
 
-longTest("an error in an unawaited branch never ends the worker, and a stalled function gets a warning", async () => {
+longTest("an error in an unawaited branch never ends the worker", async () => {
   const env = childEnv({ HIVE_URL: server.url });
   const worker = spawn(process.execPath, [pathOf("programs/branch_errors.js")], { env });
   onTestFinished(() => void worker.kill("SIGKILL"));
-  const locked = await client.submit("locked");
-  await reaches(locked, "running");
   const run = async (type: string, isHandled: boolean) => {
-    const handle = await client.submit(type, isHandled);
+    const handle = await client.submit(`errors.${type}`, isHandled);
     return [await handle.result().catch(({ errorType }) => errorType), /unawaited branch/.test(await handle.logs())];
   };
-  expect([await run("wrapped", false), await run("wrapped", true)]).toEqual([
-    ["ignored", true],
-    ["handled", false],
-  ]);
-  expect(
-    await Promise.all([run("task", true), run("task", false), run("workflow", true), run("workflow", false)]),
-  ).toEqual([
-    ["handled", false],
-    ["ignored", true],
-    ["handled", false],
-    ["TaskError", false],
-  ]);
-  await expect.poll(() => locked.logs(), { interval: 200 }).toContain("shared lock");
+  for (const type of ["wrapped", "workflow"]) {
+    expect(await Promise.all([run(type, true), run(type, false)])).toEqual([
+      ["handled", false],
+      ["TaskError", false],
+    ]);
+  }
 });

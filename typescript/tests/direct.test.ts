@@ -1,16 +1,10 @@
 import { once } from "node:events";
 import { existsSync } from "node:fs";
-import {
-  type Context,
-  type DirectOptions,
-  StepFailed,
-  type TaskFailedError,
-  type TaskOptions,
-  task,
-  workflow,
-} from "hive-orchestration";
+import type { Context, DirectOptions, TaskFailedError, TaskContext, TaskOptions, WorkflowContext } from "hive-orchestration";
 import { describe, expect, onTestFinished, vi } from "vitest";
 import { z } from "zod";
+import { task, workflow } from "./declared.js";
+import { nameOf } from "./flows.js";
 import { longTest, test } from "./run_length.js";
 import { newApp, ownNode, work } from "./scene.js";
 
@@ -18,7 +12,8 @@ const double = task("double", (value: number) => value * 2);
 const odd = task("odd", { maxAttempts: 1 }, (value: number) => {
   if (value % 2 === 0) throw new RangeError("even");
 });
-const nap = workflow("nap", (hours: number, ctx) => ctx.sleep("nap", hours * 3_600_000));
+const nap = workflow("nap", (hours: number, ctx) => ctx.sleep("nap", `${hours}h`));
+const COUNTS = { result: false } as const;
 const echo = workflow("echo", (_, ctx) => ctx.signal("word"));
 
 test("a direct call converts and checks values as run() does", async () => {
@@ -34,11 +29,6 @@ test("a direct call converts and checks values as run() does", async () => {
   }
 });
 
-test("a task stays an object, which released programs rely on", () => {
-  expect(typeof double).toBe("object");
-  expect(task("declared")).toEqual(task("declared"));
-});
-
 test("the options fill the context, and the folder is removed", async () => {
   const [onProgress, onLog] = [vi.fn(), vi.fn()];
   const look = task("look", (_, ctx) => {
@@ -46,9 +36,9 @@ test("the options fill the context, and the folder is removed", async () => {
     ctx.log("hello");
     return { folder: ctx.folder, seen: [ctx.attempt, ctx.isLastAttempt, ctx.item, ctx.itemIndex, ctx.inputs] };
   });
-  const options = { attempt: 3, item: "b", itemIndex: 1, inputs: { a: 1 }, onProgress, onLog };
+  const options = { attempt: 10, item: "b", itemIndex: 1, inputs: { a: 1 }, onProgress, onLog };
   const { folder, seen } = await look.invoke(undefined, options);
-  expect(seen).toEqual([3, true, "b", 1, { a: 1 }]);
+  expect(seen).toEqual([10, true, "b", 1, { a: 1 }]);
   expect([onProgress.mock.calls, onLog.mock.calls]).toEqual([[[0.5, "half"]], [["hello", "stdout"]]]);
   expect(existsSync(folder)).toBe(false);
 });
@@ -61,12 +51,9 @@ test("progress takes any message as text, and refuses a fraction that is no numb
   await expect(report.invoke([{ page: 1 }])).rejects.toMatchObject({ field: "fraction" });
 });
 
-describe.each([
-  ["task", task],
-  ["workflow", workflow],
-])("a %s", (_, define) => {
-  const call = (handler: (ctx: Context) => unknown, options?: DirectOptions) =>
-    define("subject", (_, ctx) => handler(ctx)).invoke(undefined, options);
+describe("a workflow", () => {
+  const call = (handler: (ctx: WorkflowContext) => unknown, options?: DirectOptions) =>
+    workflow("subject", (_, ctx) => handler(ctx)).invoke(undefined, options);
 
   test("throws its own error after one attempt", async () => {
     const error = new RangeError("no");
@@ -76,19 +63,20 @@ describe.each([
   });
 
   test("takes the given signals and answers, and then times out", async () => {
-    const handler = async (ctx: Context) => [
+    const handler = async (ctx: WorkflowContext) => [
       await ctx.signal("word", { timeout: "1d" }),
-      (await ctx.signal("word", { timeout: "1d" })) ?? "none",
-      (await ctx.approval("go")).approved,
+      await ctx.signal("word", { timeout: "1d", default: "none" }),
+      await ctx.approval("go").catch(nameOf),
       (await ctx.approval("go")).by,
-      (await ctx.approval("go", { timeout: "1d" })).timedOut,
+      await ctx.approval("go", { timeout: "1d" }).catch(nameOf),
     ];
-    const options = { signals: { word: ["a"] }, approvals: { go: [false, { by: "Ada" }] } };
-    expect(await call(handler, options)).toEqual(["a", "none", false, "Ada", true]);
+    const options = { signals: { word: ["a"] }, approvals: { go: [false, { approved: true, by: "Ada" }] } };
+    const rejected = "ApprovalRejectedError";
+    expect(await call(handler, options)).toEqual(["a", "none", rejected, "Ada", rejected]);
   });
 
   test("carries untaken signals over a restart", async () => {
-    const sum = define("sum", async (total: number, ctx) => {
+    const sum = workflow("sum", async (total: number, ctx) => {
       const next = await ctx.signal<number>("add");
       return next ? ctx.restart(total + next) : total;
     });
@@ -100,9 +88,10 @@ describe.each([
     await expect(call((ctx) => ctx.approval("go"))).rejects.toThrow("subject waits for the approval go");
     await expect(call((ctx) => ctx.call("remote").catch(String))).rejects.toThrow("remote has no handler");
     await expect(call((ctx) => ctx.call({ definition: "etl" }))).rejects.toThrow("cannot run the plan etl");
-    await expect(call((ctx) => ctx.step("a", () => ctx.sleep("b", 1)))).rejects.toThrow("cannot use the journal");
+    await expect(call((ctx) => ctx.step("a", () => ctx.sleep("b", "1ms")))).rejects.toThrow("cannot use the journal");
     const items = { first: 0, last: 1e9 };
-    await expect(call((ctx) => ctx.call({ task: double, items }))).rejects.toThrow("at most 10000 items");
+    const counts = (ctx: Context) => ctx.call({ task: double, items }, COUNTS);
+    await expect(call(counts)).rejects.toThrow("at most 10000 items");
   });
 
   test("runs replacements and detached children, and stops other children", async () => {
@@ -119,8 +108,9 @@ describe.each([
 
   test("gives the same result as on a node", async () => {
     const failure = (error: TaskFailedError) => [error.name, error.reason];
+    const [range, axes] = [{ first: 1, last: 3 }, { a: [1, 2], b: [1, 2, 3] }];
     let tries = 0;
-    const subject = define("subject", async (_, ctx) => {
+    const subject = workflow("subject", async (_, ctx) => {
       const child = ctx.start(echo);
       await child.signal("word", "hello");
       const canceled = ctx.start(ctx.sleep("long", "9d"));
@@ -130,14 +120,14 @@ describe.each([
         await canceled.result().catch((error) => error.name),
         await ctx.changed("new"),
         await ctx.shield(() => ctx.step("flaky", () => (++tries % 3 ? Promise.reject(new Error("no")) : "third"))),
-        await ctx.step("broken", () => JSON.parse("{")).catch((error) => error instanceof StepFailed),
+        await ctx.step("broken", () => JSON.parse("{"), { maxAttempts: 2 }).catch(nameOf),
         await ctx.all([ctx.call(double, 1), ctx.call(double, 2)]),
         await ctx.call(odd, 2).catch(failure),
         (await ctx.first([ctx.call(nap, 3), ctx.sleep("limit", "2h")])).index,
         (await ctx.first([ctx.call(nap, 1), ctx.sleep("limit", "2h")])).index,
-        { ...(await ctx.call({ task: odd, items: { first: 1, last: 3 } }, { maxFailures: 1 })), task_id: "" },
-        (await ctx.call({ task: "odd", items: { axes: { a: [1, 2], b: [1, 2, 3] } } }, { maxParallel: 2 })).completed,
-        await ctx.call({ task: odd, items: [1, 2] }).catch(failure),
+        { ...(await ctx.call({ task: odd, items: range }, { ...COUNTS, maxFailures: 1 })), task_id: "" },
+        (await ctx.call({ task: "odd", items: { axes } }, { ...COUNTS, maxParallel: 2 })).completed,
+        await ctx.call({ task: odd, items: [1, 2] }, COUNTS).catch(failure),
       ];
     });
     const { client } = await ownNode({ skipTime: true });
@@ -148,7 +138,7 @@ describe.each([
 
 // Each of its turns takes milliseconds under Deno 2.5.
 longTest("an endless function fails", { timeout: 300_000 }, async () => {
-  const endless = task("endless", async (_, ctx) => {
+  const endless = workflow("endless", async (_, ctx) => {
     for (;;) await ctx.sleep("tick", "1h");
   });
   await expect(endless.invoke()).rejects.toThrow("at most 10000 timers");
@@ -173,10 +163,10 @@ test.each([
 });
 
 test("a deadline beats a step or child that does not end", async () => {
-  const hang = (ctx: Context) => once(ctx.abortSignal, "abort").then(() => "stopped");
+  const hang = (ctx: TaskContext) => once(ctx.abortSignal, "abort").then(() => "stopped");
   const hung = task("hung", (_, ctx) => hang(ctx));
   const race = workflow("race", (_, ctx) =>
-    ctx.first([ctx.step("hang", () => hang(ctx)), ctx.call(hung), ctx.sleep("limit", 20)]),
+    ctx.first([ctx.step("hang", () => hang(ctx)), ctx.call(hung), ctx.sleep("limit", "20ms")]),
   );
   expect((await race.invoke()).index).toBe(2);
 });
@@ -197,7 +187,7 @@ test("empty bytes and an empty array end as on a node", async () => {
   const empty = task("empty", () => new Uint8Array());
   const parent = workflow("parent", async (_, ctx) => [
     typeof (await ctx.call(empty)),
-    await ctx.call({ task: double, items: [] }).catch((error) => [error.name, error.reason]),
+    await ctx.call({ task: double, items: [] }, COUNTS).catch((error) => [error.name, error.reason]),
   ]);
   const { client } = await ownNode();
   await work([parent, empty], { client });
@@ -210,8 +200,8 @@ describe("a node's checks", () => {
   const refusalOf = ({ code, field }: { code: string; field: string }) => `${code} ${field}`;
 
   /** Each scenario starts two children with one unique key, and gives the outcome of the second. */
-  function declare(edition: 2027 | 2028, url?: string) {
-    const app = newApp({ edition, url });
+  function declare(url: string) {
+    const app = newApp({ url });
     const size = app.task("size", (text: string) => text.length);
     const titled = app.task("titled", { title: "x".repeat(400) }, () => "ran");
     const wait = app.workflow("wait", async (waits: boolean, ctx) => (waits ? ctx.signal<string>("go") : "ran"));
@@ -239,8 +229,8 @@ describe("a node's checks", () => {
     return { app, size, titled, parent };
   }
 
-  test("apply under edition 2028", async () => {
-    const { app, size, titled, parent } = declare(2028, (await ownNode()).url);
+  test("apply to a direct call too", async () => {
+    const { app, size, titled, parent } = declare((await ownNode()).url);
     await app.start();
     const refusals = ["invalid_argument payload", "invalid_argument title"];
     expect([await size.run(large).catch(refusalOf), await titled.run().catch(refusalOf)]).toEqual(refusals);
@@ -249,13 +239,7 @@ describe("a node's checks", () => {
     expect(outcomes).toEqual(await parent.run());
     const refused = Object.entries(outcomes).flatMap(([name, outcome]) => (outcome === "ran" ? [] : [name]));
     expect(refused).toEqual(["title", "after always", "beside return", "beside reject"]);
-    const keyless = newApp({ edition: 2028 }).task("keyless", { unique: { lasting: "always" } }, () => "ran");
+    const keyless = newApp().task("keyless", { unique: { lasting: "always" } }, () => "ran");
     expect(await keyless.invoke()).toBe("ran");
-  });
-
-  test("do not apply under edition 2027", async () => {
-    const { size, titled, parent } = declare(2027);
-    expect([await size.invoke(large), await titled.invoke()]).toEqual([large.length, "ran"]);
-    expect(new Set(Object.values(await parent.invoke()))).toEqual(new Set(["ran"]));
   });
 });

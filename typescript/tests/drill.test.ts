@@ -2,8 +2,7 @@ import { randomUUID } from "node:crypto";
 import { setImmediate } from "node:timers/promises";
 import { StepFailed, TaskError, type TaskRef, type WorkflowContext } from "hive-orchestration";
 import { type DrillOptions, type DrillRun, drill } from "hive-orchestration/testing";
-import { describe, expect } from "vitest";
-import { shortOnlyIf } from "./run_length.js";
+import { describe, expect, test } from "vitest";
 import { newApp } from "./scene.js";
 
 /** What the outside world holds for the order. */
@@ -37,9 +36,8 @@ async function findings(...args: Parameters<typeof cases>): Promise<string[]> {
   return lines;
 }
 
-describe.each([2027, 2028] as const)("a drill under edition %i", (edition) => {
-  const test = shortOnlyIf(edition === 2028);
-  const shop = () => newApp({ edition }, "shop");
+describe("a drill", () => {
+  const shop = () => newApp({}, "shop");
 
   /** An order workflow, which is correct unless it gets other steps. */
   function orderWith({ charge = take as Step, refund = release, recall = release, maxAttempts = 0 } = {}) {
@@ -99,7 +97,7 @@ describe.each([2027, 2028] as const)("a drill under edition %i", (edition) => {
 
   test.each([
     [new TaskError("duplicate row", { isRetryable: false }), "has failed, and not completed"],
-    [new Error("duplicate row"), edition < 2028 ? "has failed, and not completed" : "cannot go on: .* would park"],
+    [new Error("duplicate row"), "cannot go on: .* would park"],
   ])("finds a repeat that throws, although the check passes", async (error, end) => {
     const charge = (thing: string) => {
       if (count(thing)) throw error;

@@ -1,10 +1,11 @@
 import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
 import { once } from "node:events";
-import { type Context, PlanBuilder, StepFailed, TaskError, TaskFailedError, task } from "hive-orchestration";
+import { type Context, StepFailed, TaskError, TaskFailedError } from "hive-orchestration";
 import { describe, expect, expectTypeOf } from "vitest";
 import { z } from "zod";
+import { newPlan, task, workflow } from "./declared.js";
 import { longTest, shortOnlyIf, test } from "./run_length.js";
-import { gate, ownNode, reaches, sharedNode, work } from "./scene.js";
+import { bugOf, gate, ownNode, reaches, sharedNode, work } from "./scene.js";
 
 const { client } = await sharedNode();
 const square = task("square", (number: number) => {
@@ -12,11 +13,13 @@ const square = task("square", (number: number) => {
   return number * number;
 });
 
+const undo = (ctx: Context) => ctx.shield(() => ctx.step("undo", () => 1));
+
 describe.each([false, true])("with replayAlways %s", (replayAlways) => {
   const test = shortOnlyIf(!replayAlways);
   /** Starts a function with a worker of its own. */
   async function start<Result>(run: (ctx: Context) => Promise<Result>) {
-    const flow = task("flow", { backoff: 1 }, (_, ctx) => run(ctx));
+    const flow = workflow("flow", { backoff: "1ms" }, (_, ctx) => run(ctx));
     await work([flow, square], { replayAlways });
     return await flow.submit();
   }
@@ -26,7 +29,7 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
     const seen = new Map<string, Set<string>>();
     const handle = await start(async (ctx) => {
       const branch = async (name: string, ms: number) => {
-        await ctx.sleep(`before ${name}`, ms);
+        await ctx.sleep(`before ${name}`, `${ms}ms`);
         for (const round of [1, 2]) {
           const value = await ctx.step("shared", () => `${name}${round} ${++runs}`);
           seen.set(name + round, (seen.get(name + round) ?? new Set()).add(value));
@@ -51,9 +54,9 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
         if (keys.push(`${ctx.stepKey} ${tenant.getStore()}`) < 3) throw new Error("again");
         return keys.length;
       };
-      return [await tenant.run("acme", () => ctx.step("charge", charge)), ctx.stepKey];
+      return await tenant.run("acme", () => ctx.step("charge", charge));
     });
-    expect(await handle.result()).toEqual([3, ""]);
+    expect(await handle.result()).toBe(3);
     expect(keys).toEqual(Array(3).fill(keys[0]));
     expect(keys[0]).toMatch(/^[^/]{1,18}\/0\/charge#1 acme$/);
     expect(keys[0]).not.toContain(handle.id); // ids repeat after a restore
@@ -78,12 +81,12 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
   });
 
   test("children can be arrays, plans and definitions, and their failures can be caught", async () => {
-    const plan = new PlanBuilder("child", { result: "steps.square.json" });
+    const plan = newPlan("child", { result: "steps.square.json" });
     plan.call(square, 4);
     await client.definePlan(plan);
     const handle = await start(async (ctx) => {
       const [array, ...values] = await ctx.all([
-        ctx.call({ task: square, items: [1, 2] }),
+        ctx.call({ task: square, items: [1, 2] }, { result: false }),
         ctx.call(plan),
         ctx.call({ definition: "child" }),
       ]);
@@ -120,7 +123,7 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
     const handle = await start(async (ctx) => {
       const slow = ctx.signal("slow");
       winners.add(await Promise.race([slow, ctx.call(square, 2)]));
-      await ctx.sleep("between", 1);
+      await ctx.sleep("between", "1ms");
       return [await slow, await ctx.signal("end")];
     });
     await expect.poll(() => winners.size).toBe(1);
@@ -138,7 +141,7 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
         try {
           await wait;
         } finally {
-          await ctx.step(`undo ${name}`, () => undone.push(`${name} ${ctx.abortSignal.aborted}`));
+          await ctx.shield(() => ctx.step(`undo ${name}`, () => undone.push(`${name} ${ctx.abortSignal.aborted}`)));
         }
       };
       const hang = async () => {
@@ -171,12 +174,12 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
         await ctx.step("next", () => 1);
       };
       const obedient = () => ctx.step("obedient", () => once(ctx.abortSignal, "abort").then(() => {}));
-      await Promise.all([stubborn().finally(() => ctx.step("undo", () => 1)), obedient()]);
+      await Promise.all([stubborn().finally(() => undo(ctx)), obedient()]);
     });
     const entries = async () => (await handle.journal()).map(({ key, outcome }) => `${key?.name} ${outcome}`);
     await begun.opened;
     await handle.cancel();
-    await expect.poll(entries).toEqual(["obedient canceled"]);
+    await expect.poll(entries).toContain("obedient canceled");
     met.open();
     expect((await handle.ended()).status.state).toBe("canceled");
     expect(await entries()).toEqual(["obedient canceled", "stubborn completed", "undo completed"]);
@@ -186,7 +189,7 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
 test("a cancel closes all that the function asks for before it meets the cancel", async () => {
   const begun = gate();
   const canceled = gate();
-  const flow = task("flow", async (_, ctx) => {
+  const flow = workflow("flow", async (_, ctx) => {
     const stubborn = async () => {
       begun.open();
       await canceled.opened;
@@ -194,7 +197,7 @@ test("a cancel closes all that the function asks for before it meets the cancel"
     };
     await ctx.step("stubborn", stubborn);
     ctx.start("nobody");
-    await ctx.all([ctx.call("nobody"), ctx.sleep("long", "1d")]).finally(() => ctx.step("undo", () => 1));
+    await ctx.all([ctx.call("nobody"), ctx.sleep("long", "1d")]).finally(() => undo(ctx));
   });
   await work([flow]);
   const handle = await flow.submit();
@@ -207,7 +210,7 @@ test("a cancel closes all that the function asks for before it meets the cancel"
 });
 
 longTest("a fan-out over several batches of records wakes once", async () => {
-  const total = task("total", async (count: number, ctx) => {
+  const total = workflow("total", async (count: number, ctx) => {
     const squares = await ctx.all(Array.from({ length: count }, (_, index) => ctx.call(square, index)));
     return [squares.reduce((left, right) => left + right), ctx.attempt];
   });
@@ -217,7 +220,7 @@ longTest("a fan-out over several batches of records wakes once", async () => {
 
 test("a journal of several pages is replayed, and can be rerun from a step", async () => {
   let runs = 0;
-  const large = task("large", async (_, ctx) => {
+  const large = workflow("large", async (_, ctx) => {
     let size = 0;
     for (let round = 0; round < 4; round++)
       size += (await ctx.step("part", () => String(++runs).repeat(200_000))).length;
@@ -230,7 +233,7 @@ test("a journal of several pages is replayed, and can be rerun from a step", asy
 });
 
 test("a step whose result cannot be stored fails at once", async () => {
-  const unfit = task("unfit", async (_, ctx) => {
+  const unfit = workflow("unfit", async (_, ctx) => {
     const steps = [() => new Map(), () => "x".repeat(2 << 20)].map((run) => ctx.step<unknown>("give", run));
     return await Promise.all(steps.map((step) => step.catch((error) => error instanceof StepFailed && error.message)));
   });
@@ -242,11 +245,11 @@ test("a step whose result cannot be stored fails at once", async () => {
 });
 
 test.each([
-  ["has ended", [["a", "b", "c"]]],
-  ["belongs to another attempt", [["a"], ["b", "c"]]],
-])("a key that a queue reads in a step that %s gives one warning", async (which, runs) => {
+  ["has ended", [], ["a", "b"]],
+  ["belongs to another attempt", ["a"], ["b"]],
+])("a key that a queue reads in a step that %s parks the run", async (which, earlier, later) => {
   let queue: AsyncResource | undefined; // it runs all callbacks in the context of its first caller
-  const paying = task("paying", async (names: string[], ctx) => {
+  const paying = workflow("paying", async (names: string[], ctx) => {
     const pay = () => {
       queue ??= new AsyncResource("queue");
       return queue.runInAsyncScope(() => ctx.stepKey);
@@ -254,20 +257,17 @@ test.each([
     for (const name of names) await ctx.step(name, pay);
   });
   await work([paying]);
-  let logs = "";
-  for (const names of runs) {
-    const handle = await paying.submit(names);
-    await handle.result();
-    logs += await handle.logs();
-  }
-  expect(logs.match(/ctx.stepKey[^;]*/g)).toEqual([`ctx.stepKey is read in the context of the step a, which ${which}`]);
+  await paying.run(earlier);
+  const handle = await paying.submit(later);
+  expect(await bugOf(handle)).toContain(`ctx.stepKey is read in the context of the step a, which ${which}`);
+  await handle.cancel({ now: true });
 });
 
 test.each([
   ["the first step's context", true, [expect.stringContaining("step a, which has read it before")]],
   ["their own contexts", false, null],
 ])("concurrent steps that read their keys in %s: a warning is %s", async (_, isShared, warnings) => {
-  const paying = task("paying", async (_, ctx) => {
+  const paying = workflow("paying", async (_, ctx) => {
     let queue: AsyncResource | undefined;
     const both = gate();
     const pay = async () => {
@@ -288,7 +288,7 @@ test.each([
   ["at their start", false, false],
   ["after an await, where a queue could do the same", true, true],
 ])("concurrent steps that read their own keys twice %s: a warning is %s", async (_, awaits, isWarned) => {
-  const paying = task("paying", (_, ctx) => {
+  const paying = workflow("paying", (_, ctx) => {
     const pay = async () => {
       if (awaits) await Promise.resolve();
       return [ctx.stepKey, ctx.stepKey];
@@ -301,25 +301,20 @@ test.each([
   expect((await handle.logs()).includes("has read it before")).toBe(isWarned);
 });
 
-test("a step that uses the journal fails its task for good", async () => {
-  const nested = task("nested", (_, ctx) => ctx.step("outer", () => ctx.sleep("inner", 1)));
+test("a step that uses the journal parks its run", async () => {
+  const nested = workflow("nested", (_, ctx) => ctx.step("outer", () => ctx.sleep("inner", "1ms")));
   await work([nested]);
-  const { status } = await (await nested.submit()).ended();
-  expect(status).toMatchObject({
-    state: "failed",
-    attempt: 1,
-    reason_text: expect.stringContaining("a step cannot use the journal"),
-  });
+  expect(await bugOf(await nested.submit())).toContain("a step cannot use the journal");
 });
 
 test("the loser of a race does not suspend a function that has returned into a slow hook", async () => {
-  const racing = task("racing", (_, ctx) => Promise.race([ctx.step("quick", () => 1), ctx.sleep("long", "1d")]));
+  const racing = workflow("racing", (_, ctx) => Promise.race([ctx.step("quick", () => 1), ctx.sleep("long", "1d")]));
   await work([racing], { slots: 1, around: (_, next) => next().finally(() => client.lastCursor()) });
   expect(await racing.run()).toBe(1);
 });
 
 test("a step that nobody awaits finishes before its task", async () => {
-  const hasty = task("hasty", (_, ctx) => void ctx.step("late", () => new Promise(setImmediate).then(() => 1)));
+  const hasty = workflow("hasty", (_, ctx) => void ctx.step("late", () => new Promise(setImmediate).then(() => 1)));
   await work([hasty]);
   const handle = await hasty.submit();
   await handle.result();
@@ -328,7 +323,7 @@ test("a step that nobody awaits finishes before its task", async () => {
 
 test("a drain lets the running step finish, and leaves the next to another worker", async () => {
   const [begun, released] = [gate(), gate()];
-  const moving = task("moving", async (_, ctx) => {
+  const moving = workflow("moving", async (_, ctx) => {
     const hold = () => {
       begun.open();
       return released.opened.then(() => ctx.attempt);
@@ -347,7 +342,7 @@ test("a drain lets the running step finish, and leaves the next to another worke
 
 test("a test node can skip a month of sleep", async () => {
   const { client } = await ownNode({ skipTime: true });
-  const monthly = task("monthly", (_, ctx) => ctx.sleep("month", "30d").then(() => "awake"));
+  const monthly = workflow("monthly", (_, ctx) => ctx.sleep("month", "30d").then(() => "awake"));
   await work([monthly], { client, grace: "1h" });
   expect(await (await client.submit(monthly)).result()).toBe("awake");
 });

@@ -1,6 +1,7 @@
-import { type Context, type DirectOptions, TaskError, task, workflow } from "hive-orchestration";
+import { type Context, type DirectOptions, type DurationText, TaskError } from "hive-orchestration";
 import { describe, expect } from "vitest";
 import { z } from "zod";
+import { workflow } from "./declared.js";
 import { openTimers, refuse } from "./flows.js";
 import { longTest, shortOnlyIf, test } from "./run_length.js";
 import { bugOf, sharedNode, work } from "./scene.js";
@@ -8,7 +9,7 @@ import { bugOf, sharedNode, work } from "./scene.js";
 const { client } = await sharedNode();
 
 type Account = { total: number; log: { amounts: number[] } };
-type Input = { idle?: number; state?: Account };
+type Input = { idle?: DurationText; state?: Account };
 const EMPTY: Account = { total: 0, log: { amounts: [] } };
 
 function book(state: Account, amount: number): number {
@@ -16,6 +17,9 @@ function book(state: Account, amount: number): number {
   state.total += amount;
   return state.total;
 }
+
+/** A full worker suspends at once, and one without a cache keeps no entity in memory. */
+const REPLAYING = { slots: 1, journalCacheBytes: 0 };
 
 class Declined extends Error {}
 
@@ -39,17 +43,13 @@ const serveAccount = ({ idle, state }: Input, ctx: Context) =>
     { idle },
   );
 
-describe.each([
-  ["workflow", false],
-  ["workflow", true],
-  ["task", false],
-])("an entity in a %s with replayAlways %s", (kind, replayAlways) => {
-  const test = shortOnlyIf(kind === "workflow" && !replayAlways);
-  const account = (kind === "task" ? task : workflow)(`account-${kind}-${replayAlways}`, serveAccount);
+describe.each([false, true])("an entity with replayAlways %s", (replayAlways) => {
+  const test = shortOnlyIf(!replayAlways);
+  const account = workflow(`account-${replayAlways}`, serveAccount);
 
   test("rejects what fails, restores its state, and leaves one timer", async () => {
     await work([account, refuse], { replayAlways });
-    const ada = account.keyed(account.type, { idle: 3_600_000 });
+    const ada = account.keyed(account.type, { idle: "1h" });
     expect(await ada.request("add", 5)).toBe(5);
     const failures = { step: "bank failed", typed: /^declined$/, child: "refused", own: /^overdrawn$/ };
     for (const [how, message] of Object.entries({ ...failures, "large reply": "limit", "large state": "limit" })) {
@@ -85,21 +85,17 @@ longTest("an entity restarts with its state, and handles each of many concurrent
 });
 
 test.each([
-  ["restarts early, even if its cleanup waits", false],
+  ["restarts early", false],
   ["does not restart early while it has a child", true],
 ])("an entity that replays for each message %s", async (name, hasChild) => {
-  const cold = workflow(`cold-${hasChild}`, async ({ state = { count: 0 } }: { state?: { count: number } }, ctx) => {
-    try {
-      const add = (counter: typeof state) => {
-        if (hasChild && counter.count === 0) ctx.start("nobody");
-        return ++counter.count;
-      };
-      await ctx.serve(state, { add });
-    } finally {
-      await ctx.sleep("cleanup", 1);
-    }
+  const cold = workflow(`cold-${hasChild}`, ({ state = { count: 0 } }: { state?: { count: number } }, ctx) => {
+    const add = (counter: typeof state) => {
+      if (hasChild && counter.count === 0) ctx.start("nobody");
+      return ++counter.count;
+    };
+    return ctx.serve(state, { add });
   });
-  const worker = await work([cold], { slots: 1 });
+  const worker = await work([cold], REPLAYING);
   const keyed = cold.keyed(name, {});
   await Promise.all(Array.from({ length: 10 }, () => keyed.request("add")));
   const run = client.handle((await keyed.publishedState()).taskId as string);
@@ -108,7 +104,6 @@ test.each([
     expect(await keyed.request("add")).toBe(count);
   }
   expect((await run.get()).status.journal?.generation).toBe(hasChild ? 0 : 1);
-  expect((await run.logs()).includes("although the entity lives on")).toBe(!hasChild);
   expect(await worker.rehearse()).toEqual({ checked: 1, runs: [] });
 });
 
@@ -117,7 +112,7 @@ test("restartEvery restarts an entity, and lowering it loses no signal", async (
   const often = workflow("often", ({ state = { count: 0 } }: { state?: { count: number } }, ctx) =>
     ctx.serve(state, { add: (counter) => ++counter.count }, { restartEvery }),
   );
-  await work([often], { slots: 1 });
+  await work([often], REPLAYING);
   const keyed = often.keyed("often", {});
   const run = await keyed.signal("add");
   for (let more = 0; more < 3; more++) await keyed.signal("add");
@@ -144,7 +139,7 @@ test("a bug in its first message parks an entity, and fixed code replies", async
 test("an idle entity returns its state, and the next request starts anew", async () => {
   const account = workflow("idle", serveAccount);
   await work([account]);
-  const ada = client.keyed(account, "idle", { idle: 20 });
+  const ada = client.keyed(account, "idle", { idle: "20ms" });
   expect(await (await ada.signal("add", 5)).result()).toEqual({ total: 5, log: { amounts: [5] } });
   expect(await ada.request("add", 1)).toBe(1);
 });
@@ -174,7 +169,7 @@ describe("in a direct call, an entity", () => {
       toString: (state: State) => ["gone" in state, state.a === state.b],
     };
     const requests = [["constructor"], ["__proto__"], ["toString"]] as const;
-    await direct((ctx) => ctx.serve<State, typeof handlers>({ list: [] }, handlers, { idle: 1 }), {
+    await direct((ctx) => ctx.serve<State, typeof handlers>({ list: [] }, handlers, { idle: "1ms" }), {
       requests,
       onReply: ({ name, value }) => replies.push([name, value]),
     });
@@ -197,7 +192,7 @@ describe("in a direct call, an entity", () => {
     ["state: is not the state in the function's input", (ctx) => ctx.serve({ n: 0 }, { go: (state) => state.n++ })],
     ["restartEvery: must be an integer", (ctx) => ctx.serve({}, { go() {} }, { restartEvery: 0 })],
     ["maxWait: is required", (ctx) => ctx.batch("go", {} as never)],
-    ["maxSize: must be an integer", (ctx) => ctx.batch("go", { maxWait: 1, maxSize: 0 })],
+    ["maxSize: must be an integer", (ctx) => ctx.batch("go", { maxWait: "1ms", maxSize: 0 })],
     ["at most 32 names", (ctx) => Array.from({ length: 33 }, (_, index) => ctx.publish(`n${index}`, 1))],
     ["calls ctx.publish", (ctx) => ctx.step("inside", () => ctx.publish("name", 1))],
   ])("is refused with: %s", async (message, code) => {

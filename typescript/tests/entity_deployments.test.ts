@@ -1,7 +1,8 @@
 // An entity keeps its state and its children through replays, restarts and changed code.
-import { type Context, TaskError, task, workflow } from "hive-orchestration";
+import { type Context, TaskError } from "hive-orchestration";
 import { expect, test } from "vitest";
 import { z } from "zod";
+import { task, workflow } from "./declared.js";
 import { bugOf, sharedNode, work } from "./scene.js";
 
 await sharedNode();

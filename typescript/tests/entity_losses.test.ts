@@ -1,13 +1,15 @@
 // An entity loses neither the work that its handlers leave running, nor a change to its state.
-import { type Context, type Handle, task, workflow } from "hive-orchestration";
+import type { Context, DurationText, Handle } from "hive-orchestration";
 import { describe, expect } from "vitest";
 import { z } from "zod";
+import { task, workflow } from "./declared.js";
 import { shortOnlyIf, test } from "./run_length.js";
 import { bugOf, gate, sharedNode, work } from "./scene.js";
 
 await sharedNode();
 
 type Counter = { count: number };
+type Options = { idle?: DurationText; restartEvery?: number };
 
 const failingStep = (ctx: Context) => ctx.step("mail", () => Promise.reject(new Error("no mail")), { maxAttempts: 1 });
 
@@ -30,7 +32,7 @@ describe.each([false, true])("with replayAlways %s, an entity", (replayAlways) =
   let entities = 0;
 
   /** An entity whose first message goes to `go`. */
-  async function start(go: (ctx: Context) => unknown, options: { idle?: number; restartEvery?: number }) {
+  async function start(go: (ctx: Context) => unknown, options: Options) {
     const entity = workflow(`${replayAlways}-${++entities}`, ({ state = { count: 0 } }: { state?: Counter }, ctx) =>
       ctx.serve(state, { go: () => void go(ctx), count: (counter) => ++counter.count }, options),
     );
@@ -39,7 +41,7 @@ describe.each([false, true])("with replayAlways %s, an entity", (replayAlways) =
     return run;
   }
 
-  test.each([{ restartEvery: 2 }, { idle: 50 }])("only logs a failed step that nobody awaits: %o", async (options) => {
+  test.each<Options>([{ restartEvery: 2 }, { idle: "50ms" }])("only logs a forgotten step: %o", async (options) => {
     const run = await start(failingStep, options);
     if (options.idle) expect(await run.result()).toEqual({ count: 0 });
     else await countUntilRestart(run);
@@ -67,12 +69,12 @@ describe.each([false, true])("with replayAlways %s, an entity", (replayAlways) =
   test.each(ends)("waits for all calls of a branch before %s", { timeout: 120_000 }, async (end) => {
     let releases = 0;
     const release = async (ctx: Context) => {
-      await ctx.signal("release", { timeout: end === "idle" ? 200 : "1h" });
-      await ctx.sleep("more", 50);
+      await ctx.signal("release", { timeout: end === "idle" ? "200ms" : "1h", default: null });
+      await ctx.sleep("more", "50ms");
       await ctx.step("release", () => ++releases);
       if (end !== "idle") await ctx.signal("never");
     };
-    const run = await start(release, end === "idle" ? { idle: 10 } : {});
+    const run = await start(release, end === "idle" ? { idle: "10ms" } : {});
     if (end === "idle") await run.result();
     else {
       // Nine messages make the journal long, and 34 make it overdue.
@@ -93,17 +95,17 @@ describe.each([false, true])("with replayAlways %s, an entity", (replayAlways) =
     const finished = gate();
     const mail = task(`mail-${replayAlways}`, () => finished.opened);
     await work([mail]);
-    const run = await start((ctx) => ctx.start(mail), { idle: 10 });
+    const run = await start((ctx) => ctx.start(mail), { idle: "10ms" });
     await expect.poll(() => isIdle(run)).toBe(true);
     expect(await run.request("count")).toBe(1);
     finished.open();
     expect(await run.result()).toEqual({ count: 1 });
   });
 
-  test("can be canceled while it waits for a child after idle", async () => {
-    const run = await start((ctx) => ctx.start("nobody"), { idle: 10 });
+  test("can be canceled at once while it waits for a child after idle", async () => {
+    const run = await start((ctx) => ctx.start("nobody"), { idle: "10ms" });
     await expect.poll(() => isIdle(run)).toBe(true);
-    await run.cancel();
+    await run.cancel({ now: true });
     expect((await run.ended()).status.state).toBe("canceled");
   });
 });

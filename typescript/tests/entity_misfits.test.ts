@@ -1,6 +1,7 @@
 // One bad message must neither stop an entity or a batch, nor go unnoticed. No code may read an old state.
-import { workflow } from "hive-orchestration";
+import { Restarting } from "hive-orchestration";
 import { expect, test } from "vitest";
+import { workflow } from "./declared.js";
 import { sharedNode, work } from "./scene.js";
 
 const { server } = await sharedNode();
@@ -59,8 +60,9 @@ test.each([undefined, 2])("a cleanup sees the current state with restartEvery %s
   const log = workflow(`cleanup-${restartEvery}`, async ({ state = [] }: Input, ctx) => {
     try {
       await ctx.serve(state, { add }, { restartEvery });
-    } finally {
-      saved = await ctx.shield(() => ctx.step("save", () => state));
+    } catch (error) {
+      if (!(error instanceof Restarting)) saved = await ctx.shield(() => ctx.step("save", () => state));
+      throw error;
     }
   });
   await work([log]);

@@ -1,6 +1,7 @@
 import { once } from "node:events";
-import { Client, type Context, TaskError, task, workflow } from "hive-orchestration";
+import { Client, type Context, TaskError } from "hive-orchestration";
 import { expect, test } from "vitest";
+import { task, workflow } from "./declared.js";
 import { reaches, sharedNode, work } from "./scene.js";
 
 const { server } = await sharedNode();
@@ -20,7 +21,7 @@ function observed() {
 test("only the last failure is logged as an error and reaches onFailure", async () => {
   const { warnings, errors, hooked, options } = observed();
   const [error, isLast] = [new RangeError("no"), [] as boolean[]];
-  const fail = task("fail", { maxAttempts: 3, backoff: 1 }, (_, ctx) => {
+  const fail = task("fail", { maxAttempts: 3, backoff: "1ms" }, (_, ctx) => {
     isLast.push(ctx.isLastAttempt);
     throw error;
   });
@@ -33,8 +34,8 @@ test("only the last failure is logged as an error and reaches onFailure", async 
 
 test("a suspension does not count against the attempts that are left", async () => {
   const { hooked, options } = observed();
-  const [error, isLast] = [new RangeError("no"), [] as boolean[]];
-  const woken = task("woken", { maxAttempts: 2, backoff: 1 }, async (_, ctx) => {
+  const [error, isLast] = [new TaskError("no"), [] as boolean[]];
+  const woken = workflow("woken", { maxAttempts: 2, backoff: "1ms" }, async (_, ctx) => {
     await ctx.signal("go");
     isLast.push(ctx.isLastAttempt);
     throw error;
@@ -50,8 +51,8 @@ test("a suspension does not count against the attempts that are left", async () 
 
 test("a step that succeeds in the last attempt gives the task its retries back", async () => {
   const { hooked, options } = observed();
-  const [error, isLast] = [new RangeError("no"), [] as boolean[]];
-  const stepping = task("stepping", { maxAttempts: 2, backoff: 1 }, async (_, ctx) => {
+  const [error, isLast] = [new TaskError("no"), [] as boolean[]];
+  const stepping = workflow("stepping", { maxAttempts: 2, backoff: "1ms" }, async (_, ctx) => {
     if (ctx.attempt > 1) await ctx.step("progress", () => 1);
     isLast.push(ctx.isLastAttempt);
     throw error;
@@ -64,12 +65,12 @@ test("a step that succeeds in the last attempt gives the task its retries back",
 
 test("work that is not recorded yet also gives the task its retries back", async () => {
   const isLast: boolean[] = [];
-  const starting = task("starting", { maxAttempts: 2, backoff: 1 }, async (_, ctx) => {
+  const starting = workflow("starting", { maxAttempts: 2, backoff: "1ms" }, async (_, ctx) => {
     if (ctx.attempt > 1) ctx.start(task("unserved"), undefined, { detach: true });
     isLast.push(ctx.isLastAttempt);
     await new Promise(setImmediate); // the record is on its way
     isLast.push(ctx.isLastAttempt);
-    throw new RangeError("no");
+    throw new TaskError("no");
   });
   await work([starting], observed().options);
   await (await starting.submit()).ended();
@@ -87,7 +88,7 @@ test("a timeout and a rejected result reach onFailure, and a cancel does not", a
   const canceled = await hang.submit();
   await expect.poll(async () => (await canceled.get()).status.progress_ppm).toBe(500_000);
   await canceled.cancel();
-  await (await hang.submit(undefined, { runTimeout: 500 })).ended();
+  await (await hang.submit(undefined, { runTimeout: "500ms" })).ended();
   await (await large.submit()).ended();
   await worker.drain();
   expect(hooked.map(String).sort()).toEqual([
@@ -124,12 +125,10 @@ test("a hanging onFailure holds up neither the failure nor the slot, and a drain
   expect(states).toEqual(["failed", "failed"]);
 });
 
-test("an around hook that swallows an error completes the task, with a warning", async () => {
-  const { warnings, options } = observed();
-  const hidden = task("hidden", () => Promise.reject(new RangeError("no")));
-  await work([hidden], { ...options, around: (_, next) => next().catch(() => "fine") });
-  expect(await hidden.run()).toBe("fine");
-  expect(warnings).toContainEqual(expect.stringMatching(/swallowed an error.*type=hidden.*RangeError: no/));
+test("an around hook cannot swallow an error", async () => {
+  const hidden = task("hidden", () => Promise.reject(new TaskError("declined", { isRetryable: false })));
+  await work([hidden], { ...observed().options, around: (_, next) => next().catch(() => "fine") });
+  await expect(hidden.run()).rejects.toThrow("declined");
 });
 
 test("a logger with only warn gets the stack and the cause of a retried, a final and a parked failure", async () => {
@@ -138,7 +137,7 @@ test("a logger with only warn gets the stack and the cause of a retried, a final
   function explode(): never {
     throw new RangeError("outer", { cause: new Error("inner") });
   }
-  const tasks = [task("stack", { maxAttempts: 2, backoff: 1 }, explode), workflow("parked_stack", explode)];
+  const tasks = [task("stack", { maxAttempts: 2, backoff: "1ms" }, explode), workflow("parked_stack", explode)];
   await work(tasks, { client });
   for (const one of tasks) await one.submit();
   for (const which of ["stack attempt=1", "stack attempt=2", "parked_stack attempt=1"]) {

@@ -6,11 +6,12 @@ import type { AddressInfo } from "node:net";
 import { dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
-import { type Api, Client, PlanBuilder, task, Worker } from "hive-orchestration";
+import { type Api, Client, Worker } from "hive-orchestration";
 import { Server } from "hive-orchestration/testing";
 import { expect, onTestFinished, test } from "vitest";
 import type { Connection } from "../src/http/connection.js";
 import { Session } from "../src/worker/registration.js";
+import { newPlan, task, workflow } from "./declared.js";
 import { collect, gate, ownCluster, ownNode, reaches, temporaryFolder, work } from "./scene.js";
 
 const logger = { warn() {} };
@@ -44,7 +45,7 @@ test("all tries of a change carry one call id, and the next call has another", a
 
 test("a plan is paused and resumed although the first responses are lost", async () => {
   const client = new Client({ url: await lossyProxy(await ownNode()), token: "", logger });
-  const plan = new PlanBuilder("waiting");
+  const plan = newPlan("waiting");
   plan.add({ name: "ask", wait: { is_approval: true } });
   const run = await client.submitPlan(plan);
   await run.pause();
@@ -68,7 +69,7 @@ test("after a lost response a create is repeated once, and an unsafe call is not
 test("a worker that loses responses runs each task and step once", async () => {
   const node = await ownNode();
   const runs: string[] = [];
-  const logged = task("logged", async (_, ctx) => {
+  const logged = workflow("logged", async (_, ctx) => {
     ctx.log("once");
     await ctx.step("only", () => runs.push(ctx.taskId));
   });
@@ -128,7 +129,7 @@ test("the client, its event stream and a blocked worker all follow a failover", 
   const worker = spawn(process.execPath, [program], { env: { HIVE_URL: url.join(",") }, stdio: "inherit" });
   onTestFinished(() => void worker.kill("SIGKILL"));
   const after = await client.lastCursor();
-  const blocked = await client.submit("block", { begun, released });
+  const blocked = await client.submit("blocking.block", { begun, released });
   await expect.poll(() => existsSync(begun)).toBe(true);
   const session = async () => (await client.request<Api.ListWorkersResponse>("GET", "/workers")).workers[0]?.session;
   const firstSession = await session();
@@ -151,12 +152,12 @@ test("a journal error that nothing awaits yet does not end the worker, but any o
   const worker = spawn(process.execPath, [program], { env: { HIVE_URL: url } });
   onTestFinished(() => void worker.kill("SIGKILL"));
   const ended = Promise.all([once(worker, "exit"), text(worker.stderr)]);
-  const listening = await client.submit("listening");
+  const listening = await client.submit("branches.listening");
   await reaches(listening, "suspended");
   await listening.cancel();
   expect((await listening.ended()).status.state).toBe("canceled");
-  expect(await (await client.submit("late")).result()).toBe("StepFailed");
-  await client.submit("stray");
+  expect(await (await client.submit("branches.late")).result()).toBe("StepFailed");
+  await client.submit("branches.stray");
   expect(await ended).toEqual([[1, null], expect.stringContaining("a fault of the program")]);
 });
 

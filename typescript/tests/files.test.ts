@@ -10,9 +10,10 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { type Api, Client, type FileRef, PlanBuilder, task } from "hive-orchestration";
+import { type Api, Client, type FileRef } from "hive-orchestration";
 import { expect } from "vitest";
 import { checkListing } from "../src/files/listing.js";
+import { newPlan, task, workflow } from "./declared.js";
 import { longTest, test } from "./run_length.js";
 import { ownNode, reaches, sharedNode, temporaryFolder, work } from "./scene.js";
 
@@ -70,7 +71,7 @@ test("an upload that has expired is repeated when it is passed on, or refused if
 
   const read = task("read", async (source: FileRef, ctx) => String(await ctx.files.read(source)));
   const give = task("give", (name: string) => file(name));
-  const durable = task("durable", async (restarted: FileRef | undefined, ctx) => {
+  const durable = workflow("durable", async (restarted: FileRef | undefined, ctx) => {
     if (restarted) return String(await ctx.files.read(restarted));
     expect(String(await ctx.files.read(await ctx.step("give", () => file("step"))))).toBe("step");
     expect(await ctx.call(read, file("child"))).toBe("child");
@@ -122,7 +123,7 @@ test("a worker with only its own role reads the files of its task, and returns n
 test("a restart keeps the files in its input, and releases those of the erased journal", async () => {
   const own = new Client({ url: (await ownNode({ args: ["--set", "files.hold_ms=4000"] })).url, token: "" });
   const made: FileRef[] = [];
-  const rounds = task("rounds", async (input: { state?: FileRef }, ctx) => {
+  const rounds = workflow("rounds", async (input: { state?: FileRef }, ctx) => {
     if (!input.state) {
       const state = await ctx.files.put(Buffer.from("state"));
       made.push(await ctx.step("scratch", () => ctx.files.put(Buffer.from("scratch"))));
@@ -146,7 +147,7 @@ test("steps pass declared files on through their folders", async () => {
     return ctx.folder;
   });
   await work([double]);
-  const [plan, outputs] = [new PlanBuilder("files"), { twice: "out", extra: { path: "none", optional: true } }];
+  const [plan, outputs] = [newPlan("files"), { twice: "out", extra: { path: "none", optional: true } }];
   const files = { "in/text": await client.files.put(Buffer.from("ab")) };
   const first = plan.call(double, undefined, { files, outputs });
   plan.call(double, undefined, {

@@ -1,6 +1,7 @@
 // Runs many durable functions on one worker, because a worker takes longer to start than most of them to run.
-import { type Context, type DurableOptions, type Handle, TaskError, task, Worker, workflow } from "hive-orchestration";
-import { afterAll, beforeAll } from "vitest";
+import { type Context, type Handle, type TaskContext, TaskError, Worker } from "hive-orchestration";
+import { afterAll, beforeAll, onTestFinished, vi } from "vitest";
+import { task, workflow } from "./declared.js";
 
 type Code = (ctx: Context) => unknown;
 
@@ -8,7 +9,7 @@ export const echo = task("echo", (value: unknown) => value);
 export const refuse = task("refuse", () => {
   throw new TaskError("refused", { isRetryable: false });
 });
-export const listener = task("listener", (_, ctx) => ctx.signal("word"));
+export const listener = workflow("listener", (_, ctx) => ctx.signal("word"));
 
 export interface Run extends Handle {
   /** Replaces the code, as a deployment does. */
@@ -19,13 +20,10 @@ export interface Run extends Handle {
 export function flows(replayAlways = false) {
   const codes: Code[] = [];
   const handler = (index: number, ctx: Context) => codes[index]?.(ctx);
-  const config = { backoff: 1 };
-  const options = (onChange: DurableOptions["onChange"]) => ({ ...config, onChange });
+  const backoff = "1ms";
   const types = {
-    workflow: workflow("workflow", config, handler),
-    lenient: workflow("lenient", options("fail"), handler),
-    task: task("task", config, handler),
-    failing: task("failing", options("fail"), handler),
+    workflow: workflow("workflow", { backoff }, handler),
+    lenient: workflow("lenient", { backoff, onChange: "fail" }, handler),
   };
   const tasks = [...Object.values(types), echo, refuse, listener];
   const worker = new Worker({ tasks, slots: 16, grace: "1m", replayAlways });
@@ -40,9 +38,10 @@ export function flows(replayAlways = false) {
   };
 }
 
-/** The journal, as `name outcome`. */
+/** The journal without the records of undo blocks, as `name outcome`. */
 export async function outcomes(handle: Handle): Promise<string[]> {
-  return (await handle.journal()).map(({ key, outcome }) => `${key.name} ${outcome ?? "open"}`);
+  const entries = (await handle.journal()).filter(({ key }) => !key.name.startsWith("ctx.undo:"));
+  return entries.map(({ key, outcome }) => `${key.name} ${outcome ?? "open"}`);
 }
 
 /** The names of the sleeps and timeouts that are still open. */
@@ -53,13 +52,21 @@ export async function openTimers(handle: Handle): Promise<string[]> {
 }
 
 /** A step's body that ends only when it is interrupted. */
-export function hang(ctx: Context, onBegin = () => {}): () => Promise<never> {
+export function hang(ctx: TaskContext, onBegin = () => {}): () => Promise<never> {
   return () =>
     new Promise((_, reject) => {
       const signal = ctx.abortSignal;
       signal.addEventListener("abort", () => reject(signal.reason));
       onBegin();
     });
+}
+
+/** Until the end of the test, skips the rest of the minute in which a step that has timed out can still succeed. */
+export function skipLateMinute(): void {
+  const { setTimeout } = globalThis;
+  const skipping = (run: () => void, ms: number, ...args: []) => setTimeout(run, ms === 55_000 ? 0 : ms, ...args);
+  vi.stubGlobal("setTimeout", skipping);
+  onTestFinished(() => void vi.unstubAllGlobals());
 }
 
 export function nameOf(error: unknown): string {

@@ -1,7 +1,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { type Api, Client, type Handle, task } from "hive-orchestration";
+import { type Api, Client, type Handle } from "hive-orchestration";
 import { expect, test } from "vitest";
+import { task } from "./declared.js";
 import { gate, ownNode, reaches, work } from "./scene.js";
 
 const LARGE = "x".repeat(1_000_000);

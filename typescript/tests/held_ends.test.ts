@@ -1,4 +1,4 @@
-// Under edition 2028, a step's end travels with the next report.
+// A step's end travels with the next report.
 import { createRequire } from "node:module";
 import { type Api, Client, type Handle, type HiveOptions, outbox, type WorkflowContext } from "hive-orchestration";
 import { expect, onTestFinished, vi } from "vitest";
@@ -34,7 +34,7 @@ function watchRequests(): string[] {
 }
 
 async function start(code: (ctx: WorkflowContext) => unknown, options: Partial<HiveOptions> = {}): Promise<Handle> {
-  const app = newApp({ edition: 2028, ...options });
+  const app = newApp(options);
   const order = app.workflow("order", async (isDone: boolean, ctx) => (isDone ? 7 : code(ctx)));
   await app.start();
   return order.submit(false);
@@ -49,16 +49,13 @@ function chargeAmidNews(ctx: WorkflowContext, effects: string[]): Promise<number
   });
 }
 
-test.each([
-  [2027, ["open a", "end a", "open b", "end b", "open c", "end c", "completed"]],
-  [2028, ["open a", "end a, open b!", "end b, open c!", "end c, completed!"]],
-] as const)("under edition %i, three steps take the requests %j", async (edition, expected) => {
+test("three steps take four requests", async () => {
   const requests = watchRequests();
   const code = async (ctx: WorkflowContext) => {
     for (const name of "abc") await ctx.step(name, () => name);
   };
-  await (await start(code, { edition })).result();
-  expect(requests).toEqual(expected);
+  await (await start(code)).result();
+  expect(requests).toEqual(["open a", "end a, open b!", "end b, open c!", "end c, completed!"]);
 });
 
 test("a held value equals the one that a replay gets", async () => {
@@ -230,24 +227,23 @@ test.each(["step", "return"])("a refused value fails its step once and is undone
   expect(requests.join()).toContain("!");
 });
 
-test.each(["step", "return"])("a cancel during a step ends as under edition 2027, if a %s follows", async (then) => {
-  const ends = [];
-  for (const edition of [2027, 2028] as const) {
-    const effects: string[] = [];
-    const code = (ctx: WorkflowContext) =>
-      ctx.undo("refund", () => effects.push("refund"), async () => {
-        await ctx.step("charge", () => effects.push("charge") && client.handle(ctx.taskId).cancel());
-        if (then === "step") await ctx.step("ship", () => effects.push("ship"));
-      });
-    const run = await start(code, { edition });
-    ends.push([(await run.ended()).status.state, effects, (await outcomes(run)).includes("charge completed")]);
-  }
-  expect(ends[1]).toEqual(ends[0]);
-  if (then === "step") expect(ends[1]).toEqual(["canceled", ["charge", "refund"], true]);
+test.each([
+  ["step", "canceled", ["charge", "refund"]],
+  ["return", "completed", ["charge"]],
+])("after a cancel during a step, a run whose %s follows is %s", async (then, state, expected) => {
+  const effects: string[] = [];
+  const run = await start((ctx) =>
+    ctx.undo("refund", () => effects.push("refund"), async () => {
+      await ctx.step("charge", () => effects.push("charge") && client.handle(ctx.taskId).cancel());
+      if (then === "step") await ctx.step("ship", () => effects.push("ship"));
+    }),
+  );
+  expect([(await run.ended()).status.state, effects]).toEqual([state, expected]);
+  expect(await outcomes(run)).toContain("charge completed");
 });
 
 test("a worker that drains sends the end, and begins no further step", async () => {
-  const app = newApp({ edition: 2028 });
+  const app = newApp();
   const drained = gate();
   const order = app.workflow("order", async (_, ctx) => {
     await ctx.step("charge", () => void app.drain().then(drained.open));

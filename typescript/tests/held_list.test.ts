@@ -3,11 +3,12 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
-import { Client, task } from "hive-orchestration";
+import { Client } from "hive-orchestration";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { nameOf } from "../src/reports/reporter.js";
 import { HeldList, LIST_INTERVAL_MS, type Listed } from "../src/worker/held_list.js";
 import { RUNNING_MAX, Shared } from "../src/worker/shared_memory.js";
+import { task } from "./declared.js";
 import { gate, sharedNode, work } from "./scene.js";
 
 const { server } = await sharedNode();

@@ -1,13 +1,14 @@
-// Under the edition, a cached handler's closure counts, and it cannot read what its key leaves out.
+// A cached handler's closure counts, and it cannot read what its key leaves out.
 import { Socket } from "node:net";
-import { Hive, PlanBuilder, type Schema, type StepOptions, task } from "hive-orchestration";
+import type { Schema, StepOptions } from "hive-orchestration";
 import { expect } from "vitest";
 import { z } from "zod";
+import { appNamed, task } from "./declared.js";
 import { test } from "./run_length.js";
 import { sharedNode, work } from "./scene.js";
 
 const { client, warnings } = await sharedNode();
-const app = new Hive("lab", { edition: 2027 });
+const app = appNamed("lab");
 const holding = (value: unknown) => () => String(value);
 
 class Scale {
@@ -22,16 +23,13 @@ class Scale {
   }
 }
 
-function policyOf(
-  handler: (input: undefined) => unknown,
-  plan: PlanBuilder = app.plan("plan"),
-  cache: StepOptions["cache"] = true,
-) {
+function policyOf(handler: (input: undefined) => unknown, cache: StepOptions["cache"] = true) {
+  const plan = app.plan("plan");
   plan.call(task("work", handler), undefined, { cache });
   return plan.document().steps?.[0]?.task?.cache;
 }
 
-test("the values that a handler holds count only under the edition", () => {
+test("the values that a handler holds count", () => {
   const makers: ((n: number) => () => unknown)[] = [
     holding,
     (n) => (factor = n) => factor,
@@ -53,7 +51,6 @@ test("the values that a handler holds count only under the edition", () => {
     expect(policyOf(make(2)), String(make)).toEqual(policyOf(make(2)));
     expect(policyOf(make(2)), String(make)).not.toEqual(policyOf(make(3)));
   }
-  expect(policyOf(holding(2), new PlanBuilder("plan"))).toEqual(policyOf(holding(3), new PlanBuilder("plan")));
 });
 
 const settings = { limit: 0, unused: new WeakMap() };
@@ -71,7 +68,6 @@ test("a module's values count through helpers, but only the members that they na
 test("a value that cannot be read needs a version", () => {
   for (const value of [{ socket: new Socket() }, Promise.resolve(1), new WeakMap(), new Intl.NumberFormat("de")]) {
     expect(() => policyOf(holding(value))).toThrow(/whose state cannot be read \(in value\).*cache.version/);
-    expect(policyOf(holding(value), new PlanBuilder("plan"))?.source_hash).toBeTruthy();
   }
 });
 
@@ -90,7 +86,7 @@ test("a schema that rewrites itself on use is refused, but a helper that builds 
 test("a closure beyond the limits needs a version", () => {
   const large = holding(new Array(100_000).fill(0));
   expect(() => policyOf(large)).toThrow(/more than 100000 values.*cache.version/);
-  expect(policyOf(large, undefined, { version: "1" })?.version).toBe("1");
+  expect(policyOf(large, { version: "1" })?.version).toBe("1");
 });
 
 test("a result is stored only for the closure that made it", async () => {
@@ -128,11 +124,10 @@ test("an input schema counts like a value that the handler names", async () => {
   expect(policyOf(holding(parsed))).not.toEqual(ofCaller);
 });
 
-test("an input schema that cannot be read needs a version, but only under the edition", () => {
+test("an input schema that cannot be read needs a version", () => {
   const pad = task("pad", { input: z.object({ width: z.number().default(2) }) }, ({ width }) => width);
   expect(() => app.plan("pad").call(pad, {}, { cache: true })).toThrow(/in the input schema.*cache.version/);
   expect(app.plan("pad").call(pad, {}, { cache: { version: "1" } }).name).toBe("pad");
-  expect(new PlanBuilder("pad").call(pad, {}, { cache: true }).name).toBe("pad");
 });
 
 test("a handler gets its position only if that counts", async () => {

@@ -16,15 +16,15 @@ import { childEnv, ownNode, pathOf, reaches, temporaryFolder } from "./scene.js"
 const TIMED = { runTimeout: "1h", maxAttempts: 1 } as const;
 const RETURNED = { state: expect.stringMatching(/scheduled|queued/), returns: 0 };
 
-/** Forwards to the node, and returns its own URL. `see` can throw to fail a request. `changes` go into each answer. */
-async function proxy(target: string, see: (url: string, body?: string) => unknown, changes = {}) {
+/** Forwards to the node, and returns its own URL. `see` can throw to fail a request. */
+async function proxy(target: string, see: (url: string, body?: string) => unknown) {
   const http = createServer(async (request, response) => {
     const { method, url = "" } = request;
     try {
       const body = (await text(request)) || undefined;
       await see(url, body);
       const answer = await fetch(target + url, { method, body });
-      response.writeHead(answer.status).end(JSON.stringify({ ...((await answer.json()) as object), ...changes }));
+      response.writeHead(answer.status).end(await answer.text());
     } catch {
       response.destroy();
     }
@@ -34,18 +34,11 @@ async function proxy(target: string, see: (url: string, body?: string) => unknow
   return `http://127.0.0.1:${(http.address() as AddressInfo).port}`;
 }
 
-/** Hides that the node knows of hung handlers. Returns the URL and the bodies of the heartbeats. */
-async function asOlderNode(target: string) {
-  const heartbeats = new Set<string | undefined>();
-  const see = (url: string, body?: string) => url.endsWith("/heartbeat") && heartbeats.add(body);
-  return { url: await proxy(target, see, { ended: undefined }), heartbeats };
-}
-
 async function stage() {
   const { client, url } = await ownNode({ env: { HIVE_TASKS_CANCEL_GRACE_MS: "100" } });
   const folder = temporaryFolder();
   const launch = (options: object) => {
-    const args = [pathOf("programs/hanging.js"), JSON.stringify({ edition: 2028, ...options })];
+    const args = [pathOf("programs/hanging.js"), JSON.stringify(options)];
     const child = spawn(process.execPath, args, { env: childEnv({ HIVE_URL: url }) });
     onTestFinished(() => void child.kill("SIGKILL"));
     const worker = { child, said: [] as string[], log: "", exit: once(child, "close").then(([a, b]) => a ?? b) };
@@ -94,18 +87,6 @@ test("a hung handler gives its slot back, but not again when it ends", async () 
   open("first");
   await Promise.all([first.result(), second.result()]);
   expect(worker.log.match(/is hung/g)).toHaveLength(1);
-});
-
-test("under 2027, a hung handler is named, and keeps its slot", async () => {
-  const { launch, submit, hang, hung, open } = await stage();
-  const worker = launch({ edition: 2027 });
-  await hang(worker, "hung");
-  const next = await submit("next");
-  await expect.poll(hung).toEqual([true]);
-  await expect.poll(() => worker.log).toContain("a handler is hung");
-  expect(worker.said).toEqual(["hung"]);
-  open("hung");
-  await next.result();
 });
 
 longTest("SIGTERM ends a process with a hung handler, after the program's own code", async () => {
@@ -174,14 +155,14 @@ test("a blocked event loop keeps no task that it has not started, and no result"
   const finished = await submit("finished", undefined, { priority: 2 }, "logged");
   const blocker = await submit("blocker", "blocks", { priority: 1 });
   const others = [await submit("in line")];
-  const blocked = launch({ edition: 2027, slots: 8 });
+  const blocked = launch({ slots: 8 });
   await expect.poll(() => blocked.said).toContain("blocker");
   others.push(await submit("unread"), await submit("at the node"));
   await expect.poll(async () => (await firstWorker())?.is_blocked).toBe(true);
   await finished.result();
   expect(await finished.logs()).toBe("finished\n");
 
-  const second = launch({ edition: 2027 });
+  const second = launch({});
   await Promise.all(others.map((handle) => handle.result()));
   for (const handle of others) expect((await handle.get()).status).toMatchObject({ failures: 0, returns: 0 });
   second.child.kill("SIGTERM");
@@ -382,27 +363,3 @@ for (const way of ["blocksLater", "callsNative", "callsNativeLater"]) {
     expect(next.said).toEqual([]);
   });
 }
-
-longTest("with an older node, a hung handler keeps its slot, so a worker with one slot exits", async () => {
-  const { url, launch, submit } = await stage();
-  const older = await asOlderNode(url);
-  const worker = launch({ url: older.url });
-  await (await submit("first")).result();
-  await submit("hung", "waits", { runTimeout: "3s", maxAttempts: 1 });
-  expect(await worker.exit).toBe(75);
-  expect(worker.log).toContain("hung=1: they keep all slots");
-  expect([...older.heartbeats]).toEqual(["{}"]);
-});
-
-longTest("with an older node, a blocked worker returns its tasks once, and runs each once afterwards", async () => {
-  const { url, launch, submit, open } = await stage();
-  const older = await asOlderNode(url);
-  const blocker = await submit("blocker", "blocks", { priority: 1 });
-  const other = await submit("other");
-  const worker = launch({ url: older.url, slots: 2 });
-  await expect.poll(() => worker.log).toContain(`a task blocks the event loop task=${blocker.id}`);
-  open("blocker");
-  expect([await blocker.result(), await other.result()]).toEqual([1, 2]);
-  expect(worker.said).toEqual(["blocker", "other"]);
-  expect([...older.heartbeats]).toEqual(["{}"]);
-});

@@ -1,8 +1,9 @@
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
-import { Client, type Handle, workflow } from "hive-orchestration";
+import { Client, type Handle } from "hive-orchestration";
 import { expect, onTestFinished, test } from "vitest";
+import { workflow } from "./declared.js";
 import { sharedNode, work } from "./scene.js";
 
 const { server } = await sharedNode();

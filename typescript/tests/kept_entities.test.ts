@@ -4,14 +4,14 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
-import { type Api, type Handle, type Hive, TaskError, type WorkflowContext, workflow } from "hive-orchestration";
+import { type Api, type Handle, type Hive, TaskError, type WorkflowContext } from "hive-orchestration";
 import { expect, onTestFinished, vi } from "vitest";
 import { z } from "zod";
 import { usesPromiseHooks } from "../src/base/interpreter.js";
 import { Caller, followCallers, isInsideTask, shareCaller } from "../src/worker/executing.js";
 import { estimateBytes, KeptEntities } from "../src/worker/kept_entities.js";
 import { longTest, test } from "./run_length.js";
-import { bugOf, gate, launch, newApp, ownCluster, ownNode, pathOf, reaches, sharedNode, work } from "./scene.js";
+import { bugOf, gate, launch, newApp, ownCluster, ownNode, pathOf, reaches, sharedNode } from "./scene.js";
 
 const { server, client } = await sharedNode();
 
@@ -249,14 +249,7 @@ test("an entity whose code has acted between two attempts is replayed", async ()
   expect([counts.starts, await run.published("late")]).toEqual([2, undefined]);
 });
 
-test("an entity is replayed outside an app, and with replayAlways", async () => {
-  let starts = 0;
-  const plain = workflow("plain", (_: object, ctx) => ctx.serve({}, { starts: ((count) => () => count)(++starts) }));
-  await work([plain], { slots: 1 });
-  const run = await plain.keyed("plain", {}).signal("starts");
-  await reaches(run, "suspended");
-  expect(await ask(run, "starts")).toBe(2);
-
+test("an entity is replayed with replayAlways", async () => {
   const app = newApp({ replayAlways: true });
   const { counts, start } = counterOf(app);
   await app.start();

@@ -1,4 +1,4 @@
-// The HTTP client of edition 2028: against servers that send chosen bytes, a real node, and a real nginx.
+// The lean HTTP client: against servers that send chosen bytes, a real node, and a real nginx.
 import { execFile, execFileSync, spawn } from "node:child_process";
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { once } from "node:events";
@@ -189,9 +189,9 @@ describe("a connection", () => {
 });
 
 describe("an app", () => {
-  async function roundTrip(edition: 2027 | 2028) {
+  async function roundTrip() {
     const counts = countRequests();
-    const app = newApp({ edition });
+    const app = newApp();
     const trace = app.task("trace", (_, ctx) => ctx.traceParent?.split("-")[1]);
     await app.start();
     const id = "0af7651916cd43dd8448eb211c80319c";
@@ -199,26 +199,22 @@ describe("an app", () => {
     return Object.keys(counts).filter((way) => counts[way as keyof typeof counts] > 0);
   }
 
-  test("of edition 2028 submits, works and waits with the lean client alone", async () => {
-    expect(await roundTrip(2028)).toEqual(["lean"]);
-  });
-
-  test("of edition 2027 does not use it, although it shares the client", async () => {
-    expect(await roundTrip(2027)).toEqual(["http", "fetch"]);
+  test("submits, works and waits with the lean client alone", async () => {
+    expect(await roundTrip()).toEqual(["lean"]);
   });
 
   test("does not use it beside a proxy, or the program's own fetch", async () => {
     onTestFinished(() => void vi.unstubAllGlobals().unstubAllEnvs());
     const { fetch } = globalThis;
     vi.stubGlobal("fetch", (url: string, options: RequestInit) => fetch(url, options));
-    expect(await roundTrip(2028)).toEqual(["http", "fetch"]);
+    expect(await roundTrip()).toEqual(["http", "fetch"]);
     vi.unstubAllGlobals().stubEnv("NODE_USE_ENV_PROXY", "1").stubEnv("HTTPS_PROXY", server.url);
-    expect(await roundTrip(2028)).not.toContain("lean");
+    expect(await roundTrip()).not.toContain("lean");
   });
 
   test("gives a task the trace context from a tracer that wraps node:http", async () => {
     const id = "4bf92f3577b34da6a3ce929d0e0e4736";
-    const app = newApp({ edition: 2028 });
+    const app = newApp();
     const trace = app.task("trace", (_, ctx) => ctx.traceParent?.split("-")[1]);
     await app.start();
     const { request } = http;
@@ -232,11 +228,11 @@ describe("an app", () => {
     const listener = () => {};
     subscribe("http.client.request.created", listener);
     onTestFinished(() => void unsubscribe("http.client.request.created", listener));
-    expect(await roundTrip(2028)).toEqual(["http", "fetch"]);
+    expect(await roundTrip()).toEqual(["http", "fetch"]);
   });
 
   test("ends its process while connections are idle, but not during a wait", async () => {
-    const app = newApp({ edition: 2028 }, "parting");
+    const app = newApp({}, "parting");
     app.task("echo", (value: number) => value);
     await app.start();
     const program = `
@@ -249,14 +245,14 @@ describe("an app", () => {
   });
 
   test("refuses a submit without a key outside a step", async () => {
-    const app = newApp({ edition: 2028 });
+    const app = newApp();
     const mail = app.task("mail");
     await expect(app.workflow("flow", () => mail.submit()).invoke()).rejects.toThrow("outside a step");
   });
 
   test("goes on with another node when the leader dies", async () => {
     const { leader, url } = await ownCluster();
-    const app = newApp({ edition: 2028, url, token: "", logger });
+    const app = newApp({ url, token: "", logger });
     const echo = app.task("echo", (value: number) => value);
     await app.start();
     expect(await echo.run(1)).toBe(1);
@@ -280,7 +276,7 @@ test("TLS checks the CA and the name, and shows the current client certificate",
   const authority = path("authority.crt");
   const env = { HIVE_TLS_AUTHORITY: authority, HIVE_TLS_CERTIFICATE: path("node.crt"), HIVE_TLS_KEY: path("node.key") };
   const { url } = await ownNode({ env });
-  const mail = (tls?: object) => newApp({ edition: 2028, url, token: "", tls }).task("mail");
+  const mail = (tls?: object) => newApp({ url, token: "", tls }).task("mail");
   const counts = countRequests();
   for (const tls of [undefined, { authority, serverName: "other.test" }]) {
     await expect(mail(tls).submit()).rejects.toThrow("HIVE_CLIENT_TLS_AUTHORITY");
@@ -313,7 +309,7 @@ test.each(["http", "https"])("an app works behind nginx over %s, with chunks and
   onTestFinished(async () => void (nginx.kill() && (await once(nginx, "exit"))));
   const url = `${scheme}://127.0.0.1:${port}/hive`;
   const client = new Client({ url, token: "", tls: { authority: path("authority.crt") }, logger });
-  const app = newApp({ edition: 2028, client });
+  const app = newApp({ client });
   const twice = app.workflow("twice", (text: string, ctx) => ctx.step("double", () => text + text));
   await app.start();
   const counts = countRequests();

@@ -5,11 +5,12 @@ import { createServer, type IncomingMessage, type RequestListener } from "node:h
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
-import { Client, task } from "hive-orchestration";
+import { Client } from "hive-orchestration";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Connection } from "../src/http/connection.js";
 import { nodeSender, sendWithFetch } from "../src/http/send.js";
 import { readSettings } from "../src/http/settings.js";
+import { task, workflow } from "./declared.js";
 import { gate, sharedNode, work } from "./scene.js";
 
 const { client, server } = await sharedNode();
@@ -129,7 +130,7 @@ test("a step announces its pieces again when their hold has ended", async () => 
   let refusals = 0;
   const expired = { code: "failed_precondition", field: "hash" };
   const proxied = await behindProxy((request) => (request.startsWith("PUT ") && refusals++ < 3 ? expired : undefined));
-  const store = task("store", { maxAttempts: 1 }, (_, ctx) =>
+  const store = workflow("store", { maxAttempts: 1 }, (_, ctx) =>
     ctx.step("put", () => ctx.files.put(Buffer.from("late"))),
   );
   await work([store], { client: proxied });
@@ -137,7 +138,7 @@ test("a step announces its pieces again when their hold has ended", async () => 
 });
 
 test("a result file that the node refuses fails the attempt, which is retried", async () => {
-  const give = task("give", { backoff: 1 }, async (_, ctx) => {
+  const give = task("give", { backoff: "1ms" }, async (_, ctx) => {
     const file = await ctx.files.put(Buffer.from("text"));
     return ctx.attempt === 1 ? { ...file, bytes: 99 } : file;
   });

@@ -1,6 +1,7 @@
-import { PlanBuilder, type PlanHandle, task } from "hive-orchestration";
+import type { PlanHandle } from "hive-orchestration";
 import { expect, test } from "vitest";
-import { collect, newApp, sharedNode, work } from "./scene.js";
+import { newPlan, task, workflow } from "./declared.js";
+import { collect, sharedNode, work } from "./scene.js";
 
 const { client, server } = await sharedNode();
 const echo = task("echo", (value: unknown) => value);
@@ -20,15 +21,15 @@ async function echoed(plan: PlanHandle) {
   return [result, await log.text()];
 }
 
-test("a truncated stdout gives a warning, or fails an app's task, unless another value says so", async () => {
+test("a truncated stdout fails the function that takes it, unless another value says so", async () => {
   const retries = { backoff: "1ms", retryIf: () => true } as const;
-  const ofApp = newApp().task("echo", retries, (value: unknown) => value);
-  const flow = newApp().workflow("flow", retries, (value: unknown) => value);
-  await work([echo, ofApp, flow]);
+  const job = task("job", retries, (value: unknown) => value);
+  const flow = workflow("flow", retries, (value: unknown) => value);
+  await work([echo, job, flow]);
   const opened = await post("/sessions", { name: "cutter", slots: 1, task_types: ["cut"], incarnation: 1 });
   const payload = { exit_code: 0, stdout: "1", stdout_truncated: true };
   const run = async (paths: string[][], type = "application/vnd.hive.process-result+json", taker = echo.type) => {
-    const plan = new PlanBuilder("cut");
+    const plan = newPlan("cut");
     const cut = plan.call("cut", undefined);
     const parts = paths.map((path) => ({ hive_result_of: "cut", path }));
     plan.call(taker, { parts }, { name: "echo", needs: [cut] });
@@ -38,24 +39,21 @@ test("a truncated stdout gives a warning, or fails an app's task, unless another
     await post(`/sessions/${opened.session_id}/reports`, { reports: [report] });
     return echoed(handle);
   };
-  const warning = expect.stringContaining("hive: the output of the step cut was truncated");
-  expect(await run([["stdout"], ["exit_code"]])).toEqual([{ parts: ["1", 0] }, warning]);
   expect(await run([["stdout"], ["stdout_truncated"]])).toEqual([{ parts: ["1", true] }, ""]);
   expect(await run([["stdout"], []])).toEqual([{ parts: ["1", payload] }, ""]);
   expect(await run([["exit_code"]])).toEqual([{ parts: [0] }, ""]);
   expect(await run([["stdout"]], "application/json")).toEqual([{ parts: ["1"] }, ""]);
-  for (const { type } of [ofApp, flow]) {
+  for (const { type } of [job, flow]) {
     await expect(run([["stdout"]], undefined, type)).rejects.toThrow("the step cut was truncated");
     // A retry would get the same output.
     expect(await collect(client.listTasks({ type }))).toMatchObject([{ status: { state: "failed", attempt: 1 } }]);
   }
-  expect(await run([["stdout"], ["stdout_truncated"]], undefined, ofApp.type)).toEqual([{ parts: ["1", true] }, ""]);
 });
 
 /** Runs `echo` with one marker for each path, after a step that has left this result. */
 async function partsOf(name: string, result: unknown, type: string, paths: string[][]) {
   const opened = await post("/sessions", { name, slots: 1, task_types: [name], incarnation: 1 });
-  const plan = new PlanBuilder(name);
+  const plan = newPlan(name);
   const first = plan.call(name, undefined);
   const step = plan.call(echo, { parts: paths.map((path) => ({ hive_result_of: name, path })) }, { needs: [first] });
   const handle = await client.submitPlan(plan);
@@ -74,18 +72,17 @@ test("an output that is stored as base64 passes if it is text", async () => {
   await expect(partsOf("bytes", result, type, [["stderr"]])).rejects.toThrow(/stderr of the step bytes is not UTF-8/);
 });
 
-test("a sub-plan's omitted result passes as null, with a warning", async () => {
+test("a sub-plan's omitted result fails the function that takes it", async () => {
   const large = task("large", () => "x".repeat(600_000));
   await work([echo, large]);
   const run = async (payload: unknown) => {
-    const [inner, plan] = [new PlanBuilder("inner"), new PlanBuilder("outer")];
+    const [inner, plan] = [newPlan("inner"), newPlan("outer")];
     inner.call(large, undefined);
     inner.call(large, undefined);
     const sub = plan.add({ name: "sub", sub_plan: { document: inner.document() } });
     plan.call(echo, payload, { needs: [sub] });
     return echoed(await client.submitPlan(plan));
   };
-  const warning = expect.stringContaining("hive: the result of the step sub is missing");
-  expect(await run([{ hive_result_of: "sub" }])).toEqual([[null], warning]);
+  await expect(run([{ hive_result_of: "sub" }])).rejects.toThrow("the result of the step sub is missing");
   expect(await run(1)).toEqual([1, ""]);
 });

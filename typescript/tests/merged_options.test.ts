@@ -1,7 +1,8 @@
-// In an app, a call replaces only what it names. python/tests/test_merged_options.py has the same cases.
+// A call replaces only what it names. python/tests/test_merged_options.py has the same cases.
 import { once } from "node:events";
-import { type Api, type Handle, outbox, PlanBuilder, task } from "hive-orchestration";
+import { type Api, type Handle, outbox } from "hive-orchestration";
 import { expect, test } from "vitest";
+import { newPlan } from "./declared.js";
 import { collect, gate, newApp, sharedNode } from "./scene.js";
 
 const { client } = await sharedNode();
@@ -28,24 +29,20 @@ test.each<Case>([
   ["unique", { lasting: "always" }, "7", { key: "7", lasting: "always" }],
   ["unique", { lasting: "always" }, { key: "7" }, { key: "7", lasting: "always" }],
   ["unique", "7", { lasting: "always" }, { key: "7", lasting: "always" }],
-])("only an app keeps the entries that a call does not name: %s %j %j", (name, declared, given, merged) => {
-  const sent = (isApp: boolean, config: object, value: unknown) => {
-    const plan = new PlanBuilder("day");
-    const echo = isApp ? newApp({}, "shop").task<number>("echo", config) : task<number>("echo", config);
-    plan.call(echo, 1, { [name]: value });
+])("a call keeps the entries that it does not name: %s %j %j", (name, declared, given, merged) => {
+  const sent = (config: object, value: unknown) => {
+    const plan = newPlan("day");
+    plan.call(newApp({}, "shop").task<number>("echo", config), 1, { [name]: value });
     return plan.document();
   };
-  expect(sent(true, { [name]: declared }, given)).toEqual(sent(true, {}, merged));
-  expect(sent(false, { [name]: declared }, given)).toEqual(sent(false, {}, given));
+  expect(sent({ [name]: declared }, given)).toEqual(sent({}, merged));
 });
 
 test.each([
   [BY_PATH, BY_NAME, "an object"],
   [BY_NAME, BY_PATH, "an array"],
-])("only an app refuses to mix a list and a mapping: %j %j", (declared, files, form) => {
-  const plan = new PlanBuilder("day");
-  plan.call(task<number>("echo", { files: declared }), 1, { files });
-  expect(plan.document().steps?.[0]?.task?.input_files?.map(({ source }) => source)).toEqual(Object.values(files));
+])("a call cannot mix a list and a mapping: %j %j", (declared, files, form) => {
+  const plan = newPlan("day");
   const echo = newApp().task<number>("echo", { files: declared });
   expect(() => plan.call(echo, 1, { files })).toThrow(`files: must be ${form}`);
 });

@@ -1,6 +1,7 @@
-// Edition 2028 parks a run that would go on with a wrong idea of a signal or of its state. Edition 2027 warns.
-import { type DirectOptions, Hive, type WorkflowContext } from "hive-orchestration";
+// A run that would go on with a wrong idea of a signal or of its state is parked.
+import type { DirectOptions, WorkflowContext } from "hive-orchestration";
 import { describe, expect, test } from "vitest";
+import { workflow } from "./declared.js";
 import { bugOf, newApp, reaches, sharedNode } from "./scene.js";
 
 await sharedNode();
@@ -8,16 +9,15 @@ await sharedNode();
 type Code = (ctx: WorkflowContext) => unknown;
 
 /** Runs the code without a node. Returns its result or the message of its bug, and its log. */
-async function run(edition: 2027 | 2028, code: Code, options?: DirectOptions) {
+async function run(code: Code, options?: DirectOptions) {
   let log = "";
-  const flow = new Hive("shop", { edition }).workflow("flow", (_, ctx) => code(ctx));
+  const flow = workflow("flow", (_, ctx) => code(ctx));
   const result = await flow.invoke(undefined, { ...options, onLog: (text) => (log += text) }).catch(String);
   return { result, log };
 }
 
 async function expectReport(code: Code, message: string, options?: DirectOptions): Promise<void> {
-  expect((await run(2027, code, options)).log).toContain(message);
-  expect((await run(2028, code, options)).result).toContain(message);
+  expect((await run(code, options)).result).toContain(message);
 }
 
 describe("the loser of a race", () => {
@@ -60,7 +60,7 @@ describe("the loser of a race", () => {
   });
 
   test("may be awaited later", async () => {
-    expect(await run(2028, afterLoss(true))).toEqual({ result: [true, "none"], log: "" });
+    expect(await run(afterLoss(true))).toEqual({ result: [true, "none"], log: "" });
   });
 
   test("may be awaited later although it only returns its signal", async () => {
@@ -71,7 +71,7 @@ describe("the loser of a race", () => {
       await month(ctx);
       return [await stop, await ctx.signal("stop", { timeout: "1d", default: "none" })];
     };
-    expect(await run(2028, code)).toEqual({ result: ["true", "none"], log: "" });
+    expect(await run(code)).toEqual({ result: ["true", "none"], log: "" });
   });
 
   test("does not park a return that would have dropped its signal anyway", async () => {
@@ -80,14 +80,14 @@ describe("the loser of a race", () => {
       await Promise.race([wait(ctx), month(ctx)]);
       return month(ctx).then(() => "billed");
     };
-    const direct = await run(2028, once((ctx) => ctx.signal("stop")));
-    const wrapped = await run(2028, once((ctx) => ctx.signal("stop").then(String)));
+    const direct = await run(once((ctx) => ctx.signal("stop")));
+    const wrapped = await run(once((ctx) => ctx.signal("stop").then(String)));
     const warned = { result: "billed", log: expect.stringContaining("stop") };
     expect([direct, wrapped]).toEqual([warned, warned]);
   });
 
   test("may be raced again", async () => {
-    const { result } = await run(2028, async (ctx) => {
+    const { result } = await run(async (ctx) => {
       await ctx.send(ctx.taskId, "stop", true, { delay: "75d" });
       const stop = stopped(ctx);
       let months = 0;
@@ -98,7 +98,7 @@ describe("the loser of a race", () => {
   });
 
   test("is not confused with another branch that waits for the same name", async () => {
-    const { result } = await run(2028, async (ctx) => {
+    const { result } = await run(async (ctx) => {
       for (const job of [1, 2, 3, 4]) await ctx.send(ctx.taskId, "job", job, { delay: `${job}d` });
       const work = () => ctx.signal("job").then((job) => ctx.step(`job ${job}`, () => job));
       const next = () => Promise.race([work(), month(ctx).then(() => 0)]);
@@ -109,7 +109,7 @@ describe("the loser of a race", () => {
   });
 
   test.each([false, true])("parks a return if its batch has taken keyed signals, unless read: %s", async (reads) => {
-    const app = newApp({ edition: 2028 });
+    const app = newApp();
     const cart = app.workflow("cart", async (_: object, ctx) => {
       const batch = ctx.batch("add", { maxWait: "1h", quiet: "1ms" });
       await Promise.race([batch, ctx.signal("close")]);
@@ -139,32 +139,15 @@ describe("a signal without a value", () => {
     [null, null],
     [true, null],
   ])("is no mistake with the default %s and the value %s", async (fallback, value) => {
-    expect(await run(2028, wait(fallback), { signals: { stop: [value] } })).toEqual({ result: value, log: "" });
+    expect(await run(wait(fallback), { signals: { stop: [value] } })).toEqual({ result: value, log: "" });
   });
 
-  function subscribe(edition: 2027 | 2028, name: string) {
-    const app = newApp({ edition }, name);
+  test("parks a run that can still be canceled", async () => {
+    const app = newApp();
     const flow = app.workflow("subscribe", async (_, ctx) => {
       if (!(await wait(false)(ctx))) await ctx.step("bill", () => {});
       return ctx.signal("end");
     });
-    return { app, flow };
-  }
-
-  test("does not park a run that has passed it under edition 2027", async () => {
-    const { app, flow } = subscribe(2027, "moved");
-    await app.start();
-    const handle = await flow.submit();
-    await handle.signal("stop");
-    await expect.poll(async () => (await handle.journal()).some(({ key }) => key?.name === "bill")).toBe(true);
-    await app.drain();
-    await subscribe(2028, "moved").app.start();
-    await handle.signal("end", 1);
-    expect(await handle.result()).toBe(1);
-  });
-
-  test("parks a run that can still be canceled", async () => {
-    const { app, flow } = subscribe(2028, "canceled");
     const handle = await flow.submit();
     await handle.signal("stop");
     await app.start();
@@ -195,38 +178,24 @@ describe("a part of an entity's state from before ctx.serve", () => {
     ["a read after a step", (old, ctx) => ctx.step("look up", () => {}).then(() => [...old.list])],
   ])("is reported when it is stale: %s", async (_, read) => {
     const code: Code = (ctx) => entity(read)(ctx);
-    const { result } = await run(2028, code, { requests });
+    const { result } = await run(code, { requests });
     expect(result).toContain("the handler of check reads a part of the state from before ctx.serve");
-    expect((await run(2028, code, { requests: requests.slice(0, 2) })).result).toMatchObject({ list: ["eve"] });
+    expect((await run(code, { requests: requests.slice(0, 2) })).result).toMatchObject({ list: ["eve"] });
   });
 
-  test.each<[string, Read, unknown]>([
-    ["an array", (old) => old.list.includes("eve"), false],
-    ["a changed key", (old) => old.users.count, 0],
-    ["a read after a step", (old, ctx) => ctx.step("look up", () => {}).then(() => old.list.slice()), []],
-    ["an object that the handler has frozen", (old) => Object.freeze(old.users).count, 0],
-    ["a write to a sealed object", (old) => Object.assign(Object.seal(old.users), { count: 0 }).count, 0],
-  ])("gets one warning under edition 2027, and reads as before: %s", async (_, read, value) => {
-    const [old, seen] = [initial(), [] as unknown[]];
-    const note: Read = async (...args) => seen.push(await read(...args));
-    const { log } = await run(2027, entity(note, old), { requests: [["block"], ["check"], ["check"]] });
-    expect(log.match(/the handler of check reads a part of the state from before ctx.serve/g)).toHaveLength(1);
-    expect([seen, Reflect.ownKeys(old.list)]).toEqual([[value, value], ["length"]]);
-  });
-
-  test.each([2027, 2028] as const)("keeps its class under %s, and its prototype before 2028", async (edition) => {
+  test("keeps its class", async () => {
     let seen: boolean[] = [];
     const look: Read = ({ list, users }) => {
       // biome-ignore lint/suspicious/useIsArray: programs use instanceof, so it must hold
-      seen = [list instanceof Array, users instanceof Object, Object.getPrototypeOf(list) === Array.prototype];
+      seen = [list instanceof Array, users instanceof Object];
     };
-    const { log } = await run(edition, entity(look), { requests });
-    expect([seen, log]).toEqual([[true, true, edition === 2027], ""]);
+    const { log } = await run(entity(look), { requests });
+    expect([seen, log]).toEqual([[true, true], ""]);
   });
 
   test("may be read where it has not changed, and is left as it was", async () => {
     const old = initial();
-    const { result, log } = await run(2028, entity(({ users }) => users.max, old), { requests });
+    const { result, log } = await run(entity(({ users }) => users.max, old), { requests });
     expect([result, log]).toEqual([expect.objectContaining({ list: ["eve"] }), ""]);
     expect(old).toStrictEqual(initial());
     expect(Object.getPrototypeOf(old.list)).toBe(Array.prototype);

@@ -1,8 +1,7 @@
 // The node's warnings and refusals about questions, keys and settings reach the caller.
-import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
-import { type Handle, PlanBuilder, workflow } from "hive-orchestration";
-import { beforeEach, expect, onTestFinished, test } from "vitest";
+import type { Handle } from "hive-orchestration";
+import { beforeEach, expect, test } from "vitest";
+import { newPlan, workflow } from "./declared.js";
 import { newApp, sharedNode, work } from "./scene.js";
 
 const { client, warnings } = await sharedNode();
@@ -24,17 +23,7 @@ async function clickTwice(run: Handle): Promise<string> {
   return second.id as string;
 }
 
-test("a question's id answers only that question, and a repeated name warns", async () => {
-  const pay = workflow("pay", payTwice);
-  await work([pay]);
-  const run = await pay.submit(1);
-  await clickTwice(run);
-  expect(warnings).toEqual([]);
-  await run.approve("pay");
-  expect([await run.result(), warnings]).toEqual(["paid", [expect.stringContaining("pay#2")]]);
-});
-
-test("an app's workflow refuses a repeated name", async () => {
+test("a question's id answers only that question, and a repeated name is refused", async () => {
   const app = newApp();
   const pay = app.workflow("pay", payTwice);
   await app.start();
@@ -42,7 +31,7 @@ test("an app's workflow refuses a repeated name", async () => {
   const id = await clickTwice(run);
   await expect(run.approve("pay")).rejects.toMatchObject({ code: "failed_precondition" });
   await run.approve(id);
-  expect(await run.result()).toBe("paid");
+  expect([await run.result(), warnings]).toEqual(["paid", []]);
 });
 
 test("a key that lasts always has one run", async () => {
@@ -59,7 +48,7 @@ test("a key that lasts always has one run", async () => {
 
 test("a limit that was never set is named once", async () => {
   for (const limit of ["databse", "aip", "databse"]) await client.submit("load", 1, { limits: [limit] });
-  const plan = new PlanBuilder("load");
+  const plan = newPlan("load");
   plan.call("load", 1, { limits: ["dtabase"] });
   await client.submitPlan(plan);
   expect(warnings).toEqual(["databse", "aip", "dtabase"].map((name) => expect.stringContaining(name)));
@@ -84,15 +73,6 @@ test("a worker logs the warnings about children, and says which of them hold a c
   await parent.submit();
   const expected = [/^a call has a warning .*call=free: .*nope/, /^a call may never start .*call=stuck: /];
   await expect.poll(() => warnings).toEqual(expected.map((pattern) => expect.stringMatching(pattern)));
-});
-
-test("an app explains why an older node refuses a workflow's key", async () => {
-  const refusal = { code: "invalid_argument", field: "[0].unique.is_type_checked", detail: "unknown field" };
-  const older = createServer((_, response) => response.writeHead(400).end(JSON.stringify(refusal)));
-  await new Promise<void>((resolve) => older.listen(0, "127.0.0.1", resolve));
-  onTestFinished(() => void older.close().closeAllConnections());
-  const app = newApp({ url: `http://127.0.0.1:${(older.address() as AddressInfo).port}`, token: "" });
-  await expect(app.workflow("order").submit(undefined, { unique: "1" })).rejects.toThrow("needs release 1.3.0");
 });
 
 test("a key that loses a setting of its limit warns", async () => {

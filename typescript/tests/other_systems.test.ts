@@ -1,10 +1,11 @@
 // The package on Windows and macOS. Only process.platform is simulated: paths, signals and files are those of Linux.
 import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Client, task } from "hive-orchestration";
+import { Client } from "hive-orchestration";
 import { Server } from "hive-orchestration/testing";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { checkPath } from "../src/files/listing.js";
+import { task } from "./declared.js";
 import { sharedNode, temporaryFolder, work } from "./scene.js";
 
 const { client, server } = await sharedNode();
@@ -60,7 +61,8 @@ test("a token file and a plan file may be UTF-16, as Windows PowerShell writes t
   const { secret } = await client.request<{ secret: string }>("POST", "/tokens", { body });
   const app = new Client({ url: server.url, tokenFile: write("token", secret) });
   expect(await app.request("GET", "/whoami")).toMatchObject({ name: "token app" });
-  await app.submitPlanFile(write("plan.yaml", "name: größe\r\nsteps:\r\n  - {name: one, type: nobody}"));
+  const text = "edition: 2028\r\nname: größe\r\nsteps:\r\n  - {name: one, type: nobody}";
+  await app.submitPlanFile(write("plan.yaml", text));
 });
 
 test("a test server says that hived needs Linux", async () => {

@@ -8,13 +8,14 @@ import { temporaryFolder } from "./scene.js";
 
 const SOURCE = fileURLToPath(new URL("..", import.meta.url));
 const PROGRAM = `
-import { type Api, setClient, task, Worker } from "hive-orchestration";
+import { type Api, Hive, setClient } from "hive-orchestration";
 import { Server } from "hive-orchestration/testing";
 
-const greet = task("greet", ({ name }: { name: string }, ctx) => ctx.step("greet", () => "hello " + name));
 await using server = await Server.start();
 setClient(server.client);
-await using worker = await new Worker({ tasks: [greet] }).start();
+await using app = new Hive("packed", { edition: 2028, submitTimeout: "1m" });
+const greet = app.workflow("greet", ({ name }: { name: string }, ctx) => ctx.step("greet", () => "hello " + name));
+await app.start();
 const handle = await greet.submit({ name: "Ada" });
 const result: string = await handle.result();
 const { status }: Api.Task = await handle.get();

@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, utimesSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { type Context, type FileRef, PlanBuilder, type StepOptions, type TaskRef, task, workflow } from "hive-orchestration";
+import type { FileRef, PlanBuilder, StepOptions, TaskContext, TaskRef } from "hive-orchestration";
 import { expect, onTestFinished, vi } from "vitest";
 import { childOf } from "../src/durable/api/children.js";
 import { fingerprintOf } from "../src/durable/digests.js";
@@ -11,6 +11,7 @@ import { findMatches } from "../src/files/globs.js";
 import { listChosen } from "../src/files/listing.js";
 import { checkInputs } from "../src/worker/data_stamps.js";
 import { amountOf } from "../src/worker/held_shares.js";
+import { newPlan, task, workflow } from "./declared.js";
 import { longTest, test } from "./run_length.js";
 import { collect, newApp, sharedNode, temporaryFolder, work } from "./scene.js";
 
@@ -18,7 +19,7 @@ const { server, client, warnings } = await sharedNode();
 const template = (expression: string) => `\${{ ${expression} }}`;
 
 function planOf(target: TaskRef<number, number>, cache: StepOptions["cache"] = true): PlanBuilder {
-  const plan = new PlanBuilder("scale");
+  const plan = newPlan("scale");
   plan.call(target, 10, { name: "scale", cache });
   return plan;
 }
@@ -45,22 +46,21 @@ test.each([
   expect([await run(edited), await run(edited), await run(old)]).toEqual(["30 run", "30 hit", "20 hit"]);
 });
 
-test("what the key does not cover gives one warning", () => {
+test("a handler without source gives one warning, and a variable that a handler names is in its key", () => {
   const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
   onTestFinished(() => warn.mockRestore());
-  const unreadable = [task<number, number>("declared"), task("bound", ((x: number) => x).bind(null))];
+  const declared = task<number, number>("declared");
   const indexed = task("indexed", (_: number, ctx) => ctx.itemIndex);
-  for (const target of [...unreadable, indexed]) {
-    const cache = { version: "1", vary: ["HIVE_ITEM_INDEX"] } as const;
+  const cache = { version: "1", vary: ["HIVE_ITEM_INDEX"] } as const;
+  for (const target of [declared, indexed])
     expect(planOf(target, cache).document().steps?.[0]?.task?.cache).toEqual(cache);
-  }
+  expect(planOf(indexed).document().steps?.[0]?.task?.cache?.vary).toEqual(cache.vary);
   expect(warn).not.toHaveBeenCalled();
-  for (const target of [...unreadable, ...unreadable, indexed]) planOf(target);
-  const texts = ["declared cannot be read", "bound cannot be read", "HIVE_ITEM_INDEX"];
-  expect(warn.mock.calls.flat()).toEqual(texts.map((text) => expect.stringContaining(text)));
+  for (const _ of [1, 2]) planOf(declared);
+  expect(warn.mock.calls.flat()).toEqual([expect.stringContaining("declared cannot be read")]);
 });
 
-const needsOf = (ctx: Context) => Object.keys(ctx.inputs);
+const needsOf = (ctx: TaskContext) => Object.keys(ctx.inputs);
 const delegate = task("delegate", (_: number, ctx) => needsOf(ctx));
 
 test.each<[string, TaskRef<number, unknown>, StepOptions["cache"], unknown[], number]>([
@@ -76,7 +76,7 @@ test.each<[string, TaskRef<number, unknown>, StepOptions["cache"], unknown[], nu
   const scan = task("scan", (items: number[]) => items);
   const worker = await work([scan, target]);
   const run = async (items: number[]) => {
-    const plan = new PlanBuilder("items");
+    const plan = newPlan("items");
     plan.map(target, plan.call(scan, items), { name: "each", cache });
     const submitted = await client.submitPlan(plan);
     const values = await submitted.result({ step: "each" });
@@ -94,7 +94,7 @@ test("items whose stub hides that they read the list get it, and are not cached"
   const stub = task("unseen", (x: number) => x);
   const worker = await work([scan, real]);
   const run = async (items: number[]) => {
-    const plan = new PlanBuilder("items");
+    const plan = newPlan("items");
     plan.map(stub, plan.call(scan, items), { name: "each", cache: { version: "1" } });
     return (await client.submitPlan(plan)).result({ step: "each" });
   };
@@ -102,14 +102,14 @@ test("items whose stub hides that they read the list get it, and are not cached"
   await worker.stop();
 });
 
-test("an edit of an uncached handler runs the cached step after it again", async () => {
+test("a cached step runs again after an uncached handler that hands over no file, edited or not", async () => {
   const shared = [""];
   const read = task("read", () => shared[0]);
   const old = task("write", () => shared.fill("v1").length);
   const edited = task("write", () => shared.fill("v2").length);
   const seen = [];
   for (const write of [old, edited, edited]) {
-    const plan = new PlanBuilder("shared");
+    const plan = newPlan("shared");
     plan.call(read, undefined, { needs: ["plain"], cache: true });
     plan.call(double, plan.call(write, undefined));
     const worker = await work([write, double, read]);
@@ -117,11 +117,11 @@ test("an edit of an uncached handler runs the cached step after it again", async
     seen.push(`${await step.result()} ${(await step.get()).status.reason === "cached"}`);
     await worker.stop();
   }
-  expect(seen).toEqual(["v1 false", "v2 false", "v2 true"]);
+  expect(seen).toEqual(["v1 false", "v2 false", "v2 false"]);
 });
 
 test("handlers that declare outputs or list the items stay out of later keys", () => {
-  const plan = new PlanBuilder("apart");
+  const plan = newPlan("apart");
   const list = task("list", () => [1]);
   const needs = [plan.call(double, 1, { outputs: { out: "out" } })];
   plan.map(double, plan.call(list, undefined), { needs, cache: true });
@@ -131,19 +131,13 @@ test("handlers that declare outputs or list the items stay out of later keys", (
 
 test("a version that a Python stub declares is cached", async () => {
   await work([task("stubbed", () => 1)]);
-  const plan = { steps: [{ name: "a", task: { type: "stubbed", cache: { version: "1", source_hash: "declared" } } }] };
+  const plan = newPlan("stubbed");
+  plan.add({ name: "a", task: { type: "stubbed", cache: { version: "1", source_hash: "declared" } } });
   await (await client.submitPlan(plan)).result();
   expect((await client.forecastPlan(plan)).steps[0]?.outcome).toBe("cached");
 });
 
-test("a wrapper gives a warning, and a cache outside a plan names the remedy", async () => {
-  const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
-  onTestFinished(() => warn.mockRestore());
-  const inner = (x: number, _?: unknown) => x;
-  planOf(task("both", async (x: number, ctx) => inner(x, ctx)));
-  planOf(task("rest", (...args: [number]) => inner(...args)));
-  planOf(task("own", (x: number, ctx) => x + ctx.attempt));
-  expect(warn.mock.calls.flat()).toEqual(["both passes", "rest passes"].map((text) => expect.stringContaining(text)));
+test("a cache outside a plan names the remedy", async () => {
   await expect(async () => double.submit(1, { cache: true } as object)).rejects.toThrow("plan.call(");
 });
 
@@ -162,7 +156,7 @@ test("items keep their names, records and files, and only a new one runs", async
   );
   const pair = task("pair", ({ reads, text }: { reads: number; text: string }) => `${reads}: ${text}`);
   const pipeline = (...ids: string[]) => {
-    const plan = new PlanBuilder("samples", { strict: true });
+    const plan = newPlan("samples");
     const outputs = { bam: `${template("item.id")}.bam`, logs: { glob: `${template("item.id")}*.log` } };
     const samples = ids.map((id) => ({ id }));
     const reads = plan.map(align, samples, { nameBy: "id", outputs, cache: true });
@@ -175,7 +169,6 @@ test("items keep their names, records and files, and only a new one runs", async
   await work([align, describe, pair]);
   const first = await client.submitPlan(pipeline("b[1]"));
   expect(await first.result({ step: "pair" })).toEqual(['4: {"id":"b[1]"} 4 B[1] b[1]-1.log']);
-  expect((await first.status()).spec.is_strict).toBe(true);
   const longer = pipeline("a", "b[1]");
   expect((await client.forecastPlan(longer)).steps[0]).toMatchObject({ outcome: "run", items: 2, items_cached: 1 });
   const last = await (await client.submitPlan(longer)).step("pair");
@@ -187,7 +180,8 @@ test("items keep their names, records and files, and only a new one runs", async
 test("a rerun takes other parameters, and can keep its approvals", async () => {
   await work([double]);
   const ship = `{name: ship, needs: ok, type: plain, payload: "${template("params.v")}"}`;
-  const text = `{params: {v: {default: 1}}, steps: [{name: ok, wait: {approval: {prompt: Ship}}}, ${ship}]}`;
+  const ok = "{name: ok, wait: {approval: {prompt: Ship}}}";
+  const text = `{edition: 2028, params: {v: {default: 1}}, steps: [${ok}, ${ship}]}`;
   const first = await client.submitPlanFile({ name: "ship.yaml", text });
   await expect.poll(() => first.approve("ok")).toBeUndefined();
   expect(await first.result({ step: "ship" })).toBe(2);
@@ -204,7 +198,7 @@ test("all input files have the same time", async () => {
     return new Set(paths.map((path) => statSync(join(folder, path)).mtimeMs)).size;
   });
   await work([make, times]);
-  const plan = new PlanBuilder("times");
+  const plan = newPlan("times");
   const both = template("steps.pair.files.o");
   const options = { needs: [plan.call(make, "x")], files: { a: both, b: both } };
   const step = plan.call(times, ["a/x.bai", "a/x.bam", "b/x.bam"], options);
@@ -225,7 +219,7 @@ longTest("a folder that has parts can be listed, read and staged", async () => {
     return [entries.length, ...texts, ...pathsOf("link").map((path) => readFileSync(join(folder, "all", path)))].join();
   });
   await work([make, read]);
-  const plan = new PlanBuilder("large");
+  const plan = newPlan("large");
   const all = template("steps.make.files.o");
   const step = plan.call("read", all, { needs: [plan.map(make, ["x", "y"])], files: { all } });
   expect(await (await client.submitPlan(plan)).result({ step })).toBe("10004,x,y,x,y");
@@ -354,9 +348,9 @@ test("a handler's result is not stored if an external input has changed meanwhil
   }
 });
 
-test("a write that keeps size and time keeps a handler's result out of the cache under edition 2028", async () => {
+test("a write that keeps size and time keeps a handler's result out of the cache", async () => {
   startCommandWorker();
-  const [app, path] = [newApp({ edition: 2028 }), join(temporaryFolder(), "data")];
+  const [app, path] = [newApp(), join(temporaryFolder(), "data")];
   const write = (text: string) => {
     writeFileSync(path, text);
     utimesSync(path, 1e9, 1e9);
@@ -375,11 +369,10 @@ test("a write that keeps size and time keeps a handler's result out of the cache
   }
 });
 
-test("an input that the worker cannot see counts as changed only under edition 2028", async () => {
+test("an input that the worker cannot see counts as changed", async () => {
   const path = join(temporaryFolder(), "missing");
   const line = `${path}\t\t-\t-\n= 0123abcd`;
   expect(await checkInputs(`${line} guarded\n`)).toEqual({ changed_input: path });
-  expect(await checkInputs(`${line}\n`)).toEqual({ cache_warning: expect.stringContaining(`no file at ${path}`) });
 });
 
 test("an upload keeps its name in an app's plan", async () => {
@@ -401,9 +394,9 @@ test("an upload keeps its name in an app's plan", async () => {
   expect(Object.keys(await put("a"))).toEqual(["$file", "bytes"]);
 });
 
-test("a command in a strict plan waits for its background processes", async () => {
+test("a command waits for its background processes", async () => {
   startCommandWorker();
-  const plan = new PlanBuilder("late", { strict: true });
+  const plan = newPlan("late");
   const code = "(while kill -0 $$ 2>/dev/null; do sleep 0.01; done; echo late) &";
   plan.call("process", { argv: ["sh", "-c", code] }, { name: "a" });
   expect(await (await client.submitPlan(plan)).result({ step: "a" })).toMatchObject({ stdout: "late\n" });

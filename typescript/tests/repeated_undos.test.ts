@@ -16,7 +16,7 @@ async function failAndRetry(end: string, { takesTrain = false } = {}) {
     if (!isRepaired) throw new TaskError("the account is locked", { isRetryable: false });
     effects.push("undo hotel");
   };
-  const app = newApp({ slots: 1, edition: 2028 });
+  const app = newApp({ slots: 1 });
   const trip = app.workflow("trip", async (_: undefined, ctx) => {
     const bookHotel = async () => {
       await ctx.step("hotel", note("hotel"));

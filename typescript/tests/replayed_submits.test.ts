@@ -1,5 +1,6 @@
-import { outbox, task, workflow } from "hive-orchestration";
+import { outbox } from "hive-orchestration";
 import { describe, expect, test } from "vitest";
+import { task, workflow } from "./declared.js";
 import { flows } from "./flows.js";
 import { bugOf, collect, sharedNode, work } from "./scene.js";
 
@@ -91,19 +92,12 @@ describe("a create outside a step", () => {
     expect(await count("audit")).toBe(2);
   });
 
-  test.each([
-    [1, true],
-    [0, false],
-  ])("logs %i warnings in a plain task whose use of a journal is %s", async (warnings, isDurable) => {
-    const plain = task(`plain-${isDurable}`, async (_, ctx) => {
-      if (isDurable) await ctx.step("first", () => 1);
-      await Promise.all([1, 2].map(() => client.submit(`note-${isDurable}`)));
-    });
+  test("is allowed in a task", async () => {
+    const plain = task("plain", async () => void (await Promise.all([1, 2].map(() => client.submit("note")))));
     await work([plain]);
     const run = await plain.submit();
     await run.result();
-    expect((await run.logs()).split("hive: the function creates the task note").length - 1).toBe(warnings);
-    expect(await count(`note-${isDurable}`)).toBe(2);
+    expect([await run.logs(), await count("note")]).toEqual(["", 2]);
   });
 
   test("fails a direct call", async () => {

@@ -1,16 +1,10 @@
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import {
-  Client,
-  RequestError,
-  RequestRejectedError,
-  RequestUnansweredError,
-  TaskError,
-  workflow,
-} from "hive-orchestration";
+import { Client, RequestError, RequestRejectedError, RequestUnansweredError, TaskError } from "hive-orchestration";
 import { replay } from "hive-orchestration/testing";
 import { describe, expect, onTestFinished } from "vitest";
 import { z } from "zod";
+import { task, workflow } from "./declared.js";
 import { flows, hang, openTimers, outcomes } from "./flows.js";
 import { shortOnlyIf, test } from "./run_length.js";
 import { bugOf, collect, gate, sharedNode, work } from "./scene.js";
@@ -21,15 +15,15 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
   const test = shortOnlyIf(replayAlways);
   const start = flows(replayAlways);
 
-  test.each(["workflow", "task"] as const)("a %s replies, rejects and takes plain signals", async (type) => {
+  test("a workflow replies, rejects and takes plain signals", async () => {
     const run = await start(async (ctx) => {
       const [first, second, third] = [await ctx.request("ask"), await ctx.request("ask"), await ctx.request("ask")];
       ctx.publish("seen", [first.value, second.value, third.value]);
       await third.reply({ big: 2n ** 62n });
       await first.reply("nobody listens");
       void second.reject("no");
-      return [first.expectsReply, second.expectsReply, await ctx.request("late", { timeout: 1 })];
-    }, type);
+      return [first.expectsReply, second.expectsReply, await ctx.request("late", { timeout: "1ms" })];
+    });
     await run.signal("ask", 1);
     const second = run.request("ask", 2).catch((error) => error);
     await expect.poll(async () => (await run.journal()).some(({ is_request }) => is_request)).toBe(true);
@@ -47,7 +41,7 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
 
   test("a request that loses a race stays, and one that wins closes its timeout", async () => {
     const run = await start(async (ctx) => {
-      const { index } = await ctx.first([ctx.request("ask"), ctx.sleep("nap", 1)]);
+      const { index } = await ctx.first([ctx.request("ask"), ctx.sleep("nap", "1ms")]);
       ctx.publish("winner", index);
       const wait = ctx.start(ctx.request("ask", { timeout: "1d" }));
       await (await (await ctx.first([wait])).result())?.reply("answer");
@@ -88,10 +82,10 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
     const run = await start(async (ctx) => {
       await ctx.signal("go");
       const full = await ctx.batch("edit", { maxWait: "1h", maxSize: 2 });
-      const quiet = await ctx.batch("edit", { maxWait: "1h", quiet: 20 });
-      const empty = await ctx.batch("edit", { maxWait: "1h", timeout: 1 });
+      const quiet = await ctx.batch("edit", { maxWait: "1h", quiet: "20ms" });
+      const empty = await ctx.batch("edit", { maxWait: "1h", timeout: "1ms" });
       await ctx.signal("again");
-      return [full, quiet, empty, await ctx.batch("edit", { maxWait: 20, quiet: "1h" })];
+      return [full, quiet, empty, await ctx.batch("edit", { maxWait: "20ms", quiet: "1h" })];
     });
     for (const value of [1, undefined, 3, 4]) await run.signal("edit", value);
     await run.signal("go");
@@ -130,7 +124,7 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
     await expect.poll(() => run.published("gone")).toBe(true);
     expect(await run.published("toString")).toBeUndefined();
     const { revision } = await run.publishedState();
-    await expect(run.publishedState({ after: revision, timeout: 20 })).rejects.toThrow("nothing new in 20 ms");
+    await expect(run.publishedState({ after: revision, timeout: "20ms" })).rejects.toThrow("nothing new in 20 ms");
     await run.signal("go");
     await run.result();
     expect(JSON.stringify(await run.published())).toBe('{"__proto__":[1],"count":2}');
@@ -146,10 +140,10 @@ describe("a request", () => {
     const run = await start(async (ctx) => {
       await ctx.signal("go");
       await (await ctx.request("ask")).reply("late");
-      return await ctx.request("ask", { timeout: 1 });
+      return await ctx.request("ask", { timeout: "1ms" });
     });
     await run.waitUntilAsked("go");
-    const error = await run.request<never>("ask", 1, { timeout: 20 }).catch((thrown) => thrown);
+    const error = await run.request<never>("ask", 1, { timeout: "20ms" }).catch((thrown) => thrown);
     expect(error).toMatchObject({ name: "RequestTimeoutError", code: "deadline_exceeded", taskId: run.id });
     expect(error.message).toMatch(/no reply after 20 ms.*\bgo\b.*idempotencyKey/);
     const how = { idempotencyKey: error.idempotencyKey };
@@ -206,7 +200,7 @@ describe("a request", () => {
         ctx.publish(`name ${index}`, index);
       }
       await ctx.step("long", () => opened);
-    }, "task");
+    });
     await expect.poll(() => run.published()).toEqual({ "name 99": 99 });
     open();
     await run.result();
@@ -214,23 +208,23 @@ describe("a request", () => {
 });
 
 describe("publishing", () => {
-  const start = flows();
-
   test("in a task without steps leaves its abort signal working", async () => {
-    const run = await start((ctx) => hang(ctx, () => ctx.publish("stage", "begun"))(), "task");
+    const staged = task("staged", (_, ctx) => hang(ctx, () => ctx.publish("stage", "begun"))());
+    await work([staged]);
+    const run = await staged.submit();
     await expect.poll(() => run.published("stage")).toBe("begun");
     await run.cancel();
     expect((await run.ended()).status.state).toBe("canceled");
   });
 
-  test.each(["wait", "end"])("too many names over a restart fails the task at its %s", async (place) => {
+  test.each(["wait", "end"])("too many names over a restart park the run at its %s", async (place) => {
     const names = workflow(`names-${place}`, async (prefix: string, ctx) => {
       for (let index = 0; index < 20; index++) ctx.publish(`${prefix} ${index}`, index);
       if (prefix === "first") return ctx.restart("second");
       if (place === "wait") await ctx.signal("never");
     });
     await work([names]);
-    await expect(names.run("first")).rejects.toThrow(/32/);
+    expect(await bugOf(await names.submit("first"))).toMatch(/32/);
   });
 });
 
@@ -314,23 +308,5 @@ describe("a keyed handle", () => {
     const behind = new Client({ url: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}` });
     await behind.request("POST", "/queues");
     await expect(behind.request("GET", "/whoami")).rejects.toMatchObject({ code: "invalid_argument" });
-  });
-
-  test("says that a node of release 1.1.0 is too old", async () => {
-    const old = createServer((request, response) => {
-      const field = request.url?.includes("wait=") ? "is_request" : "start";
-      const [status, problem] =
-        request.method === "GET"
-          ? [404, { code: "not_found", detail: `no such resource: ${request.url}` }]
-          : [400, { code: "invalid_argument", detail: "unknown field", field }];
-      response.writeHead(status).end(JSON.stringify(problem));
-    });
-    await new Promise<void>((resolve) => old.listen(0, "127.0.0.1", resolve));
-    onTestFinished(() => void old.close().closeAllConnections());
-    const keyed = new Client({ url: `http://127.0.0.1:${(old.address() as AddressInfo).port}` }).keyed("any", "key");
-    for (const call of [() => keyed.signal("a"), () => keyed.request("a"), () => keyed.published()]) {
-      await expect(call()).rejects.toThrow("needs release 1.2.0 or later");
-    }
-    await expect(keyed.stream().next()).rejects.toMatchObject({ code: "failed_precondition" });
   });
 });

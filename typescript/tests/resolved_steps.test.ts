@@ -48,7 +48,7 @@ longTest("a single try whose process died after its effect is not repeated", asy
 
 test("a retry and a rerun warn that they repeat a single try", async () => {
   const warnings: string[] = [];
-  const app = newApp({ edition: 2028, url: server.url, logger: { warn: (text) => warnings.push(text) } });
+  const app = newApp({ url: server.url, logger: { warn: (text) => warnings.push(text) } });
   const order = app.workflow("order", (_, ctx) => ctx.step("pay", outage().call, { maxAttempts: 1 }));
   await app.start();
   const run = await order.submit();
@@ -60,7 +60,7 @@ test("a retry and a rerun warn that they repeat a single try", async () => {
 });
 
 test("a parked step that is given up runs the undo", async () => {
-  const [app, service, refunds] = [newApp({ edition: 2028, slots: 1 }), outage(), [] as string[]];
+  const [app, service, refunds] = [newApp({ slots: 1 }), outage(), [] as string[]];
   const order = app.workflow("order", FAST, (_, ctx) =>
     ctx.undo(
       "refund",
@@ -79,7 +79,7 @@ test("a parked step that is given up runs the undo", async () => {
 });
 
 test("an inner undo that has failed is resolved, and no undo runs again", async () => {
-  const [app, undos] = [newApp({ edition: 2028, slots: 1 }), [] as string[]];
+  const [app, undos] = [newApp({ slots: 1 }), [] as string[]];
   const release = () => {
     undos.push("release");
     decline();
@@ -100,7 +100,7 @@ test("an inner undo that has failed is resolved, and no undo runs again", async 
 });
 
 test("a result that the code cannot use parks the run until it is resolved again", async () => {
-  const [app, service] = [newApp({ edition: 2028, slots: 1 }), outage()];
+  const [app, service] = [newApp({ slots: 1 }), outage()];
   const order = app.workflow("order", FAST, async (_, ctx) => {
     await ctx.step("reserve", () => {});
     const receipt = await ctx.step("pay", (): { id: string } => service.call());
@@ -115,8 +115,8 @@ test("a result that the code cannot use parks the run until it is resolved again
   expect([await run.result(), service.tries]).toEqual(["R1", 10]);
 });
 
-test.each([2027, 2028] as const)("an entity of %i takes a result, and rejects a failed step's signal", async (edition) => {
-  const [app, service] = [newApp({ edition, slots: 1 }), outage()];
+test("an entity takes a result, and rejects a failed step's signal", async () => {
+  const [app, service] = [newApp({ slots: 1 }), outage()];
   const wallet = app.workflow("wallet", FAST, ({ state }: { state?: { balance: number } }, ctx) =>
     ctx.serve(state ?? { balance: 100 }, {
       async withdraw(now, cents: number) {
@@ -141,7 +141,7 @@ test.each([2027, 2028] as const)("an entity of %i takes a result, and rejects a 
 });
 
 test("a plan continues with the result of its failed step", async () => {
-  const app = newApp({ edition: 2028 });
+  const app = newApp();
   const pay = app.task("pay", { maxAttempts: 1 }, (): number => outage().call());
   const ship = app.task("ship", (cents: number) => `shipped for ${cents}`);
   const plan = app.plan("order");

@@ -1,5 +1,5 @@
-import { task } from "hive-orchestration";
 import { expect, test, vi } from "vitest";
+import { task } from "./declared.js";
 import { decline } from "./flows.js";
 import { collect, newApp, sharedNode } from "./scene.js";
 
@@ -55,10 +55,8 @@ test.each([
   [{ failed: "2s" }, "3s", [3000, 3000, 3000]],
 ] as const)("a call changes only the outcomes that it names: %j, %j", async (retention, given, times) => {
   const [completed_ms, failed_ms, canceled_ms] = times;
-  for (const scan of [newApp().task("scan", { retention }), task("scan", { retention })]) {
-    const { spec } = await (await scan.submit(undefined, { retention: given })).get();
-    expect(spec.retention).toEqual({ completed_ms, failed_ms, canceled_ms });
-  }
+  const { spec } = await (await task("scan", { retention }).submit(undefined, { retention: given })).get();
+  expect(spec.retention).toEqual({ completed_ms, failed_ms, canceled_ms });
 });
 
 test("an app's handle remembers its result after a purge, unless it has purged the task itself", async () => {

@@ -2,8 +2,9 @@
 import { once } from "node:events";
 import { createServer, request } from "node:http";
 import type { AddressInfo } from "node:net";
-import { Client, task } from "hive-orchestration";
+import { Client } from "hive-orchestration";
 import { expect, onTestFinished, test } from "vitest";
+import { task } from "./declared.js";
 import { ownNode, work } from "./scene.js";
 
 /** Passes requests on to a node. Until `isSticky`, those that match `misrouted` miss their session. */

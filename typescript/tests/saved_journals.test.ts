@@ -1,14 +1,14 @@
 // The errors of replay() for a malformed journal.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { task } from "hive-orchestration";
 import { replay } from "hive-orchestration/testing";
 import { expect, test } from "vitest";
+import { workflow } from "./declared.js";
 import { temporaryFolder } from "./scene.js";
 
 const key = { kind: "step", name: "a", count: 1 };
 const entry = { key, number: 1, outcome: "completed" };
-const flow = task("saved", (_, ctx) => ctx.step("a", () => 0));
+const flow = workflow("saved", (_, ctx) => ctx.step("a", () => 0));
 
 function refusal(text: string) {
   return { code: "invalid_argument", field: "journal", message: expect.stringContaining(text) };

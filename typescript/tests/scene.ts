@@ -9,7 +9,7 @@ import {
   type Api,
   Client,
   type Handle,
-  Hive,
+  type Hive,
   type HiveOptions,
   setClient,
   type TaskRef,
@@ -19,6 +19,7 @@ import {
 import { Server, type ServerOptions } from "hive-orchestration/testing";
 import { afterAll, expect, onTestFinished } from "vitest";
 import { reservePort } from "../src/base/ports.js";
+import { appNamed } from "./declared.js";
 
 /** One node for a whole file, with the default client. */
 export async function sharedNode() {
@@ -65,7 +66,7 @@ let appCount = 0;
 
 /** An app with a name of its own. If the test starts its worker, that stops at the test's end. */
 export function newApp(options: Partial<HiveOptions> = {}, name = `app${++appCount}`): Hive {
-  const app = new Hive(name, { edition: 2027, slots: 4, grace: "1m", submitTimeout: "1m", ...options });
+  const app = appNamed(name, options);
   onTestFinished(() => app.stop());
   return app;
 }

@@ -139,8 +139,8 @@ test.each([
   [z.object({ apiKey: z.string().default("hunter2") }), "payload.apiKey: is named as a secret"],
   [z.object({ credentials: z.any().default({ ada: "hunter2" }) }), "payload.credentials.ada: is named as a secret"],
   [z.object({ salt: z.any().default(() => randomBytes(16)) }), "payload.salt: is another instance of a class"],
-])("edition 2028 refuses a default that cannot be recorded, before any step: %#", async (input, problem) => {
-  const app = newApp({ edition: 2028 });
+])("a default that cannot be recorded is refused before any step: %#", async (input, problem) => {
+  const app = newApp();
   const flow = app.workflow("flow", { input: input as Schema }, (_, ctx) => ctx.step("charge", () => 1));
   await app.start();
   const run = await flow.submit({});
@@ -148,9 +148,9 @@ test.each([
   expect(await run.journal()).toEqual([]);
 });
 
-test("under edition 2028, a parameter's default is code, a schema's defaults stay, also from 2027", async () => {
-  const deploy = async (edition: 2027 | 2028, version: string) => {
-    const app = newApp({ edition }, "defaults");
+test("a parameter's default is code, and a schema's defaults stay", async () => {
+  const deploy = async (version: string) => {
+    const app = newApp({}, "defaults");
     const input = z.object({
       apiKey: z.string().optional(),
       token: z.string().trim(),
@@ -167,17 +167,12 @@ test("under edition 2028, a parameter's default is code, a schema's defaults sta
     await app.start();
     return { app, flow };
   };
-  const { app, flow } = await deploy(2027, "one");
-  const moved = await flow.submit({ token: " t " });
-  await moved.waitUntilAsked("go");
-  await app.drain();
-  const second = await deploy(2028, "two");
-  const begun = await second.flow.submit({ token: " t ", oldKey: "sent" });
+  const { app, flow } = await deploy("two");
+  const begun = await flow.submit({ token: " t ", oldKey: "sent" });
   await begun.waitUntilAsked("go");
-  await second.app.drain();
-  await deploy(2028, "three");
-  await Promise.all([moved.signal("go"), begun.signal("go")]);
-  expect(await moved.result()).toEqual(["hunter three", "one", "old"]);
+  await app.drain();
+  await deploy("three");
+  await begun.signal("go");
   expect(await begun.result()).toEqual(["hunter three", "two", "sent"]);
   expect(JSON.stringify(await begun.journal())).not.toContain("hunter");
 });

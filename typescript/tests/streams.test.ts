@@ -4,9 +4,10 @@ import { once } from "node:events";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { Client, type Context, type StreamItem, StreamView, workflow } from "hive-orchestration";
+import { Client, type Context, type StreamItem, StreamView } from "hive-orchestration";
 import { describe, expect, onTestFinished } from "vitest";
 import { StreamBudget } from "../src/durable/drivers/streaming.js";
+import { workflow } from "./declared.js";
 import { flows, hang } from "./flows.js";
 import { longTest, shortOnlyIf, test } from "./run_length.js";
 import { childEnv, collect, gate, ownCluster, sharedNode, temporaryFolder } from "./scene.js";
@@ -40,8 +41,8 @@ describe.each([false, true])("with replayAlways %s, a stream", (replayAlways) =>
   const test = shortOnlyIf(replayAlways);
   const start = flows(replayAlways);
 
-  test.each(["workflow", "task"] as const)("of a %s retracts a failed try, and resumes", async (type) => {
-    const run = await start(flaky(), type);
+  test("retracts a failed try, and resumes", async () => {
+    const run = await start(flaky());
     const items = await collect(run.stream());
     expect(shown(items)).toEqual(["hello", { try: 1 }, "discard", { try: 2 }, null]);
     expect([applied(items), items[2]?.step]).toEqual([["hello", { try: 2 }, null], "answer"]);
@@ -72,7 +73,7 @@ describe("emit", () => {
         await hang(ctx)().catch(() => ctx.emit("after the timeout"));
         return "cut";
       };
-      await ctx.step("slow", body, { timeout: 50 });
+      await ctx.step("slow", body, { timeout: "50ms" });
       await ctx.step("last", open);
     });
     expect(shown(await collect(run.stream()))).toEqual([1, "discard", 2]);

@@ -1,14 +1,15 @@
 // A task that waits for another one, which may need its slot.
-import { type AppFunction, type Handle, task, type WorkflowContext } from "hive-orchestration";
+import type { Hive } from "hive-orchestration";
 import { expect, test } from "vitest";
+import { task } from "./declared.js";
 import { collect, newApp, ownNode, sharedNode, work } from "./scene.js";
 
-const { client, warnings } = await sharedNode();
+const { client } = await sharedNode();
 const REFUSAL = /waits for .* \(app\d+\.inner\), which may need the slot that it holds; use ctx\.call in a workflow/;
 
-type Inner = AppFunction<null, number, null, number, WorkflowContext>;
+const innerOf = (app: Hive) => app.workflow("inner", (_: null) => 1);
 
-const WAYS: Record<string, (inner: Inner, app: ReturnType<typeof newApp>) => Promise<unknown>> = {
+const WAYS: Record<string, (inner: ReturnType<typeof innerOf>, app: Hive) => Promise<unknown>> = {
   run: (inner) => inner.run(null),
   ended: async (inner) => (await inner.submit(null)).ended({ timeout: "1h" }),
   waitForTask: async (inner) => client.waitForTask((await inner.submit(null)).id),
@@ -26,9 +27,9 @@ const WAYS: Record<string, (inner: Inner, app: ReturnType<typeof newApp>) => Pro
   stream: async (inner) => collect((await inner.submit(null)).stream()),
 };
 
-test.each(Object.entries(WAYS))("under 2028, %s in a task fails without a retry", async (_, wait) => {
-  const app = newApp({ edition: 2028, slots: 1 });
-  const inner = app.workflow("inner", (_: null) => 1);
+test.each(Object.entries(WAYS))("%s in a task fails without a retry", async (_, wait) => {
+  const app = newApp({ slots: 1 });
+  const inner = innerOf(app);
   const outer = app.task("outer", { retryIf: () => true }, async () => void (await wait(inner, app)));
   await app.start();
   const handle = await outer.submit();
@@ -36,16 +37,16 @@ test.each(Object.entries(WAYS))("under 2028, %s in a task fails without a retry"
   expect((await handle.get()).status.failures).toBe(1);
 });
 
-test("under 2028, a step's wait fails too", async () => {
-  const app = newApp({ edition: 2028, slots: 1 });
+test("a step's wait fails too", async () => {
+  const app = newApp({ slots: 1 });
   const inner = app.task("inner", () => 1);
   const outer = app.workflow("outer", (_, ctx) => ctx.step("wait", () => inner.run()));
   await app.start();
   await expect(outer.run()).rejects.toThrow(REFUSAL);
 });
 
-test("under 2028, a task may wait for one that has ended, or that its worker could not run", async () => {
-  const app = newApp({ edition: 2028, slots: 1, queues: ["default"] });
+test("a task may wait for one that has ended, or that its worker could not run", async () => {
+  const app = newApp({ slots: 1, queues: ["default"] });
   const inner = app.task("inner", () => 1);
   const foreign = task("foreign", () => 2);
   const { client: otherCluster } = await ownNode();
@@ -68,17 +69,4 @@ test("under 2028, a task may wait for one that has ended, or that its worker cou
   await ended.result();
   const handle = await outer.submit(ended.id);
   expect(await handle.result()).toEqual([1, 2, 1, 1, 1, 1, 1]);
-});
-
-test("under 2027, the worker warns once all its slots wait, and the waits go on", async () => {
-  const app = newApp({ slots: 2 });
-  const inner = app.task("inner", () => 1);
-  const outer = app.task("outer", () => inner.run());
-  const handles: Handle[] = [await outer.submit(), await outer.submit()];
-  await app.start();
-  await expect
-    .poll(() => warnings.join())
-    .toMatch(/all slots wait for the results of other tasks .* slots=2: .*ctx\.call/);
-  await work([inner]);
-  expect(await Promise.all(handles.map((handle) => handle.result()))).toEqual([1, 1]);
 });

@@ -2,8 +2,9 @@
 import { generateKeyPairSync, randomUUID, sign } from "node:crypto";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type Api, Client, type FileRef, task, Worker, workflow } from "hive-orchestration";
+import { type Api, Client, type FileRef, Worker } from "hive-orchestration";
 import { expect, onTestFinished, test } from "vitest";
+import { task, workflow } from "./declared.js";
 import { ownNode, sharedNode, temporaryFolder, work } from "./scene.js";
 
 const { server, client: admin } = await sharedNode();

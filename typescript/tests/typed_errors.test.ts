@@ -1,5 +1,6 @@
-import { type Context, StepFailed, TaskError, workflow } from "hive-orchestration";
+import { type Context, StepFailed, TaskError } from "hive-orchestration";
 import { describe, expect } from "vitest";
+import { workflow } from "./declared.js";
 import { flows, hang } from "./flows.js";
 import { shortOnlyIf, test } from "./run_length.js";
 import { sharedNode } from "./scene.js";
@@ -66,7 +67,7 @@ describe.each([false, true])("with replayAlways %s, a step with raises", (replay
     let tries = 0;
     const run = await start((ctx) => {
       const body = () => (tries++ === 0 ? Promise.reject(new ModelError(500)) : hang(ctx)());
-      return ctx.step("ask", body, { raises: [ModelError], maxAttempts: 2, timeout: 50 }).catch((e) => e.errorType);
+      return ctx.step("ask", body, { raises: [ModelError], maxAttempts: 2, timeout: "50ms" }).catch((e) => e.errorType);
     });
     expect(await run.result()).toBe("StepTimeout");
   });

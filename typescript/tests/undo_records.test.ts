@@ -1,13 +1,13 @@
-// What the journal records under edition 2028: open undo blocks, and the arguments of steps.
+// What the journal records: open undo blocks, and the arguments of steps.
 import { type Handle, TaskError, type WorkflowContext } from "hive-orchestration";
 import { replay } from "hive-orchestration/testing";
-import { expect, onTestFinished, vi } from "vitest";
+import { expect, vi } from "vitest";
 import { BYTES_MAX, shownArguments } from "../src/durable/api/shown_arguments.js";
 import { test } from "./run_length.js";
-import { bugOf, gate, newApp, reaches, sharedNode } from "./scene.js";
+import { bugOf, newApp, reaches, sharedNode } from "./scene.js";
 
 type Code = (ctx: WorkflowContext) => unknown;
-type Deployment = { edition?: 2027 | 2028; onChange?: "warn" | "fail"; replayAlways?: boolean };
+type Deployment = { onChange?: "fail"; replayAlways?: boolean };
 
 await sharedNode();
 let shopCount = 0;
@@ -16,9 +16,9 @@ let shopCount = 0;
 function newShop() {
   const name = `records${++shopCount}`;
   let running: { stop(): Promise<unknown> } | undefined;
-  return async (code: Code, { edition = 2028, onChange, replayAlways }: Deployment = {}) => {
+  return async (code: Code, { onChange, replayAlways }: Deployment = {}) => {
     await running?.stop();
-    const app = newApp({ edition, slots: 1, replayAlways }, name);
+    const app = newApp({ slots: 1, replayAlways }, name);
     const flow = app.workflow("flow", { onChange }, (_: unknown, ctx) => code(ctx));
     running = app;
     const rehearsed = (await app.rehearse()).runs.map(({ outcome, messages }) => [outcome, ...messages]);
@@ -73,27 +73,14 @@ test.each([
   expect([(await run.ended()).status.state, refunds]).toEqual(["canceled", [900]]);
 });
 
-test.each([2027, 2028] as const)("a block that has ended under edition %s may change", async (edition) => {
+test("a block that has ended may change", async () => {
   const { deploy, run } = await suspended(order([]));
-  await deploy(order([]), { edition });
   await run.signal("packed");
   await run.waitUntilAsked("rated");
   const { flow } = await deploy(order([], { name: "repay" }));
   await run.signal("rated", 5);
   expect([await run.result(), await blocks(run)]).toEqual([5, [1, 0]]);
   expect((await replay(flow, await run.journal(), null)).result).toBe(5);
-});
-
-test.each<[Deployment, Deployment, number]>([
-  [{ edition: 2027 }, { edition: 2028 }, 0],
-  [{ edition: 2028 }, { edition: 2027 }, 1],
-  [{ edition: 2028 }, { onChange: "warn" }, 1],
-])("a block that was entered under %j gets the new undo under %j", async (first, second, records) => {
-  const refunds: number[] = [];
-  const { deploy, run } = await suspended(order(refunds), first);
-  expect(await blocks(run)).toHaveLength(records);
-  await deploy(order(refunds, { cents: 1000 }), second);
-  expect([await canceled(run), refunds]).toEqual(["canceled", [1000]]);
 });
 
 test("a retry forgets only the blocks that follow the removed failure", async () => {
@@ -152,7 +139,7 @@ test("equal blocks are counted, and unchanged ones pass every replay", async () 
   expect(await run.result()).toEqual([true, false, true]);
 });
 
-test.each([2027, 2028] as const)("an entity of %s is parked only for the block of its current message", async (edition) => {
+test("an entity is parked only for the block of its current message", async () => {
   const wallet = (name: string) => (ctx: WorkflowContext) => {
     const pay = (state: { paid: number }, cents: number) =>
       ctx.undo(name, () => {}, async () => {
@@ -162,7 +149,7 @@ test.each([2027, 2028] as const)("an entity of %s is parked only for the block o
       });
     return ctx.serve({ paid: 0 }, { pay });
   };
-  const { deploy, run } = await suspended(wallet("refund"), { edition });
+  const { deploy, run } = await suspended(wallet("refund"));
   for (const paid of [1, 2, 3]) expect(await run.request("pay", 1)).toBe(paid);
   await deploy(wallet("repay"));
   await run.signal("pay", 9);
@@ -170,7 +157,7 @@ test.each([2027, 2028] as const)("an entity of %s is parked only for the block o
   await deploy(wallet("refund"));
   await run.signal("confirmed");
   expect(await bugOf(run)).toContain("inside ctx.undo(repay)");
-  await deploy(wallet("refund"), { edition: 2027 });
+  await deploy(wallet("repay"));
   expect(await run.request("pay", 1)).toBe(13);
 });
 
@@ -185,56 +172,25 @@ test("a canceled function that awaits a plain promise runs its undos, from the i
   expect(await run.logs()).toContain("the block of the undo 'inner' still awaits a plain promise");
 });
 
-test.each([
-  ["gets its lock after 7 s", ["release", "refund"]],
-  ["never ends", ["refund"]],
-])("under edition 2027, a block whose cleanup %s is undone after it, or at the stall", async (_, expected) => {
-  const done: string[] = [];
-  const [lock, waiting] = [gate(), gate()];
-  const { run } = await suspended((ctx) => ctx.undo("refund", () => done.push("refund"), async () => {
-    try {
-      await ctx.signal("go");
-    } finally {
-      waiting.open();
-      await lock.opened;
-      await ctx.shield(() => ctx.step("release", () => done.push("release")));
-    }
-  }), { edition: 2027 });
-  await run.cancel();
-  await waiting.opened;
-  if (expected.includes("release")) setTimeout(lock.open, 7000);
-  else {
-    const now = performance.now.bind(performance);
-    const clock = vi.spyOn(performance, "now").mockImplementation(() => now() + 60_000);
-    onTestFinished(() => clock.mockRestore());
-  }
-  await reaches(run, "canceled");
-  expect(done).toEqual(expected);
-});
-
-test.each([
-  [2028, 2028, ' (recorded: {"text":"Helo","apiKey":"***"}; now: {"text":"Hello","apiKey":"***"});'],
-  [2027, 2028, ' (now: {"text":"Hello","apiKey":"***"});'],
-  [2027, 2027, ";"],
-] as const)("an argument of %s that changes under %s is shown if it may be stored", async (first, edition, shown) => {
+test("a changed argument is shown in the log and a rehearsal, but not in the parking", async () => {
+  const shown = ' (recorded: {"text":"Helo","apiKey":"***"}; now: {"text":"Hello","apiKey":"***"});';
   const welcome = (greeting: string) => async (ctx: WorkflowContext) => {
     await ctx.step("mail", (text, apiKey) => text.length + apiKey.length, { args: [greeting, "hunter2"] });
     return ctx.signal("go");
   };
-  const { deploy, run } = await suspended(welcome("Helo"), { edition: first });
+  const { deploy, run } = await suspended(welcome("Helo"));
   const [entry] = await run.journal();
-  expect(entry?.arguments).toEqual(first === 2028 ? { text: "Helo", apiKey: "***" } : undefined);
-  const { rehearsed } = await deploy(welcome("Hello"), { edition });
+  expect(entry?.arguments).toEqual({ text: "Helo", apiKey: "***" });
+  const { rehearsed } = await deploy(welcome("Hello"));
   await run.signal("go", 1);
   const parking = await bugOf(run);
   const problem = "the step mail was recorded with other arguments";
-  const pointer = edition === 2028 ? " (the task's log and a rehearsal show the arguments)" : "";
-  expect(parking).toContain(`${problem}${pointer};`);
+  expect(parking).toContain(`${problem} (the task's log and a rehearsal show the arguments);`);
   expect(parking).toContain('use onChange: "fail"');
   expect(parking).not.toContain("Hel");
   expect(rehearsed).toEqual([["bug", expect.stringContaining(problem + shown)]]);
   await expect.poll(async () => parking + (await run.logs())).toContain(problem + shown);
-  await deploy(welcome("Hello"), { edition, onChange: "fail" });
+  await deploy(welcome("Hello"), { onChange: "fail" });
   expect(await run.result()).toBe(1);
 });
 

@@ -8,24 +8,20 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { MessageChannel, type MessagePort } from "node:worker_threads";
-import { type Context, Hive, workflow } from "hive-orchestration";
+import type { Context } from "hive-orchestration";
 import { replay } from "hive-orchestration/testing";
 import { expect, onTestFinished, vi } from "vitest";
+import { workflow } from "./declared.js";
 import { flows } from "./flows.js";
 import { test } from "./run_length.js";
-import { gate, reaches, sharedNode, work } from "./scene.js";
+import { bugOf, gate, reaches, sharedNode, work } from "./scene.js";
 
 const { server, warnings } = await sharedNode();
 const start = flows();
 
-function declare(name: string, code: (ctx: Context) => unknown, isInApp: boolean) {
-  if (!isInApp) return workflow(name, (_, ctx) => code(ctx));
-  return new Hive("shop", { edition: 2027, url: server.url }).workflow(name, (_, ctx) => code(ctx as Context));
-}
-
 /** Runs a workflow on a full worker, which suspends it as soon as it can. */
-async function startAlone(name: string, code: (ctx: Context) => unknown, { isInApp = false } = {}) {
-  const flow = declare(name, code, isInApp);
+async function startAlone(name: string, code: (ctx: Context) => unknown) {
+  const flow = workflow(name, (_, ctx) => code(ctx));
   await work([flow], { slots: 1 });
   return flow.submit();
 }
@@ -37,8 +33,8 @@ function setClock(now: () => number): void {
 }
 
 /** Runs a workflow up to its suspension. The clock stands still, so the runtime never gives up on outside work. */
-function runWithoutTimeLimit(code: (ctx: Context) => unknown, { isInApp = false } = {}) {
-  const flow = declare("timeless", code, isInApp);
+function runWithoutTimeLimit(code: (ctx: Context) => unknown) {
+  const flow = workflow("timeless", (_, ctx) => code(ctx));
   setClock(() => 1);
   return replay(flow, []);
 }
@@ -76,37 +72,24 @@ async function awaitMessage(): Promise<void> {
   port1.close();
 }
 
-test("an unreferenced timer that wins against a step gives one warning, and does not park", async () => {
-  const run = await start(async (ctx) => {
-    const late = gate();
-    const payment = ctx.step("pay", () => late.opened);
-    for (const ms of [1, 2]) await Promise.race([payment, once(AbortSignal.timeout(ms), "abort")]);
-    late.open();
-    await payment;
-    return "done";
-  });
-  expect(await run.result()).toBe("done");
-  expect((await run.logs()).match(/a timer outside steps has fired/g)).toHaveLength(1);
-});
-
-test("in an app, such a timer is a bug", async () => {
-  const flow = new Hive("shop", { edition: 2027 }).workflow("timed", (_, ctx) => {
+test("an unreferenced timer that wins against a step is a bug", async () => {
+  const flow = workflow("timed", (_, ctx) => {
     const fired = once(AbortSignal.timeout(1), "abort");
     return Promise.race([ctx.step("pay", () => fired.then(() => 1)), fired]);
   });
   await expect(flow.invoke()).rejects.toThrow("a timer outside steps has fired");
 });
 
-test("an app's function is not suspended while a branch awaits an unknown resource", async () => {
+test("a function is not suspended while a branch awaits an unknown resource", async () => {
   const { next } = await runWithoutTimeLimit(async (ctx) => {
     const ask = () => awaitMessage().then(() => ctx.signal("asked"));
     AsyncResource.bind(() => {}); // only carries a context, so nothing must wait for it
     return Promise.race([ask(), ctx.signal("never")]);
-  }, { isInApp: true });
+  });
   expect(next).toEqual(["never", "asked"]);
 });
 
-test("outside an app, a replay still awaits the resource that precedes a recorded call", async () => {
+test("a replay awaits the resource that precedes a recorded call", async () => {
   const run = await startAlone("recorded", (ctx) => {
     const ask = async () => {
       if (ctx.attempt > 1) await awaitMessage();
@@ -119,7 +102,7 @@ test("outside an app, a replay still awaits the resource that precedes a recorde
   expect(await run.result()).toBe(true);
 });
 
-test.each([false, true])("an idle resource gives one warning, and does not park (app: %s)", async (isInApp) => {
+test("an idle resource gives one warning, and does not park", async () => {
   const channels: MessageChannel[] = [];
   onTestFinished(() => channels[0]?.port1.close());
   const now = performance.now.bind(performance);
@@ -132,13 +115,13 @@ test.each([false, true])("an idle resource gives one warning, and does not park 
     await nextTurn(); // the function has come to rest, and the time limit has begun
     skippedMs = 5000;
   };
-  if (isInApp) void skipLimit();
+  void skipLimit();
   const run = await startAlone("open", (ctx) => {
     begun.open();
     channels.push(new MessageChannel());
     channels[0]?.port1.on("message", () => {});
     return ctx.signal("never");
-  }, { isInApp });
+  });
   await reaches(run, "suspended");
   expect((await run.logs()).match(/MESSAGEPORT outside steps is still open/g)).toHaveLength(1);
 });
@@ -195,7 +178,7 @@ test("console output that nobody reads does not put off a suspension", async () 
     import { Hive } from "hive-orchestration";
     import { replay } from "hive-orchestration/testing";
     performance.now = () => 1;
-    const flow = new Hive("shop", { edition: 2027 }).workflow("loud", (_, ctx) => {
+    const flow = new Hive("shop", { edition: 2028 }).workflow("loud", (_, ctx) => {
       console.log("x".repeat(4 << 20));
       return ctx.signal("never");
     });
@@ -237,23 +220,30 @@ test("a call that follows an open resource after the suspension gets its own war
   expect(warnings.filter((text) => text.includes(run.id)).join()).toContain("the signal asked is put off");
 });
 
-test.each([
-  ["pay", 1],
-  ["mail", 0],
-])("a step %s that follows outside work beside a step pay gives %i warnings", async (name, count) => {
+test.each(["pay", "mail"])("a step %s that follows outside work is a bug only beside an equal one", async (name) => {
   const run = await start((ctx) => {
     const begun = gate();
     return Promise.all([ctx.step("pay", () => begun.open()), begun.opened.then(() => ctx.step(name, () => 1))]);
   });
-  await run.result();
-  expect((await run.logs()).match(/may swap their results/g) ?? []).toHaveLength(count);
+  if (name === "pay") expect(await bugOf(run)).toContain("may swap their results");
+  else expect(await run.result()).toEqual([null, 1]);
 });
+
+/** `pay` makes a step, and notes the order of the calls in this attempt. */
+function payments(ctx: Context) {
+  const order: string[] = [];
+  const pay = (who: string) => () => {
+    order.push(who);
+    return ctx.step(who, () => {});
+  };
+  return { pay, order };
+}
 
 test("in a replay, a result does not overtake the outside work that it followed", async () => {
   const run = await startAlone("overtaken", (ctx) => {
-    const pay = (who: string) => () => ctx.step("pay", () => who);
+    const { pay, order } = payments(ctx);
     const paused = ctx.step("first", () => 1).then(() => nextTurn());
-    return Promise.all([paused.then(pay("Ann")), ctx.signal("go").then(pay("Bob"))]);
+    return Promise.all([paused.then(pay("Ann")), ctx.signal("go").then(pay("Bob"))]).then(() => order);
   });
   await reaches(run, "suspended");
   await run.signal("go");
@@ -263,8 +253,8 @@ test("in a replay, a result does not overtake the outside work that it followed"
 test("in a replay, a result does not overtake a request on a shared connection", async () => {
   const socket = (await sharedConnection()).on("data", () => {});
   const run = await startAlone("pooled", (ctx) => {
-    const pay = (who: string) => () => ctx.step("pay", () => who);
-    return Promise.all([askOften(socket).then(pay("Ann")), ctx.signal("go").then(pay("Bob"))]);
+    const { pay, order } = payments(ctx);
+    return Promise.all([askOften(socket).then(pay("Ann")), ctx.signal("go").then(pay("Bob"))]).then(() => order);
   });
   await reaches(run, "suspended");
   await run.signal("go");

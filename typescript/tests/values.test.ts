@@ -1,6 +1,6 @@
-import { type Handle, PlanBuilder, task } from "hive-orchestration";
 import { expect, expectTypeOf, test } from "vitest";
 import { z } from "zod";
+import { newPlan, task, workflow } from "./declared.js";
 import { sharedNode, work } from "./scene.js";
 
 const { client } = await sharedNode();
@@ -31,7 +31,7 @@ test("payloads and results pass through unchanged", async () => {
 });
 
 test("steps and children pass values through unchanged, live and on replay", async () => {
-  const relay = task("relay", async (value: unknown, ctx) => ctx.call(echo, await ctx.step("keep", () => value)));
+  const relay = workflow("relay", async (value: unknown, ctx) => ctx.call(echo, await ctx.step("keep", () => value)));
   await work([echo, relay], { replayAlways: true });
   expect(exactly(await Promise.all(VALUES.map((value) => relay.run(value))))).toEqual(exactly(VALUES));
 });
@@ -39,7 +39,7 @@ test("steps and children pass values through unchanged, live and on replay", asy
 test("items and the steps of plans pass values through unchanged", async () => {
   await work([echo]);
   expect(exactly(await (await echo.submitArray(JSON_VALUES)).result())).toEqual(exactly(JSON_VALUES));
-  const plan = new PlanBuilder("values");
+  const plan = newPlan("values");
   const value = { ...JSON.parse('{"__proto__": [1]}'), large: 2n ** 63n + 1n, text: `$\{{ 1 }}` };
   const last = plan.call(echo, [plan.call(echo, value), plan.map(echo, [value])]);
   expect(exactly(await (await client.submitPlan(plan)).result({ step: last }))).toEqual(exactly([value, [value]]));
@@ -118,11 +118,11 @@ test("the types say what a caller gets", async () => {
   const stamp = task("stamp", async ({ id }: { id: number }) => ({ id, at: new Date(0) }));
   await work([stamp]);
   const handle = await stamp.submit({ id: 1 });
-  expectTypeOf(handle).toEqualTypeOf<Handle<{ id: number; at: string }>>();
+  expectTypeOf(handle.result).returns.resolves.toEqualTypeOf<{ id: number; at: string }>();
   expectTypeOf(nextDay.run).returns.resolves.toEqualTypeOf<Date>();
   expectTypeOf(task<string, number>("declared").run).returns.resolves.toEqualTypeOf<number>();
   expect(await handle.result()).toEqual({ id: 1, at: "1970-01-01T00:00:00.000Z" });
-  const plan = new PlanBuilder("typed");
+  const plan = newPlan("typed");
   const first = plan.call(stamp, { id: 1 });
   plan.call(stamp, { id: first.get("id") });
   // @ts-expect-error: `at` is a string

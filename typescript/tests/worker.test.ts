@@ -1,15 +1,16 @@
 import { once } from "node:events";
-import { type Api, Client, TaskError, TaskStoppedError, task, Worker } from "hive-orchestration";
+import { type Api, Client, TaskError, TaskStoppedError, Worker } from "hive-orchestration";
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { Outbox, Report } from "../src/reports/outbox.js";
 import { Reporter } from "../src/reports/reporter.js";
-import { gate, ownNode, reaches, sharedNode, work } from "./scene.js";
+import { task, workflow } from "./declared.js";
+import { gate, newApp, ownNode, reaches, sharedNode, work } from "./scene.js";
 
 const { client, warnings } = await sharedNode();
 
 test("an error is retried, and its stack reaches the caller and the task's log", async () => {
   class BillingError extends Error {}
-  const bill = task("bill", { maxAttempts: 2, backoff: 1 }, function charge() {
+  const bill = task("bill", { maxAttempts: 2, backoff: "1ms" }, function charge() {
     throw new BillingError("no funds \ud800", { cause: new Error("the bank") });
   });
   await work([bill]);
@@ -31,8 +32,8 @@ test("TaskError and retryIf decide about retries", async () => {
     text: "thrown",
     none: null,
   };
-  const config = { maxAttempts: 2, backoff: 1, retryIf: (error: unknown) => !(error instanceof RangeError) };
-  const fail = task("fail", config, (kind: string) => {
+  const retryIf = (error: unknown) => !(error instanceof RangeError);
+  const fail = task("fail", { maxAttempts: 2, backoff: "1ms", retryIf }, (kind: string) => {
     throw kind === "later" ? new TaskError("busy", { retryAfter: "1h" }) : errors[kind as keyof typeof errors];
   });
   await work([fail]);
@@ -57,7 +58,8 @@ test("a short attempt has the run time that its worker measured", async () => {
   const { schedule } = await client.getSchedule("brief");
   expect(schedule?.status?.last_finished?.duration_ms).toBeGreaterThanOrEqual(3);
 
-  await client.definePlan({ file: { name: "brief.yaml", text: "{name: brief, steps: [{name: a, type: brief}]}" } });
+  const text = "{edition: 2028, name: brief, steps: [{name: a, type: brief}]}";
+  await client.definePlan({ file: { name: "brief.yaml", text } });
   await (await client.runDefinition("brief")).result();
   const { runs } = await client.request<Api.ListDefinitionRunsResponse>("GET", "/definitions/brief/runs", {
     query: { with_steps: true },
@@ -180,9 +182,9 @@ test("retries, schedules, definitions and calls warn of a request that no worker
   warnings.length = 0;
   await handle.retry();
   await client.setSchedule("unheld", { every: "24h" }, { task: needing(2) });
-  const text = "name: unheld\nsteps: [{name: big, run: 'true', resources: {fpgas: 3}}]";
+  const text = "edition: 2028\nname: unheld\nsteps: [{name: big, run: 'true', resources: {fpgas: 3}}]";
   await client.definePlan({ file: { name: "unheld.yaml", text } });
-  const caller = task("caller", (_, ctx) => ctx.call(needing(4)));
+  const caller = workflow("caller", (_, ctx) => ctx.call(needing(4)));
   await work([caller]);
   await reaches(await caller.submit(), "suspended");
   expect(warnings.map((line) => /no known worker offers fpgas=(\d)/.exec(line)?.[1])).toEqual(["1", "2", "3", "4"]);
@@ -215,7 +217,9 @@ test.each(offers)("a task waits for an abandoned attempt's %o", async (pools) =>
 
 test("an idle worker exits, and has the name that hivectl scale gave it", async () => {
   vi.stubEnv("HIVE_WORKER_NAME", "scaled-1");
-  const worker = await work([task("nothing", () => {})], { idleExit: 50 });
+  const worker = newApp({ idleExit: "50ms" });
+  worker.task("nothing", () => {});
+  await worker.start();
   await worker.wait();
   expect([worker.name, process.env.HIVE_WORKER_NAME]).toEqual(["scaled-1", undefined]);
   const state = () => client.request("GET", "/workers", { query: { name: "scaled-1" } });

@@ -1,9 +1,9 @@
 import { once } from "node:events";
 import { type Context, type StepFailed, TaskError } from "hive-orchestration";
 import { describe, expect } from "vitest";
-import { echo, flows, hang, listener, nameOf, outcomes } from "./flows.js";
+import { echo, flows, hang, listener, nameOf, outcomes, skipLateMinute } from "./flows.js";
 import { shortOnlyIf, test } from "./run_length.js";
-import { gate, reaches, sharedNode } from "./scene.js";
+import { bugOf, gate, reaches, sharedNode } from "./scene.js";
 
 const { client } = await sharedNode();
 
@@ -30,7 +30,7 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
         await timedOut.opened;
         return signal.aborted;
       };
-      const limited = ctx.step("slow", slow, { timeout: 20, maxAttempts: 2 });
+      const limited = ctx.step("slow", slow, { timeout: "20ms", maxAttempts: 2 });
       return await Promise.all([limited.catch((error: StepFailed) => error.errorType), ctx.step("beside", beside)]);
     });
     expect([await run.result(), reasons]).toEqual([
@@ -39,18 +39,16 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
     ]);
   });
 
-  test("a step that returns a value although it has timed out does not run again", async () => {
+  test("a step that returns a value after it has noticed its timeout runs again", async () => {
     let runs = 0;
-    const run = await start((ctx) =>
-      ctx.step("late", () => once(ctx.abortSignal, "abort").then(() => ++runs), { timeout: 1 }),
-    );
-    expect(await run.result()).toBe(1);
-    expect(await run.logs()).toContain("the step late has returned a value after ctx.abortSignal aborted");
+    const late = (ctx: Context) => (++runs > 1 ? "whole" : once(ctx.abortSignal, "abort").then(() => "partial"));
+    const run = await start((ctx) => ctx.step("late", () => late(ctx), { timeout: "1ms" }));
+    expect([await run.result(), runs]).toEqual(["whole", 2]);
   });
 
   test("a step that overruns its timeout without reading its signal keeps its result, with a warning", async () => {
     const outlast = () => once(AbortSignal.timeout(1), "abort").then(() => "whole"); // equal timers fire in order
-    const run = await start((ctx) => ctx.step("deaf", outlast, { timeout: 1 }));
+    const run = await start((ctx) => ctx.step("deaf", outlast, { timeout: "1ms" }));
     expect([await run.result(), await run.logs()]).toEqual(["whole", expect.stringContaining("exceeded its timeout")]);
   });
 
@@ -111,7 +109,7 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
     expect(await run.result()).toEqual(["kept", "TaskCanceledError"]);
   });
 
-  test.each(["workflow", "task"] as const)("a cancel passes a shield by, and reaches a %s after it", async (type) => {
+  test("a cancel passes a shield by, and reaches the workflow after it", async () => {
     const [begun, canceled] = [gate(), gate()];
     const done: unknown[] = [];
     const run = await start(async (ctx) => {
@@ -125,7 +123,7 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
         await ctx.step("tell", () => done.push(word));
       });
       await ctx.step("after", () => done.push("after"));
-    }, type);
+    });
     await begun.opened;
     await run.cancel();
     canceled.open();
@@ -148,10 +146,10 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
     expect(await outcomes(run)).toEqual(["nap canceled", "undo completed"]);
   });
 
-  test("a thenable that a shield returns stays lazy, keeps its methods, and gives a warning", async () => {
+  test("a thenable that a shield returns without a call is a mistake, and stays lazy", async () => {
     const run = await start((ctx) => ctx.shield(() => Object.freeze(lazy(() => ctx.step("undo", () => 1)))).describe());
-    expect([await run.result(), await outcomes(run)]).toEqual(["lazy", []]);
-    expect(await run.logs()).toContain("await it inside the shield");
+    await expect(run.result()).rejects.toThrow("await it inside the shield");
+    expect(await outcomes(run)).toEqual([]);
   });
 
   test("ctx.first starts a lazy thenable without journal calls only once", async () => {
@@ -160,7 +158,7 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
     expect([await run.result(), starts]).toEqual([{ index: 0, value: 1 }, 1]);
   });
 
-  test("a run resumes that has recorded both starts of a lazy thenable, as release 1.2.0 does", async () => {
+  test("a run parks that has recorded both starts of a lazy thenable, as release 1.2.0 does", async () => {
     let payments = 0;
     const pay = (ctx: Context) => ctx.step("pay", () => ++payments);
     const run = await start(async (ctx) => [await pay(ctx), await pay(ctx), await ctx.signal("go")]);
@@ -168,22 +166,21 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
     await reaches(run, "suspended");
     run.deploy(async (ctx) => [await ctx.first([lazy(() => pay(ctx))]), await ctx.signal("go")]);
     await run.signal("go", "on");
-    expect([await run.result(), payments]).toEqual([[{ index: 0, value: 2 }, "on"], 2]);
+    expect([await bugOf(run), payments]).toEqual([expect.stringContaining("has not asked for pay#2"), 2]);
   });
 
   test.each([
-    ["a bare", 2, (thenable: unknown) => thenable],
-    ["a wrapped", 1, (thenable: unknown) => Promise.resolve(thenable)],
-  ])("ctx.first makes the call of %s lazy thenable %i times, and warns of a repeat", async (_, times, wrap) => {
+    ["a bare", (thenable: unknown) => thenable],
+    ["a wrapped", (thenable: unknown) => Promise.resolve(thenable)],
+  ])("ctx.first makes the call of %s lazy thenable once", async (_, wrap) => {
     const run = await start((ctx) => ctx.first([wrap(lazy(() => ctx.step("pay", () => 1)))]));
     await run.result();
-    expect(await outcomes(run)).toHaveLength(times);
-    expect((await run.logs()).includes("repeats its calls")).toBe(times > 1);
+    expect(await outcomes(run)).toEqual(["pay completed"]);
   });
 
-  test("a function in the list of ctx.all gives a warning", async () => {
+  test("a function in the list of ctx.all is a mistake", async () => {
     const run = await start(async (ctx) => (await ctx.all([() => ctx.step("pay", () => 1)])).length);
-    expect([await run.result(), await run.logs()]).toEqual([1, expect.stringContaining("do not call a function")]);
+    await expect(run.result()).rejects.toThrow("do not call a function");
   });
 
   test("a workflow that swallows its cancel starts nothing more, and ends as canceled", async () => {
@@ -194,7 +191,7 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
     await run.waitUntilAsked();
     await run.cancel();
     expect([(await run.ended()).status.state, runs]).toEqual(["canceled", 0]);
-    expect((await run.logs()).match(/cleanup needs ctx.shield/g)).toHaveLength(1);
+    expect((await run.logs()).match(/cleanup needs ctx.undo or ctx.shield/g)).toHaveLength(1);
   });
 
   test("a bug in the cleanup parks the workflow, and the fix completes the cancel", async () => {
@@ -214,7 +211,7 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
     const run = await start((ctx) => {
       const steps = async () => {
         await ctx.call(echo, 1);
-        await ctx.sleep("pause", 1);
+        await ctx.sleep("pause", "1ms");
         await ctx.step("second", () => done.push("second"));
       };
       void ctx.shield(steps).then(() => ctx.step("after", () => done.push("after")));
@@ -227,7 +224,7 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
     let tries = 0;
     const run = await start((ctx) => {
       ctx.step("save", () => (++tries < 3 ? Promise.reject(new Error("busy")) : tries));
-      void ctx.step("hang", hang(ctx)).catch(() => {});
+      ctx.start(() => ctx.step("hang", hang(ctx)).catch(() => {}));
     });
     await run.result();
     expect((await outcomes(run)).sort()).toEqual(["hang withdrawn", "save completed"]);
@@ -242,15 +239,12 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
     await expect(run.result()).rejects.toMatchObject({ errorType: "StepFailed" });
   });
 
-  test("the error of a branch that nobody has awaited fails a workflow, and is logged in a task", async () => {
+  test("the error of a branch that nobody has awaited fails a workflow", async () => {
     const code = async (ctx: Context) => {
       ctx.start(() => Promise.reject(new TaskError("declined", { isRetryable: false })));
       await ctx.step("other", () => 1);
     };
     await expect((await start(code)).result()).rejects.toThrow("declined");
-    const run = await start(code, "task");
-    await run.result();
-    expect(await run.logs()).toMatch(/an error in an unawaited branch was not handled\nTaskError: declined/);
   });
 
   test("a signal that loses against a promise is left for the next wait", async () => {
@@ -292,6 +286,7 @@ describe("with steps that run for long", () => {
   });
 
   test("a body that ignores its timeout or cancel is abandoned, and keeps its key", async () => {
+    skipLateMinute();
     const [begun, ended] = [gate(), gate()];
     const keys: Promise<string>[] = [];
     const run = await start(async (ctx) => {
@@ -301,7 +296,7 @@ describe("with steps that run for long", () => {
         return ended.opened;
       };
       const loser = ctx.start(ctx.step("loser", deaf));
-      const limited = ctx.step("limited", deaf, { timeout: 1, maxAttempts: 1 });
+      const limited = ctx.step("limited", deaf, { timeout: "1ms", maxAttempts: 1 });
       await ctx.step("begun", () => begun.opened);
       loser.cancel();
       return [await loser.result().catch(nameOf), await limited.catch((error: StepFailed) => error.errorType)];
@@ -324,10 +319,10 @@ describe("with steps that run for long", () => {
     const run = await start((ctx) => {
       const mistakes = [
         () => ctx.start(Promise.resolve()).cancel(),
-        () => ctx.start(ctx.sleep("nap", 1)).id(),
+        () => ctx.start(ctx.sleep("nap", "1ms")).id(),
         () => ctx.start(echo).signal("a#b"),
         () => ctx.call(echo, 1, { name: "" }),
-        () => ctx.step("step", () => 1, { timeout: -1 }),
+        () => ctx.step("step", () => 1, { timeout: "-1s" }),
         () => ctx.shield(1 as never),
       ];
       return Promise.all(

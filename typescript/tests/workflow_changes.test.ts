@@ -7,9 +7,10 @@ import type { AddressInfo } from "node:net";
 import { setTimeout as nap } from "node:timers/promises";
 import { promisify } from "node:util";
 import { gzip, gzipSync } from "node:zlib";
-import { type Context, type Handle, TaskError, workflow } from "hive-orchestration";
+import { type Context, type Handle, TaskError } from "hive-orchestration";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { z } from "zod";
+import { workflow } from "./declared.js";
 import { echo, flows, outcomes, type Run, refuse } from "./flows.js";
 import { collect, reaches, sharedNode, work } from "./scene.js";
 
@@ -57,8 +58,8 @@ describe("changed code", () => {
     const changed = await change(calling("a"), calling("b"), "lenient");
     expect([await changed.result(), await changed.logs()]).toEqual([["a"], expect.stringContaining("other arguments")]);
     expect(await changed.logs()).toContain('with onChange: "strict"');
-    const swapped = await change(calling("a"), calling("b", "a"), "failing");
-    await expect(swapped.result()).rejects.toThrow("a call with other arguments has taken the result of the call echo");
+    const swapped = await change(calling("a"), calling("b", "a"), "lenient");
+    expect(await bugOf(swapped)).toContain("a call with other arguments has taken the result of the call echo");
   });
 
   test("a named call can be added before a recorded one", async () => {
@@ -71,34 +72,27 @@ describe("changed code", () => {
     expect(await bugOf(run)).toContain("it returns, but has not asked for echo#2");
   });
 
-  test("a new check that fails a run before its recorded calls parks a workflow, and fails a task", async () => {
+  test("a new check that fails a run before its recorded calls parks a workflow", async () => {
     const checking: Code = () => Promise.reject(new TaskError("no address", { isRetryable: false }));
     const run = await change(calling("a"), checking);
     expect(await bugOf(run)).toContain("it throws no address, but has not asked for echo");
     run.deploy(calling("a"));
     expect(await run.result()).toEqual(["a"]);
-    const plain = await change(calling("a"), checking, "task");
-    await expect(plain.result()).rejects.toThrow(/no address$/);
   });
 
-  test.each(["workflow", "task"] as const)("in a %s, no call takes the entry behind a new guard", async (type) => {
+  test("no call takes the entry behind a new guard", async () => {
     const code = (isGuarded: boolean) => async (ctx: Context) => {
       const early = async () => (isGuarded && (await ctx.changed("v2")) ? "new" : ctx.call(echo, "early"));
       return await Promise.all([early(), ctx.signal("go").then(() => ctx.call(echo, "late"))]);
     };
-    const run = await start(code(false), type);
+    const run = await start(code(false));
     await run.waitUntilAsked("go");
     run.deploy(code(true));
     await run.signal("go");
     expect([await run.result({ timeout: "30s" }), await run.logs()]).toEqual([["early", "late"], ""]);
   });
 
-  test.each([
-    ["workflow", "signal"],
-    ["workflow", "cancel"],
-    ["task", "signal"],
-    ["task", "cancel"],
-  ] as const)("in a %s that a %s wakes, a listener does not overtake false guards", async (type, waking) => {
+  test.each(["signal", "cancel"])("after a %s, a listener does not overtake false guards", async (waking) => {
     const amounts: number[] = [];
     const code = (guards: string[]) => async (ctx: Context) => {
       let price = 100;
@@ -118,7 +112,7 @@ describe("changed code", () => {
         await ctx.step("receipt", () => amounts.push(amount));
       });
     };
-    const run = await start(code([]), type);
+    const run = await start(code([]));
     await run.waitUntilAsked("amend");
     await run.signal("amend", 50);
     await run.waitUntilAsked("go");
@@ -140,7 +134,7 @@ describe("changed code", () => {
 
   test("a rerun may take another way after an approval that is asked again", async () => {
     const run = await start(async (ctx) => {
-      if (!(await ctx.approval("release")).approved) return "rejected";
+      if (!(await ctx.approval("release").catch(() => false))) return "rejected";
       await ctx.step("build", () => 1);
       return await ctx.step("ship", () => "shipped");
     });
@@ -173,13 +167,12 @@ describe("bugs", () => {
     expect((await (await start(code)).ended()).status.state).toBe("failed");
   });
 
-  test.each<[string, Code, unknown, RegExp]>([
-    ["stepKey outside a step", async (ctx) => ctx.stepKey, "", /ctx.stepKey has no value outside a step; read it/],
-    ["a sleep without a time", (ctx) => ctx.sleep("nap", undefined as never), undefined, /time: must be a duration/],
-  ])("%s is a bug in a workflow, but not in a task", async (_, mistake, result, message) => {
+  test.each<[string, Code, RegExp]>([
+    ["stepKey outside a step", async (ctx) => ctx.stepKey, /ctx.stepKey has no value outside a step; read it/],
+    ["a sleep without a time", (ctx) => ctx.sleep("nap", undefined as never), /time: must be a duration/],
+  ])("%s is a bug", async (_, mistake, message) => {
     const code: Code = (ctx) => ctx.step("first", () => 1).then(() => mistake(ctx));
     expect(await bugOf(await start(code))).toMatch(message);
-    expect(await (await start(code, "task")).result()).toBe(result);
   });
 
   test("a bug that the worker detects runs no cleanup", async () => {
@@ -204,8 +197,8 @@ describe("bugs", () => {
   });
 });
 
-test("a stricter schema and a mistake that retryIf does not list park a run, and a listed error fails it", async () => {
-  let [isStrict, error] = [false, new Error("declined")];
+test("a run outlasts a stricter schema, parks at a mistake outside retryIf, and fails at others", async () => {
+  let [isStrict, error] = [false, new TypeError("x is not a function")];
   const input = z.string().refine(() => !isStrict);
   const flow = workflow("picky", { input, retryIf: () => false }, async (_, ctx) => {
     await ctx.signal("go");
@@ -216,9 +209,7 @@ test("a stricter schema and a mistake that retryIf does not list park a run, and
   await run.waitUntilAsked();
   isStrict = true;
   await run.signal("go");
-  expect(await bugOf(run)).toMatch(/^payload/);
-  [isStrict, error] = [false, new TypeError("x is not a function")];
-  await expect.poll(() => bugOf(run)).toMatch(/^TypeError/);
+  expect(await bugOf(run)).toMatch(/^TypeError/);
   error = new Error("declined");
   await expect(run.result()).rejects.toThrow("declined");
 });
@@ -272,124 +263,15 @@ describe("outside work", () => {
     expect([await bugOf(run), await outcomes(run)]).toEqual([expect.stringMatching(/^a timer/), ["first completed"]]);
   });
 
-  test("a task with a repeating timer is suspended with a warning, and survives a change", async () => {
-    const timers: NodeJS.Timeout[] = [];
-    onTestFinished(() => timers.forEach(clearInterval));
-    const beating =
-      (name: string): Code =>
-      (ctx) => {
-        timers.push(setInterval(() => {}, 10));
-        return ctx.step(name, () => name);
-      };
-    const run = await change(beating("old"), beating("new"), "task");
-    expect([await run.result(), await run.logs()]).toEqual(["new", expect.stringContaining("a timer outside steps")]);
-  });
-
-  test("a task with a watchdog timer that has decided no race survives a change", async () => {
-    const timers: NodeJS.Timeout[] = [];
-    onTestFinished(() => timers.forEach(clearTimeout));
-    const watched =
-      (name: string): Code =>
-      async (ctx) => {
-        timers.push(setTimeout(() => {}, 3_600_000));
-        await ctx.step("first", () => 1);
-        return ctx.step(name, () => name);
-      };
-    const run = await change(watched("old"), watched("new"), "task");
-    expect([await run.result(), await run.logs()]).toEqual(["new", expect.stringContaining("has not asked for old")]);
-  });
-
-  test('under "fail", a replay that lets a timer lose against a signal fails before the other branch runs', async () => {
+  test('under "fail", a replay that lets a timer lose against a signal parks before the other branch', async () => {
     const racing = (ms: number) => async (ctx: Context) => {
       await ctx.step(await Promise.race([ctx.signal("paid").then(() => "ship"), nap(ms, "remind")]), () => 1);
       await ctx.signal("never");
     };
-    const run = await start(racing(1), "failing");
+    const run = await start(racing(1), "lenient");
     await run.waitUntilAsked("never");
     run.deploy(racing(1000));
     await run.signal("paid");
-    await expect(run.result()).rejects.toThrow("a timer outside steps may have decided this");
-  });
-
-  test.each(["none", "before", "after"])("a task survives a skipped reminder (sleep: %s)", async (sleep) => {
-    const run = await start(async (ctx) => {
-      const paying = ctx.step("pay", () => nap(600, "paid"));
-      if ((await Promise.race([paying, nap(200, "slow")])) === "slow") {
-        if (sleep === "before") await ctx.sleep("pause", 1);
-        await ctx.step("remind", () => 1);
-      }
-      await paying;
-      if (sleep === "after") await ctx.sleep("pause", 1);
-      await ctx.signal("go");
-      return ctx.step("ship", () => "shipped");
-    }, "task");
-    await run.waitUntilAsked("go");
-    await run.signal("go");
-    expect([await run.result(), await run.logs()]).toEqual(["shipped", expect.stringMatching(/asked for .*remind/)]);
-  });
-
-  test("a replay of an edited task does not wait for its deadline", async () => {
-    const limited =
-      (name: string): Code =>
-      (ctx) =>
-        new Promise((resolve) => {
-          const deadline = setTimeout(resolve, 9000, "late");
-          void ctx
-            .step(name, () => name)
-            .then(resolve)
-            .finally(() => clearTimeout(deadline));
-        });
-    expect(await (await change(limited("old"), limited("new"), "task")).result()).toBe("new");
-  });
-
-  test("a canceled task cleans up before its deadline, although its replay skips a step", async () => {
-    const winners: unknown[] = [];
-    const limited = (isEdited: boolean) => async (ctx: Context) => {
-      if (!isEdited) await ctx.step("old", () => 1);
-      try {
-        await ctx.signal("never");
-      } finally {
-        let deadline: NodeJS.Timeout | undefined;
-        const late = new Promise((resolve) => {
-          deadline = setTimeout(resolve, 9000, "late");
-        });
-        winners.push(await Promise.race([ctx.shield(() => ctx.step("undo", () => "undone")), late]));
-        clearTimeout(deadline);
-      }
-    };
-    const run = await start(limited(false), "task");
-    await run.waitUntilAsked("never");
-    run.deploy(limited(true));
-    await run.cancel();
-    expect([(await run.ended()).status.state, winners]).toEqual(["canceled", ["undone"]]);
-    expect(await run.logs()).toContain("has not asked for old");
-  });
-
-  test("a cancel does not let a task run the other branch of a timer's race", async () => {
-    const racing = (ms: number) => async (ctx: Context) => {
-      const next = await Promise.race([ctx.step("pay", () => nap(ms + 200, "ship")), nap(ms, "refund")]);
-      await ctx.step(next, () => 1);
-      await ctx.approval("close");
-    };
-    const run = await start(racing(1), "task");
-    await reaches(run, "suspended");
-    run.deploy(racing(9000));
-    await run.cancel();
-    const { state, reason_text } = (await run.ended()).status;
-    expect([state, reason_text]).toEqual(["canceled", expect.stringContaining("a timer outside steps may have")]);
-    expect((await outcomes(run)).sort()).toEqual(["close canceled", "pay completed", "refund completed"]);
-  });
-
-  test("a task whose replay lets a timer lose a race fails before the other branch runs", async () => {
-    const racing =
-      (ms: number): Code =>
-      async (ctx) => {
-        const next = await Promise.race([ctx.step("pay", () => nap(ms + 200, "ship")), nap(ms, "refund")]);
-        await ctx.step(next, () => 1);
-        await ctx.sleep("pause", 1);
-      };
-    const run = await change(racing(1), racing(500), "task");
-    await expect(run.result()).rejects.toThrow("a timer outside steps may have decided this");
-    expect(await outcomes(run)).not.toContain("ship completed");
+    expect(await bugOf(run)).toContain("a timer outside steps may have decided this");
   });
 });

@@ -1,7 +1,8 @@
 import { stat } from "node:fs/promises";
-import { type Context, TaskError, workflow } from "hive-orchestration";
+import { type Context, TaskError } from "hive-orchestration";
 import { replay } from "hive-orchestration/testing";
 import { describe, expect } from "vitest";
+import { workflow } from "./declared.js";
 import { flows, listener, nameOf, outcomes, refuse } from "./flows.js";
 import { shortOnlyIf } from "./run_length.js";
 import { sharedNode } from "./scene.js";
@@ -32,16 +33,15 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
     expect([(await run.ended()).status.state, refunds]).toEqual([state, 1]);
   });
 
-  test.each<[string, boolean, (ctx: Context) => unknown]>([
-    ["has failed unawaited", true, (ctx) => ctx.shield(() => ctx.start(refuse))],
-    ["is left running", true, (ctx) => ctx.all([Promise.resolve(ctx.start(listener))])],
-    ["is awaited", false, (ctx) => ctx.call(refuse).catch(nameOf)],
-    ["is canceled", false, (ctx) => ctx.start(listener).cancel()],
-    ["is detached", false, (ctx) => ctx.start(refuse, undefined, { detach: true })],
-  ])("a return warns of a child that %s: %s", async (_, warns, begin) => {
+  test.each<[string, string, (ctx: Context) => unknown]>([
+    ["has failed unawaited", "failed", (ctx) => ctx.shield(() => ctx.start(refuse))],
+    ["is left running", "failed", (ctx) => ctx.all([Promise.resolve(ctx.start(refuse))])],
+    ["is awaited", "completed", (ctx) => ctx.call(refuse).catch(nameOf)],
+    ["is canceled", "completed", (ctx) => ctx.start(listener).cancel()],
+    ["is detached", "completed", (ctx) => ctx.start(refuse, undefined, { detach: true })],
+  ])("after a child that %s, a run that returns has %s", async (_, state, begin) => {
     const run = await start(async (ctx) => void (await begin(ctx)));
-    await run.result();
-    expect((await run.logs()).includes("has not awaited these children")).toBe(warns);
+    expect((await run.ended()).status.state).toBe(state);
   });
 
   test("the failed cleanup of a promise that has lost ctx.first fails the workflow", async () => {
@@ -104,11 +104,10 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
 
   test("a branch that swallows cancels holds up neither the end nor another branch", async () => {
     const run = await start((ctx) => {
-      void (async () => {
+      ctx.start(async () => {
         for (;;) await ctx.signal("next").catch(() => {});
-      })();
-      const refused = ctx.sleep("nap", "1d").catch(() => ctx.step("unshielded", () => 1));
-      void saga(ctx, () => 1, refused);
+      });
+      ctx.start(() => saga(ctx, () => 1, ctx.sleep("nap", "1d").catch(() => ctx.step("unshielded", () => 1))));
     });
     await run.result();
     expect(await outcomes(run)).toEqual(["next withdrawn", "nap withdrawn", "refund completed"]);
@@ -133,8 +132,7 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
 
   test("a replay does not take a child that the run's end has canceled for the run's own cancel", async () => {
     const code = (ctx: Context) => {
-      ctx.start("unserved");
-      return ctx.step("pay", () => 1);
+      return ctx.first([ctx.call("unserved"), ctx.step("pay", () => 1)]).then(({ value }) => value);
     };
     const run = await start(code);
     await expect.poll(() => outcomes(run)).toEqual(["pay completed", "unserved canceled"]);
@@ -155,7 +153,7 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
   test("a restart in an unawaited branch lets the function clean up, and a failure there replaces it", async () => {
     let refunds = 0;
     const code = (refund: () => unknown) => (ctx: Context) => {
-      ctx.start(() => ctx.sleep("round", 1).then(() => ctx.restart(-1)));
+      ctx.start(() => ctx.sleep("round", "1ms").then(() => ctx.restart(-1)));
       return saga(ctx, refund);
     };
     await (await start(code(() => ++refunds))).result();

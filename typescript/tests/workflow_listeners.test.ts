@@ -1,8 +1,9 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { type Context, TaskError, workflow } from "hive-orchestration";
+import { type Context, TaskError } from "hive-orchestration";
 import { replay } from "hive-orchestration/testing";
 import { describe, expect, onTestFinished, vi } from "vitest";
 import { z } from "zod";
+import { workflow } from "./declared.js";
 import { flows, nameOf, outcomes } from "./flows.js";
 import { shortOnlyIf, test } from "./run_length.js";
 import { reaches, sharedNode } from "./scene.js";
@@ -71,22 +72,20 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
     expect(await run.result()).toBe("TypeError");
   });
 
-  test.each([
-    ["workflow", new Error("later"), 1],
-    ["task", new TypeError("later"), 0],
-  ] as const)("a %s can handle %s after suspensions, which log it %i times", async (type, error, times) => {
+  test("a workflow can handle a branch's error after suspensions, which log it once", async () => {
+    const error = new Error("later");
     const names = ["one", "two"];
     const run = await start(async (ctx) => {
       const branch = failLater(ctx, error);
       for (const name of names) await ctx.signal(name);
       return await branch.catch(nameOf);
-    }, type);
+    });
     for (const name of names) {
       await run.waitUntilAsked(name);
       await run.signal(name);
     }
     expect(await run.result()).toBe(error.name);
-    expect((await run.logs()).match(/nobody is awaiting/g) ?? []).toHaveLength(times);
+    expect((await run.logs()).match(/nobody is awaiting/g) ?? []).toHaveLength(1);
   });
 
   test("a cancel reaches a function that races its promise with the listener's result", async () => {

@@ -1,12 +1,13 @@
-// Under edition 2028, a workflow outlasts an outage.
+// A workflow outlasts an outage.
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Handle, Hive, StepFailed, TaskError, TaskFailedError, type WorkflowContext } from "hive-orchestration";
-import { expect, onTestFinished, vi } from "vitest";
+import { type Handle, StepFailed, TaskError, TaskFailedError, type WorkflowContext } from "hive-orchestration";
+import { expect } from "vitest";
+import { skipLateMinute } from "./flows.js";
 import { longTest, test } from "./run_length.js";
 import { bugOf, gate, newApp, reaches, sharedNode } from "./scene.js";
 
 const FAST = { backoff: "1ms", backoffMax: "1ms" } as const;
-const { server, client } = await sharedNode();
+const { client } = await sharedNode();
 
 class Unreachable extends Error {}
 
@@ -20,8 +21,8 @@ function schemaThat(accepts: () => boolean) {
 }
 
 /** An app, and a service that counts its calls by name, and fails them while it is down. */
-function stage(edition: 2027 | 2028 = 2028) {
-  const app = newApp({ edition, slots: 1 });
+function stage() {
+  const app = newApp({ slots: 1 });
   const calls: Record<string, number> = {};
   const count = (name: string) => {
     calls[name] = (calls[name] ?? 0) + 1;
@@ -220,13 +221,8 @@ test.each([false, true])("a failed sibling does not end cleanup in a shield, in 
   expect(calls.mail).toBe(10);
 });
 
-test.each([
-  [2027, "calls", "503"],
-  [2028, "calls", "declined"],
-  [2028, "groups", "declined"],
-  [2028, "branches", "declined"],
-] as const)("in edition %s, a group of %s throws %s, also in a replay", async (edition, form, thrown) => {
-  const { app, step } = stage(edition);
+test.each(["calls", "groups", "branches"] as const)("%s throw the earliest failure in all replays", async (form) => {
+  const { app, step } = stage();
   const caught: string[] = [];
   const flow = app.workflow("order", FAST, async (_, ctx) => {
     const mail = {
@@ -244,7 +240,7 @@ test.each([
   await run.signal("go");
   await run.result();
   expect(caught.length).toBeGreaterThan(1);
-  for (const message of caught) expect(message).toContain(thrown);
+  for (const message of caught) expect(message).toContain("declined");
 });
 
 test("a sibling that has timed out ends a step, unless it has a default", async () => {
@@ -365,9 +361,8 @@ test("a direct call says that the run would park", async () => {
   expect(calls).toEqual({ mail: 10 });
 });
 
-test.each([2027, 2028] as const)("a plain task has one key for all its attempts: %s", async (edition) => {
-  const warnings: string[] = [];
-  const app = newApp({ edition, url: server.url, logger: { warn: (text) => warnings.push(text) } });
+test("a plain task has one key for all its attempts", async () => {
+  const app = newApp();
   const keys: string[][] = [];
   const pay = app.task("pay", FAST, (who: string, ctx) => {
     keys.push([who, ctx.stepKey]);
@@ -377,8 +372,7 @@ test.each([2027, 2028] as const)("a plain task has one key for all its attempts:
   await app.start();
   await payroll.run();
   const distinct = new Set(keys.map(([, key]) => key).filter(Boolean));
-  expect([keys.length, new Set(keys.map(String)).size, distinct.size]).toEqual([6, 3, edition === 2028 ? 3 : 0]);
-  expect(warnings.join().includes("where it is empty before edition 2028")).toBe(edition === 2027);
+  expect([keys.length, new Set(keys.map(String)).size, distinct.size]).toEqual([6, 3, 3]);
 });
 
 test("a child that the deployed code cannot start parks its parent", async () => {
@@ -402,13 +396,12 @@ test.each([
   ["declaration", ""],
 ])("a rehearsal reports an open child that cannot start: %s", async (change, problem) => {
   const deploy = () => {
-    const app = new Hive(`rehearsed-${change}`, { edition: 2028, url: server.url });
+    const app = newApp({}, `rehearsed-${change}`);
     const types = [`rehearsed-${change}.mail`, "billing.charge"]; // another app's type is no finding
     return { app, order: app.workflow("order", (_, ctx) => ctx.all(types.map((type) => ctx.call(type, {})))) };
   };
   const old = deploy();
   await old.app.start();
-  onTestFinished(() => old.app.stop());
   const run = await old.order.submit();
   await reaches(run, "suspended");
   const { app } = deploy();
@@ -416,20 +409,6 @@ test.each([
   else if (change !== "removal") app.task("mail", { input: schemaThat(() => change === "none") }, () => "sent");
   const found = (await app.rehearse()).runs.map(({ taskId, outcome, messages }) => [taskId, outcome, ...messages]);
   expect(found).toEqual(problem ? [[run.id, "bug", expect.stringMatching(`cannot start: .*${problem}`)]] : []);
-});
-
-test("edition 2027 warns of a canceled step that followed a failure", async () => {
-  const { app, step } = stage(2027);
-  const order = app.workflow("order", { backoff: "1h", backoffMax: "1h" }, (_, ctx) =>
-    ctx.step("ship", decline).catch(() => step(ctx, "refund")),
-  );
-  await app.start();
-  const run = await order.submit();
-  await reaches(run, "suspended");
-  await run.cancel();
-  const { status } = await run.ended();
-  expect([status.state, JSON.stringify(status).includes("the cancel has ended")]).toEqual(["canceled", false]);
-  expect(await run.logs()).toContain("the cancel has ended the step refund");
 });
 
 test.each(["saga", "fallback", "plain"])("a cancel names retried work that followed a failure: %s", async (form) => {
@@ -451,12 +430,8 @@ test.each(["saga", "fallback", "plain"])("a cancel names retried work that follo
 });
 
 longTest.each([false, true])("a hung try in an undo block holds up only the undo: %s", async (isDeclined) => {
-  const { setTimeout: setRealTimeout } = globalThis;
-  const skipLateMinute = (callback: () => void, ms: number, ...args: []) =>
-    setRealTimeout(callback, ms === 55_000 ? 0 : ms, ...args);
-  vi.stubGlobal("setTimeout", skipLateMinute);
-  onTestFinished(() => void vi.unstubAllGlobals());
-  const app = newApp({ edition: 2028 });
+  skipLateMinute();
+  const app = newApp();
   const hung = gate();
   const events: string[] = [];
   const charge = async () => {

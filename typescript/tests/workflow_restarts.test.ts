@@ -108,7 +108,7 @@ describe.each([false, true])("with replayAlways %s", (replayAlways) => {
 
   test("a restart in a branch that nobody awaits ends the function, with a warning", async () => {
     const log = await restarts((ctx) => {
-      ctx.start(() => ctx.sleep("round", 1).then(() => ctx.restart(END)));
+      ctx.start(() => ctx.sleep("round", "1ms").then(() => ctx.restart(END)));
       return ctx.signal("never");
     });
     expect(log).toContain("a branch that nobody awaits");

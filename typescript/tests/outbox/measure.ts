@@ -1,8 +1,9 @@
 // Measures the time from a commit to its task's start, and the throughput of one relay. PostgreSQL runs without fsync.
 // In typescript/: HIVED=../build/bin/hived node --import tsx tests/outbox/measure.ts [ROWS]
 import { setTimeout as sleep } from "node:timers/promises";
-import { outbox, setClient, task, Worker } from "hive-orchestration";
+import { outbox, setClient, Worker } from "hive-orchestration";
 import { Server } from "hive-orchestration/testing";
+import { task } from "../declared.js";
 import { startPostgres } from "./postgres.js";
 
 const ROWS = Number(process.argv[2] ?? 50_000);

@@ -3,11 +3,11 @@ import { cpSync, writeFileSync } from "node:fs";
 import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
 import { dirname, join } from "node:path";
-import { text } from "node:stream/consumers";
-import { type Api, Client, type Handle, outbox, type TaskOptions, task, Worker } from "hive-orchestration";
+import { type Api, Client, type Handle, outbox, type TaskOptions, Worker } from "hive-orchestration";
 import pg from "pg";
 import { describe, expect, onTestFinished, vi } from "vitest";
 import { z } from "zod";
+import { task } from "../declared.js";
 import { longTest, test } from "../run_length.js";
 import { collect, gate, newApp, ownNode, sharedNode, temporaryFolder, work } from "../scene.js";
 import { REPOSITORY } from "./postgres.js";
@@ -97,14 +97,6 @@ describe("submit", () => {
     expect(await rows()).toEqual([]);
   });
 
-  test("outside an app, a row that a node will refuse gets a warning", async () => {
-    const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
-    onTestFinished(() => warn.mockRestore());
-    await commit(1, { limits: ["smtp", "smtp"] });
-    expect(warn.mock.calls.join()).toContain("any: the outbox row will be set aside: ");
-    expect(await rows()).toHaveLength(1);
-  });
-
   test("an app's row at the limits is relayed", async () => {
     const ship = newApp().task<unknown>("ship", { maxAttempts: 1000, title: "é".repeat(128), limits: [..."abcdefgh"] });
     for (const input of ["x".repeat((1 << 20) - 2), new Uint8Array(1 << 20)])
@@ -184,7 +176,7 @@ describe("submit", () => {
         ["labels.user", () => outbox.submit(db, double, 1, { labels: { user: 7 as never } })],
         ["context_labels.url", () => outbox.submit(db, app.task("hooked"))],
         ["delay", () => outbox.submit(db, double, 1, { delay: "4000d" })],
-        ["idempotencyKey", () => outbox.submit(db, double, 1, { idempotencyKey: "é".repeat(65) })],
+        ["idempotencyKey", () => outbox.submit(db, "any", 1, { idempotencyKey: "é".repeat(65) })],
         ["key", () => outbox.find(db, "a\0")],
         ["key", () => outbox.discard(db, undefined as never)],
         ["outbox", async () => new Worker({ tasks: [double], outbox: "mysql://127.0.0.1" })],
@@ -275,7 +267,6 @@ describe("a relay", () => {
     ["too few items", 200, { items: [] }, 0],
     ["an item without a task", 200, { items: [{}] }, 0],
     ["a proxy's size limit", 413, "too large", 1],
-    ["an older node", 400, { code: "invalid_argument", field: "[0].outputs[0].is_glob", detail: "unknown field" }, 1],
   ])("keeps a row after %s", async (_, status, body, refusals) => {
     await commit(1);
     const [outcome] = await Promise.allSettled([
@@ -283,24 +274,6 @@ describe("a relay", () => {
     ]);
     expect(outcome.status).toBe(refusals ? "fulfilled" : "rejected");
     expect(await rows()).toMatchObject([{ refusals, due_ms: expect.any(String) }]);
-  });
-
-  test("sends an app's row to an older node without the new fields, unless that would change its payload", async () => {
-    const accepted: unknown[] = [];
-    const refusal = { code: "invalid_argument", field: "[0].retry.fallback_attempts", detail: "unknown field" };
-    const older = await clientOfFake(async (request, response) => {
-      const body = await text(request);
-      if (body.includes("fallback_attempts")) return response.writeHead(400).end(JSON.stringify(refusal));
-      accepted.push(...JSON.parse(body));
-      return response.end(JSON.stringify({ items: [{ task_id: "task-1" }] }));
-    });
-    const scale = newApp().task<number>("scale", { unique: "7" });
-    for (const input of [1, 2]) await transaction((db) => outbox.submit(db, scale, input));
-    await pool.query(`UPDATE hive_outbox SET request = replace(request, '"payload":2', '"payload":2.0')`);
-    await new outbox.Relay(pool, { client: older }).drain();
-    expect(accepted).toMatchObject([{ payload: 1 }]);
-    expect(accepted[0]).not.toHaveProperty("keeps_merged_key");
-    expect(await rows()).toMatchObject([{ error: expect.stringContaining("1.3.0"), due_ms: expect.any(String) }]);
   });
 
   test("logs the age of the oldest row in an outage, and tries the other nodes", async () => {
@@ -409,11 +382,12 @@ describe("the commands", () => {
     for (const name of ["dist", "package.json"]) {
       cpSync(join(REPOSITORY, "typescript", name), join(folder, name), { recursive: true });
     }
-    const program = `import { task, Worker } from "hive-orchestration";
-      const greet = task("greet", () => "hello");
-      const worker = await new Worker({ tasks: [greet], outbox: process.argv[2] }).start();
+    const program = `import { Hive } from "hive-orchestration";
+      const app = new Hive("lone", { edition: 2028, submitTimeout: "1m", outbox: process.argv[2] });
+      const greet = app.task("greet", () => "hello");
+      await app.start();
       console.log(await greet.run());
-      await worker.stop();`;
+      await app.stop();`;
     writeFileSync(join(folder, "main.js"), program);
     const node = (name: string, ...args: string[]) =>
       run(process.execPath, ["--no-global-search-paths", join(folder, name), ...args], { HIVE_URL: server.url });
@@ -466,20 +440,14 @@ describe("rows pass unchanged", () => {
   });
 });
 
-test("an option that needs the order of commits is refused in an app, and warns elsewhere", async () => {
-  const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
-  onTestFinished(() => warn.mockRestore());
+test("an option that needs the order of commits is refused", async () => {
   const publish = newApp().task<number>("publish");
   for (const on_conflict of ["replace", "restart"] as const) {
     const options = { unique: { key: "7", on_conflict } };
     await transaction((db) =>
       expect(outbox.submit(db, publish, 1, options)).rejects.toMatchObject({ field: "unique.on_conflict" }),
     );
-    await commit(1, options);
-    await commit(2, options);
-    expect(warn).toHaveBeenLastCalledWith(expect.stringContaining(`any: unique.on_conflict: "${on_conflict}" can`));
   }
   await transaction((db) => outbox.submit(db, publish, 1, { unique: { key: "7", on_conflict: "reject" } }));
-  expect(warn).toHaveBeenCalledTimes(2);
-  expect(await rows()).toHaveLength(5);
+  expect(await rows()).toHaveLength(1);
 });

@@ -4,10 +4,12 @@ import json
 import sys
 
 import psycopg
-from hive_orchestration import outbox, task
+from hive_orchestration import Hive, outbox
+
+app = Hive("python", edition=2028)
 
 
-@task("from-python")
+@app.task
 def keep(value: object) -> None:
     """No worker runs this; the test reads its payload."""
 

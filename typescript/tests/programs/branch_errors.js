@@ -1,5 +1,7 @@
-// Durable functions whose own errors reject a branch that nothing awaits yet.
-import { TaskError, task, Worker, workflow } from "hive-orchestration";
+// Workflows whose own errors reject a branch that nothing awaits yet.
+import { Hive, TaskError } from "hive-orchestration";
+
+const app = new Hive("errors", { edition: 2028, slots: 4, grace: "1m" });
 
 async function declining(isHandled, ctx) {
   const branch = (async () => {
@@ -7,16 +9,12 @@ async function declining(isHandled, ctx) {
     throw new TaskError("declined", { isRetryable: false });
   })();
   await ctx.step("other", () => 1);
-  await ctx.sleep("pause", 10);
+  await ctx.sleep("pause", "10ms");
   return isHandled ? await branch.catch(() => "handled") : "ignored";
 }
 
+app.workflow("workflow", declining);
 // Its parameters do not show that it takes a context.
-const wrapped = task("wrapped", (...args) => declining(...args));
-const locked = task("locked", async (_, ctx) => {
-  await ctx.step("first", () => 1);
-  await new Promise(() => {});
-});
+app.workflow("wrapped", (...args) => declining(...args));
 
-const tasks = [task("task", declining), workflow("workflow", declining), wrapped, locked];
-await new Worker({ tasks, slots: 4, grace: "1m" }).run();
+await app.run();

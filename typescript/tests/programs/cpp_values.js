@@ -1,12 +1,14 @@
 // The TypeScript side of python/tests/conformance/test_cpp_values.py.
-import { task, Worker, workflow } from "hive-orchestration";
+import { Hive } from "hive-orchestration";
+
+const app = new Hive("typescript", { edition: 2028, slots: 2 });
 
 /** Writes the time as a Date does. */
 const withDate = ({ value, attachment }) => ({ value: { ...value, at: new Date(value.at) }, attachment });
 
-const echo = task("typescript.echo", withDate);
-const flow = workflow("typescript.flow", async (parcel, ctx) =>
-  ctx.call(task("cpp.flow"), withDate(await ctx.call(task("cpp.echo"), parcel))),
+app.task("echo", withDate);
+app.workflow("flow", async (parcel, ctx) =>
+  ctx.call("cpp.flow", withDate(await ctx.call("cpp.echo", parcel))),
 );
 
-await new Worker({ tasks: [echo, flow], slots: 2 }).run();
+await app.run();

@@ -1,11 +1,10 @@
-// Runs a task and a workflow from outside the app, and then tries one of the app's own workflows.
-import { Hive, workflow } from "hive-orchestration";
+// Runs a task, and then tries a workflow.
+import { Hive } from "hive-orchestration";
 
-const plain = workflow("frozen-plain", (_, ctx) => ctx.step("one", () => 1));
-const app = new Hive("frozen", { edition: 2027, tasks: [plain], submitTimeout: "1m" });
+const app = new Hive("frozen", { edition: 2028, submitTimeout: "1m" });
 const two = app.task("two", () => 2);
 await app.start();
-console.log(await plain.run(), await two.run());
+console.log(await two.run());
 await app.stop();
 
 const order = app.workflow("order", () => {});

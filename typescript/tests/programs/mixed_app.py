@@ -5,8 +5,8 @@ import sys
 
 from hive_orchestration import Hive
 
-app = Hive("mixed", edition=2027)
-sender = Hive("mixed", edition=2027)
+app = Hive("mixed", edition=2028)
+sender = Hive("mixed", edition=2028)
 
 
 @app.task

@@ -1,12 +1,14 @@
 // A worker's program for the command `rehearse`. FIRST_STEP changes its code.
-import { Worker, workflow } from "hive-orchestration";
+import { Hive } from "hive-orchestration";
 
 console.log("the program prints this");
 new console.Console(process.stdout).log("and this, with the whole console API");
 
-const order = workflow("order", async (_, ctx) => {
+const app = new Hive("orders", { edition: 2028 });
+
+app.workflow("order", { prefix: false }, async (_, ctx) => {
   await ctx.step(process.env.FIRST_STEP, () => process.exit(7));
   await ctx.signal("go");
 });
 
-await new Worker({ tasks: [order] }).run();
+await app.run();

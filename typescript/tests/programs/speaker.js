@@ -1,9 +1,11 @@
 // A worker whose entity streams its answers. While the file in HOLD exists, an answer stops after its second word.
 import { existsSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
-import { Worker, workflow } from "hive-orchestration";
+import { Hive } from "hive-orchestration";
 
-const speaker = workflow("speaker", { backoff: 1 }, ({ state = { answers: 0 } }, ctx) =>
+const app = new Hive("stage", { edition: 2028, workerName: "speaker", slots: 2, grace: "1m" });
+
+app.workflow("speaker", { prefix: false, backoff: "1ms" }, ({ state = { answers: 0 } }, ctx) =>
   ctx.serve(state, {
     async say(state, words) {
       await ctx.step("answer", async () => {
@@ -17,4 +19,4 @@ const speaker = workflow("speaker", { backoff: 1 }, ({ state = { answers: 0 } },
   }),
 );
 
-await new Worker({ tasks: [speaker], name: "speaker", slots: 2, grace: "1m" }).run();
+await app.run();

@@ -8,17 +8,18 @@ hooks.executionAsyncResource = undefined;
 Object.defineProperty(performance, "nodeTiming", { value: undefined });
 const { bigint } = process.hrtime;
 process.hrtime.bigint = () => bigint() + 3_600_000_000_000n;
-const { Worker, workflow } = await import("hive-orchestration");
+const { Hive } = await import("hive-orchestration");
 
-const order = workflow("order", (_, ctx) =>
+const app = new Hive("hookless", { edition: 2028, grace: "1m", submitTimeout: "1m" });
+const order = app.workflow("order", (_, ctx) =>
   ctx.shield(async () => {
     await nextTurn();
     return await ctx.step("charge", () => nextTurn().then(() => ctx.stepKey));
   }),
 );
-const worker = await new Worker({ tasks: [order], grace: "1m" }).start();
+await app.start();
 const runs = [await order.submit(), await order.submit()];
 const keys = await Promise.all(runs.map((run) => run.result()));
 const [{ is_shielded }] = await runs[0].journal();
 console.log(JSON.stringify({ keys, is_shielded }));
-await worker.stop();
+await app.stop();

@@ -1,7 +1,7 @@
 const { readFileSync } = require("node:fs");
-const { setClient, task, Worker } = require("hive-orchestration");
+const { setClient } = require("hive-orchestration");
 const { Server } = require("hive-orchestration/testing");
-const { answer, double } = require("./tasks.cjs");
+const { answer, app, double } = require("./tasks.cjs");
 
 afterEach(() => jest.useRealTimers());
 
@@ -13,17 +13,16 @@ test("direct calls work with fake timers", async () => {
 });
 
 test("a worker handles bytes and errors from outside Jest's sandbox", async () => {
-  const read = task("read", { maxAttempts: 1 }, (path) => readFileSync(path));
+  const read = app.task("read", { maxAttempts: 1 }, (path) => readFileSync(path));
   const server = await Server.start();
-  const worker = new Worker({ tasks: [answer, double, read], grace: "1m" });
   try {
     setClient(server.client);
-    await worker.start();
+    await app.start();
     expect(await answer.run(20)).toBe(42);
     expect(await read.run(__filename)).toEqual(readFileSync(__filename));
     await expect(read.run("missing")).rejects.toMatchObject({ errorType: "Error" });
   } finally {
-    await worker.stop();
+    await app.stop();
     await server.close();
   }
 });

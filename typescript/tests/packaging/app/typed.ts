@@ -1,9 +1,10 @@
-import { type Client, TaskError, task } from "hive-orchestration";
+import { type Client, Hive, TaskError } from "hive-orchestration";
 import type { Server } from "hive-orchestration/testing";
 
 export const clientOf = (server: Server): Client => server.client;
 export const error = new TaskError("no", { cause: 1 });
-export const greet = task("greet", (name: string) => `hello ${name}`);
+const app = new Hive("typed", { edition: 2028 });
+export const greet = app.task("greet", (name: string) => `hello ${name}`);
 // @ts-expect-error: the name must be a string
 export const wrong = () => greet.invoke(1);
 

@@ -1,24 +1,15 @@
 // What the context's calls do in an app, and the calls undo, send, ask, now and uuid, without a node.
 import { AsyncResource } from "node:async_hooks";
 import { once } from "node:events";
-import {
-  type Context,
-  type DirectMessage,
-  type DirectOptions,
-  Hive,
-  type Schema,
-  type StepFailed,
-  task,
-  workflow,
-  type WorkflowContext,
-} from "hive-orchestration";
+import type { Context, DirectMessage, DirectOptions, Schema, StepFailed, WorkflowContext } from "hive-orchestration";
 import { describe, expect, expectTypeOf, test } from "vitest";
+import { appNamed, task } from "./declared.js";
 import { decline, echo, hang, nameOf, refuse } from "./flows.js";
 import { gate } from "./scene.js";
 
 type Code = (ctx: WorkflowContext) => unknown;
 
-const newApp = () => new Hive("shop", { edition: 2027 });
+const newApp = () => appNamed("shop");
 
 function invoke(code: Code, options?: DirectOptions): Promise<unknown> {
   return newApp().workflow("flow", (_, ctx) => code(ctx)).invoke(undefined, options);
@@ -133,21 +124,9 @@ describe("ctx.undo", () => {
     expect(undone).toEqual(["inner", "outer"]);
   });
 
-  test("in a plain task, finishes although another branch has ended the function", async () => {
-    const stopping = gate();
-    let undos = 0;
-    const plain = task("plain", (_, ctx) => {
-      const slow = () => hang(ctx)().finally(stopping.open);
-      const block = () => Promise.all([ctx.step("slow", slow), ctx.step("pay", decline)]);
-      return Promise.race([ctx.undo("refund", () => ++undos, block), stopping.opened]);
-    });
-    await plain.invoke();
-    expect(undos).toBe(1);
-  });
-
   test("is retried beyond the usual tries, unless it has a limit", async () => {
     const down = () => Promise.reject(new Error("down"));
-    await expect(invoke((ctx) => ctx.undo("refund", down, decline))).rejects.toThrow("would keep its run parked");
+    await expect(invoke((ctx) => ctx.undo("refund", down, decline))).rejects.toThrow("10 times, so the run would park");
     const limited = invoke((ctx) => ctx.undo("refund", down, decline, { maxAttempts: 2 }));
     await expect(limited).rejects.toThrow("the step refund failed");
   });
@@ -187,6 +166,8 @@ describe("a signal and a race", () => {
   const month = (ctx: Context) => ctx.sleep("month", "30d");
   const wrapped: Round = (ctx) => Promise.race([(async () => await ctx.signal("stop"))(), month(ctx)]);
   const native: Round = (ctx) => Promise.race([ctx.signal("stop"), month(ctx)]);
+
+  const LOST_SIGNAL = /the signal stop may be lost|has lost a race (still waits for|has taken) the signal stop/;
 
   /** The signal comes during the second race, or else between the first two. */
   async function subscribe(ctx: Context, round: Round, delay: "45d" | "31d"): Promise<unknown> {
@@ -248,7 +229,7 @@ describe("a signal and a race", () => {
     ["a race by hand", (ctx) => new Promise((end) => [ctx.signal("stop"), month(ctx)].map((one) => one.then(end)))],
   ])("a loser in %s that takes the signal is a bug", async (_, round) => {
     for (const delay of ["45d", "31d"] as const) {
-      await expect(invoke((ctx) => subscribe(ctx, round, delay))).rejects.toThrow("the signal stop may be lost");
+      await expect(invoke((ctx) => subscribe(ctx, round, delay))).rejects.toThrow(LOST_SIGNAL);
     }
   });
 
@@ -268,12 +249,6 @@ describe("a signal and a race", () => {
       return ctx.restart(true);
     });
     expect(await flow.invoke(false)).toBe("restarted");
-  });
-
-  test("outside an app it is a warning", async () => {
-    const logs: string[] = [];
-    await workflow("old", (_, ctx) => subscribe(ctx, native, "45d")).invoke(undefined, { onLog: (t) => logs.push(t) });
-    expect(logs).toEqual([expect.stringContaining("the signal stop may be lost")]);
   });
 
   test.each(["45d", "31d"] as const)("a wait that is raced again gets a signal after %s", async (delay) => {
@@ -323,13 +298,12 @@ test("a wait with a negative duration is due at once", async () => {
   });
   expect(await run).toEqual([7, "SignalTimeoutError", "ApprovalRejectedError", "RequestTimeoutError", 1]);
   await expect(invoke((ctx) => ctx.sleep("nap", "-soon" as never))).rejects.toThrow("time: must be");
-  await expect(workflow("old", (_, ctx) => ctx.sleep("nap", timeout)).invoke()).rejects.toThrow("time: must be");
 });
 
 test("a step gets ten tries, each with its own copy of the arguments", async () => {
   const lengths: number[] = [];
   const spoil = (list: number[]) => Promise.reject(new Error(String(lengths.push(list.push(0)))));
-  await expect(invoke((ctx) => ctx.step("spoil", spoil, { args: [[1]] }))).rejects.toThrow("the step spoil failed");
+  await expect(invoke((ctx) => ctx.step("spoil", spoil, { args: [[1]] }))).rejects.toThrow("has failed 10 times");
   expect(lengths).toEqual(Array(10).fill(2));
 });
 
@@ -451,8 +425,6 @@ test("an entity's input schema must give the same value each time", async () => 
   const input = schemaOf<object>((given) => ({ ...given, id: ++count }));
   const flow = newApp().workflow("flow", { input }, (_, ctx) => ctx.serve({}, { go() {} }));
   await expect(flow.invoke({})).rejects.toThrow("the schema gives another value each time");
-  const released = workflow("old", { input }, (_, ctx) => ctx.serve({ open: true }, { go() {} }, { idle: "1s" }));
-  expect(await released.invoke({})).toEqual({ open: true });
 });
 
 test("a restart must not pass on a value that its schema would transform again", async () => {

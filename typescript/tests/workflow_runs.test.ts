@@ -3,22 +3,13 @@ import { spawn } from "node:child_process";
 import { on, once } from "node:events";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
-import {
-  type Api,
-  Client,
-  type Context,
-  type Handle,
-  Hive,
-  TaskError,
-  task,
-  workflow,
-  type WorkflowContext,
-} from "hive-orchestration";
+import { type Api, Client, type Handle, type Hive, TaskError, type WorkflowContext } from "hive-orchestration";
 import { replay } from "hive-orchestration/testing";
 import { afterAll, beforeAll, describe, expect, onTestFinished } from "vitest";
+import { appNamed, workflow } from "./declared.js";
 import { decline, hang, nameOf, outcomes } from "./flows.js";
 import { longTest, shortOnlyIf, test } from "./run_length.js";
-import { bugOf, childEnv, gate, newApp, ownCluster, reaches, sharedNode, work } from "./scene.js";
+import { bugOf, childEnv, gate, newApp, ownCluster, reaches, sharedNode } from "./scene.js";
 
 type Code = (ctx: WorkflowContext) => unknown;
 
@@ -35,8 +26,7 @@ function defineStock(app: Hive) {
 }
 
 describe.each([false, true])("on one slot, with replayAlways %s", (replayAlways) => {
-  const options = { slots: 1, grace: "1m", submitTimeout: "1m", replayAlways } as const;
-  const app = new Hive(`shop-${replayAlways}`, { edition: 2027, ...options });
+  const app = appNamed(`shop-${replayAlways}`, { slots: 1, replayAlways });
   const test = shortOnlyIf(!replayAlways);
   const codes: Code[] = [];
   const handler = (index: number, ctx: WorkflowContext) => codes[index]?.(ctx);
@@ -359,41 +349,10 @@ describe.each([false, true])("on one slot, with replayAlways %s", (replayAlways)
       await ctx.step("wire", () => Promise.reject(new Error(`try ${++tries}`))).catch(nameOf);
       throw new TaskError(`failure ${++failures}`);
     };
-    const run = await client.submit(twice.type, codes.push(code) - 1, { maxAttempts: 5, backoff: 1 });
+    const run = await client.submit(twice.type, codes.push(code) - 1, { maxAttempts: 5, backoff: "1ms" });
     expect([await stateOf(run), tries, failures]).toEqual(["failed", 2, 2]);
     expect((await run.logs()).match(/(?<=declares )\w+/g)).toEqual(["limits", "runTimeout"]);
   });
-});
-
-test("outside an app, a changed prompt and too many attempts give warnings", async () => {
-  let [prompt, tries] = ["Pay 100?", 0];
-  const payout = workflow("payout", async (_, ctx) => {
-    await ctx.approval("payout", { prompt });
-    return ctx.step("pay", () => ++tries > 4 || Promise.reject(new Error("down")), { maxAttempts: 5000, backoff: 1 });
-  });
-  const worker = await work([payout]);
-  const run = await payout.submit();
-  await reaches(run, "suspended");
-  prompt = "Pay 9000?";
-  expect((await worker.rehearse()).runs).toMatchObject([{ outcome: "warning" }]);
-  expect((await replay(payout, await run.journal())).next).toEqual(["payout"]);
-  await run.approve("payout");
-  expect([await run.result(), await run.logs()]).toEqual([true, expect.stringMatching(/now asks.*at most 1000/s)]);
-});
-
-test("a run that had passed a signal's timeout parks when its function moves into an app", async () => {
-  const code = (_: unknown, ctx: Context) => ctx.signal("early", { timeout: "1ms" }).then(() => ctx.signal("go"));
-  const before = workflow("moving", code);
-  const worker = await work([before]);
-  const run = await before.submit(null);
-  await run.waitUntilAsked("go");
-  await worker.stop();
-  const app = newApp();
-  app.workflow("moving", { prefix: false }, code);
-  expect((await app.rehearse()).runs).toMatchObject([{ outcome: "bug" }]);
-  await app.start();
-  await run.signal("go");
-  expect(await bugOf(run)).toContain("no signal 'early' came in time");
 });
 
 test("an entity's next message gets a new answer from a guard", async () => {
@@ -407,15 +366,6 @@ test("an entity's next message gets a new answer from a guard", async () => {
   await reaches(run, "suspended");
   isNew = true;
   expect(await run.request("look")).toBe(true);
-});
-
-test("a plain task undoes its block at a cancel", async () => {
-  const order = task("order", (_, ctx) => ctx.undo("refund", () => {}, () => ctx.sleep("wait", "1d")));
-  await work([order]);
-  const run = await order.submit();
-  await reaches(run, "suspended");
-  await run.cancel();
-  expect([await stateOf(run), await outcomes(run)]).toEqual(["canceled", ["wait canceled", "refund completed"]]);
 });
 
 longTest("an undo waits for a step that ignores its cancel, also after others are abandoned", async () => {
@@ -435,18 +385,6 @@ longTest("an undo waits for a step that ignores its cancel, also after others ar
     await undone;
   });
   await order.invoke();
-  expect(events).toEqual(["charge", "refund"]);
-});
-
-longTest("an undo waits for a try that ignores its timeout", async () => {
-  const events: string[] = [];
-  const waiting = gate();
-  const charge = () => waiting.opened.then(() => events.push("charge")).then(decline);
-  const order = workflow("slow", (_, ctx) =>
-    ctx.undo("refund", () => events.push("refund"), () => ctx.step("charge", charge, { timeout: 1, maxAttempts: 1 })),
-  );
-  const onLog = (text: string) => text.includes("the undo wait for it") && setImmediate(waiting.open);
-  await expect(order.invoke(undefined, { onLog })).rejects.toThrow("StepTimeout");
   expect(events).toEqual(["charge", "refund"]);
 });
 
