@@ -10,17 +10,9 @@ import { beanstalkd } from "./beanstalkd.js";
 
 const require = createRequire(import.meta.url);
 const dist = `${process.env.BENCH_CHECKOUT ?? "../.."}/typescript/dist`;
-const { Client, Hive, task, Worker } = await import(`${dist}/index.js`);
-const hasEdition = Hive !== undefined && process.env.BENCH_API !== "released";
+const { Client, Hive } = await import(`${dist}/index.js`);
 
-/** An app of the newest edition that the measured checkout has. */
-export function newApp(options) {
-  try {
-    return new Hive("bench", { ...options, edition: 2028 });
-  } catch {
-    return new Hive("bench", { ...options, edition: 2027 });
-  }
-}
+export const newApp = (options) => new Hive("bench", { ...options, edition: 2028 });
 
 const hive = {
   async serve() {
@@ -31,8 +23,8 @@ const hive = {
   },
   async connect(url) {
     const client = new Client({ url });
-    const noop = hasEdition && newApp({ client }).task("noop");
-    const add = (payload) => (hasEdition ? noop.submit(payload) : client.submit("noop", payload));
+    const noop = newApp({ client }).task("noop");
+    const add = (payload) => noop.submit(payload);
     const unfinished = { states: ["queued", "leased", "running"], limit: 1 };
     return {
       add,
@@ -42,9 +34,7 @@ const hive = {
     };
   },
   async work(url, slots, handler) {
-    const options = { client: new Client({ url }), slots };
-    if (!hasEdition) return await new Worker({ ...options, tasks: [task("noop", handler)] }).start();
-    const app = newApp(options);
+    const app = newApp({ client: new Client({ url }), slots });
     app.task("noop", handler);
     return await app.start();
   },
