@@ -25,6 +25,7 @@ POOL = {
     "serviceAccount": {"create": True, "mountToken": True},
 }
 PLAN = """
+edition: 2028
 params:
   word: {secret: true, default: "file:WORD"}
 steps:
