@@ -30,7 +30,8 @@ std::string outcome(const std::string& source, const std::string& names) {
   if (!parsed) return "error";
   test::map_scope scope{names};
   expr::budget cost;
-  return described(parsed->evaluate(scope, cost));
+  const auto what = parsed->evaluate(scope, cost);
+  return !what && what.failure().message.find("never equals") != std::string::npos ? "mixed types" : described(what);
 }
 
 }  // namespace
@@ -38,6 +39,7 @@ std::string outcome(const std::string& source, const std::string& names) {
 TEST_CASE("the conformance cases of CEL pass") {
   std::ifstream file{HIVE_SOURCE_DIR "/tests/core/expr/cel_conformance.txt"};
   int count = 0;
+  int mixed_comparisons = 0;  // unlike CEL, a plan refuses to compare a string with a number or a boolean
   std::string section;
   std::string names = "{}";
   for (std::string line; std::getline(file, line);) {
@@ -51,10 +53,14 @@ TEST_CASE("the conformance cases of CEL pass") {
       if (source.starts_with("text ")) source = read(source.substr(5)).as_string();
       const std::string expected = line.substr(arrow + 5);
       INFO(section << "\n" << line);
-      CHECK(outcome(source, names) == (expected == "error" ? expected : described(read(expected))));
+      if (const std::string found = outcome(source, names); found == "mixed types")
+        ++mixed_comparisons;
+      else
+        CHECK(found == (expected == "error" ? expected : described(read(expected))));
       names = "{}";
       ++count;
     }
   }
   CHECK(count > 600);
+  CHECK(mixed_comparisons == 1);
 }

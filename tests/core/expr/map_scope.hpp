@@ -7,7 +7,8 @@
 
 namespace hive::test {
 
-/// Names from a map. A key may be several names with points between them: the longest one that fits answers.
+/// Names from a map. A key may be several names with points between them: the longest one that fits answers. It
+/// checks comparisons, as the scope of a plan does.
 class map_scope final : public expr::scope {
  public:
   explicit map_scope(std::string_view json = "{}") {
@@ -24,6 +25,7 @@ class map_scope final : public expr::scope {
     }
     return error{errc::not_found, "there is no name '" + path[0] + "'", {}};
   }
+  [[nodiscard]] bool checks_comparisons() const override { return true; }
 
  private:
   expr::value names_;

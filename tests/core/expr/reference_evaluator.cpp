@@ -121,7 +121,15 @@ bool is_macro(const std::string& kind) {
   return kind == "exists" || kind == "all" || kind == "map" || kind == "filter" || kind == "exists_one";
 }
 
+void check_comparable(const json& left, const json& right) {
+  const auto clash = [](const json& text, const json& other) {
+    return text.is_string() && (other.is_number() || other.is_boolean());
+  };
+  if (clash(left, right) || clash(right, left)) throw evaluation_failed{};
+}
+
 json evaluate_pair(const std::string& kind, const json& left, const json& right) {
+  if (kind == "==" || kind == "!=") check_comparable(left, right);
   if (kind == "==") return same(left, right);
   if (kind == "!=") return !same(left, right);
   if (kind == "<") return less(left, right);
@@ -132,6 +140,7 @@ json evaluate_pair(const std::string& kind, const json& left, const json& right)
     if (!right.is_array()) throw evaluation_failed{};
     bool is_there = false;
     for (const json& element : right) is_there |= same(left, element);
+    for (std::size_t i = 0; !is_there && i < right.size(); ++i) check_comparable(left, right[i]);
     return is_there;
   }
   if (kind == "[]") {

@@ -2,6 +2,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "core/expr/json.hpp"
 #include "core/expr/process_template.hpp"
@@ -19,14 +20,20 @@ inline std::string with_templates(std::string text) {
 }
 
 inline std::string run_payload(const std::string& script) {
-  return expr::write_json(expr::map{{"argv", expr::list{"/bin/sh", "-c", with_templates(script)}}});
+  return expr::write_json(expr::map{{"argv", expr::list{"bash", "-c", with_templates(script)}}});
 }
 
-inline result<expr::filled_process> fill_with(const std::string& payload, const std::string& value,
-                                              bool is_strict = false) {
+/// Fills the payload as a step of a plan does.
+inline result<expr::filled_process> fill_with(const std::string& payload, const std::string& value) {
   map_scope names{expr::write_json(expr::map{{"v", value}, {"shell", "bash"}})};
   expr::budget cost;
-  return expr::fill_process_template(payload, names, cost, is_strict);
+  return expr::fill_process_template(payload, names, cost, /*is_strict=*/true, /*splits_lists=*/true);
+}
+
+/// Checks the payload as the submit of a plan does. `sample` has the type of `v`.
+inline result<std::vector<expr::code_risk>> check_at_submit(const std::string& payload,
+                                                            const expr::value& sample = "") {
+  return expr::check_strict_process_template(payload, [&](const auto&) { return sample; });
 }
 
 inline std::string script_of(const expr::filled_process& filled) {

@@ -87,9 +87,8 @@ std::string strict_payload(const std::string& script) {
   return *expr::with_strict_shell(run_payload(literal_prelude + script));
 }
 
-/// `sample` has the type of `v`.
 bool passes_submit(const std::string& script, const expr::value& sample = "") {
-  return expr::check_strict_process_template(strict_payload(script), [&](const auto&) { return sample; }).has_value();
+  return check_at_submit(strict_payload(script), sample).has_value();
 }
 
 }  // namespace
@@ -105,7 +104,7 @@ TEST_CASE("in a strict plan, bash gets every value literally, except the two byt
     const std::string source = randomly_nested(randomly_nested(place.script, random), random);
     CAPTURE(seed, source, value);
     REQUIRE(passes_submit(source));
-    const auto filled = fill_with(strict_payload(source), value, /*is_strict=*/true);
+    const auto filled = fill_with(strict_payload(source), value);
     if (value.find_first_of("\x01\x7F") != std::string::npos) {
       CHECK_FALSE(filled);
       continue;
@@ -126,8 +125,8 @@ TEST_CASE("a strict plan takes only an integer where text cannot be kept literal
   CAPTURE(script);
   CHECK_FALSE(passes_submit(script));
   CHECK(passes_submit(script, 0));
-  for (const char* text : {"", "A", "010"}) CHECK_FALSE(fill_with(strict_payload(script), text, /*is_strict=*/true));
-  const auto filled = fill_with(strict_payload(script), "-3", /*is_strict=*/true);
+  for (const char* text : {"", "A", "010"}) CHECK_FALSE(fill_with(strict_payload(script), text));
+  const auto filled = fill_with(strict_payload(script), "-3");
   REQUIRE(filled);
   CHECK(shell_sandbox{"bash"}.run(script_of(*filled)) == "[-3]");
 }
@@ -139,23 +138,21 @@ TEST_CASE("a strict plan refuses a value that would be more than text") {
   CHECK_FALSE(passes_submit(script));
 }
 
-TEST_CASE("a value in an array inside a command substitution arrives unchanged, with and without strict") {
-  const bool is_strict = GENERATE(true, false);
+TEST_CASE("a value in an array inside a command substitution arrives unchanged") {
   const std::string value = GENERATE("it's", "a\\;b", "\\'");
-  const auto filled =
-      fill_with(strict_payload(R"(y=$(l=(@V '@V' @Q); p "${l[@]}"); printf %s "$y")"), value, is_strict);
+  const auto filled = fill_with(strict_payload(R"(y=$(l=(@V '@V' @Q); p "${l[@]}"); printf %s "$y")"), value);
   REQUIRE(filled);
   CHECK(shell_sandbox{"bash"}.run(script_of(*filled)) == join(split("[@][@][@]", '@'), value));
 }
 
 TEST_CASE("raw() is code in a strict plan, and the values after it stay literal") {
-  const auto filled = fill_with(strict_payload("p ${{ raw(v) }} @V\""), "$A \"b", /*is_strict=*/true);
+  const auto filled = fill_with(strict_payload("p ${{ raw(v) }} @V\""), "$A \"b");
   REQUIRE(filled);
   CHECK(shell_sandbox{"bash"}.run(script_of(*filled)) == "[1][b $A \"b]");
-  CHECK(fill_with(run_payload("${{ raw(v) }}"), "a b", /*is_strict=*/true));
+  CHECK(fill_with(run_payload("${{ raw(v) }}"), "a b"));
   for (const std::string& payload : {run_payload("@V"), std::string{R"({"argv": "${{ ['sh', '-c', 'p ' + v] }}"})"},
                                      with_templates(R"({"argv": ["ssh", "host", "ls @V"]})")})
-    CHECK_FALSE(fill_with(payload, "a b", /*is_strict=*/true));
+    CHECK_FALSE(fill_with(payload, "a b"));
 }
 
 }  // namespace hive::test

@@ -1,11 +1,9 @@
 #include "core/expr/process_template.hpp"
-#include "base/syntax_scope.hpp"
 
 #include <tuple>
 
 #include <catch2/catch.hpp>
 
-#include "base/edition.hpp"
 #include "tests/core/expr/shell/filled_shell.hpp"
 
 namespace hive::test {
@@ -16,73 +14,40 @@ std::string filled_run(const std::string& script, const std::string& value) {
   return filled ? script_of(*filled) : filled.failure().message;
 }
 
-/// The programs that could run the value, with "?" for one that it chooses itself.
+/// The programs that could run the value, with "?" for one that it chooses itself. "refused" if a shell could.
 std::string risks_of(const std::string& payload) {
-  const auto risks = expr::check_process_template(payload);
-  if (!risks) return risks.failure().message;
+  const auto risks = check_at_submit(payload);
+  if (!risks) return "refused";
   std::string programs;
   for (const expr::code_risk& risk : *risks) {
-    if (!risk.references.empty() && !risk.is_only_expanded) programs += risk.program.empty() ? "?" : risk.program;
+    if (!risk.references.empty()) programs += risk.program.empty() ? "?" : risk.program;
   }
   return programs;
 }
 
 }  // namespace
 
-TEST_CASE("a value without shell syntax is pasted unchanged") {
-  const auto [script, value] = GENERATE(table<std::string, std::string>({
-      {"make @V", "-j4 --keep-going all"},
-      {"ls @V", "*.txt ~/a? {b,c}"},
-      {"ls @V", "$HOME/out ${TMPDIR}/x"},
-      {"grep @V f", "-e 'a;b' -e \"c|d\" e\\;f"},
-      {"echo @V", "issue#5"},
-      {"echo @V", ""},
-      {"echo @V\necho b", "a\n"},
-      {"echo \"@V\"", "a; b > c\nit's \\\"d\\\" $HOME 5$"},
-      {"echo '@V'", "$(a) `b` \"c\" \\"},
-      {"export X=@V", "a b"},
-      {"cat <<EOF\n@V\nEOF", "it's \"a\"; b\n EOF"},
-      {"cat <<'EOF'\n@V\nEOF", "$(a) `b` \\"},
-      {"echo $((@V + 1))", "(2 << 3) * n"},
-      {"echo ${x:-@V} `basename @V`", "a/b c"},
-      {"@V build", "sudo make"},
-      {"@V", "a; b > c"},
-      {" @V\n", "a | b"},
-  }));
-  CAPTURE(script, value);
-  std::string expected = script;
-  for (std::size_t at = expected.find("@V"); at != std::string::npos; at = expected.find("@V"))
-    expected.replace(at, 2, value);
-  const auto filled = fill_with(run_payload(script), value);
-  REQUIRE(filled);
-  CHECK(script_of(*filled) == expected);
-  CHECK(filled->escaped.empty());
-}
-
-TEST_CASE("a value with shell syntax is passed as text, and reported") {
+TEST_CASE("a value with shell syntax is passed as text") {
   const auto [script, value, expected] = GENERATE(table<std::string, std::string, std::string>({
       {"echo @V", "a; b", "echo 'a; b'"},
       {"echo @V", "a > b", "echo 'a > b'"},
       {"echo @V", "$(a)", "echo '$(a)'"},
       {"echo @V", "${a:=b}", "echo '${a:=b}'"},
-      {"echo @V", "it's", R"(echo 'it'\''s')"},
+      {"echo @V", "it's", R"(echo 'it'"'"'s')"},
       {"rm @V --dry-run", "#x", "rm '#x' --dry-run"},
       {"X=@V make", "1 reboot", "X='1 reboot' make"},
       {"env X=@V make", "1 reboot", "env X='1 reboot' make"},
       {"2>@V make", "log reboot", "2>'log reboot' make"},
       {"echo \"@V\"", R"({"a": 1})", R"(echo "{\"a\": 1}")"},
       {"echo \"@V(a)\"", "$", R"x(echo "\$(a)")x"},
-      {"echo '@V'", "a'b", R"(echo 'a'\''b')"},
+      {"echo '@V'", "a'b", R"(echo 'a'"'"'b')"},
       {"a # @V", "b\nc", "a # b c"},
       {"cat <<EOF\n@V\nEOF", "`a`", "cat <<EOF\n\\`a\\`\nEOF"},
-      {"sh -c 'echo @V'", "a; b", R"(sh -c 'echo '\''a; b'\''')"},
-      {"bash <<'EOF'\necho @V\nEOF", "a; b", "bash <<'EOF'\necho 'a; b'\nEOF"},
   }));
   CAPTURE(script, value);
   const auto filled = fill_with(run_payload(script), value);
   REQUIRE(filled);
   CHECK(script_of(*filled) == expected);
-  CHECK(filled->escaped == std::vector<std::string>{"v"});
 }
 
 TEST_CASE("a here-document gets another end marker if a value contains its own") {
@@ -90,24 +55,12 @@ TEST_CASE("a here-document gets another end marker if a value contains its own")
              Catch::Matchers::Matches("cat <<'EOF'(_[0-9]+)\na\nEOF\nc\nEOF\\1\nb"));
 }
 
-TEST_CASE("raw() and the expression's own strings are code") {
+TEST_CASE("only raw() around the whole expression is code") {
   CHECK(filled_run("a && ${{ raw(v) }}", "b | c") == "a && b | c");
-  CHECK(filled_run("a ${{ v == 'x' ? '> /dev/null' : '' }}", "x") == "a > /dev/null");
-  CHECK(filled_run("a ${{ '> ' + quote(v) }}", "b c") == "a > 'b c'");
-  CHECK(filled_run("a ${{ raw('> ') + v }}", "b") == "a '> b'");
+  CHECK(filled_run("a ${{ v == 'x' ? '> /dev/null' : '' }}", "x") == "a '> /dev/null'");
+  CHECK(filled_run("a ${{ raw('> ' + quote(v)) }}", "b c") == "a > 'b c'");
+  CHECK_THAT(filled_run("a ${{ raw('> ') + v }}", "b"), Catch::Contains("the whole value is one literal word"));
   CHECK(filled_run("a ${{ raw('\"') }}@V\"", "$(b)") == R"x(a "\$(b)")x");
-}
-
-TEST_CASE("at level 20, quote() is refused where no quoting protects a value, and a bare value fails there") {
-  const level_20_syntax_scope level_20{true};
-  const std::string script =
-      GENERATE("echo $((@ + 1))", "((@ > 1))", "a[@]=1", "echo ${a:@}", "echo >&@", "cat <<@\na", "echo $'\\'' @");
-  CAPTURE(script);
-  const std::size_t at = script.find('@') + 1;
-  CHECK_THAT(risks_of(run_payload(std::string{script}.insert(at, "Q"))),
-             Catch::Contains("quote() cannot protect a value"));
-  CHECK_THAT(filled_run(std::string{script}.insert(at, "V"), "a[$(b)]"), Catch::Contains("cannot be quoted"));
-  CHECK(filled_run(std::string{script}.insert(at, "V"), "2") == std::string{script}.replace(at - 1, 1, "2"));
 }
 
 TEST_CASE("a shell is found behind options and wrappers, in a script and on standard input") {
@@ -134,24 +87,24 @@ TEST_CASE("text that no shell reads is not escaped") {
   CHECK_THAT(fill_with(with_templates(payload), "a; b")->payload, Catch::Contains("x a; b"));
 }
 
-TEST_CASE("a value that another program runs as code is a risk") {
+TEST_CASE("a value that another program runs as code is a risk, or is refused") {
   const auto [script, programs] = GENERATE(table<std::string, std::string>({
-      {"eval \"x=@V\"", "eval"},
-      {"eval @Q", "eval"},
-      {"ssh host rm @Q", "ssh"},
+      {"eval \"x=@V\"", "refused"},
+      {"eval @Q", "refused"},
+      {"ssh host rm @Q", "refused"},
       {"python3 -c 'print(\"@V\")'", "python3"},
       {"python3 - <<EOF\n@V\nEOF", "python3"},
-      {"echo @V | sh", "sh"},
-      {"cat <<EOF | sh\na @V\nEOF", "sh"},
-      {"sh -c @Q", "sh"},
-      {"eval \"$(echo @Q)\"", "eval"},
-      {"sh -c \"echo ${x:-@V}\"", "sh"},
-      {"bash <(echo @Q)", "bash"},
-      {"sbatch <<EOF\n@V\nEOF", "sbatch"},
+      {"echo @V | sh", "refused"},
+      {"cat <<EOF | sh\na @V\nEOF", "refused"},
+      {"sh -c @Q", "refused"},
+      {"eval \"$(echo @Q)\"", "refused"},
+      {"sh -c \"echo ${x:-@V}\"", "refused"},
+      {"bash <(echo @Q)", "refused"},
+      {"sbatch <<EOF\n@V\nEOF", "refused"},
       {"a=(@V); [[ -n a && @V ]]; diff <(echo @V) \"$(echo @V)\"", ""},
       {"a && @V b", "?"},
       {"eval ${{ raw(v) }}", ""},
-      {"python3 a.py @V | sort; sh -c 'echo @V'; X=@V a", ""},
+      {"python3 a.py @V | sort; X=@V a", ""},
   }));
   CAPTURE(script);
   CHECK(risks_of(run_payload(script)) == programs);
@@ -163,11 +116,6 @@ TEST_CASE("deep or repeated nesting ends with an error instead of using up the s
   std::string script;
   for (int i = 0; i < 20'000; ++i) script += piece;
   CHECK_FALSE(fill_with(run_payload(script + " @V"), "a; b"));
-}
-
-TEST_CASE("the first edition pastes every value") {
-  const edition_scope stored{edition::first};
-  CHECK(filled_run("echo @V", "a; b") == "echo a; b");
 }
 
 }  // namespace hive::test

@@ -1,4 +1,5 @@
 // Runs random scripts with random values in dash and bash. The values contain only harmless commands.
+#include <cstdint>
 #include <cstdlib>
 #include <random>
 #include <vector>
@@ -14,9 +15,11 @@ namespace {
 
 /// A command that prints `[`, the value, and `]`.
 struct printer {
-  std::string script;         // `@` stands for the value
+  enum effect : std::uint8_t { prints, is_silent, is_refused };
+
+  std::string script;  // `@` stands for the value
+  effect with_value = prints;
   bool shows_quotes = false;  // the result of quote() is printed with its quotation marks
-  bool is_silent = false;     // the value is not printed
 };
 
 const std::vector<printer> printers{
@@ -24,21 +27,21 @@ const std::vector<printer> printers{
     {"printf %s [@]"},
     {"x=@; printf '[%s]' \"$x\""},
     {"printf %s '[@]'"},
-    {"printf %s \"[@]\"", true},
-    {": \"a\nb\" \"c\n@\"; printf %s \"[@]\"", true},
-    {"printf '[%s]' ${unset:-@}"},
-    {"printf %s \"[${unset:-@}]\"", true},
-    {"printf %s \"[${unset:-\"@\"}]\"", true},
-    {"printf [] # it's @", false, true},
-    {"show <<EOF\n[\n@\n]\nEOF", true},
-    {"show <<'EOF'\n[\n@\n]\nEOF", true},
-    {": <<\\A; show <<EOF\n@\nA\n[\n@\n]\nEOF", true},
-    {"case \"@\" in a) ;; *) ;; esac; case a in \"@\") ;; esac; printf []", false, true},
-    {"sh -c 'printf \"[%s]\" @'"},
-    {"sh -c \"printf '[%s]' @\""},
-    {"sh -ec \"printf '[%s]' \"@"},
-    {"sh <<EOF\nprintf '[%s]' @\nEOF"},
-    {"sh <<'EOF'\nprintf %s \"[@]\"\nEOF", true},
+    {"printf %s \"[@]\"", printer::prints, true},
+    {": \"a\nb\" \"c\n@\"; printf %s \"[@]\"", printer::prints, true},
+    {"printf [] # it's @", printer::is_silent},
+    {"show <<EOF\n[\n@\n]\nEOF", printer::prints, true},
+    {"show <<'EOF'\n[\n@\n]\nEOF", printer::prints, true},
+    {": <<\\A; show <<EOF\n@\nA\n[\n@\n]\nEOF", printer::prints, true},
+    {"case \"@\" in a) ;; *) ;; esac; case a in \"@\") ;; esac; printf []", printer::is_silent},
+    {"printf '[%s]' ${unset:-@}", printer::is_refused},
+    {"printf %s \"[${unset:-@}]\"", printer::is_refused},
+    {"printf %s \"[${unset:-\"@\"}]\"", printer::is_refused},
+    {"sh -c 'printf \"[%s]\" @'", printer::is_refused},
+    {"sh -c \"printf '[%s]' @\"", printer::is_refused},
+    {"sh -ec \"printf '[%s]' \"@", printer::is_refused},
+    {"sh <<EOF\nprintf '[%s]' @\nEOF", printer::is_refused},
+    {"sh <<'EOF'\nprintf %s \"[@]\"\nEOF", printer::is_refused},
 };
 
 /// `show` prints a here-document of the form above, without the line ends that frame the value.
@@ -145,7 +148,7 @@ std::string with_marks(std::string script, const char* mark) {
 
 }  // namespace
 
-TEST_CASE("no value runs a command in dash or bash, and an escaped one arrives unchanged") {
+TEST_CASE("no value runs a command in dash or bash, and each arrives unchanged or is refused") {
   const std::string shell = GENERATE("dash", "bash");
   const shell_sandbox sandbox{shell};
   const std::uint64_t first_seed = number_from("HIVE_PROPERTY_SEED", 1);
@@ -158,20 +161,21 @@ TEST_CASE("no value runs a command in dash or bash, and an escaped one arrives u
     const std::string source =
         ": <<'X'\n'\"`$(\nX\n" + maker.wrapped(maker.wrapped(with_marks(print.script, is_quoted ? "Q" : "V")));
     CAPTURE(shell, seed, source, value);
-    const auto filled = fill_with(run_payload(std::string{prelude} + source + "\nprintf .end"), value);
+    // A plan can name a shell that is not bash, such as `busybox sh`, for which dash stands.
+    const std::string code = with_templates(std::string{prelude} + source + "\nprintf .end");
+    const auto filled = fill_with(expr::write_json(expr::map{{"argv", expr::list{shell, "-c", code}}}), value);
+    if (print.with_value == printer::is_refused) {
+      REQUIRE_FALSE(filled);
+      continue;
+    }
     if (!filled) FAIL(filled.failure().message);
     const std::string script = script_of(*filled).substr(prelude.size());
     const std::string output = sandbox.run(std::string{prelude} + script);
     CAPTURE(script, output);
     REQUIRE(sandbox.is_untouched());
-    REQUIRE_THAT(output, Catch::StartsWith("[") && Catch::EndsWith("].end"));
-    // A harmless bare value is still split into words, and loses its own quotes.
-    const bool is_exact =
-        is_quoted || (!filled->escaped.empty() && script.find(value) == std::string::npos &&
-                      print.script.find("sh ") == std::string::npos && print.script.find("<<") == std::string::npos);
     const std::string shown =
         is_quoted && print.shows_quotes ? expr::as_shell_text(value, expr::shell_context::word) : value;
-    if (is_exact || print.is_silent) REQUIRE(output == "[" + (print.is_silent ? "" : shown) + "].end");
+    REQUIRE(output == "[" + (print.with_value == printer::is_silent ? "" : shown) + "].end");
   }
 }
 

@@ -4,7 +4,6 @@
 
 #include <catch2/catch.hpp>
 
-#include "base/syntax_scope.hpp"
 #include "base/text.hpp"
 #include "core/expr/process_words.hpp"
 #include "tests/core/expr/shell/filled_shell.hpp"
@@ -40,13 +39,11 @@ TEST_CASE("a shell that cannot be made to stop is refused") {
   CHECK_FALSE(expr::with_strict_shell(R"({"script": "#!/usr/bin/env -S A='b c' bash\nx"})"));
 }
 
-TEST_CASE("from rules level 21, a value is escaped for a shell behind any launcher") {
+TEST_CASE("a value is escaped for a shell behind any launcher") {
   const std::string launcher = GENERATE(R"("micromamba", "run", "-n", "tools")", R"("conda", "run", "-n", "R")",
                                         R"("bwrap", "--ro-bind", "/", "/")", R"("./own-wrapper")");
   const std::string payload = R"({"script": "wc ${{ v }}", "interpreter": [)" + launcher + R"(, "bash", "-e"]})";
   CHECK_THAT(fill_with(payload, "a;b")->payload, Catch::Contains("wc 'a;b'"));
-  const level_20_syntax_scope older{true};
-  CHECK_THAT(fill_with(payload, "a;b")->payload, Catch::Contains("wc a;b"));
 }
 
 }  // namespace hive::test
