@@ -96,20 +96,6 @@ struct site {
     worker->on(echo.type, [](hive::task_context& task) -> hive::task_outcome { return task.payload(); });
     worker->on(broken.type,
                [](hive::task_context&) -> hive::task_outcome { throw hive::task_error("no paper", false); });
-    worker->on(ask_people.type, [](hive::task_context& task) -> hive::task_outcome {
-      const auto name = hive::decode<std::string>(task.signal("name").value());
-      const hive::durable::answer first = task.approval("first");
-      const hive::durable::answer second = task.approval("second");
-      return hive::encode(name + (first ? " yes " : " no ") + first.data + (second ? " yes " : " no ") +
-                          second.message);
-    });
-    worker->on(stuck.type, [](hive::task_context& task) -> hive::task_outcome {
-      hive::v1::RetryPolicy retry;
-      retry.set_backoff_initial_ms(3'600'000);
-      retry.set_backoff_max_ms(3'600'000);
-      return task.step(
-          "wire", []() -> std::string { throw std::runtime_error("the bank is down"); }, retry);
-    });
     REQUIRE(worker->start());
   }
 
@@ -224,7 +210,20 @@ TEST_CASE("a handle gives the result, or says why there is none") {
 
 TEST_CASE("a handle signals, approves, rejects and resolves") {
   site here;
-  here.start_worker();
+  hive::app_options options = here.node.options();
+  options.replay_always = false;  // each suspension then stands for a wait
+  hive::app server{"server", 2028, options};
+  server.on(ask_people, [](hive::context& ctx) {
+    const auto name = ctx.signal<std::string>("name");
+    const hive::approval_answer first = ctx.approval("first");
+    const hive::approval_answer second = ctx.approval("second");
+    return name + (first ? " yes " : " no ") + first.data + (second ? " yes " : " no ") + second.message;
+  });
+  server.on(stuck, [](hive::context& ctx) {
+    const auto wire = []() -> int { throw std::runtime_error("the bank is down"); };
+    return ctx.step("wire", {.backoff = 1h, .backoff_max = 1h}, wire);
+  });
+  server.start();
   auto events = here.client->subscribe({}).value();
   const auto await = [&](std::string_view name, const std::string& id) {
     hive::v1::TaskEvent seen;

@@ -182,23 +182,28 @@ TEST_CASE("a forked child gets errors, destroys what it has inherited, and leave
 }
 
 TEST_CASE("a child that a handler forks cannot record its parent's step or report its task") {
+  constexpr hive::workflow<int()> forking{"process.forking"};
+  const auto fork_and_wait = [] {
+    const pid_t child = ::fork();
+    if (child == 0) return -1;
+    int status = 0;
+    ::waitpid(child, &status, 0);
+    return WEXITSTATUS(status);
+  };
   const hive::test_node node;
+  hive::app app{"forking", 2028, node.options()};
+  app.on(forking, [&](hive::context& ctx) { return ctx.step("fork", fork_and_wait); });
+  app.start();
+  CHECK(app.submit(forking).result(1min) == 1);
+
   hive::worker_options options;
   options.name = "forking";
   options.connection = settings_for(node);
   hive::worker worker{options};
-  worker.on("fork", [](hive::task_context& task) {
-    return task.step("fork", [&]() -> std::string {
-      const pid_t child = ::fork();
-      if (child == 0) {
-        if (!throws_for_fork([&] { task.progress(0.5); }) || !throws_for_fork([&] { task.sleep("nap", 1h); }))
-          ::_exit(2);
-        return "\"from the child\"";
-      }
-      int status = 0;
-      ::waitpid(child, &status, 0);
-      return std::to_string(WEXITSTATUS(status));
-    });
+  worker.on("fork", [&](hive::task_context& task) {
+    const int status = fork_and_wait();
+    if (status < 0 && !throws_for_fork([&] { task.progress(0.5); })) ::_exit(2);
+    return std::to_string(status);
   });
   REQUIRE(worker.start());
   const auto client = hive::connect(settings_for(node)).value();

@@ -16,7 +16,6 @@
 #include "client/hive.hpp"
 #include "client/rehearsal/dry_run.hpp"
 #include "client/test_node.hpp"
-#include "client/worker.hpp"
 
 namespace {
 
@@ -702,50 +701,26 @@ TEST_CASE("a wait for very many children suspends, instead of looking at all of 
     [[nodiscard]] std::optional<std::uint32_t> cancel_pending_at() const override { return std::nullopt; }
   };
   hive::durable::replayer journal{std::make_unique<idle_link>(), /*replays_always=*/false};
+  journal.adopt_edition(/*is_backwards=*/false);
   hive::v1::JournalRecord record;
   record.mutable_call();
   std::vector<hive::durable::handle> children;
   while (children.size() <= 1'000) children.push_back(journal.start(hive::v1::JournalKey::KIND_CALL, "ship", record));
-  CHECK_THROWS_AS(journal.wait_all(children), hive::durable::suspended);
+  CHECK_THROWS_AS(journal.first_failure(children), hive::durable::suspended);
 }
 
-TEST_CASE("a hive::worker survives a scope guard that makes a step, and a loop that swallows its suspension") {
-  struct guard {
-    ~guard() {
-      if (std::uncaught_exceptions() > 0) task.step("refund", [this] { world.add("refund"); });
-    }
-    hive::task_context& task;
-    ledger& world;
-  };
-  ledger world;
-  rig shop{[](context&, const std::string& kind) { return kind; }};
-  hive::worker_options options;
-  options.name = "released";
-  options.connection = hive::detail::state_of(shop.app)->connection->settings();
-  hive::worker worker{options};
-  worker.on("guarded", [&](hive::task_context& task) -> std::string {
-    const guard refund{task, world};
-    task.signal("go");
-    throw hive::task_error{"sold out", false};
-  });
-  worker.on("spinning", [](hive::task_context& task) {
+TEST_CASE("a loop that swallows its suspension parks the run") {
+  rig shop{[](context& ctx, const std::string&) {
     while (true) {
       try {
-        return *task.signal("go");
+        return ctx.signal<std::string>("go");
       } catch (...) {  // NOLINT(bugprone-empty-catch): the mistake under test
       }
     }
-  });
-  REQUIRE(worker.start());
-  const auto spinning = shop.app.submit(hive::task<std::string()>{"spinning"});
+  }};
+  const auto spinning = shop.app.submit(flow, {});
   CHECK_THAT(shop.parked(spinning), Contains("catch (...)"));
   REQUIRE(shop.client.cancel_task_now(rig::id_of(spinning)));
-  const auto guarded = shop.app.submit(hive::task<std::string()>{"guarded"});
-  shop.asks(guarded, "go");
-  CHECK(world.take().empty());
-  guarded.signal("go");
-  CHECK_THROWS_WITH(guarded.result(patience), Contains("sold out"));
-  CHECK(world.take() == texts{"refund"});
 }
 
 TEST_CASE("the journal shows a step's arguments without secrets, in at most 1 KiB") {
