@@ -408,6 +408,8 @@ class TaskFunction(Generic[P, Returned, Result]):
         task_type = "" if self.is_default_type else self._name
         urls = self._client.settings.urls if self._client else ()
         state = {name: vars(self)[name] for name in ("call_name", "submit_timeout") if vars(self)[name]} or None
+        if self._app and self.submit_timeout is None:  # or the copy would get the app's default
+            state = {**(state or {}), "submit_timeout": None}
         of_app = {"_app": self._app, "prefix": self._has_prefix} if self._app else {}
         return _unpickled, (source, task_type, {**self.options, **self._own_options, **of_app}, urls), state
 
