@@ -43,13 +43,7 @@ def join(function: Function, specs: Sequence[Spec]) -> list[Handle[Any]] | None:
     aliases: Sequence[str] = _transactions_to_join()
     if not aliases or not specs:
         return None
-    home, aliases = choose_outbox(aliases)
-    if not home:
-        reason = "the outbox needs a writable PostgreSQL or SQLite database in which migrate has created its table"
-        raise _refusal(function, aliases[0], reason)
-    if len(aliases) > 1:  # no row can depend on two commits
-        raise _refusal(function, home, f"transactions are open on both {aliases[0]!r} and {aliases[1]!r}")
-    ids, rows = zip(*(_row_of(function, spec, home) for spec in specs), strict=False)
+    home, ids, rows = _checked_rows(function, specs, aliases)
     if tasks.submit_hook is not None:
         return [function.submit_spec(json.loads(request)) for _, request in rows]
     for row in rows:
@@ -73,6 +67,10 @@ async def join_async(function: Function, specs: Sequence[Spec]) -> list[Handle[A
     if joins or getattr(AsyncToSync.executors, "current", None):  # a warning is not worth a thread for every call
         with suppress(RuntimeError):  # this asyncio task has outlived its blocking caller, and so its transaction
             aliases = await sync_to_async(_transactions_to_join)()
+    if aliases and joins and specs and tasks.submit_hook is not None:
+        # In the thread of sync_to_async, a workflow's async step could not call sync_to_async itself.
+        _, _, rows = await sync_to_async(_checked_rows)(function, specs, aliases)
+        return [await function.submit_spec_async(json.loads(request)) for _, request in rows]
     if aliases and joins:
         handles: list[Handle[Any]] | None = await sync_to_async(join)(function, specs)
         return handles
@@ -87,6 +85,20 @@ async def join_async(function: Function, specs: Sequence[Spec]) -> list[Handle[A
 def _transactions_to_join() -> list[str]:
     """An eager task runs inside its caller's transaction, which it would not have on a worker."""
     return [] if tasks.submit_hook is not None and context_for_call().task_id else atomic_aliases()
+
+
+def _checked_rows(
+    function: Function, specs: Sequence[Spec], aliases: Sequence[str]
+) -> tuple[str, Sequence[str], Sequence[tuple[str, str]]]:
+    """The database whose outbox takes the calls, the ids of their handles, and their rows."""
+    home, aliases = choose_outbox(aliases)
+    if not home:
+        reason = "the outbox needs a writable PostgreSQL or SQLite database in which migrate has created its table"
+        raise _refusal(function, aliases[0], reason)
+    if len(aliases) > 1:  # no row can depend on two commits
+        raise _refusal(function, home, f"transactions are open on both {aliases[0]!r} and {aliases[1]!r}")
+    ids, rows = zip(*(_row_of(function, spec, home) for spec in specs), strict=False)
+    return home, ids, rows
 
 
 def _row_of(function: Function, spec: Spec, home: str) -> tuple[str, tuple[str, str]]:
