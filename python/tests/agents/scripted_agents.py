@@ -7,8 +7,9 @@ from contextlib import contextmanager
 from pydantic_ai import Agent
 from pydantic_ai.messages import ModelResponse, TextPart, ToolCallPart
 from pydantic_ai.models.function import DeltaToolCall, FunctionModel
+from unprefixed import workflow
 
-from hive_orchestration import Context, StreamView, Worker, workflow
+from hive_orchestration import Context, StreamView, Worker
 from hive_orchestration.pydantic_ai import HiveDurability
 
 SECONDS = 60

@@ -5,9 +5,10 @@ import uuid
 
 import pytest
 from pydantic_ai.durable_exec.conformance import DurableEngineSuite, EngineRun
+from unprefixed import workflow
 from waiting_for import eventually
 
-from hive_orchestration import Context, Worker, get_task, workflow
+from hive_orchestration import Context, Worker, get_task
 from hive_orchestration.pydantic_ai import HiveDurability
 
 SECONDS = 60

@@ -19,6 +19,7 @@ from pydantic_ai.models.test import TestModel
 from pydantic_ai.toolsets import DynamicToolset, FunctionToolset
 from run_length import long_case
 from scripted_agents import SECONDS, Script, agent_of, asking, result_of, running, stream_of, tool_results
+from unprefixed import workflow
 from waiting_for import eventually
 
 from hive_orchestration import (
@@ -31,8 +32,8 @@ from hive_orchestration import (
     current_context,
     get_client,
     get_task,
-    workflow,
 )
+from hive_orchestration.durable.drivers.places import in_step
 from hive_orchestration.pydantic_ai import HiveDurability
 
 pytestmark = pytest.mark.usefixtures("node")
@@ -65,16 +66,19 @@ def cancel_and_undo(agent, started, effects):
 
 
 @pytest.mark.parametrize("is_dynamic", [False, long_case(True)])
-@pytest.mark.parametrize(("result", "outcome"), [("booked", "completed"), (None, "canceled")])
-def test_a_cancel_waits_for_a_plain_tool(is_dynamic, result, outcome):
+@pytest.mark.parametrize(("notices", "outcome"), [(False, "completed"), (True, "canceled")])
+def test_a_cancel_waits_for_a_plain_tool(is_dynamic, notices, outcome):
     started, effects = threading.Event(), []
 
     def book():
         started.set()
-        eventually(lambda: current_context().is_canceled, "the cancel has arrived", SECONDS)
+        step = in_step.get()  # its private flag can be read without noticing the cancel
+        eventually(
+            lambda: current_context().is_canceled if notices else step._is_canceled, "the cancel has arrived", SECONDS
+        )
         time.sleep(0.3)
         effects.append("returned")
-        return result
+        return "booked"
 
     assert cancel_and_undo(calling(book, is_dynamic=is_dynamic), started, effects) == outcome
     assert effects == ["returned", "undone"]

@@ -14,9 +14,10 @@ from pydantic_ai.capabilities import AbstractCapability, HandleDeferredToolCalls
 from pydantic_ai.messages import ImageUrl, ModelRequest, SystemPromptPart
 from pydantic_ai.models.function import FunctionModel
 from scripted_agents import SECONDS, Script, agent_of, result_of, running, tool_results
+from unprefixed import workflow
 from waiting_for import eventually
 
-from hive_orchestration import Context, Worker, get_task, workflow
+from hive_orchestration import Context, Worker, get_task
 from hive_orchestration.pydantic_ai import HiveDurability, resolve_external_event
 
 pytestmark = pytest.mark.usefixtures("node")

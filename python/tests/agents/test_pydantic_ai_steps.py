@@ -24,6 +24,7 @@ from pydantic_ai.models.function import FunctionModel
 from pydantic_ai.models.test import TestModel
 from pydantic_ai.toolsets import AbstractToolset, DynamicToolset, FunctionToolset
 from scripted_agents import SECONDS, Script, agent_of, asking, result_of, running, stream_of, tool_results
+from unprefixed import task, workflow
 from waiting_for import eventually
 
 from hive_orchestration import (
@@ -36,8 +37,6 @@ from hive_orchestration import (
     current_context,
     get_client,
     get_task,
-    task,
-    workflow,
 )
 from hive_orchestration.pydantic_ai import HiveDurability
 

@@ -10,9 +10,10 @@ from pydantic_ai.capabilities import HandleDeferredToolCalls, RetryOnModelErrors
 from pydantic_ai.exceptions import ModelRateLimitError
 from pydantic_ai.models.test import TestModel
 from scripted_agents import SECONDS, Script, agent_of, asking, result_of, running, stream_of, tool_results
+from unprefixed import workflow
 from waiting_for import eventually
 
-from hive_orchestration import Context, HiveError, InvalidArgumentError, Worker, get_client, get_task, workflow
+from hive_orchestration import Context, HiveError, InvalidArgumentError, Worker, get_client, get_task
 from hive_orchestration.pydantic_ai import HiveDurability, fail_external_event, resolve_external_event
 
 pytestmark = pytest.mark.usefixtures("node")

@@ -181,6 +181,11 @@ class Runtime:
         step = step_here(self._replayer)
         return step is not None and step.has_seen_stop()
 
+    def forget_step_interrupt(self) -> None:
+        """Call in a step that has kept its cancel from the code that does its work, so that the value still counts."""
+        if (step := step_here(self._replayer)) is not None:
+            step.forget_interrupt()
+
     def warn(self, message: str) -> None:
         """Writes to the task's log, also during a replay."""
         self._replayer.warn(message)

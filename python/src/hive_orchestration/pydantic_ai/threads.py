@@ -14,6 +14,8 @@ from typing import Any
 
 import anyio
 
+from ..durable.extension import current_runtime
+
 _RETRY_SECONDS = 0.1
 
 
@@ -22,6 +24,7 @@ async def uninterrupted(call: Callable[[], Awaitable[Any]]) -> Any:
     task = asyncio.ensure_future(_outcome_of(call))
     while not task.done():
         await _wait(task)
+    current_runtime().forget_step_interrupt()
     return task.result().result()
 
 
@@ -31,10 +34,14 @@ async def interrupted_outside_threads(call: Callable[[], Awaitable[Any]]) -> Any
     A wait for a thread ignores an AnyIO scope's cancel, unlike that of asyncio. A scope would also interrupt every
     later await, including cleanup, so the shield opens only until the first one is interrupted."""
     scope, shield = anyio.CancelScope(), anyio.CancelScope(shield=True)
+    was_interrupted = True
 
     async def run() -> Any:
+        nonlocal was_interrupted
         with scope, shield:
-            return await call()
+            result = await call()
+            was_interrupted = bool(task.cancelling())  # type: ignore[attr-defined, unused-ignore]
+            return result
         raise asyncio.CancelledError
 
     task = asyncio.ensure_future(_outcome_of(run))
@@ -46,6 +53,8 @@ async def interrupted_outside_threads(call: Callable[[], Awaitable[Any]]) -> Any
             shield.shield = True
         with suppress(asyncio.CancelledError):
             await asyncio.wait([task], timeout=_RETRY_SECONDS)
+    if not was_interrupted:
+        current_runtime().forget_step_interrupt()
     return task.result().result()
 
 

@@ -437,6 +437,10 @@ class Step:
             replayer.note(STRAY, f"the step {self.key.name!r} {problem}; give its blocking calls timeouts of their own")
         return True
 
+    def forget_interrupt(self) -> None:
+        """Call if the interrupt has not reached the code that does the try's work, so that its value still counts."""
+        self._was_interrupted = False
+
     def has_seen_stop(self) -> bool:
         """Whether the try was asked to stop, and its code has noticed."""
         if not self._reasons:
