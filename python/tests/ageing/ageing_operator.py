@@ -11,6 +11,7 @@ import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
+from typing import Any
 
 from acknowledged import Model, Task, has_payload
 from aged_nodes import PATIENCE_SECONDS, Nodes, NotNowError, cluster_status, data_dir, hivectl, metrics, patiently
@@ -56,14 +57,14 @@ class Operator:
     def stop_for_long(self, node: Server) -> None:
         """The member needs a snapshot afterwards, and must return without help."""
         _stop(node)
-        missed = cluster_status(self._nodes.leader())["log_last"] + 1
+        missed = self._fresh_status()["log_last"] + 1
         stopped_at = self._load.turnovers
         others = [one for one in self._nodes.members if one is not node]
         while any(cluster_status(one)["log_first"] <= missed for one in others):
             assert self._load.turnovers < stopped_at + 5, "the log is kept without a bound"
             self._load.step()
         node.start()
-        goal = cluster_status(self._nodes.leader())["commit_index"]
+        goal = self._fresh_status()["commit_index"]
 
         def catch_up() -> None:
             if (status := cluster_status(node))["applied_index"] < goal:
@@ -117,6 +118,16 @@ class Operator:
             self.replace(node)
         else:
             self._repair(node, task)
+
+    def _fresh_status(self) -> dict[str, Any]:
+        """The leader's status from after this call began. A node caches its status, so this waits for another one."""
+        leader = self._nodes.leader()
+        cached = cluster_status(leader)["commit_index"]
+        deadline = time.monotonic() + PATIENCE_SECONDS
+        while (status := cluster_status(leader))["commit_index"] == cached:
+            assert time.monotonic() < deadline, f"the leader commits nothing: {status}"
+            self._load.step()
+        return status
 
     def _damage(self, node: Server, task: Task) -> None:
         """Free pages and the log can hold the payload too, so the same bit flips in every copy of it."""
