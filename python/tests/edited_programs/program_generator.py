@@ -16,8 +16,6 @@ A program has a `body`, and a `cleanup` that runs in a shield after a cancel. Bo
 | `message` | `id`, which it sends to an entity before it asks how often that has arrived | 1 |
 | `stamp` | `id`; it reads the time and a UUID | `id` |
 
-Only the task type "app", which is a workflow of edition 2027, has the last three.
-
 Every `id` is unique, and is the argument of its step or child. Steps and children are the effects. A step with
 `hangs` does not return after its effect, until its worker is killed.
 """
@@ -34,18 +32,17 @@ LAST_STEP = {"op": "step", "id": "last", "name": "last", "ms": 0}
 
 @dataclass(frozen=True)
 class Case:
-    """`editions`: the program of the old workers, and that of the new ones. `edit`: "none", "guarded" or "free"."""
+    """`revisions`: the program of the old workers, and that of the new ones. `edit`: "none", "guarded" or "free"."""
 
     seed: int
-    task_type: str
     edit: str
-    editions: tuple
+    revisions: tuple
     is_canceled: bool
     hanging_id: str = ""
 
     @functools.cached_property
     def endless_ids(self):
-        nodes = [node for program in self.editions for node in program["body"] + program["cleanup"]]
+        nodes = [node for program in self.revisions for node in program["body"] + program["cleanup"]]
         return {node["id"] for node in nodes_of(nodes) if node.get("never")}
 
 
@@ -62,11 +59,8 @@ def _lists_of(node):
 
 
 class _Generator:
-    def __init__(self, seed, *, is_workflow, is_tame, is_app):
+    def __init__(self, seed):
         self.chance = random.Random(seed)
-        self._is_workflow = is_workflow
-        self._is_tame = is_tame
-        self._is_app = is_app
         self._numbers = itertools.count(1)
 
     def _id(self, op):
@@ -77,7 +71,7 @@ class _Generator:
         node = {"op": op, "id": self._id(op), "ms": self.chance.choice([0, 0, 1, 10, 50])}
         if op == "step":
             node["name"] = self.chance.choice(["pay", "pay", "mail"])
-            if self.chance.random() < 0.2 and not self._is_tame:
+            if self.chance.random() < 0.2:
                 node["fault"] = self.chance.choice(faults)
         return node
 
@@ -85,13 +79,13 @@ class _Generator:
         return [self.call() for _ in range(self.chance.randint(2, 3))]
 
     def _race(self):
-        calls, cancels = self._calls(), self._is_workflow and self.chance.random() < 0.6
+        calls, cancels = self._calls(), self.chance.random() < 0.6
         if self.chance.random() < 0.5:
             endless = self.call(["signal", "sleep", "child"] if cancels else ["signal", "sleep"])
             calls.insert(self.chance.randint(0, len(calls)), {**endless, "never": True})
         return {"op": "race", "id": self._id("race"), "calls": calls, "cancels": cancels}
 
-    def _app_node(self, depth):
+    def _rare_node(self, depth):
         op = self.chance.choice(["message", "stamp", *["undo"] * 2 * depth])
         node = {"op": op, "id": self._id(op)}
         if op == "undo":
@@ -100,10 +94,10 @@ class _Generator:
 
     def node(self, depth):
         ops = ["call"] * 5 + ["all", "race", "race"]
-        if depth and not self._is_tame:
-            ops += ["branches", "shield"] if self._is_workflow else ["branches"]
-        if self._is_app and self.chance.random() < 0.4:
-            return self._app_node(depth)
+        if depth:
+            ops += ["branches", "shield"]
+        if self.chance.random() < 0.4:
+            return self._rare_node(depth)
         op = self.chance.choice(ops)
         if op == "call":
             return self.call(faults=("once", "always"))
@@ -121,7 +115,7 @@ class _Generator:
     def program(self):
         """Signals part the body, because a run changes its workers while it waits for one."""
         body = [node for _ in range(2) for node in (*self.sequence(2), self.call(["signal"]))]
-        cleanup = [self.call(["step", "child"]) for _ in range(2)] if self._is_workflow else []
+        cleanup = [self.call(["step", "child"]) for _ in range(2)]
         return {"body": [*body, self.node(1)], "cleanup": cleanup}
 
     def _places(self, program):
@@ -141,7 +135,7 @@ class _Generator:
         nodes, _ = self.chance.choice([place for place in self._places(program) if place[0]])
         place, other = self.chance.randrange(len(nodes)), self.chance.randrange(len(nodes))
         how = self.chance.choice(["add", "add", "remove", "reorder", "reorder", "change", "guard"])
-        if how == "guard" and self._is_workflow:
+        if how == "guard":
             self.guard(program)
         elif how == "remove" and sum(not node.get("never") for node in nodes) > 1:
             del nodes[place]
@@ -184,14 +178,9 @@ class _Generator:
             nodes[place:end] = [{"op": "guard", "id": self._id("guard"), "new": [other], "old": nodes[place:end]}]
 
 
-def generate(seed, task_type, edit, *, is_tame=False, hangs=False):
-    """A program of the type "task" makes only the calls that release 1.1.0 has.
-
-    `is_tame` leaves out branches and retries, with which that release swaps or repeats calls even without an edit.
-    `hangs` adds a step in which the old worker is killed, and aims an edit at that step.
-    """
-    is_workflow = task_type != "task"
-    generator = _Generator(seed, is_workflow=is_workflow, is_tame=is_tame, is_app=task_type == "app")
+def generate(seed, edit, *, hangs=False):
+    """`hangs` adds a step in which the old worker is killed, and aims an edit at that step."""
+    generator = _Generator(seed)
     old = generator.program()
     hanging_id = generator.add_hanging_step(old) if hangs else ""
     new = copy.deepcopy(old)
@@ -201,7 +190,7 @@ def generate(seed, task_type, edit, *, is_tame=False, hangs=False):
         (generator.guard if edit == "guarded" else generator.edit)(new)
     for program in (old, new):
         program["body"].append(LAST_STEP)  # it raises a cancel again that a race has caught
-    is_canceled = is_workflow and generator.chance.random() < 0.25
-    for _ in range(generator.chance.randint(0, 2) if is_workflow and edit == "none" else 0):
+    is_canceled = generator.chance.random() < 0.25
+    for _ in range(generator.chance.randint(0, 2) if edit == "none" else 0):
         generator.add_leftover((old, new))
-    return Case(seed, task_type, edit, (old, new), is_canceled, hanging_id)
+    return Case(seed, edit, (old, new), is_canceled, hanging_id)

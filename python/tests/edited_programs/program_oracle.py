@@ -76,7 +76,7 @@ def _certain_ids(nodes):
 
 def _judge_completed(run, effects):
     result = run.task["result"]["payload"]
-    program = run.case.editions[result["edition"] == "new"]
+    program = run.case.revisions[result["revision"] == "new"]
     model = _Model(is_edited=run.case.edit != "none")
     if not model.fits(program["body"], result["values"]):
         yield f"the result does not fit the program: {result}"
@@ -85,18 +85,17 @@ def _judge_completed(run, effects):
         yield f"lost: {sorted(lost)}"
     # A step whose worker was killed may have had its effect, and be withdrawn in the next attempt.
     returned = {line.call for line in run.record if line.what == "step" and not line.was_killed}
-    if run.case.task_type == "app":  # the value of a step that has noticed its stop does not count
-        returned.discard(run.case.hanging_id)
+    returned.discard(run.case.hanging_id)  # the value of a step that has noticed its stop does not count
     if extra := (effects - (_ids(program["body"]) - model.forbidden)) | (returned & model.withdrawn):
         yield f"the code that completed the run does not account for {sorted(extra)}"
 
 
 def _judge_canceled(run, effects):
-    cleanups = [_certain_ids(program["cleanup"]) for program in run.case.editions]
+    cleanups = [_certain_ids(program["cleanup"]) for program in run.case.revisions]
     if "last" not in effects and not any(cleanup <= effects for cleanup in cleanups):
         yield "the cleanup is incomplete"
     if run.case.edit == "none":
-        for node in nodes_of(run.case.editions[0]["body"]):
+        for node in nodes_of(run.case.revisions[0]["body"]):
             if node["op"] == "shield" and _ids([node]) & effects and (lost := _certain_ids([node]) - effects):
                 yield f"the cancel has cut a shield short, before {sorted(lost)}"
 
@@ -116,7 +115,7 @@ def _judge_undos(run):
     """Exactly the blocks that have begun and not ended well are undone, each after all effects of its body."""
     entered, left = ({line.call for line in run.record if line.what == what} for what in ("entered", "left"))
     steps = [line.call for line in run.record if line.what == "step"]
-    for node in (node for node in nodes_of(run.case.editions[0]["body"]) if node["op"] == "undo"):
+    for node in (node for node in nodes_of(run.case.revisions[0]["body"]) if node["op"] == "undo"):
         name = node["id"]
         if (name in steps) != (name in entered - left):
             yield f"{name} has {'wrongly' if name in steps else 'not'} run"
@@ -136,7 +135,7 @@ def _judge_keys(run):
 
 
 def problems_of(run):
-    """Everything that is wrong with the run. A parking excuses nothing: the run must then end well on one edition."""
+    """Everything that is wrong with the run. A parking excuses nothing: the run must then end well on one revision."""
     problems = [*doubled_or_swapped(run), *_judge_keys(run)]
     effects = {line.call for line in run.record if line.what in EFFECTS}
     status = run.task["status"]
@@ -145,7 +144,7 @@ def problems_of(run):
     elif status["state"] == "canceled" and run.was_canceled:
         problems += _judge_canceled(run, effects)
     elif run.is_stuck:
-        problems.append("both editions park the run")
+        problems.append("both revisions park the run")
     else:
         problems.append(f"the run is {status['state']} ({status.get('reason')}): {status.get('failure_text', '')}")
     if run.case.edit != "free":
@@ -168,10 +167,10 @@ def _outline(nodes, indent):
 
 def describe(run, problems):
     case = run.case
-    lines = [f"HIVE_PROPERTY_SEED={case.seed} ({case.task_type}, edit: {case.edit})", *problems]
-    for edition, program in zip(("old", "new"), case.editions[: 1 + (case.edit != "none")], strict=False):
-        lines += [f"{edition} program:", *_outline(program["body"], "  ")]
-        lines += [f"{edition} cleanup:", *_outline(program["cleanup"], "  ")]
+    lines = [f"HIVE_PROPERTY_SEED={case.seed} (edit: {case.edit})", *problems]
+    for revision, program in zip(("old", "new"), case.revisions[: 1 + (case.edit != "none")], strict=False):
+        lines += [f"{revision} program:", *_outline(program["body"], "  ")]
+        lines += [f"{revision} cleanup:", *_outline(program["cleanup"], "  ")]
     lines += ["requests:", *(f"  {request}" for request in run.history)]
     lines += ["parked:", *(f"  {message}" for message in dict.fromkeys(run.parkings))]
     shown = ("number", "outcome", "position", "value", "is_inserted", "is_shielded", "attempt")

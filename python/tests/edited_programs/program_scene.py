@@ -1,11 +1,14 @@
-"""Runs many programs at once on one node, with a worker for each edition of the code.
+"""Runs many programs at once on one node, with a worker for each revision of the code.
 
-Each worker serves the queue of its edition, and the queue "both". Moving a run to another queue is its deployment.
+Each worker serves the queue of its revision, and the queue "both". Moving a run to another queue is its deployment.
 """
 
 import http.client
 import json
+import os
 import random
+import subprocess
+import sys
 import time
 from collections import namedtuple
 from contextlib import ExitStack, closing
@@ -63,8 +66,8 @@ class Run:
         self._must_hang, self._hangs = folder / f"{case.seed}-must-hang", folder / f"{case.seed}-hangs"
         if case.hanging_id:
             self._must_hang.touch()
-        old, new = case.editions
-        spec = {"type": case.task_type, "payload": {"seed": case.seed, "old": old, "new": new}}
+        old, new = case.revisions
+        spec = {"type": "program", "payload": {"seed": case.seed, "old": old, "new": new}}
         self.id = api.call("POST", "/tasks", {**spec, "queue": "old", "retry": RETRY})["task_id"]
 
     @property
@@ -90,7 +93,7 @@ class Run:
         earlier, self.task = self.task, self._api.call("GET", f"/tasks/{self.id}")
         reason = self.task["status"].get("reason")
         if reason == "parked":
-            self._deploy_other_edition()
+            self._deploy_other_revision()
         elif reason == "suspended":
             self._wake()
         return self.task != earlier
@@ -120,8 +123,8 @@ class Run:
         self._sent.add(name)
         self._post(f"signals/{name}", value=name)
 
-    def _deploy_other_edition(self):
-        """The run is stuck if both editions have parked it, and it has not advanced in between."""
+    def _deploy_other_revision(self):
+        """The run is stuck if both revisions have parked it, and it has not advanced in between."""
         status, queue = self.task["status"], self.task["spec"]["queue"]
         if queue != "both" and status["attempt"] > self._moved_in_attempt:
             self._parked_since[queue] = status["journal"]["parking"]["since_at"]
@@ -131,22 +134,23 @@ class Run:
 
 
 class Scene:
-    """`packages` has the packages of the "old" worker and of the "new" one."""
+    """A node with an "old" worker and a "new" one."""
 
-    def __init__(self, language, packages, folder):
+    def __init__(self, language, folder):
         self._language = language
-        self._packages = packages
         self._folder = folder
         self._workers = {}
         self._killed = set()
 
     def play(self, cases, *, kills):
         """Runs all cases to their end, and kills a worker so many times, and when steps hang. Returns the runs."""
+        if self._language == "typescript":
+            subprocess.run([Path(__file__).parents[3] / "scripts/dev/setup/build-typescript"], check=True)
         (self._folder / "record").touch()
         with Server() as node, closing(Api(node.url)) as api, ExitStack() as stack:
-            stack.callback(lambda: [self._kill(edition) for edition in list(self._workers)])
-            for edition in self._packages:
-                self._start(edition, node.url)
+            stack.callback(lambda: [self._kill(revision) for revision in list(self._workers)])
+            for revision in ("old", "new"):
+                self._start(revision, node.url)
             self._wait_for_workers(api)
             runs = [Run(api, case, self._folder) for case in cases]
             self._drive(api, node.url, runs, kills)
@@ -154,13 +158,16 @@ class Scene:
             assert not api.call("POST", "/check", {}).get("violations")
         return runs
 
-    def _start(self, edition, url):
-        arguments = [self._language, edition, self._folder]
-        log = self._folder / "workers.log"
-        self._workers[edition] = self._packages[edition].start(WORKER, self._language, arguments, url, log)
+    def _start(self, revision, url):
+        program = ["node", f"{WORKER}.mjs"] if self._language == "typescript" else [sys.executable, f"{WORKER}.py"]
+        command = [*program, self._language, revision, self._folder]
+        environment = {name: value for name, value in os.environ.items() if not name.startswith("HIVE_")}
+        environment |= {"PYTHONPATH": os.pathsep.join(sys.path), "HIVE_URL": url}
+        with (self._folder / "workers.log").open("ab") as log:
+            self._workers[revision] = subprocess.Popen(command, env=environment, stdout=log, stderr=log)
 
-    def _kill(self, edition):
-        worker = self._workers.pop(edition)
+    def _kill(self, revision):
+        worker = self._workers.pop(revision)
         worker.kill()
         worker.wait()
         return worker.pid
@@ -176,14 +183,14 @@ class Scene:
             assert time.monotonic() < deadline, "the workers have not registered"
             time.sleep(0.05)  # sleep-allowed: the pause between two looks
 
-    def _replace(self, api, url, edition, runs):
-        self._killed.add(pid := self._kill(edition))
+    def _replace(self, api, url, revision, runs):
+        self._killed.add(pid := self._kill(revision))
         for worker in api.call("GET", "/workers")["workers"]:
-            if worker["spec"]["name"] == f"{edition}-{pid}":
+            if worker["spec"]["name"] == f"{revision}-{pid}":
                 api.call("DELETE", f"/workers/{worker['id']}")
-        for run in runs if edition == "old" else ():
+        for run in runs if revision == "old" else ():
             run.deploy_after_kill()
-        self._start(edition, url)
+        self._start(revision, url)
 
     def _drive(self, api, url, runs, kills):
         """Returns when all runs are over, or none has changed for a long time."""

@@ -1,12 +1,10 @@
-// Performs the programs of program_generator.py, with the package that PACKAGE names.
+// Performs the programs of program_generator.py.
 // Usage: program_worker.mjs typescript old|new FOLDER
 import { appendFileSync, existsSync, writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
+import { Hive, StepFailed, TaskCanceledError, TaskError, TaskStoppedError } from "../../../typescript/dist/index.js";
 
-const { Hive, StepFailed, TaskCanceledError, TaskError, TaskStoppedError, task, Worker, workflow } = await import(
-  process.env.PACKAGE
-);
-const [edition, folder] = process.argv.slice(3);
+const [revision, folder] = process.argv.slice(3);
 const HOUR_MS = 3_600_000;
 
 function note(seed, what, call, value) {
@@ -21,7 +19,7 @@ class Run {
 
   async program({ body, cleanup }) {
     try {
-      return { edition, values: await this.sequence(body) };
+      return { revision, values: await this.sequence(body) };
     } catch (error) {
       if (error instanceof TaskStoppedError && cleanup.length > 0) await this.shield({ body: cleanup });
       throw error;
@@ -42,7 +40,7 @@ class Run {
       throw new Error("try again");
     }
     note(this.seed, "step", id, this.ctx.stepKey);
-    if (hangs && edition === "old" && existsSync(`${folder}/${this.seed}-must-hang`)) {
+    if (hangs && revision === "old" && existsSync(`${folder}/${this.seed}-must-hang`)) {
       writeFileSync(`${folder}/${this.seed}-hangs`, "");
       // The effect has happened, so a canceled step returns it.
       await sleep(HOUR_MS, null, { signal: this.ctx.abortSignal }).catch(() => {});
@@ -110,8 +108,7 @@ class Run {
         if (error instanceof TaskCanceledError || error instanceof TaskStoppedError) return this.shield(node);
         throw error;
       });
-    if (this.ctx.taskType === "app") this.ctx.start(branch);
-    else void branch();
+    this.ctx.start(branch);
     return true;
   }
 
@@ -150,16 +147,15 @@ class Run {
   }
 }
 
-const child = task("child", async ({ seed, id, ms, never }, ctx) => {
-  if (ms || never) await ctx.sleep("work", never ? HOUR_MS : ms);
+const workerName = `${revision}-${process.pid}`;
+const app = new Hive("programs", { edition: 2028, workerName, slots: 32, queues: [revision, "both"] });
+app.workflow("child", { prefix: false }, async ({ seed, id, ms, never }, ctx) => {
+  if (ms || never) await ctx.sleep("work", `${never ? HOUR_MS : ms}ms`);
   note(seed, "child", id, ctx.taskId);
   return id;
 });
-const run = (payload, ctx) => new Run(ctx, payload.seed).program(payload[edition]);
-const tasks = [child, task("task", run), ...(workflow ? [workflow("workflow", run)] : [])];
-const app = Hive && new Hive("programs", { edition: 2027 });
-const inbox = app?.workflow("inbox", { queue: "both" }, ({ state }, ctx) =>
+app.workflow("program", { prefix: false }, (payload, ctx) => new Run(ctx, payload.seed).program(payload[revision]));
+const inbox = app.workflow("inbox", { queue: "both" }, ({ state }, ctx) =>
   ctx.serve(state ?? [], { add: (ids, id) => ids.push(id), count: (ids, id) => ids.filter((one) => one === id).length }),
 );
-if (app) tasks.push(inbox, app.workflow("app", { prefix: false }, run));
-await new Worker({ name: `${edition}-${process.pid}`, slots: 32, queues: [edition, "both"], tasks }).run();
+await app.run();

@@ -1,4 +1,4 @@
-"""Performs the programs of program_generator.py, with today's package or that of release 1.1.0.
+"""Performs the programs of program_generator.py.
 
 Usage: program_worker.py plain|async old|new FOLDER
 """
@@ -12,11 +12,11 @@ from contextlib import AsyncExitStack, suppress
 from pathlib import Path
 
 from plain_functions import without_loop
+from unprefixed import new_app
 
-import hive_orchestration
-from hive_orchestration import StepFailed, TaskCanceledError, TaskError, TaskStoppedError, Worker
+from hive_orchestration import StepFailed, TaskCanceledError, TaskError, TaskStoppedError
 
-IS_ASYNC, EDITION, FOLDER = sys.argv[1] == "async", sys.argv[2], Path(sys.argv[3])
+IS_ASYNC, REVISION, FOLDER = sys.argv[1] == "async", sys.argv[2], Path(sys.argv[3])
 RECORD = os.open(FOLDER / "record", os.O_WRONLY | os.O_APPEND)
 HOUR = 3600
 
@@ -36,7 +36,7 @@ class Run:
 
     async def program(self, program):
         try:
-            return {"edition": EDITION, "values": await self.sequence(program["body"])}
+            return {"revision": REVISION, "values": await self.sequence(program["body"])}
         except TaskStoppedError, asyncio.CancelledError:
             if program["cleanup"]:
                 await self.do_shield({"body": program["cleanup"]})
@@ -56,7 +56,7 @@ class Run:
             tried.touch()
             raise ConnectionError("try again")
         note(self.seed, "step", argument, self.ctx.step_key)
-        if node.get("hangs") and EDITION == "old" and (FOLDER / f"{self.seed}-must-hang").exists():
+        if node.get("hangs") and REVISION == "old" and (FOLDER / f"{self.seed}-must-hang").exists():
             (FOLDER / f"{self.seed}-hangs").touch()
             with suppress(asyncio.CancelledError):  # the effect has happened, so a canceled step returns it
                 await settled((asyncio.Event() if IS_ASYNC else self.ctx.canceled).wait())
@@ -162,7 +162,7 @@ class Run:
 
 
 async def run_async(ctx, payload):
-    return await Run(ctx, payload["seed"]).program(payload[EDITION])
+    return await Run(ctx, payload["seed"]).program(payload[REVISION])
 
 
 def run_plain(ctx, payload):
@@ -180,13 +180,8 @@ def serve_inbox(ctx, state=None):
     ctx.serve(state or [], {"add": lambda _, ids, one: ids.append(one), "count": lambda _, ids, one: ids.count(one)})
 
 
-worker = Worker(f"{EDITION}-{os.getpid()}", slots=32, queues=[EDITION, "both"])
-worker.task("child")(child)
-worker.task("task")(run_async if IS_ASYNC else run_plain)
-if hasattr(worker, "workflow"):
-    worker.workflow("workflow")(run_async if IS_ASYNC else run_plain)
-if hasattr(hive_orchestration, "Hive"):
-    app = hive_orchestration.Hive("programs", edition=2027)
-    inbox = app.workflow(queue="both")(serve_inbox)
-    worker.add(inbox, app.workflow("app", prefix=False)(run_async if IS_ASYNC else run_plain))
-worker.run()
+app = new_app("programs", worker_name=f"{REVISION}-{os.getpid()}", slots=32, queues=[REVISION, "both"])
+app.workflow("child", prefix=False)(child)
+app.workflow("program", prefix=False)(run_async if IS_ASYNC else run_plain)
+inbox = app.workflow(queue="both")(serve_inbox)
+app.run()

@@ -4,27 +4,19 @@ HIVE_PROPERTY_SEED is the first seed, and HIVE_PROPERTY_SEQUENCES the number of 
 the program and its edits, but not the timing. So repeat a failing seed together with its neighbors.
 """
 
-import itertools
 import os
 
 import pytest
 from program_generator import generate
-from program_oracle import describe, doubled_or_swapped, problems_of
+from program_oracle import describe, problems_of
 from program_scene import Scene
-from release_packages import TODAY, released
 
 FIRST_SEED = int(os.environ.get("HIVE_PROPERTY_SEED", "1"))
 SEEDS = range(FIRST_SEED, FIRST_SEED + int(os.environ.get("HIVE_PROPERTY_SEQUENCES", "80")))
 RUNS_PER_NODE = 80
-HANGS_EVERY = 3  # it has no factor in common with the number of kinds, and leaves a worker some free slots
+HANGS_EVERY = 3  # it has no factor in common with the number of edits, and leaves a worker some free slots
 FAILURES_SHOWN = 3
-KINDS = [
-    *itertools.product(("workflow", "app"), ("free", "free", "none", "guarded")),
-    ("app", "none"),
-    ("task", "none"),
-]
-
-languages = pytest.mark.parametrize("language", ["plain", "async", "typescript"])
+EDITS = ("free", "free", "none", "guarded", "free", "none", "guarded")
 
 
 def assert_sound(runs):
@@ -35,37 +27,17 @@ def assert_sound(runs):
         pytest.fail("\n\n".join(["\n".join(summary), *shortest]), pytrace=False)
 
 
-@languages
+@pytest.mark.parametrize("language", ["plain", "async", "typescript"])
 @pytest.mark.parametrize("first", SEEDS[::RUNS_PER_NODE])
 @pytest.mark.long
 def test_no_effect_is_doubled_lost_or_swapped(language, first, tmp_path):
     seeds = range(first, min(first + RUNS_PER_NODE, SEEDS.stop))
-    cases = [generate(seed, *KINDS[seed % len(KINDS)], hangs=seed % HANGS_EVERY == 0) for seed in seeds]
-    runs = Scene(language, {"old": TODAY, "new": TODAY}, tmp_path).play(cases, kills=2)
+    cases = [generate(seed, EDITS[seed % len(EDITS)], hangs=seed % HANGS_EVERY == 0) for seed in seeds]
+    runs = Scene(language, tmp_path).play(cases, kills=2)
     assert_sound(runs)
     if len(runs) == RUNS_PER_NODE:
         edited = [run for run in runs if run.case.edit == "free"]
         assert any(run.parkings for run in edited), "no edit has parked a run"
         assert any(run.parkings for run in edited if run.has_hung), "no edit has met a lost step"
-        assert any(run.task["result"]["payload"]["edition"] == "new" for run in edited if not run.was_canceled)
+        assert any(run.task["result"]["payload"]["revision"] == "new" for run in edited if not run.was_canceled)
         assert any(run.task["status"]["state"] == "canceled" for run in runs)
-
-
-@languages
-@pytest.mark.long
-def test_the_same_edits_double_or_swap_calls_with_release_1_1(language, tmp_path):
-    """Shows that the test above can fail. The unedited programs show that the edits are the cause."""
-    cases = [generate(seed, "task", "free" if seed % 4 else "none", is_tame=True) for seed in range(1, 41)]
-    runs = Scene(language, {"old": released("1.1.0"), "new": released("1.1.0")}, tmp_path).play(cases, kills=0)
-    assert not any(doubled_or_swapped(run) for run in runs if run.case.edit == "none")
-    found = [f"seed {run.case.seed}: {problem}" for run in runs for problem in doubled_or_swapped(run)]
-    print("\n".join(found))
-    assert found
-
-
-@languages
-@pytest.mark.long
-def test_plain_tasks_move_between_workers_of_release_1_1_and_of_today(language, tmp_path):
-    cases = [generate(seed, "task", "none", is_tame=True) for seed in SEEDS[: len(SEEDS) // 4 + 1]]
-    runs = Scene(language, {"old": released("1.1.0"), "new": TODAY}, tmp_path).play(cases, kills=0)
-    assert_sound(runs)
