@@ -8,6 +8,7 @@ from datetime import UTC, datetime, timedelta
 import django
 import pytest
 from asgiref.sync import async_to_sync
+from billing.tasks import queries
 from billing.tasks.queries import async_query, async_step_query, plain_query
 from django.core import checks
 from django.core.management import CommandError, call_command
@@ -16,6 +17,7 @@ from django.test import override_settings
 from django.utils import translation
 from django_project import SECONDS, wait_for
 from shop import tasks
+from unprefixed import new_app
 
 import hive_orchestration as hive
 from hive_orchestration.client.submit_timeout import or_default
@@ -27,11 +29,13 @@ from hive_orchestration.pytest_plugin import hive_eager, hive_server  # noqa: F4
 django.setup()
 DEFAULT_TIMEOUT = or_default(None)
 BACKEND = "hive_orchestration.django.HiveBackend"
+ONE_BACKEND = {"default": {"BACKEND": BACKEND, "OPTIONS": {"edition": 2028}}}
 DUMMY = api.BaseTaskBackend.__module__.replace(".base", ".dummy.DummyBackend")
 
 
 @pytest.fixture
-def node(request):
+def node(request, monkeypatch):
+    monkeypatch.setattr(queries, "app", new_app("billing"))  # tests add hooks and functions to it
     hive.set_submit_timeout(None)  # a loaded machine can need more than the default
     return request.getfixturevalue("hive_server")
 
@@ -145,14 +149,14 @@ def test_a_transaction_can_enclose_a_task_but_not_a_step(worker):
     ran = []
     worker.around_task(lambda _: transaction.atomic())
 
-    @worker.workflow(on_bug="fail")
+    @worker.workflow
     def enclosed(ctx):
         ctx.step("write", lambda: ran.append(1))
 
     with worker:
         assert hive.get_task(tasks.query.enqueue("SELECT 1").id, wait=SECONDS).result == 1
-        with pytest.raises(hive.TaskFailedError, match="called inside a transaction"):
-            enclosed.submit().result(SECONDS)
+        run = enclosed.submit()
+        assert "called inside a transaction" in wait_for(lambda: hive.get_task(run.task_id).parking)["message"]
     assert not ran
 
 
@@ -198,7 +202,7 @@ def test_a_task_does_not_inherit_the_locale_of_the_previous_one(worker):
 
 def test_a_django_task_cannot_also_be_a_task_function():
     with pytest.raises(hive.InvalidArgumentError, match="already a Django task"):
-        hive.task(cron="@daily")(tasks.echo)
+        new_app().task(cron="@daily")(tasks.echo)
 
 
 @pytest.mark.parametrize("task", [tasks.hang, tasks.return_late])
@@ -248,13 +252,14 @@ def test_no_path_from_the_node_is_imported(worker):
 
 def test_a_task_survives_the_removal_of_its_queue_and_backend(worker):
     ids = [tasks.echo.using(**change).enqueue().id for change in ({"queue_name": "mail"}, {"backend": "retried"})]
-    with override_settings(TASKS={"default": {"BACKEND": BACKEND}}):
+    with override_settings(TASKS=ONE_BACKEND):
         results = [tasks.echo.get_result(one) for one in ids]
         finish(worker, *results)
     assert statuses(results) == ["SUCCESSFUL"] * 2
 
 
 def test_paths_must_be_short_and_unique(monkeypatch):
+    monkeypatch.setattr(queries, "app", new_app("billing"))
     monkeypatch.setattr(declared, "_tasks", {})
     monkeypatch.setattr(declared, "_ambiguous", set())
 
@@ -384,6 +389,6 @@ def test_bad_flags_are_named(node, flag):
 
 
 def test_a_worker_does_not_fork_during_a_transaction(worker):
-    worker._override(processes=1, cgroup="none")
+    worker._override(processes=1, start_method="fork", cgroup="none")
     with transaction.atomic(), pytest.raises(hive.FailedPreconditionError, match="transaction"):
         worker.start()

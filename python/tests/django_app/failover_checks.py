@@ -24,9 +24,8 @@ def check_failover(leader_pid):
     set_submit_timeout(SECONDS)  # a loaded machine can need more than the default
     for name in ("relayed", "finished", "committed", "dropped"):
         Path(f"{name}.go").touch()
-    deferred = held.using(backend="edition")
     with transaction.atomic():
-        relayed = deferred.enqueue("relayed")
+        relayed = held.enqueue("relayed")
     assert outcome_of(relayed) == ("RELAYED", 1)
     finished = held.enqueue("finished")
     assert outcome_of(finished) == ("FINISHED", 1)
@@ -34,10 +33,10 @@ def check_failover(leader_pid):
     wait_for(lambda: "running" in Path("runs").read_text())
 
     with transaction.atomic():  # the relay gets this row while there is no leader
-        committed = deferred.enqueue("committed")
+        committed = held.enqueue("committed")
         os.kill(leader_pid, signal.SIGKILL)
         with transaction.atomic():
-            deferred.enqueue("dropped")
+            held.enqueue("dropped")
             transaction.set_rollback(True)
     later = held.enqueue("later")
     Path("running.go").touch()

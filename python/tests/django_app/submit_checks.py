@@ -21,13 +21,13 @@ from django.utils.functional import lazy
 from django.utils.safestring import mark_safe
 from django.utils.translation import gettext_lazy
 from django_project import SECONDS
-from edition_checks import begins_with_write_lock, relay, rolled_back, sent
+from transaction_checks import begins_with_write_lock, relay, rolled_back, sent
+from unprefixed import new_app
 
 import hive_orchestration as hive
 from hive_orchestration.django import deferred, joining, outbox, sqlite_locks, submit_on_commit
 
-app = hive.Hive("calendar", edition=2027)
-newer_app = hive.Hive("newer", edition=2028)
+app = new_app("calendar")
 YES = gettext_lazy("Yes")
 
 
@@ -52,7 +52,7 @@ def send(subject: str, letter: Optional[Letter] = None, headers: Optional[dict[s
     return YES
 
 
-@newer_app.task
+@app.task
 def triple(number: int) -> int:
     return 3 * number
 
@@ -150,12 +150,10 @@ def test_a_handle_works_in_async_code(node):
     assert asyncio.run(use(*handles)) == ("canceled", date(2030, 1, 2))
 
 
-def test_async_code_joins_under_edition_2028_and_is_warned_before(node, caplog):
+def test_async_code_joins_the_transaction(node):
     with rolled_back():
         async_to_sync(triple.submit_async)(1)
-        async_to_sync(day.submit_async)(1)
-    assert (relay(), [one.task_type for one in sent()]) == (0, ["calendar.day"])
-    assert "calendar.day is submitted by async code inside a transaction" in caplog.text
+    assert (relay(), sent()) == (0, [])
     with transaction.atomic():
         handles = async_to_sync(triple.map_async)([2, 3])
     handles.append(asyncio.run(triple.submit_async(4)))
@@ -163,31 +161,25 @@ def test_async_code_joins_under_edition_2028_and_is_warned_before(node, caplog):
         assert (relay(), hive.wait_all(handles, SECONDS)) == (2, [6, 9, 12])
 
 
-def test_a_blocking_submit_in_an_async_receiver_does_not_escape_the_transaction_silently(node, caplog):
+def test_a_blocking_submit_in_an_async_receiver_does_not_escape_the_transaction_silently(node):
     async def receiver(function):
         return function.submit(1)
 
-    with rolled_back():
-        with pytest.raises(hive.FailedPreconditionError, match="await submit_async"):
-            async_to_sync(receiver)(triple)
-        async_to_sync(receiver)(day)
-    assert "calendar.day is submitted by a blocking call in async code" in caplog.text
+    with rolled_back(), pytest.raises(hive.FailedPreconditionError, match="await submit_async"):
+        async_to_sync(receiver)(triple)
     assert async_to_sync(receiver)(triple).status() == "queued"
-    assert len(sent()) == 2
+    assert len(sent()) == 1
 
 
 @pytest.mark.parametrize("is_blocking", [True, False])
-def test_a_submit_under_asyncio_run_does_not_escape_the_transaction_silently(node, caplog, is_blocking):
+def test_a_submit_under_asyncio_run_does_not_escape_the_transaction_silently(node, is_blocking):
     async def submit(function):
         return function.submit(1) if is_blocking else await function.submit_async(1)
 
-    with rolled_back():
-        with pytest.raises(hive.FailedPreconditionError, match="under async_to_sync"):
-            asyncio.run(submit(triple))
-        asyncio.run(submit(day if is_blocking else delegate))
-    assert "is submitted under asyncio.run" in caplog.text
+    with rolled_back(), pytest.raises(hive.FailedPreconditionError, match="under async_to_sync"):
+        asyncio.run(submit(triple))
     assert asyncio.run(submit(triple)).status() == "queued"
-    assert (relay(), len(sent())) == (0, 2)
+    assert (relay(), len(sent())) == (0, 1)
 
 
 def test_a_call_in_two_transactions_raises(node):
@@ -276,12 +268,6 @@ def test_map_saves_nothing_if_one_call_is_wrong(node):
     assert outbox.status().waiting == 0
 
 
-def test_a_function_without_an_app_is_sent_at_once(node):
-    with rolled_back():
-        handle = hive.task("released")(day.function).submit(1)
-    assert [one.id for one in sent()] == [handle.task_id]
-
-
 def test_a_test_cases_own_transaction_is_not_joined(node):
     class Case(TestCase):
         def test(self):
@@ -319,7 +305,7 @@ def test_a_task_can_submit_in_its_own_transaction(node):
             return day.submit(number).task_id
 
     worker = working()
-    worker.add(function := hive.task(follow_up))
+    worker.add(function := new_app().task(follow_up))
     with worker:
         assert day.handle(function.submit(2).result(SECONDS)).result(SECONDS) == date(2030, 1, 2)
     assert (relay(), len(sent())) == (0, 2)
@@ -359,11 +345,10 @@ def directly(function: Any, *args: Any) -> None:
 
 
 @pytest.mark.parametrize("submit", [in_transaction, after_commit, directly])
-@pytest.mark.parametrize("function", [send, hive.task("plain")(send.function)])
-def test_a_lazy_translation_is_text_in_the_callers_language(node, caplog, submit, function):
+def test_a_lazy_translation_is_text_in_the_callers_language(node, caplog, submit):
     options = {"title": YES, "description": YES, "labels": {"a": YES}, "annotations": {"b": YES}, "tags": [YES]}
     options.update(unique=YES, idempotency_key=YES)
-    submit(function.with_options(**options), YES, Letter(YES, [YES]), {"c": YES}, {"d": [YES]})
+    submit(send.with_options(**options), YES, Letter(YES, [YES]), {"c": YES}, {"d": [YES]})
     task = hive.get_task(sent()[0].id)
     letter = {"subject": "Ja", "lines": ["Ja"]}
     assert task.payload == {"subject": "Ja", "letter": letter, "headers": {"c": "Ja"}, "rest": {"d": ["Ja"]}}
@@ -373,9 +358,8 @@ def test_a_lazy_translation_is_text_in_the_callers_language(node, caplog, submit
 
 def test_safe_strings_and_lazy_results_are_text_but_other_lazy_values_are_not(hive_eager):
     for text in (mark_safe("<b>"), mark_safe(YES)):
-        assert send.submit(text).result() == hive.task(send.function).submit(text).result() == "Yes"
-    for function in (send, hive.task(send.function)):
-        with pytest.raises(hive.InvalidArgumentError):
-            function.submit(lazy(lambda: [1], list)())
+        assert send.submit(text).result() == "Yes"
+    with pytest.raises(hive.InvalidArgumentError):
+        send.submit(lazy(lambda: [1], list)())
     with pytest.raises(hive.InvalidArgumentError, match="Expected `int`, got `str`"):
         day.submit(YES)

@@ -24,7 +24,6 @@ def held(name):
 def test_tasks_that_are_enqueued_around_a_failover_run_once_and_have_their_results(tmp_path):
     project = Project(tmp_path)
     project.append("shop/tasks.py", HELD)
-    project.append("settings.py", "TASKS['edition'] = {'BACKEND': BACKEND, 'OPTIONS': {'edition': 2027}}")
     with Cluster() as cluster, closing(Client(cluster.url)) as client:
         leader = cluster.leader()
         # The leader comes first, so that both processes are connected to the node that dies.

@@ -126,7 +126,7 @@ for alias in ("default", "other"):
 @pytest.mark.long
 def test_forked_children_get_their_own_pool_and_return_each_connection(project, postgres):
     use_postgres(project, postgres, CONN_HEALTH_CHECKS=True, OPTIONS={"pool": {"min_size": 1, "max_size": 1}})
-    with project.worker("--processes=1", "--cgroup=none"):
+    with project.worker("--processes=1", "--start-method=fork", "--cgroup=none"):
         [session] = set(sessions())
         assert session != int(re.search(r"imported in session (\d+)", project.log())[1])
         postgres.restart()
@@ -165,11 +165,9 @@ def test_dev_starts_a_node_and_reloads_even_after_broken_models(project):
 
 
 APP = """
-import hive_orchestration as hive
+from billing.tasks.queries import app
 from django.db import connection, transaction
 from hive_orchestration.django import submit_on_commit
-
-app = hive.Hive("store", edition=2027)
 
 @app.task
 def count() -> int:
@@ -191,14 +189,13 @@ async def total(ctx) -> int:
 def test_an_app_runs_beside_the_other_tasks_of_a_project(project, flags):
     project.append("shop/tasks.py", APP)
     with project.worker(*flags):
-        assert result_of("store.total") == 14
+        assert result_of("billing.total") == 14
         assert result_of("shop.tasks.query", args=["SELECT 1"]) == result_of("plain_query", sql="SELECT 1") == 1
-    assert len(get_client().list_tasks(task_type="store.count")) == 2
+    assert len(get_client().list_tasks(task_type="billing.count")) == 2
 
 
 @pytest.mark.long
-def test_with_an_edition_the_worker_waits_for_a_node_to_check_its_rights(project, hive_server):
-    project.append("settings.py", "TASKS['default']['OPTIONS'] = {'edition': 2027}")
+def test_the_worker_waits_for_a_node_to_check_its_rights(project, hive_server):
     project.environment["HIVE_TOKEN"] = hive_server.client.create_token("worker", "worker").secret
     hive_server.stop()
     with project.worker() as stopped:
@@ -220,9 +217,7 @@ ALLOWED_HOSTS, ROOT_URLCONF, SECRET_KEY = ["testserver"], "billing.tasks", "test
 VIEWS = """
 from django.http import HttpResponse
 from django.urls import path
-from hive_orchestration import Hive
-
-app = Hive("billing", edition=2027)
+from .queries import app
 
 @app.task
 def export(number: int) -> int:
@@ -268,60 +263,43 @@ def test_the_check_finds_djangos_tasks_without_importing_them(project):
     assert project.log().count("hive.W001") == 1
 
 
-SMALL_APP = """
-from hive_orchestration import Hive
-
-app = Hive("store", edition=2027)
-app.task("ship")(lambda: None)
-"""
 PERIODIC = """
-from shop.tasks import app
+from billing.tasks.queries import app
 
 @app.task(cron="0 3 29 2 *")
 def remind(): ...
 """
 
 
+def await_pause(project, node, is_paused):
+    with project.worker():
+        wait_for(lambda: [one.is_paused for one in node.client.list_schedules()] == [is_paused])
+
+
 @pytest.mark.long
 def test_a_schedule_is_paused_when_its_app_leaves_the_installed_ones(project, hive_server):
-    def await_pause(is_paused):
-        with project.worker():
-            wait_for(lambda: [one.is_paused for one in hive_server.client.list_schedules()] == [is_paused])
-
-    project.append("shop/tasks.py", SMALL_APP)
     (project.folder / "reminders").mkdir()
     project.append("reminders/tasks.py", PERIODIC)
     project.append("settings.py", "INSTALLED_APPS.append('reminders')")
-    await_pause(False)
+    await_pause(project, hive_server, is_paused=False)
     project.append("settings.py", "INSTALLED_APPS.remove('reminders')")
-    await_pause(True)
+    await_pause(project, hive_server, is_paused=True)
     project.append("settings.py", "INSTALLED_APPS.append('reminders')")
-    await_pause(False)
+    await_pause(project, hive_server, is_paused=False)
 
 
 @pytest.mark.long
-def test_with_the_edition_a_periodic_function_needs_an_app_which_pauses_it_once_deleted(project, hive_server):
+def test_a_deleted_periodic_function_is_paused(project, hive_server):
     module = project.folder / "shop/tasks.py"
     original = module.read_text()
-
-    def deploy(code, *, is_paused=False, cron="0 3 29 2 *"):
-        module.write_text(original + code.replace("CRON", repr(cron)))
-        expected, client = [("remind", [cron], is_paused)], hive_server.client
-        with project.worker():
-            wait_for(lambda: [(one.name, one.cron, one.is_paused) for one in client.list_schedules()] == expected)
-
-    deploy("import hive_orchestration\n@hive_orchestration.task(cron=CRON)\ndef remind(): ...", cron="0 4 29 2 *")
-    project.append("settings.py", "TASKS['default']['OPTIONS'] = {'edition': 2027}")
-    with project.worker() as refused:
-        assert refused.wait(SECONDS) == 2
-    assert "@app.task(..., prefix=False)" in project.log()
-    deploy(SMALL_APP + "@app.task(cron=CRON, prefix=False)\ndef remind(): ...")
-    deploy(SMALL_APP, is_paused=True)
+    for code, is_paused in ((PERIODIC, False), ("", True)):
+        module.write_text(original + code)
+        await_pause(project, hive_server, is_paused)
 
 
 @pytest.mark.long
-def test_under_edition_2028_the_command_replaces_a_blocked_process(project):
-    project.append("settings.py", "TASKS['default']['OPTIONS'] = {'edition': 2028}")
+def test_without_an_app_the_command_replaces_a_blocked_process(project):
+    project.append("settings.py", "INSTALLED_APPS.remove('billing')")
     (project.folder / "shop/tasks.py").write_text(BLOCKING_TASKS)
     assert project.run("manage.py", "migrate") == 0
     with project.worker() as process:

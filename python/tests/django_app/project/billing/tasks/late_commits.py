@@ -5,10 +5,9 @@ from pathlib import Path
 
 from django.db import transaction
 
-from hive_orchestration import workflow
 from hive_orchestration.durable.drivers.places import in_step
 
-from .queries import fetch
+from .queries import fetch, workflow
 
 
 def write(word):

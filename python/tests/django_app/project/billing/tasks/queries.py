@@ -6,10 +6,13 @@ from contextlib import suppress
 from asgiref.sync import sync_to_async
 from django.db import connection, transaction
 
-from hive_orchestration import StepFailed, task, workflow
+from hive_orchestration import Hive, StepFailed
 from hive_orchestration.client.submit_timeout import or_default
 
 DISCONNECT = "SELECT pg_terminate_backend(pg_backend_pid())"
+
+app = Hive("billing", edition=2028)
+task, workflow = app.task(prefix=False), app.workflow(prefix=False)
 
 
 def fetch(sql):

@@ -1,4 +1,4 @@
-"""The backend with an edition, in Django's own process. test_django_backend.py runs these tests."""
+"""The backend inside transactions, in Django's own process. test_django_backend.py runs these tests."""
 
 # ruff: noqa: F811 - the fixtures are imported
 
@@ -9,21 +9,21 @@ from contextvars import ContextVar
 
 import pytest
 from asgiref.sync import async_to_sync
-from backend_checks import BACKEND, heard, hive_eager, hive_server, node, statuses, worker  # noqa: F401
+from backend_checks import ONE_BACKEND, heard, hive_eager, hive_server, node, statuses, worker  # noqa: F401
 from django.core.exceptions import ImproperlyConfigured
 from django.core.management import CommandError, call_command
 from django.db import connections, transaction
 from django.test import override_settings
 from django_project import wait_for
 from shop import tasks
+from unprefixed import new_app
 
 import hive_orchestration as hive
 from hive_orchestration.django import HiveBackend, deferred, outbox, relaying, submit_on_commit_of
 from hive_orchestration.django import tasks_api as api
-from hive_orchestration.messages.node_warnings import warn_once
 from hive_orchestration.outbox import Relay
 
-app = hive.Hive("store", edition=2027)
+app = new_app("store")
 
 
 @app.task
@@ -37,11 +37,11 @@ def delegate(number: int) -> int:
 
 
 @pytest.fixture(autouse=True)
-def edition():
+def empty_outboxes():
     for alias in connections:
         call_command("migrate", database=alias, verbosity=0)
         connections[alias].cursor().execute("DELETE FROM hive_outbox")
-    with override_settings(TASKS={"default": {"BACKEND": BACKEND, "OPTIONS": {"edition": 2027}}}):
+    with override_settings(TASKS=ONE_BACKEND):
         yield
 
 
@@ -83,15 +83,14 @@ def test_a_task_waits_for_the_commit_and_keeps_one_id(worker, heard, alias):
     assert {one.id for one in heard} == {result.id}
 
 
-def test_a_rollback_drops_the_task_under_edition_2028_too(node):
-    with override_settings(TASKS={"default": {"BACKEND": BACKEND, "OPTIONS": {"edition": 2028}}}), rolled_back():
+def test_a_rollback_drops_the_task(node):
+    with rolled_back():
         tasks.fail_until.enqueue(1)
     assert (relay(), sent()) == (0, [])
 
 
 def test_aenqueue_under_asyncio_run_does_not_escape_the_transaction_silently(node):
-    settings = override_settings(TASKS={"default": {"BACKEND": BACKEND, "OPTIONS": {"edition": 2028}}})
-    with settings, rolled_back(), pytest.raises(hive.FailedPreconditionError, match="aenqueue under async_to_sync"):
+    with rolled_back(), pytest.raises(hive.FailedPreconditionError, match="aenqueue under async_to_sync"):
         asyncio.run(tasks.echo.aenqueue())
     assert (relay(), sent()) == (0, [])
 
@@ -116,37 +115,18 @@ def test_a_rollback_to_a_savepoint_drops_only_its_tasks_and_needs_no_node(node):
     assert (relay(), status_of(kept), status_of(dropped)) == (1, "READY", "missing")
 
 
-def test_a_task_is_sent_at_once_outside_a_transaction_or_without_the_edition(node):
+def test_a_task_is_sent_at_once_outside_a_transaction(node):
     results = [tasks.echo.enqueue(), async_to_sync(tasks.echo.aenqueue)()]
-    with override_settings(TASKS={"default": {"BACKEND": BACKEND}}), rolled_back():
-        results.append(tasks.echo.enqueue())
-        assert relaying.required_aliases() == []
     assert {one.id for one in sent()} == {one.id for one in results}
 
 
-@pytest.mark.parametrize(("outer", "inner"), [("default", "other"), ("other", "default")])
-def test_a_task_in_two_transactions_needs_both_commits(node, outer, inner):
-    with rolled_back(outer), transaction.atomic(inner):
-        dropped = tasks.echo.enqueue()
-    with transaction.atomic(outer):
-        with transaction.atomic(inner):
-            kept = tasks.echo.enqueue()
-        assert (relay(inner), status_of(kept)) == (0, "READY")
-    assert (relay(), status_of(kept), status_of(dropped)) == (1, "READY", "missing")
-
-
-def test_two_transactions_are_refused_under_edition_2028_and_earlier_get_a_warning(node, caplog):
+def test_two_transactions_are_refused(node):
     problem = "shop.tasks.echo is enqueued while transactions are open on both 'default' and 'other'"
-    warn_once.cache_clear()
     with transaction.atomic(), transaction.atomic("other"):
-        kept = [tasks.echo.enqueue(), tasks.echo.enqueue()]
-    assert caplog.text.count(f"{problem}, so it is saved only after the commits") == 1
-    settings = override_settings(TASKS={"default": {"BACKEND": BACKEND, "OPTIONS": {"edition": 2028}}})
-    with settings, transaction.atomic(), transaction.atomic("other"):
         with pytest.raises(hive.FailedPreconditionError, match=f"{problem}.*submit_on_commit_of"):
             tasks.echo.enqueue()
         submit_on_commit_of("default", tasks.echo)
-    assert (len(sent()), relay(), relay("other")) == (1, len(kept), 0)
+    assert (len(sent()), relay(), relay("other")) == (1, 0, 0)
 
 
 class OnlyDefault:
@@ -175,9 +155,8 @@ def test_a_database_without_an_outbox_sends_at_the_commit(worker, monkeypatch, c
     assert kept.return_value == kept.id
 
 
-@pytest.mark.parametrize("inner", ["default", "other"])
-def test_a_payload_over_the_limit_is_refused_before_the_commit(node, inner):
-    with transaction.atomic(), transaction.atomic(inner), pytest.raises(hive.InvalidArgumentError, match="payload"):
+def test_a_payload_over_the_limit_is_refused_before_the_commit(node):
+    with transaction.atomic(), transaction.atomic(), pytest.raises(hive.InvalidArgumentError, match="payload"):
         tasks.echo.enqueue("x" * 2**20)
     assert (outbox.status().waiting, sent()) == (0, [])
 
@@ -235,9 +214,9 @@ def test_the_worker_does_not_start_without_the_right_to_relay(node, monkeypatch)
 @pytest.mark.parametrize(
     ("options", "message"),
     [
-        ({"edition": "2027"}, "must be 2027, got '2027'"),
-        ({"editon": 2027}, "did you mean edition"),
-        ({"edition": 2027, "max_attempts": 0}, "must be more than 0"),
+        ({"edition": "2028"}, "2028, got '2028'"),
+        ({"editon": 2028}, "did you mean edition"),
+        ({"edition": 2028, "max_attempts": 0}, "must be more than 0"),
     ],
 )
 def test_a_wrong_option_is_named(options, message):
@@ -258,8 +237,6 @@ def begins_with_write_lock(alias="default"):
 
 def test_the_relay_cannot_take_sqlites_lock_during_a_transaction(monkeypatch):
     assert begins_with_write_lock()
-    with override_settings(TASKS={"default": {"BACKEND": BACKEND}}):
-        assert not begins_with_write_lock()
     monkeypatch.setitem(connections["other"].settings_dict, "NAME", "default.db")
     assert not begins_with_write_lock("other")
     monkeypatch.setitem(connections["default"].settings_dict, "OPTIONS", {"transaction_mode": "DEFERRED"})
