@@ -26,6 +26,7 @@ def do_files(api):
     steps = [{"name": name, "task": {"type": "filed", "payload": name, "files": [file], "cache": {}}} for name in "xy"]
     api.ask("CreatePlan", {"document": {"name": "cached", "steps": steps}})
     worker = {"name": "filed", "slots": 2, "task_types": ["filed"], "supports_files": True}
+    worker["features"] = ["guarded_steps"]  # or its results are not cached
     session = api.ask("OpenSession", worker)["session_id"]
     held = []
     while len(held) < 2:

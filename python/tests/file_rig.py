@@ -8,6 +8,7 @@ import urllib.request
 from contextlib import closing
 from pathlib import Path
 
+from guarded_plans import plan_file
 from waiting_for import eventually
 
 from hive_orchestration import Client
@@ -101,11 +102,11 @@ class Rig:
     def state(self, task):
         return self.json("task", "get", task)["status"]["state"]
 
-    def write_plan(self, text):
+    def write_plan(self, text, file=None):
+        """The plan is named after `file`, or else "test"."""
         self.plans += 1
-        path = self.folder / f"plan-{self.plans}.yaml"
-        path.write_text(f"name: test\n{textwrap.dedent(text)}")
-        return path
+        head = "" if file else "name: test\n"
+        return self.write(file or f"plan-{self.plans}.yaml", plan_file(head + textwrap.dedent(text)))
 
     def try_submit(self, text, *arguments):
         return self.try_ctl("plan", "submit", self.write_plan(text), *arguments)

@@ -8,13 +8,15 @@ import sys
 from collections.abc import Iterator
 from typing import Any
 
-from hive_orchestration import File, Hive, InvalidArgumentError
+from unprefixed import new_app
+
+from hive_orchestration import File, InvalidArgumentError
 from hive_orchestration.messages.exchange import encode
 
 TRACE = f"00-{'a' * 32}-{'b' * 16}-01"
 
 
-@Hive("generated", edition=2027).task
+@new_app("generated").task
 def call(payload: Any = None) -> None: ...
 
 

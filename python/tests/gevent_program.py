@@ -15,17 +15,10 @@ import subprocess
 import threading
 from contextlib import suppress
 
-from hive_orchestration import (
-    Context,
-    HiveExecutor,
-    StepFailed,
-    Worker,
-    create_task,
-    get_client,
-    get_task,
-    task,
-    workflow,
-)
+from unprefixed import task, workflow
+from waiting_for import eventually
+
+from hive_orchestration import Context, StepFailed, Worker, create_task, get_client, get_task
 from hive_orchestration.testing import eager
 
 SECONDS = 20
@@ -37,7 +30,7 @@ async def ping() -> str:
     return "pong"
 
 
-@task
+@workflow
 def order(ctx: Context) -> list:
     ctx.step("charge", done.append, "charge")
     is_fraud = ctx.step("is_fraud", lambda: False)
@@ -45,7 +38,7 @@ def order(ctx: Context) -> list:
     return [is_fraud, ctx.step("async_body", ping.function), ctx.call(ping)]
 
 
-@task
+@workflow
 async def with_threads(ctx: Context) -> list:
     return [await ctx.step("on_loop", lambda: 1), await asyncio.to_thread(ctx.step, "on_thread", lambda: 2)]
 
@@ -53,7 +46,7 @@ async def with_threads(ctx: Context) -> list:
 def workers():
     both_run = threading.Barrier(2)
 
-    @task
+    @workflow
     def with_own_loop(ctx: Context) -> list:
         async def main():
             await asyncio.to_thread(both_run.wait, SECONDS)
@@ -61,8 +54,8 @@ def workers():
 
         return [*asyncio.run(main()), ctx.step("outer", lambda: 2)]
 
-    with Worker(tasks=[ping, order, with_threads, with_own_loop], slots=4), HiveExecutor() as executor:
-        assert executor.submit(ping).result(SECONDS) == "pong"  # two loops are running from here on
+    with Worker(tasks=[ping, order, with_threads, with_own_loop], slots=4):
+        assert ping.submit().result(SECONDS) == "pong"
         assert order.submit().result(SECONDS) == [False, "pong", "pong"]
         assert done == ["charge"]
         assert with_threads.submit().result(SECONDS) == [1, 2]
@@ -75,7 +68,7 @@ def workers():
 def programs_own_loop():
     """Another greenlet makes blocking calls while the program's loop is in the middle of a coroutine."""
 
-    @task
+    @workflow
     def local(ctx: Context) -> int:
         return ctx.step("one", lambda: 1)
 
@@ -104,7 +97,8 @@ def echo(text: str) -> list:
 @task
 def wait_for_ping(ctx: Context) -> None:
     """Needs the worker's other greenlets to run while one of them waits for this child."""
-    ping.submit().result(SECONDS)
+    pinged = ping.submit()
+    eventually(lambda: pinged.status() == "completed", "the other child has run the task")
     ctx.log("pinged")
     gevent.spawn(get_client().cancel_task, ctx.task_id)
     ctx.canceled.wait(SECONDS)
@@ -133,6 +127,12 @@ def processes(start_method):
         assert get_task(die.submit().task_id, wait=SECONDS).message == "the task's process exited with code 7"
 
 
+def parks_at_its_timeout(run):
+    parking = eventually(lambda: get_task(run.task_id).parking, "the run is parked")
+    assert "a gevent timeout has interrupted" in parking["message"], parking
+    get_client().cancel_task(run.task_id, grace=0.001)
+
+
 def timeouts():
     """A timeout around a journal call is a bug in a workflow. Within a step, it only fails the try."""
 
@@ -140,7 +140,7 @@ def timeouts():
         with gevent.Timeout(0.001):
             gevent.sleep(SECONDS)
 
-    @workflow(on_bug="fail")
+    @workflow
     def timed(ctx: Context, place: str) -> str:
         try:
             ctx.step("within", within, max_attempts=1)
@@ -149,7 +149,7 @@ def timeouts():
         try:
             ctx.step("limited", lambda: ctx.canceled.wait(SECONDS) and None, step_timeout=0.001, max_attempts=1)
         except StepFailed as failure:
-            done.append(failure.error_type)
+            done.append(f"{place}: {failure.error_type}")
         beside = ctx.start(ctx.step, "beside", gevent.sleep, 0.2)
         with gevent.Timeout(0.05, False):
             ctx.step("slow", gevent.sleep, SECONDS) if place == "step" else beside.result()
@@ -157,9 +157,8 @@ def timeouts():
 
     with Worker(tasks=[timed]):
         for place in ("step", "handle"):
-            ended = get_task(timed.submit(place).task_id, wait=SECONDS)
-            assert (ended.state, "a gevent timeout has interrupted" in ended.message) == ("failed", True), ended
-    assert done == ["step", "StepTimeout", "handle", "StepTimeout"]
+            parks_at_its_timeout(timed.submit(place))
+    assert set(done) == {"step", "step: StepTimeout", "handle", "handle: StepTimeout"}
 
 
 def timeout_in_record():
@@ -174,24 +173,14 @@ def timeout_in_record():
             with timeout:
                 ctx.step("slow", gevent.sleep, 1, **({"step_timeout": SECONDS} if place == "thread" else {}))
 
-    @task(max_attempts=2, backoff=0.001)
-    def plain(ctx: Context) -> int:
-        if ctx.attempt == 1:
-            with suppress(ValueError):
-                interrupt(ctx, "end", exception=True)
-        ctx.step("first", int)
-        return ctx.attempt
-
-    @workflow(on_bug="fail")
+    @workflow
     def timed(ctx: Context, place: str, exception: bool) -> None:
         with suppress(ValueError):
             interrupt(ctx, place, exception)
 
-    with Worker(tasks=[timed, plain, ping], drain_timeout=1):
-        assert plain.submit().result(SECONDS) == 2
+    with Worker(tasks=[timed, ping], drain_timeout=1):
         for place, exception in itertools.product(("open", "end", "thread"), (False, True)):
-            ended = get_task(timed.submit(place, exception).task_id, wait=SECONDS)
-            assert (ended.state, "a gevent timeout has interrupted" in ended.message) == ("failed", True), ended
+            parks_at_its_timeout(timed.submit(place, exception))
         assert ping.submit().result(SECONDS) == "pong"
 
 

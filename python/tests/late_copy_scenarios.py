@@ -402,7 +402,7 @@ def _(scene):
 def _(scene):
     yield scene.call("DropCache", {"all": True})
     scene.ask("SubmitPlanFile", {"file": {"name": "p.yaml", "text": "steps: [{name: a, type: cached, cache: true}]"}})
-    worker = Session(scene.api, "cached")
+    worker = Session(scene.api, "cached", features=["guarded_steps"])
     worker.claim()
     worker.report(completed={})
 

@@ -16,7 +16,7 @@ class Function(Session):
     """Runs the task that holds the unique key which is also its type."""
 
     def __init__(self, api, task_type):
-        super().__init__(api, task_type, journal_level=21)
+        super().__init__(api, task_type, journal_level=23)
         self.start = {"unique_key": task_type, "start": {"type": task_type}}
 
     def begin(self, **spec):

@@ -10,6 +10,7 @@ import os
 import runpy
 import shutil
 import sys
+import tempfile
 import threading
 
 import aiohttp  # noqa: F401 - it has its own code for these systems, and chooses it by sys.platform
@@ -79,6 +80,7 @@ def main() -> None:
 
     selectors.DefaultSelector = selectors.SelectSelector
     remove(ONLY_LINUX)
+    tempfile._O_TMPFILE_WORKS = False  # tempfile has looked for that flag at its import
     os.process_cpu_count = os.cpu_count  # as os defines it where there is no sched_getaffinity
     sys.addaudithook(hide_linux_folders)
     if name == "windows":

@@ -10,33 +10,37 @@ import sys
 from contextlib import closing
 from pathlib import Path
 
+from unprefixed import new_app
+
 import hive_orchestration
-from hive_orchestration import Context, File, Worker, outbox, task, workflow
+from hive_orchestration import Context, File, Worker, outbox
 from hive_orchestration.__main__ import main
 
 OPTIONAL = ("django", "pydantic_ai", "models", "pytest_plugin")
 TEXT = "größe 🐝\r\n\x1a\n".encode()
 SECONDS = 60
 
+app = new_app()
 
-@task
+
+@app.task
 def shout(text: str) -> str:
     return text.upper()
 
 
-@task
+@app.task
 async def add(a: int, b: int) -> int:
     await asyncio.sleep(0)
     return a + b
 
 
-@task
+@app.task
 def copy(ctx: Context, folder: File) -> File:
     (ctx.folder / "out.txt").write_bytes((ctx.folder / "in/text").read_bytes())
     return File(folder.path() / "inner/text")
 
 
-@workflow
+@app.workflow
 def order(ctx: Context) -> list:
     return [ctx.step("pack", lambda: "packed"), ctx.signal("paid"), ctx.call(add, 1, 2)]
 
@@ -78,7 +82,7 @@ def use_django() -> None:
     importlib.import_module("hive_orchestration.django.management.commands.hive_worker")
 
 
-@task(max_attempts=1)
+@app.task(max_attempts=1)
 def use_everything() -> None:
     """Ends the worker that runs it, as Ctrl-C does."""
     try:
@@ -99,5 +103,6 @@ if __name__ == "__main__":
     with Worker(tasks=functions, processes=int(sys.argv[1]), grace=SECONDS):
         asyncio.run(use_asyncio())
     everything = use_everything.submit()
-    Worker(tasks=[*functions, use_everything], slots=4, grace=SECONDS, idle_exit=10).run()
+    with Worker(tasks=functions, slots=3, grace=SECONDS):  # a task must not wait for one that its own worker could run
+        Worker(tasks=[use_everything], grace=SECONDS, idle_exit=10).run()
     everything.result(timeout=SECONDS)

@@ -14,7 +14,6 @@ from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
 from django.core.management import call_command
 from django.db import connections, transaction
-from django.test import override_settings
 from outbox_scene import created_values, echo
 from psycopg.errors import ReadOnlySqlTransaction
 
@@ -60,9 +59,8 @@ def check_task_of_django() -> None:
 
 def check_read_only_transaction() -> None:
     """As on a replica, it cannot hold a task's row. Nor does it keep the row out of a transaction that can."""
-    backend = {"BACKEND": "hive_orchestration.django.HiveBackend", "OPTIONS": {"edition": 2027}}
     before = len(get_client().list_tasks())
-    with override_settings(TASKS={"default": backend}), transaction.atomic():
+    with transaction.atomic():
         greet.enqueue("first")
         connections["default"].cursor().execute("SET TRANSACTION READ ONLY")
         greet.enqueue("reader")
@@ -79,7 +77,7 @@ def main(databases: dict) -> None:
     settings.configure(
         DATABASES=databases,
         INSTALLED_APPS=["hive_orchestration.django", "django.contrib.postgres"],
-        TASKS={"default": {"BACKEND": "hive_orchestration.django.HiveBackend"}},
+        TASKS={"default": {"BACKEND": "hive_orchestration.django.HiveBackend", "OPTIONS": {"edition": 2028}}},
         SILENCED_SYSTEM_CHECKS=["hive.W002"],  # Django 4.2 has no tasks API
         USE_TZ=True,
     )

@@ -13,9 +13,10 @@ from typing import Any
 
 import waiting_for
 from postgres_server import PostgresServer
+from unprefixed import task
 
 import hive_orchestration
-from hive_orchestration import Client, outbox, task
+from hive_orchestration import Client, outbox
 from hive_orchestration.outbox.databases import connector_of
 
 DEADLINE_SECONDS = 120

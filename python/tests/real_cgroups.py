@@ -17,12 +17,12 @@ from hive_orchestration.testing import Server
 SECONDS = 120
 GROUPS = Path(os.environ["HIVE_TEST_CGROUPS"])
 FUNCTIONS = """
-from hive_orchestration import Worker
+from hive_orchestration import Hive
 import os
 
-worker = Worker(processes=1)
+app = Hive("shop", edition=2028, processes=1, start_method="fork")
 
-@worker.task("process")
+@app.task("process", prefix=False)
 def process(argv):
     if argv[0] == "sh":
         os.system(argv[2])

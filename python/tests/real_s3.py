@@ -174,11 +174,10 @@ def test_a_worker_takes_fingerprints_of_objects_and_of_a_folder_with_two_pages(m
         assert minio.request(path, "-X", "PUT", "--data", content, "--user", ROOT_KEYS, *signing).returncode == 0
 
     plan = """
-        defaults: {cache: true}
         params: {a: {type: external, default: "s3://hive/data/z a+b=ü"}, b: {type: external, default: s3://hive/data/}}
         steps:
-          - {name: object, run: 'echo "${{ params.a }}" >> $RUNS'}
-          - {name: folder, run: 'echo "${{ params.b }}" >> $RUNS'}
+          - {name: object, run: 'echo "${{ params.a }}" >> $RUNS', cache: true}
+          - {name: folder, run: 'echo "${{ params.b }}" >> $RUNS', cache: true}
     """
     both = ["s3://hive/data/", "s3://hive/data/z a+b=ü"]
     put("/hive/data/[0-1000]", "1")

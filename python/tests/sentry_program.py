@@ -9,8 +9,9 @@ import sys
 import sentry_sdk
 from sentry_sdk.integrations.logging import LoggingIntegration
 from sentry_sdk.transport import Transport
+from unprefixed import new_app
 
-from hive_orchestration import TaskError, Worker, get_task
+from hive_orchestration import TaskError, get_task
 
 
 class HeldTransport(Transport):
@@ -33,8 +34,8 @@ class HeldTransport(Transport):
 # Version 2 of the SDK has this integration by default. Those for other libraries only take long to import.
 logs = [LoggingIntegration(event_level=logging.ERROR)] if sys.argv[2] == "log events" else []
 sentry_sdk.init(transport=HeldTransport(), integrations=logs, auto_enabling_integrations=False, release="1")
-worker = Worker(grace=60, **json.loads(sys.argv[1]))
-retried = worker.task(max_attempts=2, backoff=0.001)
+app = new_app(grace=60, **json.loads(sys.argv[1]))
+retried = app.task(max_attempts=2, backoff=0.001, prefix=False)
 
 
 @retried
@@ -60,30 +61,30 @@ def refuses():
     raise TaskError("no", is_retryable=False)
 
 
-@worker.task(max_attempts=1)
+@app.task(max_attempts=1, prefix=False)
 def captures():
     failure = ValueError("captures")
     sentry_sdk.capture_exception(failure)
     raise failure
 
 
-@worker.task(max_attempts=1, run_timeout=0.3)
+@app.task(max_attempts=1, run_timeout=0.3, prefix=False)
 async def times_out():
     await asyncio.Event().wait()
 
 
-@worker.workflow(max_attempts=1)
+@app.workflow(max_attempts=1, prefix=False)
 def has_bug():
     raise TypeError("before the first step")
 
 
-@worker.task(max_attempts=1)
+@app.task(max_attempts=1, prefix=False)
 def dies():
     os._exit(3)
 
 
 if __name__ == "__main__":
-    with worker:
+    with app:
         for name in sys.argv[3:]:
             state = get_task(globals()[name].submit().task_id, wait=60).state
             assert state == ("completed" if name == "recovers" else "failed"), (name, state)

@@ -14,9 +14,9 @@ from typing import Any
 import sentry_sdk
 from sentry_sdk.integrations.logging import LoggingIntegration
 from sentry_sdk.transport import Transport
+from unprefixed import new_app
 
-from hive_orchestration import Context, TaskError, Worker, get_task
-from hive_orchestration.worker.run import Run
+from hive_orchestration import Context, TaskError, get_task
 
 
 class FileTransport(Transport):
@@ -32,9 +32,8 @@ logs = LoggingIntegration(event_level=logging.ERROR)  # the default of the SDK's
 sentry_sdk.init(transport=FileTransport(), integrations=[logs], auto_enabling_integrations=False, release="1")
 log = logging.getLogger("shop")
 options = json.loads(sys.argv[1])
-worker = Worker(grace=60, sentry=options.pop("sentry", True), **options)
-once = worker.task(max_attempts=1)
-Run._attempts_left_by_node = lambda _: 0  # as with a node of release 1.1.0
+app = new_app(grace=60, sentry=options.pop("sentry", True), **options)
+once = app.task(max_attempts=1, prefix=False)
 
 
 @contextmanager
@@ -48,20 +47,20 @@ def reporting(report: Callable[[BaseException], object], *, wraps: bool = False)
         raise
 
 
-@worker.around_task
+@app.around_task
 def plain_hook(ctx: Context) -> Iterator[None]:
     with reporting(lambda _: ctx.task_type == "in_hook" and log.error("failed")):
         yield
 
 
-@worker.around_task
+@app.around_task
 async def async_hook(ctx: Context) -> AsyncIterator[None]:
     wraps = ctx.task_type == "in_async_hook"
     with reporting(lambda failure: wraps and sentry_sdk.capture_exception(failure), wraps=wraps):
         yield
 
 
-@worker.on_failure
+@app.on_failure
 def failure_hook(ctx: Context, failure: BaseException) -> None:
     if ctx.task_type == "in_failure_hook":
         vars(failure).pop("_handled_by_sentry", None)  # version 2 of the SDK leaves no such mark
@@ -73,8 +72,8 @@ def fail() -> None:
 
 
 for hooked in ("in_hook", "in_async_hook", "in_failure_hook", "silent"):
-    worker.task(hooked, max_attempts=1)(fail)
-worker.task("silent_after_retry", max_attempts=2, backoff=0.001)(fail)
+    app.task(hooked, max_attempts=1, prefix=False)(fail)
+app.task("silent_after_retry", max_attempts=2, backoff=0.001, prefix=False)(fail)
 
 
 @once
@@ -129,13 +128,13 @@ async def in_group() -> None:
         group.create_task(member())
 
 
-@worker.task(max_attempts=2, backoff=0.001)
+@app.task(max_attempts=2, backoff=0.001, prefix=False)
 def on_last_attempt(ctx: Context) -> None:
     with reporting(lambda failure: ctx.attempt == 2 and sentry_sdk.capture_exception(failure)):
         fail()
 
 
-@worker.task(max_attempts=1, run_timeout=1)
+@app.task(max_attempts=1, run_timeout=1, prefix=False)
 async def times_out() -> None:
     with reporting(sentry_sdk.capture_exception):
         await asyncio.Event().wait()
@@ -149,6 +148,6 @@ def reports_another() -> None:
 
 
 if __name__ == "__main__":
-    with worker:
+    with app:
         for name in sys.argv[2:]:
-            assert get_task(worker._functions[name].submit().task_id, wait=60).state == "failed", name
+            assert get_task(app._functions[name].submit().task_id, wait=60).state == "failed", name

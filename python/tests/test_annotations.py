@@ -6,8 +6,9 @@ from datetime import date
 from decimal import Decimal
 
 import pytest
+from unprefixed import task
 
-from hive_orchestration import Context, InvalidArgumentError, Worker, task
+from hive_orchestration import Context, InvalidArgumentError, Worker
 
 SECONDS = 20
 
@@ -15,15 +16,15 @@ PROGRAM = """
 from dataclasses import dataclass
 from datetime import date
 from typing import TYPE_CHECKING
-from hive_orchestration import Worker
+from hive_orchestration import Hive
 if TYPE_CHECKING:
     from collections.abc import Sequence
     from decimal import Decimal
     from hive_orchestration import Context
 
-worker = Worker()
+app = Hive("shop", edition=2028)
 
-@worker.task("count")
+@app.task("count", prefix=False)
 def count(words: Sequence[str], run: Context, day: date | None = None, price: Decimal = 0) -> Count:
     return Count(len(words), run.attempt, day)
 
@@ -38,7 +39,7 @@ def make():
     class Local:
         day: date
 
-    @worker.task("local")
+    @app.task("local", prefix=False)
     def local(value: Local) -> str:
         return type(value).__name__
     return local, Local
@@ -50,16 +51,16 @@ HEADS = ["from __future__ import annotations", ""]
 
 @pytest.mark.parametrize("head", HEADS)
 def test_a_name_that_only_a_type_checker_imports_does_not_spoil_the_others(head, hive_server, monkeypatch):
-    app = types.ModuleType("annotated_app")
-    monkeypatch.setitem(sys.modules, app.__name__, app)
-    exec(head + PROGRAM, vars(app))
-    local, local_type = app.make()
+    program = types.ModuleType("annotated_app")
+    monkeypatch.setitem(sys.modules, program.__name__, program)
+    exec(head + PROGRAM, vars(program))
+    local, local_type = program.make()
     day = date(2025, 1, 2)
-    with app.worker:
-        assert app.count.submit(["a", "b"], day).result(SECONDS) == app.Count(2, 1, day)
+    with program.app:
+        assert program.count.submit(["a", "b"], day).result(SECONDS) == program.Count(2, 1, day)
         assert local.submit(local_type(day)).result(SECONDS) == "Local"
     with pytest.raises(InvalidArgumentError, match=r"payload\.price.*imported at run time"):
-        app.count.submit([], price=Decimal(1))
+        program.count.submit([], price=Decimal(1))
 
 
 def test_the_context_is_found_by_its_annotation_at_any_position(hive_server):

@@ -449,7 +449,7 @@ def try_demand(trial):
 
 
 def try_versions(trial, api):
-    worker = Session(api, "pinned", journal_level=21, version="v1")
+    worker = Session(api, "pinned", journal_level=23, version="v1")
     task = worker.begin()
     worker.report(suspended={"awaited": [entry_key("signal", "never")]})
     assert trial.changes("ListTasks", column("tasks", "id"))(version="v1") == [task]
@@ -459,7 +459,7 @@ def try_versions(trial, api):
 
 
 def try_attempts(trial, api):
-    worker = Session(api, "flaky", journal_level=21, version="v3")
+    worker = Session(api, "flaky", journal_level=23, version="v3")
     retry = {"backoff_initial_ms": 600_000, "backoff_max_ms": 600_000}
     task = worker.begin(retry=retry, idempotency_key="flaky", unique={"key": "flaky"})
     worker.report(failed={"message": "No route", "is_retryable": True})

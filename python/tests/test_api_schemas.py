@@ -7,6 +7,7 @@ from urllib.parse import urlencode
 
 import pytest
 from api_document import API, Connection
+from guarded_plans import with_guarded_plans
 from journal_session import Session, entry_key
 from jsonschema import Draft202012Validator
 from webhook_receiver import Receiver
@@ -71,7 +72,9 @@ def request_schemas(api):
 
 
 def is_accepted(api, method, path, body=None, headers=None):
-    answer = api.send(method, API + path, b"" if body is None else json.dumps(body).encode(), headers)
+    answer = api.send(
+        method, API + path, b"" if body is None else json.dumps(with_guarded_plans(body)).encode(), headers
+    )
     assert answer.status in (200, 201, 400, 404), answer.content
     items = answer.json().get("items", [])
     return answer.status < 400 and not any("status" in item and "code" in item["status"] for item in items)
@@ -119,7 +122,7 @@ def places(api):
     timed = {"name": "s", "cron": ["0 0 1 1 *"]}
     scheduling = ({"spec": {**timed, "task": {"type": "t"}}}, post("/schedules"))
     limit = ({"name": "l"}, post("/limits"))
-    by_hand = ({"name": "w", "journal_level": 21}, post("/workers"))
+    by_hand = ({"name": "w", "journal_level": 23}, post("/workers"))
     types = [f"n{n}" for n in range(256)]
     worker.record(entry_key("sleep", "first"), wait={"duration_ms": 0})  # only a run that has begun has a version
     file = {"name": "d.yaml", "text": "steps: [{name: a}]"}
@@ -178,7 +181,7 @@ def places(api):
             ),
             "MoveTasksRequest": ({}, post(f"/tasks/{held['task_id']}/move")),
             "OpenSessionRequest": (
-                {"name": "s", "task_types": types, "queues": ["none"], "journal_level": 21},
+                {"name": "s", "task_types": types, "queues": ["none"], "journal_level": 23},
                 post("/sessions"),
             ),
             "ClaimRequest": ({}, post(session + "/claim?wait=1ms")),

@@ -4,12 +4,13 @@ import copy
 from typing import Any, List
 
 import pytest
+from guarded_plans import new_plan
+from unprefixed import new_app
 
 from hive_orchestration import (
     Context,
     Handle,
     InvalidArgumentError,
-    PlanBuilder,
     Worker,
     create_task,
     get_client,
@@ -22,18 +23,18 @@ from hive_orchestration.testing import Server
 
 @pytest.fixture(name="worker")
 def _worker(hive_server: Server) -> Any:  # noqa: ARG001 - it must be there
-    worker = Worker(slots=4)
+    app = new_app(slots=4)
 
-    @worker.task("tell")
+    @app.task("tell", prefix=False)
     def tell(ctx: Context, n: int = 0) -> List[Any]:
         return [ctx.item, ctx.item_index, ctx.item_count, n]
 
-    @worker.task("sum")
+    @app.task("sum", prefix=False)
     def sum_up(ctx: Context) -> List[Any]:
         return [[one["state"], one["item"], one["json"][1]] for one in ctx.inputs["tell"]]
 
-    with worker:
-        yield worker
+    with app:
+        yield app
 
 
 @pytest.mark.parametrize(
@@ -57,7 +58,7 @@ def test_a_task_runs_once_for_each_item(items: Any, values: List[Any], worker: W
 
 
 def test_a_step_gets_what_became_of_all_items(worker: Worker) -> None:  # noqa: ARG001
-    plan = PlanBuilder("arrays")
+    plan = new_plan("arrays")
     plan.step("tell", "tell", items=["a", "b"])
     plan.step("sum", "sum", needs="tell")
     created = plan.submit()
@@ -84,7 +85,7 @@ def test_what_is_no_array_is_refused(wrong: Any, field: str, hive_server: Server
 
 
 def test_a_built_plan_has_parameters_targets_and_a_result(worker: Worker) -> None:  # noqa: ARG001
-    plan = PlanBuilder(
+    plan = new_plan(
         parameters=[{"name": "word", "default_value": "a"}],
         arguments={"word": "b"},
         targets=["tell"],

@@ -12,9 +12,10 @@ from cluster import Cluster
 from file_rig import MIB, Rig, objects_in, port_of
 from lossy_proxy import LossyProxy
 from outgoing_peers import Peer, api
+from unprefixed import task
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import InvalidArgumentError, Worker, task
+from hive_orchestration import InvalidArgumentError, Worker
 from hive_orchestration.testing import Server
 
 CONTENTS = {"large": os.urandom(5 * MIB), "small": b"small\n"}

@@ -4,8 +4,10 @@ import functools
 import re
 
 import pytest
+from guarded_plans import new_plan
+from unprefixed import task
 
-from hive_orchestration import InvalidArgumentError, PlanBuilder, task
+from hive_orchestration import InvalidArgumentError
 
 pytestmark = pytest.mark.usefixtures("hive_eager")
 
@@ -59,7 +61,7 @@ def test_a_wrong_call_names_the_function():
         resize.submit,
         lambda: resize.map([1], [2], [3]),
         lambda: resize.with_options(items=[1]).submit(height=1),
-        lambda: PlanBuilder().call(resize),
+        lambda: new_plan().call(resize),
     ):
         with pytest.raises(TypeError, match=place_of("resize")):
             call()

@@ -12,6 +12,7 @@ from datetime import date
 import pytest
 from fake_node import FakeNode
 from lossy_proxy import LossyProxy
+from unprefixed import workflow
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import (
@@ -29,8 +30,6 @@ from hive_orchestration import (
     RequestUnansweredError,
     UnavailableError,
     Worker,
-    testing,
-    workflow,
 )
 from hive_orchestration.client import submit_timeout
 
@@ -280,12 +279,3 @@ def test_bad_arguments_are_refused_before_anything_is_sent(field, call, monkeypa
     with pytest.raises(InvalidArgumentError) as refusal:
         call()
     assert refusal.value.field == field
-
-
-def test_eager_mode_says_that_keys_need_a_node(hive_server):
-    with testing.eager():
-        handle = counter.keyed("k")
-        for call in (lambda: handle.signal("add"), lambda: handle.request("add"), handle.published):
-            with pytest.raises(FailedPreconditionError, match=r"eager mode cannot talk to the key 'k'.*hive_server"):
-                call()
-    assert not hive_server.client.list_tasks()

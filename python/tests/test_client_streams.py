@@ -5,6 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 from datetime import date
 
 import pytest
+from unprefixed import workflow
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import (
@@ -17,7 +18,6 @@ from hive_orchestration import (
     StreamView,
     Worker,
     current_context,
-    workflow,
 )
 
 

@@ -9,9 +9,10 @@ from contextlib import closing
 
 import pytest
 from fake_node import FakeNode
+from unprefixed import task
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import Client, Worker, task
+from hive_orchestration import Client, Worker
 from hive_orchestration.transport.http_connection import HttpConnection
 from hive_orchestration.worker import engine as worker_engine
 

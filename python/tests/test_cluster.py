@@ -12,8 +12,9 @@ from typing import List
 import pytest
 from cluster import Cluster
 from test_snippets import SNIPPETS
+from unprefixed import task
 
-from hive_orchestration import Client, EventBus, FailedPreconditionError, UnavailableError, Worker, task, wait_all
+from hive_orchestration import Client, EventBus, FailedPreconditionError, UnavailableError, Worker, wait_all
 from hive_orchestration.testing import Server
 
 PAUSE = ast.parse("print('half', flush=True); input()").body

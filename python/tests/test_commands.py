@@ -15,9 +15,11 @@ from hive_orchestration import Client, create_task, get_client, get_task
 from hive_orchestration.testing import Server
 
 TASKS = """
-from hive_orchestration import task
+from hive_orchestration import Hive
 
-@task
+app = Hive("shop", edition=2028)
+
+@app.task(prefix=False)
 def version():
     print("asked")
     return {version}
@@ -26,9 +28,9 @@ urgent = version.with_options(priority=5)
 """
 
 WORKERS = """
-from hive_orchestration import Worker
+from hive_orchestration import Hive
 
-first, second = Worker(slots=9, capabilities=["own"]), Worker()
+first, second = Hive("first", edition=2028, slots=9, capabilities=["own"]), Hive("second", edition=2028)
 
 @first.task
 def version():

@@ -1,5 +1,6 @@
 """Schedules that task functions declare with cron= and every=."""
 
+import json
 import logging
 import sys
 import threading
@@ -8,17 +9,10 @@ from datetime import timedelta
 
 import pytest
 from programs import hivectl
+from unprefixed import new_app
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import (
-    Hive,
-    InvalidArgumentError,
-    PermissionDeniedError,
-    UnavailableError,
-    Worker,
-    task,
-    workflow,
-)
+from hive_orchestration import InvalidArgumentError, PermissionDeniedError, UnavailableError
 from hive_orchestration.worker.schedules import keeper, reconciler
 
 OLD, NEW = "0 3 29 2 *", "0 4 29 2 *"
@@ -37,16 +31,29 @@ def logged(caplog):
     return lambda text: eventually(lambda: text in caplog.text, f"the log has {text!r}")
 
 
-def declare(task_type="clean", module=__name__, **options):
+def declare(task_type="clean", module=__name__, app="shop", **options):
     def function(word: str = "done") -> str:
         return word
 
     function.__module__ = module
-    return task(task_type, **options)(function)
+    return new_app(app).task(task_type, prefix=False, **options)(function)
 
 
-def worker_with(**options):
-    return Worker(tasks=[declare(**options)])
+def app_of(*functions, name="shop", **options):
+    app = new_app(name, grace=SECONDS, **options)
+    app.add(*functions)
+    return app
+
+
+def app_with(**options):
+    return app_of(declare(**options))
+
+
+def store_without_an_app(client, name, app="", queue=""):
+    """The schedule that a worker has stored for a function which was in no app."""
+    mark = {"name": name, "app": app, "module": __name__, "task_type": "clean", "queue": queue}
+    annotations = {"hive.declared": json.dumps({**mark, "digest": "0123456789", "history": ["0123456789"]})}
+    client.set_schedule(name, "clean", cron=OLD, queue=queue, annotations=annotations)
 
 
 def checked(worker):
@@ -70,49 +77,40 @@ def warnings_in(caplog):
 def test_many_workers_and_restarts_write_once_and_fire_each_time_once(client, hive_server, caplog):
     times = []
 
-    @task(every=timedelta(seconds=1), schedule={"arguments": {"at": "${{ schedule.fire_time }}"}, "overlap": "allow"})
+    @new_app("shop").task(
+        every=timedelta(seconds=1), schedule={"arguments": {"at": "${{ schedule.fire_time }}"}, "overlap": "allow"}
+    )
     def tick(at: str) -> None:
         times.append(at)
 
     for _ in range(2):
         with ExitStack() as running:
-            for worker in [running.enter_context(Worker(tasks=[tick], grace=SECONDS)) for _ in range(4)]:
+            for worker in [running.enter_context(app_of(tick)) for _ in range(4)]:
                 checked(worker)
             count = len(times)
             eventually(lambda count=count: len(times) > count, "the schedule fires")
     events = hivectl(hive_server, "events", "tail", "--name", "schedule.*", "--no-follow")
     assert (events.count("schedule.created"), events.count("schedule.changed")) == (1, 0)
     assert len(times) == len(set(times))
-    assert client.get_schedule("tick").skipped == 0
+    assert client.get_schedule("shop.tick").skipped == 0
     assert warnings_in(caplog) == []
 
 
 def test_an_update_keeps_the_pause_and_applies_all_options(client):
-    run_once(worker_with(cron=OLD))
-    client.pause_schedule("clean")
-    run_once(worker_with(cron=NEW, time_zone="Europe/Berlin", priority=7, schedule={"jitter": timedelta(minutes=1)}))
-    schedule = client.get_schedule("clean")
+    run_once(app_with(cron=OLD))
+    client.pause_schedule("shop.clean")
+    run_once(app_with(cron=NEW, time_zone="Europe/Berlin", priority=7, schedule={"jitter": timedelta(minutes=1)}))
+    schedule = client.get_schedule("shop.clean")
     assert (schedule.cron, schedule.time_zone, schedule.is_paused) == ([NEW], "Europe/Berlin", True)
     assert (schedule.spec["task"]["priority"], schedule.spec["jitter_ms"]) == (7, 60_000)
 
 
-def app_with(**options):
-    app = Hive("shop", edition=2027, grace=SECONDS)
-    app.task("clean", prefix=False, **options)(declare().function)
-    return app
-
-
 @pytest.mark.parametrize(("old_app", "name"), [("", "clean"), ("shop", "shop.clean")])
 def test_a_function_that_moves_into_an_app_keeps_its_one_schedule(client, old_app, name):
-    with Worker(tasks=[declare(cron=OLD)], app=old_app) as old:
-        checked(old)
-        client.pause_schedule(name)
-        with app_with(cron=NEW) as new:
-            checked(new)
-            checked(old)
-            assert [(one.name, one.cron, one.is_paused) for one in client.list_schedules()] == [(name, [NEW], True)]
-        eventually(lambda: client.get_schedule(name).cron == [OLD], "the rollback takes effect")
+    store_without_an_app(client, name, old_app)
+    client.pause_schedule(name)
     run_once(app_with(cron=NEW))
+    assert [(one.name, one.cron, one.is_paused) for one in client.list_schedules()] == [(name, [NEW], True)]
     run_once(app_with(cron=NEW, queue="slow"))
     assert [(one.name, one.spec["task"]["queue"]) for one in client.list_schedules()] == [(name, "slow")]
 
@@ -122,7 +120,6 @@ def test_a_function_that_moves_within_its_app_is_not_taken_for_another_applicati
         checked(old)
         run_once(app_with(cron=OLD, queue="slow"))
     logged("if that is another function")
-    assert "--app" not in caplog.text
     caplog.clear()
     run_once(app_with(cron=OLD, queue="slow"))
     logged("was updated name=shop.clean")
@@ -130,96 +127,77 @@ def test_a_function_that_moves_within_its_app_is_not_taken_for_another_applicati
 
 
 def test_an_app_leaves_the_schedule_of_another_queue_alone(client):
-    run_once(worker_with(cron=OLD, queue="mail"))
+    store_without_an_app(client, "clean", queue="mail")
     run_once(app_with(cron=NEW))
     assert {one.name: one.cron for one in client.list_schedules()} == {"clean": [OLD], "shop.clean": [NEW]}
 
 
 def test_a_workflow_declares_a_schedule_too(client):
-    @workflow(cron=OLD)
+    @new_app("shop").workflow(cron=OLD)
     def nightly(ctx) -> int:
         return ctx.step("count", lambda: 3)
 
-    with Worker(tasks=[nightly]) as worker:
+    with app_of(nightly) as worker:
         checked(worker)
-        assert client.get_task(client.trigger_schedule("nightly")[0], wait=SECONDS).result == 3
+        assert client.get_task(client.trigger_schedule("shop.nightly")[0], wait=SECONDS).result == 3
 
 
 def test_an_old_worker_does_not_undo_a_deployment_but_a_rollback_does(client, logged):
-    with worker_with(cron=OLD) as old:
+    with app_with(cron=OLD) as old:
         checked(old)
-        with Worker(tasks=[declare(cron=NEW)], grace=SECONDS) as new:
+        with app_of(declare(cron=NEW)) as new:
             checked(new)
-            updated = client.get_schedule("clean")
-            run_once(worker_with(cron=OLD))
+            updated = client.get_schedule("shop.clean")
+            run_once(app_with(cron=OLD))
             checked(old)
-            assert (updated.cron, updated.revision) == ([NEW], client.get_schedule("clean").revision)
+            assert (updated.cron, updated.revision) == ([NEW], client.get_schedule("shop.clean").revision)
             logged(f"the worker {new.name} still runs")
             logged("expected during a deployment")
-        eventually(lambda: client.get_schedule("clean").cron == [OLD], "the rollback applies")
-        with worker_with(cron=NEW):
-            eventually(lambda: client.get_schedule("clean").cron == [NEW], "the second deployment applies")
+        eventually(lambda: client.get_schedule("shop.clean").cron == [OLD], "the rollback applies")
+        with app_with(cron=NEW):
+            eventually(lambda: client.get_schedule("shop.clean").cron == [NEW], "the second deployment applies")
 
 
 def test_a_schedule_made_by_hand_stays_until_it_is_deleted(client, caplog):
-    made = client.set_schedule("clean", "clean", cron=OLD)
-    with worker_with(cron=NEW) as worker:
+    made = client.set_schedule("shop.clean", "clean", cron=OLD)
+    with app_with(cron=NEW) as worker:
         checked(worker)
-        assert client.get_schedule("clean").revision == made.revision
+        assert client.get_schedule("shop.clean").revision == made.revision
         assert caplog.text.count("made by hand") == 1
-        client.delete_schedule("clean")
+        client.delete_schedule("shop.clean")
         checked(worker)
-    assert client.get_schedule("clean").cron == [NEW]
+    assert client.get_schedule("shop.clean").cron == [NEW]
 
 
 @pytest.mark.parametrize("is_update", [False, True])
 def test_a_schedule_made_by_hand_between_the_read_and_the_write_stays(client, monkeypatch, logged, is_update):
     if is_update:
-        run_once(worker_with(cron=OLD))
+        run_once(app_with(cron=OLD))
     build = reconciler.set_schedule_request
 
     def overtaken(spec, **conditions):
-        client.set_schedule("clean", "by_hand", cron=OLD)
+        client.set_schedule("shop.clean", "by_hand", cron=OLD)
         return build(spec, **conditions)
 
     monkeypatch.setattr(reconciler, "set_schedule_request", overtaken)
-    with worker_with(cron=NEW):
+    with app_with(cron=NEW):
         logged("made by hand")
-    assert client.get_schedule("clean").spec["task"]["type"] == "by_hand"
+    assert client.get_schedule("shop.clean").spec["task"]["type"] == "by_hand"
 
 
 def test_an_edit_or_a_deletion_lasts_until_the_next_start(client, hive_server, logged):
-    with worker_with(cron=OLD) as worker:
+    with app_with(cron=OLD) as worker:
         checked(worker)
-        hivectl(hive_server, "schedule", "update", "clean", "--cron", NEW)
+        hivectl(hive_server, "schedule", "update", "shop.clean", "--cron", NEW)
         checked(worker)
-        assert client.get_schedule("clean").cron == [NEW]
+        assert client.get_schedule("shop.clean").cron == [NEW]
     with worker:
         logged("had been edited")
-        assert client.delete_schedule("clean").cron == [OLD]
-        logged("was deleted name=clean")
+        assert client.delete_schedule("shop.clean").cron == [OLD]
+        logged("was deleted name=shop.clean")
         assert client.list_schedules() == []
     run_once(worker)
-    assert client.get_schedule("clean").cron == [OLD]
-
-
-def test_a_removed_declaration_is_reported_when_its_last_worker_has_gone(client, caplog, logged):
-    with ExitStack() as later:
-        with Worker(tasks=[declare(cron=OLD)], grace=SECONDS) as old:
-            checked(old)
-            checked(later.enter_context(worker_with()))
-            assert warnings_in(caplog) == []
-        logged("no longer in the code name=clean")
-    assert "hivectl schedule delete clean" in caplog.text
-    assert client.get_schedule("clean").next_fire_at
-
-
-def test_none_pauses_no_schedule_of_a_function_that_only_shares_a_worker_with_an_app(client, logged):
-    run_once(worker_with(cron=OLD))
-    with_edition = Hive("bank", edition=2027).task("other")(lambda: None)
-    with Worker(tasks=[declare(cron=None), with_edition]):
-        logged("no longer in the code name=clean")
-    assert not client.get_schedule("clean").is_paused
+    assert client.get_schedule("shop.clean").cron == [OLD]
 
 
 @pytest.mark.parametrize("off", [{"every": None}, {}], ids=["switched off", "removed"])
@@ -268,7 +246,6 @@ def test_an_app_does_not_start_if_its_token_would_strand_a_schedule(client, monk
     run_once(app_with(cron=OLD, queue="old"))
     use_token("new")
     run_once(app_with(cron=OLD, queue="old"))  # this token is for the app's other functions
-    run_once(Worker(tasks=[declare(cron=OLD, queue="new")], app="shop"))  # outside an app, it only logs the error
     waiting = declare(queue="new", max_attempts=1).submit()
     refused = app_with(cron=OLD, queue="new")
     with pytest.raises(PermissionDeniedError, match=r"old queue.*hivectl schedule delete shop\.clean"), refused:
@@ -283,7 +260,7 @@ def test_an_app_does_not_start_if_its_token_would_strand_a_schedule(client, monk
     assert client.get_schedule("shop.clean").spec["task"]["queue"] == "new"
 
 
-def test_a_worker_with_a_scope_pauses_and_resumes_too(client, logged, monkeypatch):
+def test_a_app_with_a_scope_pauses_and_resumes_too(client, logged, monkeypatch):
     monkeypatch.setenv("HIVE_SUBMITTER_TOKEN", client.create_token("scoped", "submitter", task_types=["clean"]).secret)
     with ExitStack() as later:
         with app_with(cron=OLD) as old:
@@ -336,110 +313,85 @@ def test_an_outage_only_delays_the_pause(client, logged, monkeypatch):
 
 
 def test_only_the_programs_own_schedules_are_reported_as_removed(client, caplog, monkeypatch):
-    modules = {"no_function": __name__, "no_module": "json.gone", "not_imported": "json.tool", "foreign": "other.tasks"}
+    modules = {"no_function": __name__, "no_module": "json.gone", "not_imported": "json.tool", "no_package": "gone.job"}
     kept = declare("for_another_worker", cron=OLD)
     monkeypatch.setitem(globals(), "kept", kept)
     monkeypatch.delitem(sys.modules, "json.tool", raising=False)
-    run_once(Worker(tasks=[kept, *(declare(name, module, cron=OLD) for name, module in modules.items())]))
-    run_once(Worker(tasks=[declare(cron=OLD)], app="other"))
+    run_once(app_of(kept, *(declare(name, module, cron=OLD) for name, module in modules.items())))
+    run_once(app_of(declare(cron=OLD, app="other"), name="other"))
     client.set_schedule("by_hand", "clean", cron=OLD)
-    run_once(worker_with())
-    assert [line.split("name=")[1].partition(":")[0] for line in warnings_in(caplog)] == ["no_function", "no_module"]
+    run_once(app_with())
+    removed = ["shop.no_function", "shop.no_module", "shop.no_package"]
+    assert [line.split("name=")[1].partition(":")[0] for line in warnings_in(caplog)] == removed
+    assert [one.name for one in client.list_schedules() if one.is_paused] == removed
 
 
 def test_a_project_pauses_only_its_own_schedules_of_modules_that_it_no_longer_loads(client, monkeypatch):
     def deploy(project, app_name, name="other", module=__name__, **options):
-        worker = Hive(app_name, edition=2027, grace=SECONDS) if app_name else Worker()
-        worker.task(name, **options)(declare(module=module).function)
-        worker._override(project=project)
-        run_once(worker)
+        app = new_app(app_name, grace=SECONDS)
+        app.task(name, **options)(declare(module=module).function)
+        app._override(project=project)
+        run_once(app)
         return [one.name for one in client.list_schedules() if one.is_paused]
 
     monkeypatch.delitem(sys.modules, "json.tool", raising=False)
     deploy("settings", "shop", "clean", "json.tool", cron=OLD)
-    assert deploy("other_settings", "shop") == deploy("settings", "bank") == deploy("settings", "") == []
+    assert deploy("other_settings", "shop") == deploy("settings", "bank") == []
     assert deploy("settings", "shop") == ["shop.clean"]
 
 
-def test_a_module_name_alone_does_not_let_a_worker_pause_a_schedule(client, logged):
-    run_once(worker_with(cron=OLD))
-    with_edition = Hive("bank", edition=2027).task("other")(lambda: None)
-    run_once(Worker(tasks=[with_edition], grace=SECONDS))
-    logged("no longer in the code name=clean")
+def test_a_module_name_alone_does_not_let_a_worker_pause_a_schedule(client):
+    store_without_an_app(client, "clean")
+    run_once(app_of(declare("other", app="bank"), name="bank"))
     assert not client.get_schedule("clean").is_paused
 
 
-def test_the_periodic_function_of_an_app_needs_a_worker_with_an_app_name(client):
-    app = Hive("bank", edition=2027)
-    periodic, other = app.task("audit", cron=OLD)(lambda: None), app.task("other")(lambda: None)
-    with pytest.raises(InvalidArgumentError, match=r'bank.audit is periodic.*Worker\(app="bank"\)'):
-        run_once(Worker(tasks=[periodic]))
-    run_once(Worker(tasks=[periodic], app="bank", grace=SECONDS))
-    run_once(Worker(tasks=[other, declare(cron=OLD)], grace=SECONDS))
-    run_once(Worker(tasks=[other], app="bank", grace=SECONDS))
-    assert {one.name: one.is_paused for one in client.list_schedules()} == {"bank.audit": True, "clean": False}
-
-
-def test_applications_do_not_replace_each_others_schedules(client, logged):
-    shop, mail = declare(cron=OLD, queue="shop"), declare(cron=NEW, queue="mail")
-    with Worker(tasks=[shop], grace=SECONDS) as first:
-        checked(first)
-        with Worker(tasks=[mail]):
-            logged("give each its own name with --app")
-        run_once(Worker(tasks=[mail], app="mail"))
-    assert {one.name: one.cron for one in client.list_schedules()} == {"clean": [OLD], "mail.clean": [NEW]}
+def test_applications_do_not_replace_each_others_schedules(client):
+    with app_with(cron=OLD) as shop:
+        checked(shop)
+        run_once(app_of(declare(app="mail", cron=NEW), name="mail"))
+    assert {one.name: one.cron for one in client.list_schedules()} == {"shop.clean": [OLD], "mail.clean": [NEW]}
 
 
 def test_the_most_schedules_that_a_worker_can_have_fit_into_its_labels(client):
-    with Worker(tasks=[declare(f"type{number}", cron=OLD) for number in range(256)]) as worker:
+    with app_of(*(declare(f"type{number}", cron=OLD) for number in range(256))) as worker:
         assert worker.wait_active(SECONDS)
         assert len(" ".join(client.get_worker(worker.name).labels.values()).split()) == 256
 
 
-def test_a_schedule_is_stored_on_a_node_without_sets_and_later_survives_a_prune(
-    client, hive_server, monkeypatch, tmp_path, caplog
-):
-    build = reconciler.set_schedule_request
-
-    def with_unknown_field(spec, **conditions):
-        return build({key.replace("apply_set", "unknown_apply_set"): one for key, one in spec.items()}, **conditions)
-
-    with monkeypatch.context() as patch:
-        patch.setattr(reconciler, "set_schedule_request", with_unknown_field)
-        run_once(worker_with(cron=OLD))
-    assert not client.get_schedule("clean").spec.get("apply_set")
-    run_once(worker_with(cron=OLD))
+def test_a_declared_schedule_survives_a_prune(client, hive_server, tmp_path, caplog):
+    run_once(app_with(cron=OLD))
     client.set_schedule("by_hand", "clean", cron=OLD)
     (tmp_path / "hive.yaml").write_text("schedules: {}\n")
     output = hivectl(hive_server, "apply", "-f", str(tmp_path / "hive.yaml"), "--prune")
-    assert [one.name for one in client.list_schedules()] == ["clean"], output
+    assert [one.name for one in client.list_schedules()] == ["shop.clean"], output
     assert warnings_in(caplog) == []
 
 
 def test_a_worker_token_runs_tasks_and_a_submitter_token_stores_schedules(client, caplog, logged, monkeypatch):
     token, clean = client.create_token("works", "worker").secret, declare(cron=OLD)
-    run_once(Worker(tasks=[declare()], token=token))
+    run_once(app_of(declare(), token=token))
     assert warnings_in(caplog) == []
-    with Worker(tasks=[clean], token=token) as worker:
+    with app_of(clean, token=token) as worker:
         checked(worker)
         assert clean.submit().result(SECONDS) == "done"
     assert caplog.text.count("set HIVE_SUBMITTER_TOKEN") == 1
     assert client.list_schedules() == []
     monkeypatch.setenv("HIVE_SUBMITTER_TOKEN", client.create_token("submits", "submitter").secret)
     run_once(worker)
-    assert client.get_schedule("clean").cron == [OLD]
+    assert client.get_schedule("shop.clean").cron == [OLD]
 
 
-def test_a_worker_without_declarations_starts_despite_an_unusable_submitter_token(client, monkeypatch):
+def test_a_app_without_declarations_starts_despite_an_unusable_submitter_token(client, monkeypatch):
     monkeypatch.setenv("HIVE_SUBMITTER_TOKEN", "two\nlines")
     clean = declare()
-    with Worker(tasks=[clean]):
+    with app_of(clean):
         assert clean.submit().result(SECONDS) == "done"
     with pytest.raises(InvalidArgumentError, match="HIVE_SUBMITTER_TOKEN"):
-        worker_with(cron=OLD).start()
+        app_with(cron=OLD).start()
 
 
-def test_a_worker_without_declarations_runs_tasks_while_its_check_hangs_or_fails(client, monkeypatch, caplog):
+def test_a_app_without_declarations_runs_tasks_while_its_check_hangs_or_fails(client, monkeypatch, caplog):
     has_run = threading.Event()
 
     def hang_and_fail(_reconciler, _operation):
@@ -448,7 +400,7 @@ def test_a_worker_without_declarations_runs_tasks_while_its_check_hangs_or_fails
 
     monkeypatch.setattr(reconciler.Reconciler, "may", hang_and_fail)
     clean = declare()
-    with Worker(tasks=[clean]) as worker:
+    with app_of(clean) as worker:
         assert clean.submit().result(SECONDS) == "done"
         has_run.set()
         checked(worker)
@@ -456,22 +408,22 @@ def test_a_worker_without_declarations_runs_tasks_while_its_check_hangs_or_fails
 
 
 def test_a_refused_schedule_holds_up_no_other(client, caplog):
-    run_once(Worker(tasks=[declare("broken", cron="61 * * * *"), declare(cron=OLD)]))
+    run_once(app_of(declare("broken", cron="61 * * * *"), declare(cron=OLD)))
     (line,) = warnings_in(caplog)
-    assert "refuses a declared schedule name=broken" in line
-    assert [one.name for one in client.list_schedules()] == ["clean"]
+    assert "refuses a declared schedule name=shop.broken" in line
+    assert [one.name for one in client.list_schedules()] == ["shop.clean"]
 
 
 def test_a_worker_that_starts_before_its_node_declares_later(client, hive_server, logged):
     hive_server.kill()
-    with worker_with(cron=OLD):
+    with app_with(cron=OLD):
         hive_server.start()
-        logged("was created name=clean")
+        logged("was created name=shop.clean")
 
 
 def test_schedules_can_be_turned_off(client):
     clean = declare(cron=OLD)
-    with Worker(tasks=[clean], schedules=False) as worker:
+    with app_of(clean, schedules=False) as worker:
         assert clean.submit().result(SECONDS) == "done"
         assert client.get_worker(worker.name).labels == {}
     assert client.list_schedules() == []
@@ -496,13 +448,13 @@ def test_schedules_can_be_turned_off(client):
 )
 def test_a_wrong_declaration_is_refused_before_the_worker_connects(options, field):
     with pytest.raises(InvalidArgumentError) as raised:
-        Worker(tasks=[declare("taken", cron=OLD), declare(**options)])._prepare()
+        app_of(declare("taken", cron=OLD), declare(**options))._prepare()
     assert raised.value.field == field
 
 
 def test_a_missing_argument_names_the_function():
-    @task(every=60)
+    @new_app("shop").task(every=60)
     def send(address: str) -> None: ...
 
-    with pytest.raises(InvalidArgumentError, match=r"schedules:send .*address"):
-        Worker(tasks=[send])._prepare()
+    with pytest.raises(InvalidArgumentError, match=r"schedules:shop.send .*address"):
+        app_of(send)._prepare()

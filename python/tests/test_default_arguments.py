@@ -3,10 +3,12 @@
 import functools
 
 import pytest
+from guarded_plans import new_plan
+from unprefixed import task
 from waiting_for import SECONDS
 
 import hive_orchestration
-from hive_orchestration import Context, PlanBuilder, Worker, task
+from hive_orchestration import Context, Worker
 from hive_orchestration import current_context as here
 
 
@@ -78,7 +80,7 @@ def test_an_array_whose_item_goes_nowhere_keeps_the_defaults_and_warns_once(hive
 
 
 def test_an_item_that_a_template_uses_leaves_the_defaults_alone(hive_server, caplog):
-    resizing, plan = task(resize), PlanBuilder("sizes")
+    resizing, plan = task(resize), new_plan("sizes")
     plan.call(resizing.with_options(items=[1], has_templates=True), "${{ item }}.png")
     with Worker(tasks=[resizing]):
         assert plan.submit().result(SECONDS) == ["1.png@100"]

@@ -1,12 +1,11 @@
 """The client's calls that tell what a deployment has broken."""
 
+from unprefixed import new_app
 from waiting_for import SECONDS, eventually
-
-from hive_orchestration import Hive
 
 
 def test_a_failing_type_is_counted_and_its_tasks_are_found(hive_server):
-    app, client = Hive("shop", edition=2027, version="v2"), hive_server.client
+    app, client = new_app("shop", version="v2"), hive_server.client
     invert = app.task("invert", backoff="1h")(lambda number: 1 / number)
     failing, fine = invert.map([0, 1])
     with app:

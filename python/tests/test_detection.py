@@ -209,7 +209,7 @@ def test_a_slurm_job_offers_only_its_cpus_and_memory(detect, variables, cpus, me
 @pytest.mark.long
 def test_a_job_that_srun_creates_has_its_memory_only_in_a_resource_limit(tmp_path, monkeypatch):
     make_machine(tmp_path, monkeypatch, {}, **JOB, PYTHONPATH=os.pathsep.join(sys.path))
-    (tmp_path / "tasks.py").write_text("from hive_orchestration import task\n@task\ndef nothing(): pass\n")
+    (tmp_path / "tasks.py").write_text("from unprefixed import task\n@task\ndef nothing(): pass\n")
     for command in ([program("hive-worker")], [sys.executable, "-m", "hive_orchestration", "worker", "tasks"]):
         limited = ["prlimit", f"--rss={200 << 20}", *command, "--detect"]
         assert f"memory={200 << 20}\n" in subprocess.check_output(limited, text=True, cwd=tmp_path)
@@ -241,7 +241,7 @@ def test_a_slurm_job_offers_only_its_gpus(detect, files, variables, gpus):
 
 @pytest.mark.long
 def test_options_replace_add_and_remove_pools(tmp_path):
-    (tmp_path / "tasks.py").write_text("from hive_orchestration import task\n@task\ndef nothing(): pass\n")
+    (tmp_path / "tasks.py").write_text("from unprefixed import task\n@task\ndef nothing(): pass\n")
     options = ["--resource", "cpus=1.5", "--resource", "memory=0", "--resource", "gpus=0", "--resource", "fpgas=[a,b]"]
     source = {**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)}
     for command in ([program("hive-worker")], [sys.executable, "-m", "hive_orchestration", "worker", "tasks"]):

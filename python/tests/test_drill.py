@@ -6,12 +6,12 @@ from contextlib import nullcontext
 from uuid import uuid4
 
 import pytest
+from unprefixed import new_app
 
-from hive_orchestration import Context, Hive, InvalidArgumentError, StepFailed, TaskError, current_context
+from hive_orchestration import Context, InvalidArgumentError, StepFailed, TaskError, current_context
 from hive_orchestration.testing import drill
 
 FAULTS = ["{} runs twice", "{} fails before its effect", "{} fails after its effect", "the run is canceled at {}"]
-EDITIONS = pytest.mark.parametrize("edition", [2027, 2028])
 
 held = Counter()
 """What the outside world holds for the order."""
@@ -49,14 +49,14 @@ def faults_of(name):
 
 @pytest.fixture
 def app():
-    return Hive("shop", edition=2028)
+    return new_app("shop")
 
 
 @pytest.fixture(params=["plain", "async"])
 def order_with(request):
     """Makes an order workflow, which is correct unless it gets other steps."""
 
-    def make(charge=take, refund=release, recall=release, edition=2028, **options):
+    def make(charge=take, refund=release, recall=release, **options):
         async def charge_async(thing: str) -> None:
             await asyncio.sleep(0)
             charge(thing)
@@ -77,15 +77,14 @@ def order_with(request):
                     await ctx.step("ship", take, "parcel")
             return "shipped"
 
-        app = Hive("shop", edition=edition)
+        app = new_app("shop")
         return app.workflow("order")(plain if request.param == "plain" else with_async)
 
     return make
 
 
-@EDITIONS
-def test_a_correct_workflow_passes_every_case(order_with, edition, capsys):
-    runs = drill(order_with(edition=edition), setup=held.clear, check=all_or_nothing)
+def test_a_correct_workflow_passes_every_case(order_with, capsys):
+    runs = drill(order_with(), setup=held.clear, check=all_or_nothing)
     charge, ship, sleep = faults_of("charge"), faults_of("ship"), "the run is canceled at cool off"
     undos = [f"{case}, then refund runs twice" for case in [*charge[1:], sleep]]
     undos += [f"{case}, then {undo} runs twice" for case in ship[1:] for undo in ("recall", "refund")]
@@ -138,29 +137,27 @@ def test_a_repeat_that_fails_the_run_is_found_although_the_check_passes(order_wi
     assert findings(order_with(charge=charge), only="charge runs twice") == [found]
 
 
-@EDITIONS
-def test_an_undo_that_fails_for_ever_when_it_is_repeated_is_found(order_with, edition):
+def test_an_undo_that_fails_for_ever_when_it_is_repeated_is_found(order_with):
     def refund(thing: str) -> None:
         if held["refunds"]:
             raise ValueError("already refunded")
         add("refunds")
         release(thing)
 
-    found = findings(order_with(refund=refund, edition=edition), check=lambda: None)[0]
+    found = findings(order_with(refund=refund), check=lambda: None)[0]
     assert found.startswith("charge fails before its effect, then refund runs twice: the run cannot go on: ")
     assert "already refunded" in found
 
 
-@EDITIONS
-def test_a_repeat_that_fails_for_ever_is_found(order_with, edition):
+def test_a_repeat_that_fails_for_ever_is_found(order_with):
     def charge(thing: str) -> None:
         if held[thing]:
             raise ValueError("duplicate row")
         take(thing)
 
-    (found,) = findings(order_with(charge=charge, edition=edition))
+    (found,) = findings(order_with(charge=charge))
     assert found.startswith("charge runs twice: ")
-    assert ("would park" if edition >= 2028 else "has failed, and not completed") in found
+    assert "would park" in found
     assert "duplicate row" in found
 
 

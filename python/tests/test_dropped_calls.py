@@ -5,9 +5,9 @@ import inspect
 import os
 
 import pytest
+from guarded_plans import new_plan
 
 from hive_orchestration import (
-    PlanBuilder,
     TaskEvent,
     cancel_task,
     create_task,
@@ -51,7 +51,7 @@ def test_every_kind_of_change_is_made_in_the_order_of_the_calls(hive_server):
         client.set_schedule("often", "c", every=3600)
         client.register_worker("by-hand")
         client.heartbeat("by-hand", "draining")
-        plan = PlanBuilder("dropped")
+        plan = new_plan("dropped")
         plan.step("only", "d")
         plan.submit()
 

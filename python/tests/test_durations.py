@@ -7,6 +7,8 @@ import re
 from datetime import timedelta
 
 import pytest
+from guarded_plans import new_plan
+from unprefixed import task
 from waiting_for import SECONDS
 
 import hive_orchestration as hive
@@ -88,11 +90,11 @@ def test_a_client_sends_the_same_request_as_for_seconds(sent_by, method, name):
 
 def test_durations_inside_other_values(sent_by):
     def requests(duration, in_ms):
-        plan = hive.PlanBuilder(deadline=duration, finally_timeout_ms=in_ms)
+        plan = new_plan(deadline=duration, finally_timeout_ms=in_ms)
         plan.wait_for_signal("go", timeout=duration)
         plan.step("pause", "", wait={"duration_ms": in_ms})
         plan.step("poll", "a", cache={"ttl": duration}, repeat={"every_ms": in_ms}, retry_time_ms=in_ms)
-        function = hive.task("a", run_timeout=duration)(lambda: None)
+        function = task("a", run_timeout=duration)(lambda: None)
         return (
             plan.document(),
             sent_by(function.with_options(delay=duration, unique={"key": "a", "for_ms": in_ms}).submit),
@@ -105,21 +107,21 @@ def test_durations_inside_other_values(sent_by):
 
 @pytest.mark.parametrize(("text", "ms"), [("250ms", 250), ("1.1s", 1100), ("1h 30m", 5_400_000), ("1d1ms", 86_400_001)])
 def test_a_text_has_the_units_of_plan_files(text, ms):
-    assert hive.PlanBuilder(deadline=text)._head["deadline_ms"] == ms
+    assert new_plan(deadline=text)._head["deadline_ms"] == ms
 
 
 @pytest.mark.parametrize("text", ["30", "s", "-1s", "1s1m", "1.2.3s", "2 weeks"])
 def test_a_text_that_is_no_duration_names_its_option(text):
-    for field, call in (("deadline", hive.PlanBuilder), ("drain_timeout", hive.Worker)):
+    for field, call in (("deadline", new_plan), ("drain_timeout", hive.Worker)):
         with pytest.raises(hive.InvalidArgumentError, match=f"field: {field}.*needs a unit"):
             call(**{field: text})
 
 
 @pytest.mark.parametrize("moment", [timedelta(milliseconds=10), "10ms"])
 def test_every_wait_ends_after_its_duration(hive_server, moment):
-    function, plan = hive.task("a")(lambda x: x), hive.PlanBuilder()
+    function, plan = task("a")(lambda x: x), new_plan()
     plan.call(function, 1)
-    handle, created, executor = function.submit(1), plan.submit(), hive.HiveExecutor()
+    handle, created = function.submit(1), plan.submit()
     for wait in (
         lambda: handle.result(moment),
         lambda: handle.wait_until_asked(timeout=moment),
@@ -134,12 +136,10 @@ def test_every_wait_ends_after_its_duration(hive_server, moment):
             wait()
     assert not hive.Context().canceled.wait(moment)
     assert handle.status(timedelta(seconds=SECONDS)) == "queued"
-    with hive.Worker(tasks=[function]), executor:
-        assert list(executor.map(function, [7], timeout=timedelta(seconds=SECONDS))) == [7]
 
 
 def test_a_worker_runs_with_a_timedelta_for_each_duration(hive_server):
-    minute, function = timedelta(minutes=1), hive.task("a")(lambda: 7)
+    minute, function = timedelta(minutes=1), task("a")(lambda: 7)
     options = {name: minute for method, name in durations_of("Worker") if method == "__init__"}
     with hive.Worker(tasks=[function], **{**options, "lifetime": timedelta(days=1)}) as worker:
         worker.wait_active(minute)

@@ -3,17 +3,19 @@
 from typing import Optional
 
 import pytest
+from guarded_plans import new_plan
+from unprefixed import task, workflow
 from waiting_for import SECONDS
 
-from hive_orchestration import Context, PlanBuilder, TaskFailedError, Worker, task
+from hive_orchestration import Context, TaskFailedError, Worker
 
 
-@task(max_attempts=1, strict=True)
+@task(max_attempts=1)
 def blob(size: int) -> bytes:
     return bytes(size)
 
 
-@task
+@workflow
 def parent(ctx: Context) -> str:
     return repr(ctx.call(blob, 0))
 
@@ -35,18 +37,13 @@ def test_a_child_returns_empty_bytes(hive_server):
 
 @pytest.mark.parametrize("processes", [0, 1])
 def test_a_step_gets_empty_bytes_from_a_completed_step_and_not_from_a_failed_one(hive_server, processes):
-    plan, broken = PlanBuilder("empty"), PlanBuilder("broken")
+    plan, broken = new_plan("empty"), new_plan("broken")
     plan.call(joined, plan.call(blob, 0), [plan.call(blob, 1), plan.call(blob, 0)])
     broken.call(joined, broken.call(blob.with_options(allow_failure=True), -1), [])
-    with Worker(tasks=[blob, joined], processes=processes):
+    with Worker(tasks=[blob, joined], processes=processes, start_method="fork"):
         assert plan.submit().result(SECONDS) == repr([b"", b"\0", b""])
         with pytest.raises(TaskFailedError, match="Expected `bytes`, got `null`"):
             broken.submit().result(SECONDS)
-
-
-@task
-def lax(is_found: bool = False) -> bytes:
-    return b"" if is_found else None
 
 
 @task
@@ -59,26 +56,9 @@ def nothing():
     pass
 
 
-def test_none_from_a_function_that_is_not_strict_stays_none_in_arrays_and_children(hive_server):
-    @task
-    def caller(ctx: Context) -> str:
-        return repr(ctx.call(lax))
-
-    with Worker(tasks=[lax, caller]):
-        assert lax.with_options(items=[1]).submit(False).result(SECONDS) == [None]
-        assert caller.submit().result(SECONDS) == "None"
-
-
-def test_a_step_gets_empty_bytes_from_a_function_that_is_not_strict(hive_server):
-    plan = PlanBuilder("lax")
-    plan.call(joined, plan.call(lax, True), [])
-    with Worker(tasks=[lax, joined]):
-        assert plan.submit().result(SECONDS) == repr([b""])
-
-
 @pytest.mark.parametrize(("source", "is_known"), [(maybe, True), (nothing, True), (nothing, False)])
 def test_none_never_reaches_a_step_as_empty_bytes(hive_server, source, is_known):
-    plan = PlanBuilder("none")
+    plan = new_plan("none")
     plan.call(joined, plan.call(source), [])
     with Worker(tasks=[source]), Worker(tasks=[joined, source] if is_known else [joined]):
         submitted = plan.submit()

@@ -14,19 +14,19 @@ import pytest
 
 MANUAL = Path(__file__).parents[2] / "docs" / "clients" / "sentry.md"
 APP = """
-from hive_orchestration import Worker
+from hive_orchestration import Hive
 
-worker = Worker(processes=1, tasks_per_process_max=1)
+app = Hive("shop", edition=2028, processes=1, start_method="fork", tasks_per_process_max=1)
 
-@worker.task(max_attempts=2, backoff=0.001)
+@app.task(max_attempts=2, backoff=0.001, prefix=False)
 def fail(number: int):
     raise KeyError(number)
 """
 SUBMIT = """
-from app import fail, worker
+from app import app, fail
 from hive_orchestration import get_task
 
-with worker:
+with app:
     for handle in fail.map(range(3)):
         get_task(handle.task_id, wait=60)
 """

@@ -40,6 +40,14 @@ def test_callbacks_are_called_for_what_they_asked_for(hive_server: Server) -> No
         subscription.close()
 
 
+def test_a_subscription_can_choose_a_task_type(hive_server: Server) -> None:
+    create_task("a")
+    task_id = create_task("b")
+    subscription = get_async_event_bus().subscribe("task.created", task_type="b", after="0")
+    assert next(iter(subscription)).task_id == task_id
+    subscription.close()
+
+
 def test_a_subscription_misses_nothing_when_its_connection_ends(hive_server: Server) -> None:
     with LossyProxy(hive_server.url) as proxy:
         client = Client(proxy.url)

@@ -9,9 +9,10 @@ from contextlib import ExitStack, closing, contextmanager
 import pytest
 from cluster import Cluster, free_ports
 from file_rig import Rig, program
+from unprefixed import workflow
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import Client, Worker, task
+from hive_orchestration import Client, Worker
 from hive_orchestration.testing import Server
 
 FAILED_PRECONDITION, RESOURCE_EXHAUSTED, UNAVAILABLE, DATA_LOSS = 14, 15, 16, 20
@@ -77,7 +78,7 @@ def following(rig, folder):
 
 
 def test_a_line_has_the_task_with_its_attempts_and_its_whole_journal(node, rig, history):
-    @task
+    @workflow
     def order(ctx):
         sizes = [len(ctx.step("fetch", lambda: "x" * 200_000)) for _ in range(3)]  # several pages
         if ctx.attempt == 1:

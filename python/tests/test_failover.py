@@ -5,8 +5,9 @@ from decimal import Decimal
 
 import pytest
 from cluster import Cluster
+from unprefixed import task
 
-from hive_orchestration import Client, Context, TaskError, Worker, set_client, task
+from hive_orchestration import Client, Context, TaskError, Worker, set_client
 from hive_orchestration.messages.exchange import get
 
 SECONDS = 30

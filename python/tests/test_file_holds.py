@@ -5,9 +5,10 @@ from typing import Optional
 import pytest
 from file_rig import Rig
 from raw_http import ask
+from unprefixed import task, workflow
 from waiting_for import eventually
 
-from hive_orchestration import Context, File, Worker, task
+from hive_orchestration import Context, File, Worker
 from hive_orchestration.testing import Server
 
 
@@ -16,7 +17,7 @@ def written(ctx, text):
     return File(ctx.folder / text)
 
 
-@task(max_attempts=1)
+@workflow(max_attempts=1)
 def rounds(ctx: Context, state: Optional[File] = None) -> File:
     if state is None:
         ctx.step("scratch", written, ctx, "scratch")

@@ -6,7 +6,9 @@ from typing import Optional
 
 import pytest
 from file_rig import Rig
+from guarded_plans import new_plan
 from raw_http import ask
+from unprefixed import task, workflow
 from waiting_for import eventually
 
 from hive_orchestration import (
@@ -14,12 +16,10 @@ from hive_orchestration import (
     Context,
     File,
     InvalidArgumentError,
-    PlanBuilder,
     TaskFailedError,
     UnavailableError,
     Worker,
     set_client,
-    task,
 )
 from hive_orchestration.files.renewal import renewal_for
 from hive_orchestration.messages.exchange import change
@@ -45,7 +45,7 @@ async def give_async(name: str) -> File:
     return FILES[name]
 
 
-@task(max_attempts=1)
+@workflow(max_attempts=1)
 def durable(ctx: Context, use: str, source: Optional[File] = None) -> str:
     if use == "child":
         return ctx.call(read, FILES[use])
@@ -63,7 +63,7 @@ def give_lost_first(ctx: Context) -> File:
     return FILES["remote" if ctx.attempt == 1 else "result"]
 
 
-@task(max_attempts=1)
+@workflow(max_attempts=1)
 def step_gives_lost_first(ctx: Context) -> File:
     return File.of(ctx.step("give", lambda: FILES[next(STEP_TRIES)], max_attempts=2, backoff=0.001))
 
@@ -117,7 +117,7 @@ def test_a_signal_a_plan_and_a_schedule_upload_again(server):
     waiting = durable.submit("signal")
     waiting.signal("file", FILES["signal"])
     assert waiting.result(timeout=20) == "signal"
-    plan = PlanBuilder("again")
+    plan = new_plan("again")
     plan.call(read, FILES["plan"])
     plan.submit().result(timeout=20)
     server.client.set_schedule("again", read, {"source": FILES["schedule"]}, cron="@yearly")
@@ -133,7 +133,7 @@ def test_a_file_that_cannot_be_uploaded_again_is_refused(name, why):
         give.submit(name).result(timeout=20)
     with pytest.raises(InvalidArgumentError, match="upload it first"):
         read.submit(FILES[name])
-    plan = PlanBuilder("gone")
+    plan = new_plan("gone")
     plan.call(read, FILES[name])
     with pytest.raises(InvalidArgumentError, match=why):
         plan.submit()

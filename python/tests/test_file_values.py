@@ -6,9 +6,11 @@ from dataclasses import dataclass
 
 import pytest
 from file_rig import MIB, Rig
+from guarded_plans import new_plan
 from raw_http import ask
+from unprefixed import task, workflow
 
-from hive_orchestration import Context, File, InvalidArgumentError, PlanBuilder, TaskFailedError, Worker, task
+from hive_orchestration import Context, File, InvalidArgumentError, TaskFailedError, Worker
 from hive_orchestration.files.listing import check_listing
 from hive_orchestration.files.piece_cache import PieceCache
 from hive_orchestration.testing import Server
@@ -38,7 +40,7 @@ def declared(ctx: Context, creates: bool = True) -> None:
         (ctx.folder / "out").write_text((ctx.folder / "in").read_text() * 2)
 
 
-@task
+@workflow
 def remembers(ctx: Context) -> str:
     def make() -> File:
         (ctx.folder / "made").write_text(f"attempt {ctx.attempt}")
@@ -65,11 +67,11 @@ def note(tmp_path):
 @pytest.mark.parametrize("processes", [0, 1])
 @pytest.mark.sampled
 def test_files_travel_as_arguments_and_results_also_between_steps(hive_server, note, processes):
-    with Worker(tasks=[shout, count], processes=processes):
+    with Worker(tasks=[shout, count], processes=processes, start_method="fork"):
         handle = shout.submit(File(note))
         report = handle.result(timeout=20)
         assert (report.text.path().read_text(), report.size) == ("HELLO", 5)
-        plan = PlanBuilder("files")
+        plan = new_plan("files")
         plan.call(count, plan.call(shout, File(note)))
         plan_id = plan.submit().plan_id
         assert Rig([hive_server], note.parent).wait(plan_id)["count"]["state"] == "completed"
@@ -127,7 +129,7 @@ def test_a_file_goes_to_the_client_that_it_is_given_and_reports_progress(note):
 
 def test_a_plan_built_in_python_has_files_and_a_cache(hive_server, tmp_path):
     def run():
-        plan = PlanBuilder("files")
+        plan = new_plan("files")
         plan.step("make", "process", {"argv": ["sh", "-c", "echo x > f"]}, outputs={"f": "f"}, cache={"ttl": 60})
         files = {"in": "${{ steps.make.files.f }}"}
         plan.step("use", "process", {"argv": ["cat", "in"]}, needs="make", files=files, cache=True, has_templates=True)

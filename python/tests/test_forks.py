@@ -19,18 +19,18 @@ pytestmark = pytest.mark.skipif(not hasattr(os, "fork"), reason="there is no for
 
 UNNAMED_WORKERS = """
 import multiprocessing
-from hive_orchestration import Worker
+from hive_orchestration import Hive
 
-worker = Worker()
+app = Hive("shop", edition=2028)
 
-@worker.task()
+@app.task(prefix=False)
 def nothing() -> None: ...
 
 def work() -> None:
-    worker.start()
-    assert worker.wait_active(10)
-    worker.drain()
-    worker.wait()
+    app.start()
+    assert app.wait_active(10)
+    app.drain()
+    app.wait()
 
 children = [multiprocessing.get_context("fork").Process(target=work) for _ in range(2)]
 for child in children:
@@ -58,11 +58,11 @@ def test_a_worker_without_a_name_is_another_one_in_each_process() -> None:
 
 CHILDREN_OF_A_TASK = """
 import multiprocessing, time
-from hive_orchestration import Worker
+from hive_orchestration import Hive
 
-worker = Worker()
+app = Hive("shop", edition=2028)
 
-@worker.task()
+@app.task(prefix=False)
 def end_children() -> list:
     codes = []
     for pause in [0.0] * 20 + [0.1]:
@@ -75,7 +75,7 @@ def end_children() -> list:
         child.kill()
     return codes
 
-worker.run()
+app.run()
 """
 
 
@@ -129,15 +129,15 @@ def test_a_forked_process_creates_although_a_thread_of_its_parent_did() -> None:
 
 FORK_WITH_EVERYTHING = """
 import os, signal, sys
-from hive_orchestration import Context, HiveExecutor, Worker
+from hive_orchestration import Context, Hive
 
-worker = Worker(slots=2)
+app = Hive("shop", edition=2028, slots=2)
 
-@worker.task()
+@app.task(prefix=False)
 def double(number: int) -> int:
     return 2 * number
 
-@worker.task()
+@app.task(prefix=False)
 def fork(ctx: Context) -> int:
     child = os.fork()
     if child == 0:
@@ -147,22 +147,21 @@ def fork(ctx: Context) -> int:
         os._exit(0)
     return os.waitpid(child, 0)[1]
 
-executor = HiveExecutor()
-with worker:
-    assert executor.submit(double, 1).result(10) == 2
-    assert executor.submit(fork).result(10) == 0
+with app:
+    assert double.submit(1).result(10) == 2
+    assert fork.submit().result(10) == 0
     child = os.fork()
     if child == 0:
         signal.alarm(5)
-        assert executor.submit(double, 2).result(10) == 4
+        assert double.submit(2).result(10) == 4
         sys.exit()  # leaves the block of the parent's worker
     assert os.waitpid(child, 0)[1] == 0
-    assert executor.submit(double, 3).result(10) == 6
+    assert double.submit(3).result(10) == 6
 """
 
 
 @pytest.mark.long
-def test_a_forked_process_uses_an_executor_and_ends(hive_server: Server) -> None:
+def test_a_forked_process_submits_and_ends(hive_server: Server) -> None:
     run_program(FORK_WITH_EVERYTHING, hive_server.url)
 
 

@@ -10,9 +10,10 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from types import SimpleNamespace
 
 import pytest
+from unprefixed import new_app
 from waiting_for import SECONDS
 
-from hive_orchestration import Client, Handle, Hive, HiveError, UnavailableError, wait_first
+from hive_orchestration import Client, Handle, HiveError, UnavailableError, wait_first
 from hive_orchestration.base.ports import reserve_port
 from hive_orchestration.transport import retries
 
@@ -81,7 +82,7 @@ WAITS = {
 
 @pytest.mark.parametrize("kind", WAITS)
 def test_a_wait_outlasts_the_polls_that_a_proxy_ends(gateway, kind):
-    app = Hive("shop", edition=2027)
+    app = new_app("shop")
 
     @app.workflow
     def report(ctx) -> str:
@@ -99,7 +100,7 @@ def test_a_wait_outlasts_the_polls_that_a_proxy_ends(gateway, kind):
 
 
 def test_a_wait_for_a_plan_outlasts_them_too(gateway):
-    app = Hive("shop", edition=2027)
+    app = new_app("shop")
     plan = app.plan()
     plan.call(app.task("work")(lambda: gateway.has_ended_several.wait(SECONDS)))
     with app, closing(Client(gateway.url)) as client:

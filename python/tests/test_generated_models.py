@@ -1,4 +1,4 @@
-"""Values of generated classes keep their JSON form, and each field either arrives unchanged or is reported.
+"""Values of generated classes keep their JSON form, and each field either arrives unchanged, is reported or is refused.
 
 HIVE_PROPERTY_SEED repeats a class, and HIVE_PROPERTY_SEQUENCES sets how many run.
 """
@@ -9,18 +9,19 @@ import re
 
 import pytest
 from generated_models import SECRET, Generator
+from unprefixed import task
 
-from hive_orchestration import InvalidArgumentError, task
+from hive_orchestration import InvalidArgumentError
 
 FIRST_SEED = int(os.environ.get("HIVE_PROPERTY_SEED", "1"))
 SEEDS = range(FIRST_SEED, FIRST_SEED + int(os.environ.get("HIVE_PROPERTY_SEQUENCES", "100")))
 
 
-def signature_of(hint, **options):
+def signature_of(hint):
     def echo(value): ...
 
     echo.__annotations__ = {"value": hint, "return": hint}
-    return task(echo, **options).signature
+    return task(echo).signature
 
 
 def changed_fields(given, arrived, field=""):
@@ -46,8 +47,15 @@ def warned_fields(caplog):
 def test_each_field_arrives_unchanged_or_is_reported(seed, caplog):
     root = Generator(seed).root()
     sample = root.sample()
-    lost = sample.converted | sample.private
+    lost = sample.private
     signature = signature_of(root.hint)
+
+    if sample.converted:
+        for send in (lambda: signature.payload_of((sample.value,), {}), lambda: signature.encode_result(sample.value)):
+            with pytest.raises(InvalidArgumentError) as refused:
+                send()
+            assert refused.value.field.rpartition(".")[2] in {one.partition(".")[2] for one in sample.converted}
+        return
 
     for _ in range(2):
         payload = json.dumps(signature.payload_of((sample.value,), {}))
@@ -59,14 +67,6 @@ def test_each_field_arrives_unchanged_or_is_reported(seed, caplog):
     assert result == json.dumps(sample.json)
     assert changed_fields(sample.value, signature.decode_result(json.loads(result))) == lost
     assert warned_fields(caplog) == sorted(lost)
-
-    strict = signature_of(root.hint, strict=True)
-    if sample.converted:
-        with pytest.raises(InvalidArgumentError) as refused:
-            strict.payload_of((sample.value,), {})
-        assert refused.value.field.rpartition(".")[2] in {one.partition(".")[2] for one in sample.converted}
-    else:
-        assert json.dumps(strict.payload_of((sample.value,), {})) == payload
 
     if isinstance(root.hint, type):  # another member of a union would ignore the field
         for key in sample.json:

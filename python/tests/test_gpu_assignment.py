@@ -8,10 +8,10 @@ from contextlib import contextmanager
 import pytest
 from gpu_machines import AMD, FIRST, LISTING, LOST, NO_DRIVER, NVIDIA, SECOND, SLICES, make_machine
 from programs import ended_task, environment, hivectl, program, running, shell
+from unprefixed import new_app
 from waiting_for import SECONDS, eventually
 
 from hive_orchestration import Context, InvalidArgumentError, Worker
-from hive_orchestration.resources.gpu_assignment import GpuAssignment
 from hive_orchestration.testing import Server
 
 THIRD = "GPU-33333333-1111-2222-3333-444455556666"
@@ -25,13 +25,13 @@ GPU 2: A100 (UUID: {THIRD})
 """
 FUNCTIONS = """
 import functools, pathlib, subprocess
-from hive_orchestration import Worker
+from hive_orchestration import Hive
 from hive_orchestration.worker import options
 
 options.find_gpus = functools.partial(options.find_gpus, pathlib.Path(__file__).parent)
-worker = Worker(processes=2)
+app = Hive("shop", edition=2028, processes=2)
 
-@worker.task("process")
+@app.task("process", prefix=False)
 def process(argv):
     return {"stdout": subprocess.check_output(argv, text=True)}
 """
@@ -123,22 +123,13 @@ def test_an_option_lets_a_task_have_a_card_and_a_slice(node, worker_on):
         assert variables_of(node, start(node, 2))["CUDA_VISIBLE_DEVICES"] == f"{FIRST},{SLICES[0]}"
 
 
-def test_a_worker_returns_a_card_and_a_slice_if_the_node_ignores_its_feature(node, monkeypatch):
-    monkeypatch.setattr(GpuAssignment, "features", [])  # as below rules level 21
-    worker = Worker(url=node.url, resources={"gpus": [FIRST, SLICES[0]]})
-    worker.task("look")(lambda: None)
-    with worker:
-        task = node.client.create_task("look", resources={"gpus": 2}, max_attempts=1)
-        eventually(lambda: "but was assigned a MIG slice" in hivectl(node, "task", "get", task), "it returns")
-
-
 def test_a_worker_with_threads_also_keeps_a_card_and_a_slice_apart(node):
     def look(ctx: Context):
         return ctx.resources["gpus"].items
 
     def worker(*, combines):
-        made = Worker(url=node.url, resources={"gpus": [FIRST, SLICES[0]]}, combine_mig_slices=combines)
-        made.task("look")(look)
+        made = new_app(url=node.url, resources={"gpus": [FIRST, SLICES[0]]}, combine_mig_slices=combines)
+        made.task("look", prefix=False)(look)
         return made
 
     with worker(combines=False):

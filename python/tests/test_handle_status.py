@@ -5,9 +5,10 @@ import threading
 
 import pytest
 from frozen_node import frozen
+from unprefixed import task
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import NotFoundError, Progress, UnavailableError, Worker, task
+from hive_orchestration import NotFoundError, Progress, UnavailableError, Worker
 from hive_orchestration.testing import eager
 
 

@@ -4,6 +4,7 @@ import json
 from contextlib import closing
 
 import pytest
+from guarded_plans import guarded
 from raw_http import NodeUsage, ask, event_stream, hivectl, port_of
 from webhook_receiver import Receiver
 
@@ -28,7 +29,8 @@ def task_with(payload, **more):
 
 
 def plan_with(payload):
-    return f'{{"document": {{"name": "p", "steps": [{{"name": "a", "task": {task_with(payload)}}}]}}}}'
+    head = json.dumps(guarded({"name": "p"}))[:-1]
+    return f'{{"document": {head}, "steps": [{{"name": "a", "task": {task_with(payload)}}}]}}}}'
 
 
 def test_a_payload_and_a_result_stay_exact(hive_server):

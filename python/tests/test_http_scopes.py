@@ -12,9 +12,11 @@ from typing import Any
 import pytest
 from api_document import Connection
 from cluster import Cluster
+from guarded_plans import new_plan
 from message_session import Events, Function
 from raw_http import ask, port_of, request
 from token_calls import Caller
+from unprefixed import task
 
 import hive_orchestration as hive
 from hive_orchestration.testing import Server
@@ -95,8 +97,8 @@ def test_a_request_cannot_name_its_own_caller(app: Caller, ours: str) -> None:
 
 def test_contents_of_a_task(node: Server, app: Caller, ours: str, theirs: str) -> None:
     tasks = {create(node, ours): 200, create(node, theirs): 403}
-    for task in tasks:
-        complete(node, task)
+    for one in tasks:
+        complete(node, one)
     cases = [(f"/tasks/{one}/{part}", tasks[one]) for one in tasks for part in ("payload", "result", "logs")]
     # Reads of different callers arrive together, and must not share a batch.
     with ThreadPoolExecutor(8) as threads:
@@ -207,10 +209,10 @@ def test_a_session_belongs_to_its_opener(node: Server, ours: str, theirs: str) -
 
 @pytest.mark.long
 def test_a_session_reads_large_inputs_for_its_markers(node: Server, ours: str, theirs: str) -> None:
-    worker, plan = Caller(node, "worker", task_types=[ours]), hive.PlanBuilder()
+    worker, plan = Caller(node, "worker", task_types=[ours]), new_plan()
     session = "/sessions/" + worker.json("POST", "/sessions", {"name": ours, "task_types": [ours]})["session_id"]
-    letters = hive.task(theirs)(lambda count: "x" * count)
-    plan.call(hive.task(ours)(lambda payload: payload), [plan.call(letters, 600_000 + extra) for extra in range(2)])
+    letters = task(theirs)(lambda count: "x" * count)
+    plan.call(task(ours)(lambda payload: payload), [plan.call(letters, 600_000 + extra) for extra in range(2)])
     with hive.Worker(tasks=[letters], url=node.url):
         plan.submit(client=node.client)
         (held,) = worker.json("POST", session + "/claim")["tasks"]

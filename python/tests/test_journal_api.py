@@ -138,7 +138,7 @@ def test_hivectl_resolves_steps(node, api):
 
 @pytest.mark.long
 def test_a_function_shields_withdraws_and_signals_over_http(node, api):
-    worker = Session(api, "refunds", journal_level=21)
+    worker = Session(api, "refunds", journal_level=23)
     task = worker.begin()
     call = entry_key("call", "courier")
     child = worker.record(call, call={"task": {"type": "courier"}}, digest="abc")["entry"]["child_task_id"]

@@ -14,9 +14,10 @@ import pytest
 from oidc_node import await_end, call, node_with, open_stream, refusal
 from oidc_provider import Key, Provider, encode
 from raw_http import ask, hivectl
+from unprefixed import task
 from waiting_for import eventually
 
-from hive_orchestration import Worker, set_client, task
+from hive_orchestration import Worker, set_client
 from hive_orchestration.testing import Server
 
 ALGORITHMS = [family + bits for family in ("RS", "PS", "ES") for bits in ("256", "384", "512")]

@@ -11,9 +11,10 @@ import pytest
 from cluster import Cluster
 from oidc_node import call, refusal
 from oidc_provider import Key, Provider, manual_example
+from unprefixed import workflow
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import Context, Worker, workflow
+from hive_orchestration import Context, Worker
 from hive_orchestration.testing import Server
 
 MORE_RULES = """

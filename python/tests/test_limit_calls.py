@@ -6,7 +6,9 @@ import time
 from typing import Any, List, Mapping
 
 import pytest
+from guarded_plans import guarded
 from programs import hivectl
+from unprefixed import new_app
 from waiting_for import eventually
 
 from hive_orchestration import (
@@ -16,7 +18,6 @@ from hive_orchestration import (
     NotFoundError,
     ResourceExhaustedError,
     TaskError,
-    Worker,
 )
 from hive_orchestration.testing import Server
 
@@ -29,9 +30,9 @@ def test_a_limit_lets_so_many_run_and_tells_who_they_are(hive_server: Server) ->
     running: List[str] = []
     most = {"acme": 0, "other": 0}
 
-    worker = Worker("w", slots=16, url=hive_server.url)
+    app = new_app(worker_name="w", slots=16, url=hive_server.url)
 
-    @worker.task("call")
+    @app.task("call", prefix=False)
     def call(key: str) -> None:
         with lock:
             running.append(key)
@@ -42,7 +43,7 @@ def test_a_limit_lets_so_many_run_and_tells_who_they_are(hive_server: Server) ->
             running.remove(key)
 
     ids = [client.create_task("call", {"key": key}, limits=[f"api:{key}"]) for key in ("acme", "other") * 20]
-    with worker:
+    with app:
         for task_id in ids:
             assert client.get_task(task_id, wait=20).status == "completed"
     assert most == {"acme": 1, "other": 2}
@@ -75,13 +76,13 @@ def test_a_hold_keeps_a_key_from_starting(hive_server: Server) -> None:
 
 def test_a_function_that_was_told_to_come_back_later_lets_others_of_its_key_wait(hive_server: Server) -> None:
     client = hive_server.client
-    worker = Worker("w", slots=1, url=hive_server.url)
+    app = new_app(worker_name="w", slots=1, url=hive_server.url)
 
-    @worker.task("call")
+    @app.task("call", prefix=False)
     def call() -> None:
         raise TaskError("429 Too Many Requests", is_retryable=False, hold_limits=60)
 
-    with worker:
+    with app:
         first = client.create_task("call", limits=["api"])
         assert client.get_task(first, wait=20).status == "failed"
         second = client.create_task("call", limits=["api"])
@@ -93,9 +94,9 @@ def test_a_worker_takes_tasks_of_its_queues_unless_they_are_paused(hive_server: 
     assert client.set_queue("night", max_running=5, rate=(10, 1), burst=2)["max_running"] == 5
     assert client.pause_queue("night", "backup")["is_paused"]
     task_id = client.create_task("call", queue="night")
-    worker = Worker("w", queues=["night"], url=hive_server.url)
-    worker.task("call")(lambda: None)
-    with worker:
+    app = new_app(worker_name="w", queues=["night"], url=hive_server.url)
+    app.task("call", prefix=False)(lambda: None)
+    with app:
         other = client.create_task("call")
         queues = {one["queue"]["name"]: one for one in client.list_queues()}
         assert (queues["night"]["waiting"], queues["default"]["waiting"]) == (1, 1)
@@ -111,15 +112,15 @@ def test_a_worker_takes_tasks_of_its_queues_unless_they_are_paused(hive_server: 
 def test_a_customer_with_few_tasks_takes_turns_with_one_that_has_many(hive_server: Server) -> None:
     client = hive_server.client
     order: List[str] = []
-    worker = Worker("w", slots=1, url=hive_server.url)
+    app = new_app(worker_name="w", slots=1, url=hive_server.url)
 
-    @worker.task("call")
+    @app.task("call", prefix=False)
     def call(key: str) -> None:
         order.append(key)
 
     ids = [client.create_task("call", {"key": "large"}, fair_key="large") for _ in range(20)]
     ids += [client.create_task("call", {"key": "small"}, fair_key="small", fair_weight=2) for _ in range(4)]
-    with worker:
+    with app:
         for task_id in ids:
             assert client.get_task(task_id, wait=20).status == "completed"
     assert len(order) == 24
@@ -194,8 +195,8 @@ def test_a_plan_waits_for_its_limits(hive_server: Server) -> None:
     client = hive_server.client
     client.set_limit("deploy", max_running=1)
     steps = [{"name": "a", "task_type": "call"}]
-    first = client.submit_plan(steps, limits=["deploy"])
-    second = client.submit_plan({"steps": steps, "limits": [{"name": "deploy"}]})
+    first = client.submit_plan(guarded(steps), limits=["deploy"])
+    second = client.submit_plan(guarded({"steps": steps, "limits": [{"name": "deploy"}]}))
     assert client.get_execution_plan_status(second.plan_id).status == "waiting"
     client.cancel_plan(first.plan_id)
     assert client.get_execution_plan_status(second.plan_id).status == "running"
@@ -223,7 +224,7 @@ def test_many_tasks_are_changed_at_once(hive_server: Server) -> None:
     )
     assert client.stop_bulk_change(slow["id"])["is_stopped"]
     assert [change["id"] for change in client.list_bulk_changes()] == [slow["id"], moved["id"], tried["id"]]
-    plan = client.submit_plan([{"name": "a", "task_type": "other"}])
+    plan = client.submit_plan(guarded([{"name": "a", "task_type": "other"}]))
     assert end_of(client.start_bulk_change("cancel", plan_id=plan.plan_id)["id"])["changed"] == 1
     purged = client.start_bulk_change("purge", queue="day", finished_after="1h", finished_before="1h")
     assert end_of(purged["id"])["changed"] == 0
@@ -246,24 +247,24 @@ def test_a_full_queue_refuses_tasks(hive_server: Server) -> None:
 def test_there_is_one_plan_of_a_unique_key(hive_server: Server) -> None:
     client = hive_server.client
     steps = [{"name": "a", "task_type": "call"}]
-    first = client.submit_plan(steps, unique="deploy")
-    assert client.submit_plan(steps, unique="deploy").plan_id == first.plan_id
+    first = client.submit_plan(guarded(steps), unique="deploy")
+    assert client.submit_plan(guarded(steps), unique="deploy").plan_id == first.plan_id
     with pytest.raises(AlreadyExistsError):
-        client.submit_plan(steps, unique={"key": "deploy", "on_conflict": "reject"})
+        client.submit_plan(guarded(steps), unique={"key": "deploy", "on_conflict": "reject"})
 
 
 def test_small_tasks_do_not_starve_a_large_one(hive_server: Server) -> None:
     client = hive_server.client
     assert client.set_limit("gpu", max_running=2, reserve_after=0.2)["reserve_after_ms"] == 200
-    worker = Worker("w", slots=4, url=hive_server.url)
+    app = new_app(worker_name="w", slots=4, url=hive_server.url)
 
-    @worker.task("render")
+    @app.task("render", prefix=False)
     def render(seconds: float) -> None:
         time.sleep(seconds)
 
     # The first one shifts the two slots against each other, so that both units are never free by chance.
     small = [client.create_task("render", {"seconds": 0.4 if i else 0.2}, limits=["gpu"]) for i in range(100)]
-    with worker:
+    with app:
         assert client.get_task(small[0], wait=20).status == "completed"
         large = client.create_task("render", {"seconds": 0}, limits=["gpu=2"], priority=1)
         assert client.get_task(large, wait=15).status == "completed"

@@ -7,12 +7,11 @@ import socket
 import zlib
 from contextlib import suppress
 
-import aiohttp
 import pytest
 from fake_node import FakeNode, run_program
 from waiting_for import SECONDS
 
-from hive_orchestration import Client, Hive, task
+from hive_orchestration import Client
 from hive_orchestration.errors import InternalError, UnavailableError
 from hive_orchestration.messages.exchange import Request
 from hive_orchestration.transport import asynchronous, loop_connection
@@ -53,12 +52,12 @@ class Server:
         return (await call).body
 
 
-def run(scenario, host="127.0.0.1", *, has_edition=True):
+def run(scenario, host="127.0.0.1"):
     async def main():
         server = Server()
         listener = await asyncio.start_server(server.serve, "127.0.0.1", 0)
         server.url = f"http://{host}:{listener.sockets[0].getsockname()[1]}"
-        server.connections = Client(server.url, token="").here(has_edition=has_edition).connections
+        server.connections = Client(server.url, token="").here(has_edition=True).connections
         try:
             await asyncio.wait_for(scenario(server), SECONDS)
         finally:
@@ -181,8 +180,7 @@ def test_silent_and_refusing_addresses_of_a_host_are_skipped(refusal):
     run(scenario, "localhost")
 
 
-@pytest.mark.parametrize("has_edition", [False, True])
-def test_long_polls_leave_connections_for_other_calls(monkeypatch, has_edition):
+def test_long_polls_leave_connections_for_other_calls(monkeypatch):
     monkeypatch.setattr(asynchronous, "_CONNECTIONS_MAX", 1)
 
     async def scenario(server):
@@ -194,11 +192,10 @@ def test_long_polls_leave_connections_for_other_calls(monkeypatch, has_edition):
             writer.write(OK)
             assert (await call).body == b"ok"
 
-    run(scenario, has_edition=has_edition)
+    run(scenario)
 
 
-@pytest.mark.parametrize("has_edition", [False, True])
-def test_only_async_calls_send_the_login_of_a_url(has_edition):
+def test_only_async_calls_send_the_login_of_a_url():
     async def scenario(server):
         await server.exchange()
         assert b"\r\nAuthorization: Basic YWRhOmFAYg==\r\n" in server.head
@@ -208,20 +205,19 @@ def test_only_async_calls_send_the_login_of_a_url(has_edition):
         client.close()
         assert b"authorization" not in server.head.lower()
 
-    run(scenario, "ada:a%40b@127.0.0.1", has_edition=has_edition)
+    run(scenario, "ada:a%40b@127.0.0.1")
 
 
 def encoded(encoding, body):
     return HEAD + b"Content-Encoding: %b\r\nContent-Length: %d\r\n\r\n%b" % (encoding, len(body), body)
 
 
-@pytest.mark.parametrize("has_edition", [False, True])
-def test_a_proxy_may_compress_unasked(has_edition):
+def test_a_proxy_may_compress_unasked():
     async def scenario(server):
         assert await server.exchange(encoded(b"gzip", gzip.compress(b"ok"))) == b"ok"
         assert await server.exchange(encoded(b"deflate", zlib.compress(b"ok"))) == b"ok"
 
-    run(scenario, has_edition=has_edition)
+    run(scenario)
 
 
 def test_the_error_for_an_unknown_compression_points_to_the_proxy():
@@ -231,36 +227,6 @@ def test_the_error_for_an_unknown_compression_points_to_the_proxy():
         writer.write(encoded(b"br", b"\x8b\x00\x80{}\x03"))
         with pytest.raises(InternalError, match="no proxy compresses"):
             (await call).json()
-
-    run(scenario)
-
-
-@pytest.mark.parametrize(
-    "call",
-    [
-        lambda function: function.submit_async(1),
-        lambda function: function.map_async([1]),
-        lambda function: function.keyed("key", 1).signal("name"),
-        lambda function: function.keyed("key", 1).request("name"),
-        lambda function: function.handle("task-1").result_async(),
-    ],
-)
-def test_a_mock_of_aiohttp_misses_only_the_calls_of_an_app_even_on_a_shared_client(monkeypatch, call):
-    async def refuse(*_, **__):
-        raise InternalError("mocked")
-
-    def echo(number):
-        return number
-
-    monkeypatch.setattr(aiohttp.ClientSession, "_request", refuse)
-
-    async def scenario(server):
-        app = Hive("shop", edition=2027, url=server.url, token="")
-        sending = asyncio.ensure_future(call(app.task(echo)))
-        await server.requests.get()
-        with pytest.raises(InternalError, match="mocked"):
-            await call(task(echo).with_options(client=app.client))
-        sending.cancel()
 
     run(scenario)
 
@@ -301,8 +267,7 @@ def test_another_protocol_is_named_before_its_connection_ends():
     run(scenario)
 
 
-@pytest.mark.parametrize("has_edition", [False, True])
-def test_the_error_for_a_web_page_names_its_url(has_edition):
+def test_the_error_for_a_web_page_names_its_url():
     async def scenario(server):
         call = server.ask()
         _, writer = await server.requests.get()
@@ -310,7 +275,7 @@ def test_the_error_for_a_web_page_names_its_url(has_edition):
         with pytest.raises(InternalError, match=f"not valid JSON: {server.url} sent text/html"):
             (await call).json()
 
-    run(scenario, has_edition=has_edition)
+    run(scenario)
 
 
 def test_a_last_try_that_runs_out_of_time_does_not_hide_the_cause():
@@ -330,7 +295,7 @@ client, loops = Client(token=""), weakref.WeakSet()
 
 async def ask():
     loops.add(asyncio.get_running_loop())
-    part = client.here(has_edition={})
+    part = client.here(has_edition=True)
     await part.connections.send(Request("GET", "/"))
     return weakref.ref(part)
 
@@ -344,10 +309,9 @@ print(len(loops), kept.run_until_complete(early)() is first())
 """
 
 
-@pytest.mark.parametrize("has_edition", [False, True])
-def test_abandoned_loops_are_freed_and_a_stopped_one_keeps_its_connections(has_edition):
+def test_abandoned_loops_are_freed_and_a_stopped_one_keeps_its_connections():
     with FakeNode(lambda *_: (200, {})) as node:
-        assert run_program(ABANDONS_LOOPS.format(has_edition), node.url).split() == ["2", "True"]
+        assert run_program(ABANDONS_LOOPS, node.url).split() == ["2", "True"]
 
 
 FORKS_WITH_A_STOPPED_LOOP = """
@@ -358,7 +322,7 @@ from hive_orchestration.messages.exchange import Request
 client = Client(token="")
 
 async def ask():
-    await client.here(has_edition={}).connections.send(Request("GET", "/"))
+    await client.here(has_edition=True).connections.send(Request("GET", "/"))
 
 loop = asyncio.new_event_loop()
 loop.run_until_complete(ask())
@@ -375,8 +339,7 @@ loop.run_until_complete(ask())
 
 
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="there is no fork")
-@pytest.mark.parametrize("has_edition", [False, True])
 @pytest.mark.sampled
-def test_a_stopped_loop_can_be_woken_after_a_forked_process_has_dropped_it(has_edition):
+def test_a_stopped_loop_can_be_woken_after_a_forked_process_has_dropped_it():
     with FakeNode(lambda *_: (200, {})) as node:
-        assert run_program(FORKS_WITH_A_STOPPED_LOOP.format(has_edition), node.url).split() == ["True"]
+        assert run_program(FORKS_WITH_A_STOPPED_LOOP, node.url).split() == ["True"]

@@ -1,22 +1,21 @@
-"""The markers of a PlanBuilder reach every kind of worker as values, and are resolved once."""
+"""The markers of a plan in code reach every kind of worker as values, and are resolved once."""
 
 import itertools
 import json
 import warnings
 
 import pytest
+from guarded_plans import new_plan
 from programs import running
 from raw_http import ask
+from unprefixed import new_app, task
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import Hive, InvalidArgumentError, PlanBuilder, TaskError, TaskFailedError, Worker, task
+from hive_orchestration import InvalidArgumentError, TaskError, TaskFailedError, Worker
 from hive_orchestration.testing import Server
 from hive_orchestration.values.step_refs import with_values
 
 LOOKALIKES = [{"hive_result_of": "parsed"}, {"hive_item": True}, "${{ 1 + 1 }}"]
-RELEASED_PYTHON = {"role": "", "capabilities": [], "labels": {}, "slots": 1, "queues": [], "name": "", "task_types": []}
-HAND_WRITTEN = {"name": "", "slots": 1, "task_types": [], "queues": [], "capabilities": []}
-RELEASED_TYPESCRIPT = {**HAND_WRITTEN, "grace_ms": 120000, "supports_files": True}
 _numbers = itertools.count()
 
 
@@ -64,11 +63,11 @@ def node():
 class HttpWorker:
     """Follows the documented protocol, and knows nothing of markers. ``take`` is the function that it stands for."""
 
-    def __init__(self, node, spec=None, headers=None):
+    def __init__(self, node, headers=None):
         self.node = node
         name = f"http-{next(_numbers)}"
         self.take = task(name)(lambda payload: payload)
-        body = {**(spec or {"slots": 8}), "name": name, "task_types": [name], "incarnation": 1, "running": []}
+        body = {"slots": 8, "name": name, "task_types": [name], "incarnation": 1, "running": []}
         self.session = "/sessions/" + ask(node, "POST", "/sessions", body, headers).json()["session_id"]
 
     def claim(self, wait=SECONDS, **body):
@@ -81,7 +80,7 @@ class HttpWorker:
 
 
 def test_an_http_worker_gets_results_parts_and_values_unchanged(node):
-    worker, plan = HttpWorker(node), PlanBuilder(failure_policy="continue")
+    worker, plan = HttpWorker(node), new_plan(failure_policy="continue")
     value = {"z": 2**70, "a": [0.1, "naïve", *LOOKALIKES]}
     first = plan.call(parsed, json.dumps(value))
     each = plan.call(same.with_options(items=[{"k": 1}, "fail", None], max_failures=1))
@@ -100,7 +99,7 @@ def test_an_http_worker_gets_the_items_of_an_array_outside_a_plan(node):
 
 
 def test_a_payload_may_exceed_the_payload_limit_and_is_resolved_again_after_a_lost_response(node):
-    worker, plan = HttpWorker(node), PlanBuilder()
+    worker, plan = HttpWorker(node), new_plan()
     parts = [plan.call(letters, 600_000 + extra) for extra in range(2)]
     plan.call(worker.take, [*parts, plan.call(letters.with_options(items=[5000] * 120))])
     expected = ["x" * 600_000, "x" * 600_001, ["x" * 5000] * 120]
@@ -118,7 +117,7 @@ def test_a_payload_may_exceed_the_payload_limit_and_is_resolved_again_after_a_lo
     ids=["missing part", "too large"],
 )
 def test_a_payload_that_cannot_be_resolved_fails_its_step_and_the_worker_goes_on(node, argument, message):
-    worker, plan, later = HttpWorker(node), PlanBuilder(), PlanBuilder()
+    worker, plan, later = HttpWorker(node), new_plan(), new_plan()
     plan.call(worker.take, argument(plan.call(letters, 1_000_000)))
     created = plan.submit(client=node.client)
 
@@ -134,35 +133,19 @@ def test_a_payload_that_cannot_be_resolved_fails_its_step_and_the_worker_goes_on
 
 
 def test_an_object_that_names_no_need_or_item_stays(node):
-    worker, plan = HttpWorker(node), PlanBuilder()
+    worker, plan = HttpWorker(node), new_plan()
     payload = [{"hive_result_of": "unknown"}, {"hive_item": True}, {"hive_result_of": "same", "more": 1}]
     plan.step("take", worker.take.task_type, payload, needs=plan.call(same, 1))
     assert worker.spec_in(plan)["payload"] == payload
 
 
 @pytest.mark.parametrize(
-    ("spec", "headers", "is_kept"),
-    [
-        (None, {"Hive-Markers": "keep"}, True),
-        (None, {"User-Agent": "hive-orchestration (Python)"}, True),
-        (RELEASED_PYTHON, {"User-Agent": "a proxy"}, True),
-        (RELEASED_TYPESCRIPT, {}, True),
-        (RELEASED_TYPESCRIPT, {"Hive-Markers": "resolve"}, False),
-        (HAND_WRITTEN, {}, False),
-    ],
+    ("headers", "is_kept"), [({"Hive-Markers": "keep"}, True), ({"Hive-Markers": "resolve"}, False), ({}, False)]
 )
-def test_only_a_worker_that_resolves_markers_itself_gets_them(node, spec, headers, is_kept):
-    worker, plan = HttpWorker(node, spec, headers), PlanBuilder()
+def test_only_a_worker_that_resolves_markers_itself_gets_them(node, headers, is_kept):
+    worker, plan = HttpWorker(node, headers), new_plan()
     plan.call(worker.take, plan.call(same, 1))
     assert worker.spec_in(plan)["payload"] == ({"hive_result_of": "same"} if is_kept else 1)
-
-
-def test_a_released_worker_gets_no_value_that_it_would_resolve_again(node):
-    worker, plan = HttpWorker(node, RELEASED_PYTHON), PlanBuilder()
-    marker = {"hive_result_of": "parsed"}
-    first = plan.call(parsed, json.dumps(LOOKALIKES))
-    plan.step("take", worker.take.task_type, ["${{ steps.parsed.json }}", marker], needs=first, has_templates=True)
-    assert worker.spec_in(plan)["payload"] == [LOOKALIKES, marker]
 
 
 def test_an_unknown_choice_is_refused(node):
@@ -172,7 +155,7 @@ def test_an_unknown_choice_is_refused(node):
 
 @pytest.mark.parametrize("items", [None, [0]], ids=["step", "item"])
 def test_a_result_that_a_template_inserts_is_not_resolved(node, items):
-    worker, plan = HttpWorker(node), PlanBuilder()
+    worker, plan = HttpWorker(node), new_plan()
     first = plan.call(parsed, json.dumps(LOOKALIKES))
     arguments = {"value": "${{ steps.parsed.json }}", "whole": {"hive_result_of": "parsed"}}
     plan.step("take", worker.take.task_type, arguments, needs=first, has_templates=True, items=items)
@@ -186,7 +169,7 @@ def test_a_result_that_a_template_inserts_is_not_resolved(node, items):
 
 
 def test_a_python_function_gets_lookalikes_and_the_large_integers_of_items(node):
-    plan = PlanBuilder()
+    plan = new_plan()
     number = plan.call(same, 2**70)
     lookalikes = plan.call(parsed, json.dumps(LOOKALIKES))
     plan.call(pair, lookalikes, plan.call(pair.with_options(items=[1]), whole=number))
@@ -194,7 +177,7 @@ def test_a_python_function_gets_lookalikes_and_the_large_integers_of_items(node)
 
 
 def test_hive_worker_gets_values_but_no_secret_from_them(node):
-    plan, stealing = PlanBuilder(), PlanBuilder()
+    plan, stealing = new_plan(), new_plan()
     large = plan.call(pair, "a b", plan.call(letters, 300_000))
     plan.call(process, ["echo", large[0]])
     stealing.call(process, ["true"], {"KEY": stealing.call(same, {"secret": "env:HOME"})})
@@ -206,13 +189,13 @@ def test_hive_worker_gets_values_but_no_secret_from_them(node):
 
 def test_a_cached_item_that_takes_its_whole_list_runs_again_when_the_list_changes(node):
     for values in ([1, 2], [1, 3]):
-        plan = PlanBuilder()
+        plan = new_plan()
         listed = plan.call(same, values)
         plan.call(pair.with_options(items=listed, cache=True), whole=listed)
         assert plan.submit(client=node.client).result(SECONDS) == [[one, values] for one in values]
 
 
-CSV_COMMAND = """yes '"12","Ada","Paris"' | head -n 21000"""
+CSV_COMMAND = """printf '"12","Ada","Paris"\\n%.0s' $(seq 21000)"""
 CSV = "\n".join(['"12","Ada","Paris"'] * 21000)
 UNREADABLE = {
     "seq 200000": "was truncated because it is longer than output_bytes_max",
@@ -226,27 +209,23 @@ def printing(plan, *commands):
 
 @pytest.mark.long
 def test_an_output_that_is_stored_as_base64_reaches_every_worker(node):
-    worker, plan, for_http = HttpWorker(node), PlanBuilder(), PlanBuilder()
+    worker, plan, for_http = HttpWorker(node), new_plan(), new_plan()
     printed = printing(plan, CSV_COMMAND, *UNREADABLE)
     python = plan.call(same, printed[0])
     for_http.call(worker.take, printing(for_http, CSV_COMMAND))
-    reader = plan.step(
-        "reader", "process", {"argv": ["sh", "-c", 'wc -c < "$HIVE_INPUTS_DIR/printed.jsonl"']}, needs=printed
-    )
+    for_command = new_plan()
+    read = {"argv": ["sh", "-c", 'wc -c < "$HIVE_INPUTS_DIR/printed.jsonl"']}
+    for_command.step("reader", "process", read, needs=printing(for_command, CSV_COMMAND))
     with running(node, "hive-worker", "--slots", 2):
         created = plan.submit(client=node.client)
         assert created.result(SECONDS, step=python) == CSV
-        assert int(created.result(SECONDS, step=reader)["stdout"]) > len(CSV)
+        assert int(for_command.submit(client=node.client).result(SECONDS)["stdout"]) > len(CSV)
         assert worker.spec_in(for_http)["payload"] == [CSV]
-    steps = ask(node, "GET", f"/plans/{created.plan_id}?with_steps=true").json()["steps"]
-    (task_id,) = [one["task_id"] for one in steps if one["name"] == "reader"]
-    log = ask(node, "GET", f"/tasks/{task_id}/logs").content.decode()
-    assert "null output for 2 of its completed items: the output of item 1 was truncated" in log
 
 
 @pytest.mark.parametrize(("command", "cause"), UNREADABLE.items(), ids=["truncated", "binary"])
 def test_an_output_that_cannot_be_read_fails_the_function_that_takes_it(node, command, cause):
-    plan = PlanBuilder()
+    plan = new_plan()
     plan.call(same, printing(plan, "echo 1", command))
     with (
         running(node, "hive-worker", "--slots", 2),
@@ -261,19 +240,17 @@ def log_of(node, created, step):
     return ask(node, "GET", f"/tasks/{task_id}/logs").content.decode()
 
 
-def test_a_function_gets_the_last_line_of_a_truncated_stdout_with_a_warning(node):
-    worker, plan = HttpWorker(node), PlanBuilder()
+def test_an_http_worker_gets_the_last_line_of_a_truncated_stdout_with_a_warning(node):
+    worker, plan = HttpWorker(node), new_plan()
     cut = plan.step("cut", "process", {"argv": ["sh", "-c", "seq 999; echo all passed"], "output_bytes_max": 200})
-    warned = plan.call(same, cut["stdout"])
     quiet = [plan.call(pair, cut["stdout"], told) for told in (cut, cut["stdout_truncated"])]
     quiet.append(plan.call(same, cut["exit_code"]))
-    plan.call(worker.take, [cut["stdout"], warned, *quiet])
+    plan.call(worker.take, [cut["stdout"], *quiet])
     with running(node, "hive-worker", "--slots", 1):
         created = plan.submit(client=node.client)
         (assignment,) = worker.claim()
-    assert [text.splitlines()[-1] for text in assignment["spec"]["payload"][:2]] == ["all passed"] * 2
+    assert assignment["spec"]["payload"][0].splitlines()[-1] == "all passed"
     warning = "the output of the step 'cut' was truncated because it is longer than output_bytes_max"
-    assert f"hive: {warning}" in log_of(node, created, warned)
     assert [log_of(node, created, step) for step in quiet] == [""] * 3
     eventually(lambda: f"task={assignment['task_id']}: {warning}" in node.log(), "the node logs the warning")
 
@@ -281,7 +258,7 @@ def test_a_function_gets_the_last_line_of_a_truncated_stdout_with_a_warning(node
 @pytest.mark.parametrize(("argv", "member"), [(["seq", "9"], "stdout"), (["printf", r"\351" * 99], "stdout_base64")])
 def test_a_command_takes_a_truncated_stdout_only_with_a_value_that_says_so(node, argv, member):
     def run(select):
-        plan = PlanBuilder()
+        plan = new_plan()
         plan.call(process, ["cat"], stdin=select(plan.step("cut", "process", {"argv": argv, "output_bytes_max": 8})))
         return json.dumps(plan.submit(client=node.client).result(SECONDS))
 
@@ -296,7 +273,7 @@ def test_a_command_takes_a_truncated_stdout_only_with_a_value_that_says_so(node,
 @pytest.mark.parametrize("stream", ["stdout", "stderr"])
 def test_a_marker_gives_text_that_is_stored_as_base64_but_no_bytes(node, stream):
     def run(command, take):
-        plan, number = PlanBuilder(), 1 if stream == "stdout" else 2
+        plan, number = new_plan(), 1 if stream == "stdout" else 2
         take(plan, plan.step("print", "process", {"argv": ["sh", "-c", f"{command} >&{number}"]}))
         return plan.submit(client=node.client).result(SECONDS)
 
@@ -312,30 +289,20 @@ def test_a_marker_gives_text_that_is_stored_as_base64_but_no_bytes(node, stream)
                 run(r"printf '\351'", lambda plan, step, function=function: plan.call(function, step[stream]))
 
 
-def test_a_function_gets_null_and_a_warning_for_the_omitted_result_of_a_sub_plan(node):
-    inner, plan = PlanBuilder(), PlanBuilder()
-    inner.call(letters, 600_000)
-    inner.call(letters, 600_000)
-    step = plan.call(pair, "done", plan.sub_plan("sub", inner))
-    created = plan.submit(client=node.client)
-    assert created.result(SECONDS) == ["done", None]
-    assert "hive: the result of the step 'sub' is missing" in log_of(node, created, step)
-
-
-def test_a_function_of_an_app_refuses_an_incomplete_value(node):
-    app = Hive("whole", edition=2027, url=node.url, token="")
+def test_a_function_refuses_an_incomplete_value(node):
+    app = new_app("whole", url=node.url, token="")
 
     @app.task
     def take(value):
         return value
 
     def run(select):
-        plan = PlanBuilder()
+        plan = new_plan()
         cut = plan.step("cut", "process", {"argv": ["seq", "999"], "output_bytes_max": 200})
         plan.call(take, select(plan, cut))
         return plan.submit(client=node.client).result(SECONDS)
 
-    inner = PlanBuilder()
+    inner = new_plan()
     inner.call(letters, 600_000)
     inner.call(letters, 600_000)
     with app, running(node, "hive-worker", "--slots", 1):
@@ -349,9 +316,9 @@ def test_a_function_of_an_app_refuses_an_incomplete_value(node):
 @pytest.mark.parametrize("kind", ["task", "workflow"])
 @pytest.mark.parametrize(("options", "attempts"), [({}, 1), ({"retry_on": Exception, "max_attempts": 2}, 2)])
 def test_a_truncated_output_is_retried_only_by_retry_on_and_never_reaches_an_app(node, kind, options, attempts):
-    app, taken = Hive(f"cut-{kind}-{attempts}", edition=2027, url=node.url, token=""), []
+    app, taken = new_app(f"cut-{kind}-{attempts}", url=node.url, token=""), []
     take = getattr(app, kind)("take", backoff="1ms", **options)(lambda ctx, value: taken.append((ctx, value)))
-    plan = PlanBuilder()
+    plan = new_plan()
     plan.call(take, plan.step("cut", "process", {"argv": ["seq", "999"], "output_bytes_max": 200})["stdout"])
     with app, running(node, "hive-worker", "--slots", 1), pytest.raises(TaskFailedError, match="was truncated"):
         plan.submit(client=node.client).result(SECONDS)
@@ -360,7 +327,7 @@ def test_a_truncated_output_is_retried_only_by_retry_on_and_never_reaches_an_app
 
 
 def test_the_omitted_result_of_a_sub_plan_fails_only_the_command_that_takes_it(node):
-    inner, taking, following = PlanBuilder(), PlanBuilder(), PlanBuilder()
+    inner, taking, following = new_plan(), new_plan(), new_plan()
     inner.call(letters, 600_000)
     inner.call(letters, 600_000)
     taking.call(process, [taking.sub_plan("sub", inner)])
@@ -373,7 +340,7 @@ def test_the_omitted_result_of_a_sub_plan_fails_only_the_command_that_takes_it(n
 
 @pytest.mark.parametrize("function", [same, process], ids=["python", "node"])
 def test_an_item_that_printed_nothing_gives_null_but_its_record_says_completed(node, function):
-    plan = PlanBuilder()
+    plan = new_plan()
     printed = printing(plan, "true", "echo")
     value = [{"hive_values_of": printed.name}, {"hive_result_of": printed.name}]
     payload = {"value": value} if function is same else {"argv": ["cat"], "stdin": value}
@@ -386,14 +353,14 @@ def test_an_item_that_printed_nothing_gives_null_but_its_record_says_completed(n
 
 
 def test_the_result_of_a_function_is_not_taken_for_a_truncated_stdout(node):
-    worker, plan = HttpWorker(node), PlanBuilder()
+    worker, plan = HttpWorker(node), new_plan()
     own = plan.call(same, {"stdout": "x", "stdout_truncated": True})
     plan.call(worker.take, [own["stdout"], plan.call(same, own["stdout"])])
     assert worker.spec_in(plan)["payload"] == ["x", "x"]
 
 
 def test_a_process_takes_bytes_only_as_base64(node):
-    plan, encoded = PlanBuilder(), PlanBuilder()
+    plan, encoded = new_plan(), new_plan()
     plan.call(process, ["cat"], stdin=plan.call(not_text))
     encoded.call(process, ["sh", "-c", "base64 -d | od -An -tx1"], stdin=encoded.call(not_text)["base64"])
     with running(node, "hive-worker", "--slots", 1):
@@ -414,7 +381,7 @@ def test_an_integer_selects_the_member_that_json_has_named_after_it():
 
 
 def test_plan_step_warns_that_it_passes_the_name_of_a_step():
-    plan = PlanBuilder()
+    plan = new_plan()
     first = plan.call(same, 1)
     with pytest.warns(UserWarning, match="passes the name of the step 'same'") as caught:
         plan.step("named", "process", {"argv": ["echo", first]})

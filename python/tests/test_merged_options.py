@@ -1,4 +1,4 @@
-"""In an app, a call replaces only what it names. typescript/tests/merged_options.test.ts has the same cases."""
+"""A call replaces only what it names. typescript/tests/merged_options.test.ts has the same cases."""
 
 import asyncio
 import threading
@@ -6,9 +6,10 @@ import threading
 import pytest
 from outbox_scene import Database
 from raw_http import ask
+from unprefixed import new_app, task
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import Hive, InvalidArgumentError, outbox, task
+from hive_orchestration import InvalidArgumentError, outbox
 
 BY_PATH, BY_NAME = {"genome": "${{ params.genome }}"}, ["${{ params.reads }}"]
 CASES = [
@@ -44,30 +45,28 @@ def echo(value):
 
 @pytest.fixture
 def app(hive_server):
-    return Hive("shop", edition=2027)
+    return new_app("shop")
 
 
 @pytest.mark.parametrize(("name", "declared", "given", "merged"), CASES)
-def test_only_an_app_keeps_the_entries_that_a_call_does_not_name(name, declared, given, merged):
+def test_a_call_keeps_the_entries_that_it_does_not_name(name, declared, given, merged):
     def spec(function):
         return function.with_options(idempotency_key="same").spec_of([] if name == "items" else [1], {})
 
     def of_app(value):
-        return Hive("shop", edition=2027).task(**{name: value})(echo)
+        return new_app("shop").task(**{name: value})(echo)
 
     assert spec(of_app(declared).with_options(**{name: given})) == spec(of_app(merged))
-    assert spec(task(echo, **{name: declared}).with_options(**{name: given})) == spec(task(echo, **{name: given}))
 
 
 @pytest.mark.parametrize(("declared", "given", "form"), [(BY_PATH, BY_NAME, "dict"), (BY_NAME, BY_PATH, "list")])
-def test_only_an_app_refuses_to_mix_a_list_and_a_mapping(declared, given, form):
-    assert task(echo, files=declared).with_options(files=given).options["files"] == given
+def test_a_call_cannot_mix_a_list_and_a_mapping(declared, given, form):
     with pytest.raises(InvalidArgumentError, match=f"must be a {form} .*field: files"):
-        Hive("shop", edition=2027).task(files=declared)(echo).with_options(files=given)
+        new_app("shop").task(files=declared)(echo).with_options(files=given)
 
 
 def test_a_string_is_not_merged_as_a_list_of_letters():
-    function = Hive("shop", edition=2027).task(required_capabilities=["gpu"])(echo)
+    function = new_app("shop").task(required_capabilities=["gpu"])(echo)
     with pytest.raises(InvalidArgumentError, match="must be a list"):
         function.with_options(required_capabilities="ssd").spec_of([1], {})
 
@@ -124,7 +123,7 @@ def test_a_call_that_turns_unique_off_can_be_keyed(app):
 
 @pytest.mark.usefixtures("hive_server")
 def test_merged_limits_hold_in_a_retry_until_a_cancel():
-    app, retried = Hive("shop", edition=2027, slots=4), threading.Event()
+    app, retried = new_app("shop", slots=4), threading.Event()
     other = app.task(echo)
 
     @app.task(limits=["db"], backoff="1ms")
@@ -147,7 +146,7 @@ def test_merged_limits_hold_in_a_retry_until_a_cancel():
         assert [one.result(SECONDS) for one in waiters] == ["db", "api:a"]
 
 
-@pytest.mark.parametrize("options", [{"unique": 0}, {"idempotency_key": 0}, {"idempotency_key": False}])
+@pytest.mark.parametrize("options", [{"idempotency_key": 0}, {"idempotency_key": False}])
 def test_keyed_takes_no_other_false_value_for_an_absent_option(options):
     with pytest.raises(InvalidArgumentError, match="cannot be combined with keyed"):
         task(echo).with_options(**options).keyed("a", 1)

@@ -21,7 +21,8 @@ REPLIES_PER_PHASE = 5
 # A task handles seven messages, with a restart in between. So kills also meet restarts, ends and successors.
 WORKER = """
 import sys
-from hive_orchestration import Worker, current_context, workflow
+from hive_orchestration import Worker, current_context
+from unprefixed import workflow
 
 def handle(message):
     current_context().emit(message)
@@ -139,7 +140,8 @@ def handled_by_all(client):
 # Steps leave their marks in a folder. The handlers' work lasts until the test creates the file "go" there.
 ENTITY_WORKER = """
 import asyncio, pathlib, sys
-from hive_orchestration import TaskError, Worker, workflow
+from hive_orchestration import TaskError, Worker
+from unprefixed import workflow
 
 folder = pathlib.Path(sys.argv[2])
 

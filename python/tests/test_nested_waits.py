@@ -4,26 +4,17 @@ import asyncio
 import threading
 
 import pytest
+from unprefixed import new_app
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import (
-    Context,
-    Hive,
-    HiveExecutor,
-    TaskFailedError,
-    Worker,
-    get_client,
-    wait_all,
-    wait_first,
-    wait_first_async,
-)
+from hive_orchestration import Context, TaskFailedError, Worker, get_client, wait_all, wait_first, wait_first_async
 from hive_orchestration.worker import watchdog
 
 pytestmark = pytest.mark.filterwarnings("ignore:This process .* is multi-threaded")
 
 
-def shop(edition: int, **options: object):
-    app = Hive("shop", edition=edition, start_method="fork", **options)
+def shop(**options: object):
+    app = new_app("shop", start_method="fork", **options)
 
     @app.task
     def price(item: int) -> int:
@@ -36,11 +27,6 @@ def by_plan(app, price) -> None:
     plan = app.plan()
     plan.call(price, 1)
     plan.submit().result()
-
-
-def by_executor(_app, price) -> None:
-    with HiveExecutor() as executor:
-        executor.map(price, [1, 2])
 
 
 async def by_await(price) -> None:
@@ -60,13 +46,12 @@ WAYS = {
     "await": lambda _, price: asyncio.run(by_await(price)),
     "wait_first_async": lambda _, price: asyncio.run(by_first(price)),
     "plan": by_plan,
-    "executor": by_executor,
 }
 
 
 @pytest.mark.parametrize("options", [{}, {"processes": 1}])
 def test_every_way_of_waiting_fails_the_task_without_a_retry(hive_server, options) -> None:
-    app, price = shop(2028, **options)
+    app, price = shop(**options)
 
     @app.task
     def quote(way: str) -> None:
@@ -81,7 +66,7 @@ def test_every_way_of_waiting_fails_the_task_without_a_retry(hive_server, option
 
 
 def test_a_step_cannot_wait_either(hive_server) -> None:
-    app, price = shop(2028)
+    app, price = shop()
 
     @app.workflow
     def order(ctx: Context) -> int:
@@ -101,7 +86,7 @@ def test_a_step_cannot_wait_either(hive_server) -> None:
     ],
 )
 def test_a_task_may_wait_for_one_that_only_another_worker_can_run(hive_server, needs) -> None:
-    app, price = shop(2028, queues=["default"])
+    app, price = shop(queues=["default"])
 
     @app.task
     def quote() -> int:
@@ -116,7 +101,7 @@ def test_a_task_may_wait_for_one_that_only_another_worker_can_run(hive_server, n
 
 
 def test_a_task_may_read_the_result_of_a_finished_task(hive_server) -> None:
-    app, price = shop(2028)
+    app, price = shop()
 
     @app.task
     def quote(task_id: str) -> int:
@@ -128,29 +113,11 @@ def test_a_task_may_read_the_result_of_a_finished_task(hive_server) -> None:
         assert quote.submit(finished.task_id).result(SECONDS) == 7
 
 
-@pytest.mark.parametrize("options", [{"slots": 2}, {"processes": 2}])
-def test_edition_2027_warns_once_all_slots_wait(hive_server, caplog, monkeypatch, options) -> None:
-    monkeypatch.setattr(watchdog, "_ALL_WAIT_SECONDS", 0.0)
-    app, price = shop(2027, **options)
-
-    @app.task
-    def quote(item: int) -> int:
-        return price.submit(item).result()
-
-    handles = quote.map([1, 2])
-    with app:
-        eventually(lambda: "all slots wait for the results" in caplog.text, "the worker has warned")
-        with Worker(tasks=[price]):
-            assert wait_all(handles, SECONDS) == [1, 2]
-    assert caplog.text.count("all slots wait") == 1
-
-
-@pytest.mark.parametrize("edition", [2027, 2028])
-def test_a_wait_for_another_workers_task_causes_no_warning(hive_server, caplog, monkeypatch, edition) -> None:
+def test_a_wait_for_another_workers_task_causes_no_warning(hive_server, caplog, monkeypatch) -> None:
     looked, warn = threading.Event(), watchdog.Watchdog._warn_of_waits
     monkeypatch.setattr(watchdog, "_ALL_WAIT_SECONDS", 0.0)
     monkeypatch.setattr(watchdog.Watchdog, "_warn_of_waits", lambda *given: (warn(*given), looked.set()))
-    app, price = shop(edition, queues=["default"])
+    app, price = shop(queues=["default"])
 
     @app.task
     def quote() -> int:
@@ -166,7 +133,7 @@ def test_a_wait_for_another_workers_task_causes_no_warning(hive_server, caplog, 
 
 @pytest.mark.parametrize("address", ["start", "key", "id"])
 def test_a_request_is_a_wait_for_its_receiver(hive_server, address) -> None:
-    app, _ = shop(2028)
+    app, _ = shop()
 
     @app.workflow
     def cart(ctx: Context) -> None:

@@ -6,8 +6,9 @@ import sys
 from pathlib import Path
 
 import pytest
+from unprefixed import task
 
-from hive_orchestration import File, InvalidArgumentError, NotFoundError, TaskFailedError, Worker, task
+from hive_orchestration import File, InvalidArgumentError, NotFoundError, TaskFailedError, Worker
 from hive_orchestration.base import system
 from hive_orchestration.commands.loading import find_worker
 from hive_orchestration.files.local_names import DownloadNames, check_path

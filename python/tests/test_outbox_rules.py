@@ -13,8 +13,9 @@ from contextlib import closing
 import pytest
 from generated_specs import requests_of, uploaded_file
 from run_length import size
+from unprefixed import new_app
 
-from hive_orchestration import Hive, InvalidArgumentError, outbox, task
+from hive_orchestration import InvalidArgumentError, outbox
 from hive_orchestration.outbox.spec_check import check_request
 from hive_orchestration.outbox.spec_conditions import SPEC_CONDITIONS
 from hive_orchestration.outbox.submitting import submit_eagerly
@@ -59,22 +60,17 @@ def mail() -> str:
     ("options", "field"),
     [({"backoff": "5m", "backoff_max": "1m"}, "retry.backoff_max_ms"), ({"limits": ["smtp", "smtp"]}, "limits")],
 )
-def test_an_app_is_refused_before_the_commit_and_other_functions_are_warned(caplog, options, field):
+def test_a_wrong_option_is_refused_before_the_commit(options, field):
     with closing(sqlite3.connect(":memory:")) as connection:
         outbox.create_table(connection)
         with pytest.raises(InvalidArgumentError) as raised:
-            outbox.submit(connection, Hive("shop", edition=2027).task(mail).with_options(**options))
+            outbox.submit(connection, new_app("shop").task(mail).with_options(**options))
         assert (raised.value.field, outbox.status(connection).waiting) == (field, 0)
-        outbox.submit(connection, task(mail, **options))
-        assert outbox.status(connection).waiting == 1
-    assert f"mail: the outbox row will be set aside: {field} " in caplog.text
 
 
-def test_eager_mode_refuses_the_same_only_under_edition_2028(caplog):
-    older, newer = (Hive(f"shop{year}", edition=year).task(limits=["a", "a"])(mail) for year in (2027, 2028))
+def test_eager_mode_refuses_the_same():
+    function = new_app("shop").task(limits=["a", "a"])(mail)
     with eager():
-        assert older.submit().result() == older.handle(submit_eagerly(older, (), {})).result() == "sent"
-        for submit in (newer.submit, lambda: submit_eagerly(newer, (), {})):
+        for submit in (function.submit, lambda: submit_eagerly(function, (), {})):
             with pytest.raises(InvalidArgumentError, match="names a limit twice"):
                 submit()
-    assert "names a limit twice" in caplog.text

@@ -16,8 +16,9 @@ import sqlalchemy
 from outbox_scene import DEADLINE_SECONDS, KINDS, Database, created_values, echo, eventually, shared_postgres
 from sqlalchemy import orm
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
+from unprefixed import new_app, task
 
-from hive_orchestration import Client, Hive, InvalidArgumentError, NotFoundError, Worker, outbox, task
+from hive_orchestration import Client, InvalidArgumentError, NotFoundError, Worker, outbox
 
 AWKWARD = {"z": "'); DROP TABLE hive_outbox; -- %s %(key)s :key \0 \\ud800 \N{SNOWMAN}", "a": [2**70, 1e-7, None]}
 
@@ -128,7 +129,7 @@ def test_find_ignores_a_later_task_with_the_same_labels(hive_server, tmp_path):
 def test_the_later_of_delay_and_start_is_stored_as_an_absolute_time(tmp_path):
     database = Database("sqlite", tmp_path)
     before = datetime.now(UTC) - timedelta(milliseconds=1)
-    for start_at in (None, "2001-01-01", "2100-01-01T00:00:00Z"):
+    for start_at in (None, "2001-01-01T00:00:00Z", "2100-01-01T00:00:00Z"):
         database.submit(1, delay=3600, start_at=start_at)
     with database.transaction() as connection:
         specs = [json.loads(text) for (text,) in connection.execute("SELECT request FROM hive_outbox ORDER BY id")]
@@ -145,11 +146,9 @@ def test_a_mistake_names_its_field_and_leaves_the_transaction_usable(hive_server
         ("function", print, 1),
         ("payload", echo, "x" * 2**24),
         ("delay", echo.with_options(delay=-1), 1),
-        ("start_at", echo.with_options(delay=1, start_at="soon"), 1),
+        ("start_at", echo.with_options(delay=1, start_at="soon 09:00Z"), 1),
         ("labels", echo.with_options(labels={"hive.outbox": "mine"}), 1),
         ("labels", echo.with_options(labels={f"l{n}": "" for n in range(32)}), 1),
-        ("idempotency_key", echo.with_options(idempotency_key="k" * 129), 1),
-        ("idempotency_key", echo.with_options(idempotency_key="a\0"), 1),
         ("client", echo.with_options(client=Client(hive_server.url)), 1),
     ]
     with database.transaction() as connection:
@@ -159,26 +158,24 @@ def test_a_mistake_names_its_field_and_leaves_the_transaction_usable(hive_server
             assert raised.value.field == field
         with pytest.raises(InvalidArgumentError, match="not an engine"):
             outbox.submit(sqlalchemy.create_engine("sqlite://"), echo, 1)
-        outbox.submit(connection, echo, 1)
-    assert database.counts() == (1, 0)
+        for key in ("k" * 129, "a\0"):
+            outbox.submit(connection, echo.with_options(idempotency_key=key), 1)
+    assert database.counts() == (2, 0)
 
 
 @pytest.mark.parametrize("choice", ["replace", "restart", "RESTART"])
-def test_an_option_that_needs_the_order_of_commits_is_refused_in_an_app_and_warns_elsewhere(tmp_path, caplog, choice):
+def test_an_option_that_needs_the_order_of_commits_is_refused(tmp_path, choice):
     database = Database("sqlite", tmp_path)
     unique = {"key": "7", "on_conflict": choice}
 
-    @Hive("shop", edition=2027).task(unique=unique)
+    @new_app("shop").task(unique=unique)
     def publish() -> None: ...
 
     with database.transaction() as connection, pytest.raises(InvalidArgumentError, match='"waiting"') as raised:
         outbox.submit(connection, publish)
     assert (raised.value.field, database.counts()) == ("unique.on_conflict", (0, 0))
     database.call(outbox.submit, publish.with_options(unique={"key": "7", "on_conflict": "reject"}))
-    database.submit(1, 2, unique=unique)
-    assert database.counts() == (3, 0)
-    (warning,) = caplog.messages
-    assert warning.startswith(f'echo: unique.on_conflict: "{choice}" can cancel the task of a later commit')
+    assert database.counts() == (1, 0)
 
 
 # A field, the options that a node just accepts, and those that it refuses.
@@ -204,7 +201,7 @@ AT_THE_LIMITS = [
 def test_an_app_refuses_before_the_commit_what_a_node_would_refuse(hive_server, tmp_path):
     database = Database("sqlite", tmp_path)
 
-    @Hive("shop", edition=2027).task
+    @new_app("shop").task
     def publish(text: str) -> None: ...
 
     def call_of(text="", **options):

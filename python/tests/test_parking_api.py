@@ -58,7 +58,7 @@ def test_hivectl_and_the_metrics_show_a_parked_run_until_it_is_fixed(node, api):
 def test_hivectl_names_the_workflow_that_keeps_a_limit(node, api):
     hivectl(node, "limit", "set", "account", "--max-running", "1")
     workflows = [{"type": "order", "keeps_limits": True}]
-    worker = Session(api, "order", journal_level=21, workflows=workflows)
+    worker = Session(api, "order", journal_level=23, workflows=workflows)
     first = worker.begin(limits=[{"name": "account"}])
     worker.report(suspended={"awaited": [entry_key("signal", "go")]})
     second = hivectl(node, "task", "create", "--type", "order", "--limit", "account").split()[0]
@@ -73,7 +73,7 @@ def test_hivectl_names_the_workflow_that_keeps_a_limit(node, api):
 
 def test_the_metrics_count_lost_work_and_runs_that_need_an_operator(node, api):
     workflows = [{"type": "order", "is_structured": True, "is_guarded": True}]
-    worker = Session(api, "order", journal_level=22, workflows=workflows)
+    worker = Session(api, "order", journal_level=23, workflows=workflows)
     task = worker.begin()
     worker.record(entry_key("approval", "ship"), wait={"prompt": "Ship?"})
     assert hivectl(node, "task", "wait", task, "--asks", "ship") == f"{task}  asks for approval ship#1@1: Ship?\n"

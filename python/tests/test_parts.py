@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any, Dict, List
 
 import pytest
+from unprefixed import task
 
 from hive_orchestration import (
     InvalidArgumentError,
@@ -18,7 +19,6 @@ from hive_orchestration import (
     WorkflowEvent,
 )
 from hive_orchestration.authoring.signatures import Signature
-from hive_orchestration.authoring.tasks import TaskFunction
 from hive_orchestration.client.plan_document import plan_document
 from hive_orchestration.errors import FailedPreconditionError, HiveError, ResourceExhaustedError, error_of
 from hive_orchestration.messages.event_models import published
@@ -222,7 +222,7 @@ def test_results_are_found_however_deep_they_stand() -> None:
 
 def make_run(outbox: Outbox) -> Run:
     assignment = {"task_id": "task-1", "attempt": 1, "spec": {}}
-    return Run(assignment, TaskFunction(print_nothing), Host(outbox.put))
+    return Run(assignment, task(print_nothing), Host(outbox.put))
 
 
 def print_nothing() -> None: ...

@@ -5,8 +5,10 @@ import pickle
 from datetime import date
 
 import pytest
+from guarded_plans import new_plan
+from unprefixed import task
 
-from hive_orchestration import Client, PlanBuilder, Worker, get_task, set_client, task
+from hive_orchestration import Client, Worker, get_task, set_client
 
 SECONDS = 20
 
@@ -44,7 +46,7 @@ def test_a_local_function_can_be_copied_but_not_pickled():
 
 
 def test_a_handle_and_a_plan_give_their_typed_results_after_pickling(hive_server):
-    plan = PlanBuilder()
+    plan = new_plan()
     plan.call(day_of, 3)
     handle, created = pickled(day_of.submit(2)), pickled(plan.submit())
     with Worker(tasks=[day_of]):

@@ -5,18 +5,10 @@ import itertools
 import uuid
 
 import pytest
+from unprefixed import task
 
 import hive_orchestration
-from hive_orchestration import (
-    EventBus,
-    OrchestrationClient,
-    TaskStatus,
-    Worker,
-    WorkerStatus,
-    get_client,
-    operations,
-    task,
-)
+from hive_orchestration import EventBus, OrchestrationClient, TaskStatus, Worker, WorkerStatus, get_client, operations
 from hive_orchestration.messages.exchange import change
 from hive_orchestration.operations import plans, tasks, workers
 

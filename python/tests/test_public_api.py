@@ -16,6 +16,9 @@ WITHOUT_A_NODE = ("test_parts.py", "test_bad_calls.py")  # what is refused says 
 INNER = {"ask", "run", "here", "begin", "deliver", "spec_of", "parts_of", "renew", "attempt_files"}  # for the package
 INNER |= {"submit_spec", "submit_spec_async"}
 MADE_BY_OTHERS = {"Context", "KeyedHandle", "Request", "StepResult", "Subscription", "TaskFunction"}
+PASSED_ON_TO = {"new_app": ("Hive", "Worker"), "app_of": ("Worker",), "Hive": ("Worker",)}
+PASSED_ON_TO |= {"new_plan": ("PlanBuilder",)}
+FOR_OLD_PROGRAMS = {"HiveExecutor", "PlanBuilder(strict=)", "Worker(app=)", "Worker(check_modules=)"}
 
 
 def calls() -> Iterator[ast.Call]:
@@ -30,6 +33,8 @@ def offered() -> Iterator[Tuple[str, Any]]:
     """What the package offers: functions, classes that are made by hand, and their methods, by the last name."""
     for name in [*hive_orchestration.__all__, "Server", "find_program"]:
         thing = getattr(hive_orchestration, name, None) or getattr(testing, name)
+        if name in FOR_OLD_PROGRAMS:
+            continue
         if not inspect.isclass(thing):
             yield name, thing
         elif not issubclass(thing, (BaseException, str, dict, list)):
@@ -45,8 +50,10 @@ def test_every_call_and_keyword_is_used_by_a_test() -> None:
     for call in calls():
         function = call.func.value if isinstance(call.func, ast.Subscript) else call.func  # as in Handle[int](...)
         name = getattr(function, "attr", "") or getattr(function, "id", "")
-        keywords[name] |= {one.arg for one in call.keywords if one.arg}
+        for callee in (name, *PASSED_ON_TO.get(name, ())):
+            keywords[callee] |= {one.arg for one in call.keywords if one.arg}
         positions[name] = max(positions.get(name, 0), len(call.args))
+    positions["PlanBuilder"] = positions["new_plan"]
     unused: List[str] = []
     for name, thing in offered():
         if name.startswith("_") or name in INNER | MADE_BY_OTHERS:
@@ -59,4 +66,5 @@ def test_every_call_and_keyword_is_used_by_a_test() -> None:
             by_place = one.kind != one.KEYWORD_ONLY and positions.get(name, 0) > place
             if one.default is not one.empty and not by_place and one.name not in keywords[name]:
                 unused.append(f"{name}({one.name}=)")
+    unused = [one for one in unused if one not in FOR_OLD_PROGRAMS]
     assert not unused, ", ".join(unused)

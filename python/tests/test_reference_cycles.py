@@ -6,9 +6,10 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
+from unprefixed import new_app
 from waiting_for import SECONDS
 
-from hive_orchestration import Context, Hive, Suspended
+from hive_orchestration import Context, Suspended
 from hive_orchestration.testing import Server
 
 
@@ -23,7 +24,7 @@ def no_collector() -> Iterator[None]:
 
 @pytest.mark.usefixtures("no_collector")
 def test_finished_attempts_leave_nothing_for_the_garbage_collector(hive_server: Server) -> None:
-    app = Hive("cycles", edition=2028, url=hive_server.url, token="", slots=1)  # with one slot, every wait suspends
+    app = new_app("cycles", url=hive_server.url, token="", slots=1)  # with one slot, every wait suspends
     parts: weakref.WeakSet[Any] = weakref.WeakSet()
 
     def watch(ctx: Any) -> None:
@@ -67,7 +68,7 @@ def test_finished_attempts_leave_nothing_for_the_garbage_collector(hive_server: 
 
 
 def test_a_handle_that_outlives_its_attempt_makes_no_call(hive_server: Server) -> None:
-    app = Hive("outlived", edition=2028, url=hive_server.url, token="")
+    app = new_app("outlived", url=hive_server.url, token="")
     handles: list[Any] = []
 
     @app.task

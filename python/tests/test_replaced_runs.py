@@ -4,9 +4,10 @@ from pathlib import Path
 
 import pytest
 from file_rig import Rig
+from unprefixed import task, workflow
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import Client, Context, Worker, task, workflow
+from hive_orchestration import Client, Context, Worker
 from hive_orchestration.testing import Server
 
 

@@ -3,10 +3,12 @@
 import re
 
 import pytest
+from guarded_plans import new_plan, plan_file
 from programs import hivectl
+from unprefixed import new_app, task, workflow
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import Context, PlanBuilder, Worker, task
+from hive_orchestration import Context, Worker
 from hive_orchestration.testing import Server
 
 UNHELD = "no known worker offers fpgas="
@@ -23,7 +25,7 @@ def plan_text(name, fpgas):
 
 
 def written(folder, name, text):
-    (folder / name).write_text(text)
+    (folder / name).write_text(plan_file(text) if "steps:" in text else text)
     return str(folder / name)
 
 
@@ -69,10 +71,10 @@ steps:
 
 def test_retries_reruns_and_moves_warn(node, caplog):
     client = node.client
-    worker = Worker(url=node.url, queues=["served"], resources={"seats": 1})
-    worker.task("sit")(lambda: None)
-    with worker:
-        assert worker.wait_active(SECONDS)
+    app = new_app(url=node.url, queues=["served"], resources={"seats": 1})
+    app.task("sit", prefix=False)(lambda: None)
+    with app:
+        assert app.wait_active(SECONDS)
     seated = client.create_task("sit", resources={"seats": 1}, queue="served")
     assert "no known worker" not in caplog.text
     elsewhere = "no known worker offers seats=1 and matches the task's type, queue, capabilities and labels"
@@ -89,10 +91,10 @@ def test_retries_reruns_and_moves_warn(node, caplog):
 
 
 def test_steps_that_get_their_type_or_queue_later_give_no_false_warning(node, tmp_path, caplog):
-    worker = Worker(url=node.url, queues=["lab"], resources={"benches": 1})
-    worker.task("work")(lambda: None)
-    with worker:
-        assert worker.wait_active(SECONDS)
+    app = new_app(url=node.url, queues=["lab"], resources={"benches": 1})
+    app.task("work", prefix=False)(lambda: None)
+    with app:
+        assert app.wait_active(SECONDS)
     text = """
 name: later
 steps:
@@ -116,11 +118,11 @@ def unheld():
     pass
 
 
-@task("call_all")
+@workflow("call_all")
 def call_all(ctx: Context):
-    plan = PlanBuilder("called")
-    plan.step("big", "process", resources={"fpgas": 8})
-    ctx.all([ctx.start(unheld), ctx.start(unheld), ctx.start(plan), ctx.start(definition="stored")])
+    plan = new_plan("called")
+    plan.step("big", "process", {"argv": ["true"]}, resources={"fpgas": 8})
+    ctx.all([ctx.start(unheld), ctx.start(unheld), ctx.start(plan, result=False), ctx.start(definition="stored")])
 
 
 def test_the_worker_of_a_durable_function_warns_of_its_calls(node, tmp_path, caplog):

@@ -8,10 +8,12 @@ from contextlib import closing, contextmanager
 
 import pytest
 from cluster import Cluster
+from guarded_plans import new_plan, plan_file
 from programs import hivectl, running
+from unprefixed import new_app, task, workflow
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import Client, Context, InvalidArgumentError, PlanBuilder, Worker, task
+from hive_orchestration import Client, Context, InvalidArgumentError, Worker
 from hive_orchestration.testing import Server
 
 
@@ -29,7 +31,7 @@ def process_worker(node, name, *options):
 
 
 def submit(node, folder, text, *options):
-    (folder / "plan.yaml").write_text(text)
+    (folder / "plan.yaml").write_text(plan_file(text))
     return hivectl(node, "plan", "submit", str(folder / "plan.yaml"), *options)
 
 
@@ -38,7 +40,7 @@ def look(ctx: Context):
     return {name: [share.amount, *share.items] for name, share in ctx.resources.items()}
 
 
-@task(resources={"licences": "all"})
+@workflow(resources={"licences": "all"})
 def call_and_wait(ctx: Context):
     return [ctx.call(look), ctx.start(look.with_options(resources={"licences": 1})).result()]
 
@@ -49,7 +51,7 @@ def test_a_suspended_function_frees_its_resources_for_the_functions_that_it_call
     with worker:
         created = node.client.create_task(call_and_wait.task_type, resources={"licences": "all"})
         ended = node.client.get_task(created, wait=SECONDS)
-    assert ended.result == [{"fpgas": [0.25, "a"], "licences": [2]}, {"licences": [1]}]
+    assert ended.result == [{"fpgas": [0.25, "a"], "licences": [2]}, {"fpgas": [0.25, "a"], "licences": [1]}]
     assert not node.client.check().get("violations")
 
 
@@ -72,8 +74,8 @@ def test_a_request_that_fits_no_worker_is_reported_everywhere(node, tmp_path, ca
     text = "name: p\nsteps:\n  - {name: big, run: 'true', resources: {cpus: 5}}\n"
     assert "warning: step big: no known worker offers cpus=5" in submit(node, tmp_path, text)
     assert node.client.submit_plan_file(tmp_path / "plan.yaml")["warnings"][0].startswith("step big: no known worker")
-    plan = PlanBuilder("p")
-    plan.step("huge", "process", resources={"cpus": 6})
+    plan = new_plan("p")
+    plan.step("huge", "process", {"argv": ["true"]}, resources={"cpus": 6})
     plan.submit(client=node.client)
     assert "step huge: no known worker offers cpus=6" in caplog.text
 
@@ -121,7 +123,7 @@ def test_steps_and_items_ask_for_resources_and_follow_a_worker(node, tmp_path):
 
 
 def test_the_plan_builder_keeps_a_step_on_the_worker_of_another():
-    plan = PlanBuilder("p")
+    plan = new_plan("p")
     first = plan.step("first", "t")
     plan.step("hard", "t", same_worker_as=first)
     plan.call(look.with_options(same_worker_as={"step": "first", "soft": True}))
@@ -180,9 +182,9 @@ def test_explain_and_the_metrics_show_a_reservation(node):
 def test_no_item_is_given_out_twice_across_a_failover():
     guard, in_use, clashes = threading.Lock(), set(), []
     with Cluster() as cluster, closing(Client(cluster.url)) as client:
-        worker = Worker(url=cluster.url, slots=8, grace=30, resources={"fpgas": range(3)})
+        app = new_app(url=cluster.url, slots=8, grace=30, resources={"fpgas": range(3)})
 
-        @worker.task("hold")
+        @app.task("hold", prefix=False)
         def hold(ctx: Context):
             own = set(ctx.resources["fpgas"].items)
             with guard:
@@ -193,7 +195,7 @@ def test_no_item_is_given_out_twice_across_a_failover():
                 in_use.difference_update(own)
 
         tasks = [client.create_task("hold", resources={"fpgas": 1 + number % 3}) for number in range(30)]
-        with worker:
+        with app:
             client.get_task(tasks[4], wait=SECONDS)
             cluster.kill_leader()
             assert {client.get_task(one, wait=SECONDS).state for one in tasks} == {"completed"}

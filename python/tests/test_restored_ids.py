@@ -9,9 +9,10 @@ from cluster import free_ports
 from fake_node import FakeNode
 from file_rig import Rig
 from outgoing_peers import Peer, api
+from unprefixed import task, workflow
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import EventBus, Worker, task
+from hive_orchestration import EventBus, Worker
 from hive_orchestration.testing import Server
 
 
@@ -157,7 +158,7 @@ def test_a_function_that_runs_during_a_restore_replays_from_the_restored_journal
         restored.wait(2 * SECONDS)
         return f"paid {seat}"
 
-    @task
+    @workflow
     def order(ctx):
         seat = ctx.step("reserve", reserve)
         return [seat, ctx.step("pay", pay, seat)]

@@ -13,9 +13,9 @@ import pytest
 from api_document import API
 from cluster import Cluster
 from raw_http import ask, port_of
+from unprefixed import new_app
 from waiting_for import SECONDS
 
-from hive_orchestration import Hive
 from hive_orchestration.testing import Server
 
 
@@ -87,7 +87,7 @@ def test_coroutines_that_share_polls_get_their_results_after_a_failover() -> Non
     with Cluster() as cluster:
         leader = cluster.leader()
         followers = [node for node in cluster.nodes if node is not leader]
-        app = Hive("shop", edition=2028, url=[node.url for node in (leader, *followers)])
+        app = new_app("shop", url=[node.url for node in (leader, *followers)])
         square = app.task("square")(lambda number: number**2)
 
         async def main() -> list[int]:

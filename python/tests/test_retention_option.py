@@ -4,17 +4,10 @@ import asyncio
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
+from unprefixed import new_app, task
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import (
-    FailedPreconditionError,
-    Hive,
-    InvalidArgumentError,
-    NotFoundError,
-    task,
-    wait_all,
-    wait_first,
-)
+from hive_orchestration import FailedPreconditionError, InvalidArgumentError, NotFoundError, wait_all, wait_first
 from hive_orchestration.client import waiting
 
 
@@ -24,7 +17,7 @@ def invert(number: int) -> float:
 
 @pytest.mark.parametrize("owner", ["task", "queue"])
 def test_completed_tasks_are_purged_while_failed_ones_stay(hive_server, owner):
-    app, retention = Hive("shop", edition=2027), {"completed": "1s", "failed": "30d"}
+    app, retention = new_app("shop"), {"completed": "1s", "failed": "30d"}
     function = app.task(max_attempts=1, retention=retention if owner == "task" else None)(invert)
     if owner == "queue":
         app.client.set_queue("default", retention=retention)
@@ -45,7 +38,7 @@ def test_the_purge_frees_the_idempotency_key(hive_server):
 
 
 def test_one_duration_covers_all_outcomes_and_a_step_stays_with_its_plan():
-    app = Hive("shop", edition=2027)
+    app = new_app("shop")
     function, plan = app.task(retention="2s")(invert), app.plan()
     assert function.spec_of([1], {})["retention"] == {"completed_ms": 2000, "failed_ms": 2000, "canceled_ms": 2000}
     plan.call(function, 1)
@@ -61,8 +54,7 @@ def test_one_duration_covers_all_outcomes_and_a_step_stays_with_its_plan():
     ],
 )
 def test_a_call_changes_only_the_outcomes_that_it_names(declared, given, sent):
-    for declare in (task, Hive("shop", edition=2027).task):
-        assert declare(retention=declared)(invert).with_options(retention=given).spec_of([1], {})["retention"] == sent
+    assert task(retention=declared)(invert).with_options(retention=given).spec_of([1], {})["retention"] == sent
 
 
 @pytest.mark.parametrize(
@@ -82,7 +74,7 @@ def test_a_wrong_retention_is_named(retention, field):
 
 
 def test_wait_all_keeps_results_that_are_purged_before_the_last_task_ends(hive_server):
-    app = Hive("shop", edition=2027)
+    app = new_app("shop")
     function = app.task(invert)
     last, single = function.with_options(queue="held").submit(1), function.submit(2)
     array = function.with_options(items=[4, 5]).submit()
@@ -97,7 +89,7 @@ def test_wait_all_keeps_results_that_are_purged_before_the_last_task_ends(hive_s
 
 
 def test_wait_all_asks_for_every_task_while_the_first_ones_keep_ending(hive_server, monkeypatch):
-    app, asked, ask = Hive("shop", edition=2027), [], waiting.ends_of
+    app, asked, ask = new_app("shop"), [], waiting.ends_of
 
     def ask_for_first(task_ids, _wait, ends_at):
         asked.extend(task_ids)
@@ -114,7 +106,7 @@ def test_wait_all_asks_for_every_task_while_the_first_ones_keep_ending(hive_serv
 def test_awaited_handles_take_turns_when_all_polls_are_full(hive_server, monkeypatch):
     for name, value in (("_TASKS_MAX", 1), ("_POLLS_MAX", 1), ("_WAIT_SECONDS", 0.05)):
         monkeypatch.setattr(waiting, name, value)
-    app = Hive("shop", edition=2027)
+    app = new_app("shop")
     function = app.task(invert)
     handles = function.with_options(delay="1h").submit(1), function.submit(2)
 
@@ -127,7 +119,7 @@ def test_awaited_handles_take_turns_when_all_polls_are_full(hive_server, monkeyp
 
 
 def test_results_that_were_purged_unread_are_an_error(hive_server):
-    app = Hive("shop", edition=2027)
+    app = new_app("shop")
     function = app.task(invert)
     with app:
         array = wait_first([function.with_options(items=[4, 5]).submit()], SECONDS)
@@ -142,7 +134,7 @@ def test_results_that_were_purged_unread_are_an_error(hive_server):
 
 
 def test_purge_frees_a_key_that_a_canceled_run_blocks(hive_server):
-    order = Hive("shop", edition=2027).workflow("order")(lambda ctx: ctx.signal("paid"))
+    order = new_app("shop").workflow("order")(lambda ctx: ctx.signal("paid"))
     order.keyed("17").signal("paid")
     run = order.find("17")
     with pytest.raises(FailedPreconditionError):

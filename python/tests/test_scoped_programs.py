@@ -12,21 +12,12 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from guarded_plans import new_plan
 from raw_http import ask
+from unprefixed import new_app, task, workflow
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import (
-    Client,
-    Context,
-    File,
-    InvalidArgumentError,
-    PermissionDeniedError,
-    PlanBuilder,
-    Worker,
-    set_client,
-    task,
-    workflow,
-)
+from hive_orchestration import Client, Context, File, InvalidArgumentError, PermissionDeniedError, Worker, set_client
 from hive_orchestration.operations import workers
 from hive_orchestration.testing import Server
 from hive_orchestration.worker.schedules import keeper
@@ -99,7 +90,7 @@ def test_a_worker_passes_on_an_input_whose_source_its_process_has_lost(
 
 @pytest.mark.usefixtures("client")
 def test_a_step_gets_empty_bytes(token_of: TokenOf) -> None:
-    plan = PlanBuilder("empty")
+    plan = new_plan("empty")
     plan.call(length, plan.call(blob, 0))
     with Worker(tasks=[blob, length], token=token_of("worker")):
         assert plan.submit().result(SECONDS) == 0
@@ -138,8 +129,10 @@ def test_declared_schedules_need_no_list_of_workers(
     old, new = "0 3 29 2 *", "0 4 29 2 *"
 
     def worker_with(cron: str) -> Worker:
-        tasks = [task(name, cron=cron)(lambda: None) for name in ("mail.clean", "shop.clean")]
-        return Worker(tasks=tasks, token=token_of("worker"), submitter_token=token_of("submitter"))
+        app = new_app("jobs", token=token_of("worker"), submitter_token=token_of("submitter"))
+        for name in ("mail.clean", "shop.clean"):
+            app.task(name, cron=cron, prefix=False)(lambda: None)
+        return app
 
     def await_cron(cron: str) -> None:
         eventually(lambda: [one.spec["cron"] for one in client.list_schedules()] == [[cron]], f"{cron} is stored")
@@ -147,7 +140,7 @@ def test_declared_schedules_need_no_list_of_workers(
     for cron in (old, new):
         with worker_with(cron):
             await_cron(cron)
-    assert "the node refuses a declared schedule name=mail.clean" in caplog.text
+    assert "the node refuses a declared schedule name=jobs.mail.clean" in caplog.text
     assert "the submitter token must cover its type and queue" in caplog.text
     with worker_with(old):
         await_cron(old)

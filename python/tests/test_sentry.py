@@ -18,8 +18,8 @@ FAILURES = {
 }
 MODES = {
     "threads": {},
-    "fork": {"processes": 1},
-    "replaced": {"processes": 1, "tasks_per_process_max": 2},
+    "fork": {"processes": 1, "start_method": "fork"},
+    "replaced": {"processes": 1, "start_method": "fork", "tasks_per_process_max": 2},
     "spawn": {"processes": 1, "start_method": "spawn"},
 }
 

@@ -14,7 +14,11 @@ import pytest
 
 pytestmark = pytest.mark.usefixtures("hive_server")
 
-MODES = {"threads": {}, "fork": {"processes": 1}, "spawn": {"processes": 1, "start_method": "spawn"}}
+MODES = {
+    "threads": {},
+    "fork": {"processes": 1, "start_method": "fork"},
+    "spawn": {"processes": 1, "start_method": "spawn"},
+}
 REPORTED = ["captures", "logs_exception", "logs_text", "logs_and_refuses", "wraps", "wraps_async", "in_own_scope"]
 REPORTED += ["in_hook", "in_async_hook", "on_last_attempt", "times_out", "in_group"]
 

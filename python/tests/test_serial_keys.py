@@ -1,17 +1,17 @@
-"""Under edition 2028, the tasks of a unique key that lasts while waiting run one after another."""
+"""The tasks of a unique key that lasts while waiting run one after another."""
 
 import threading
 
 import pytest
+from unprefixed import new_app
 from waiting_for import SECONDS
 
-from hive_orchestration import Hive, TaskCanceledError
+from hive_orchestration import TaskCanceledError
 from hive_orchestration.testing import eager
 
 
-@pytest.mark.parametrize(("edition", "reason"), [(2027, "waits_for_worker"), (2028, "previous_holder")])
-def test_the_edition_decides_whether_a_task_waits_for_the_previous_holder(hive_server, edition, reason):
-    app = Hive("shop", edition=edition)
+def test_a_task_waits_for_the_previous_holder(hive_server):
+    app = new_app("shop")
     has_begun, may_end = threading.Event(), threading.Event()
 
     @app.task(unique={"lasting": "waiting"})
@@ -24,25 +24,25 @@ def test_the_edition_decides_whether_a_task_waits_for_the_previous_holder(hive_s
         assert has_begun.wait(SECONDS)
         app.client.pause_queue("default")  # keeps the worker from prefetching the second task
         second = reindex.with_options(unique="row").submit()
-        assert app.client.get_task(second.task_id).reason == reason
+        assert app.client.get_task(second.task_id).reason == "previous_holder"
         assert reindex.find("row").task_id == second.task_id
         app.client.resume_queue("default")
         may_end.set()
         assert [first.result(SECONDS), second.result(SECONDS)] == [None, None]
 
 
-def test_a_repeat_under_the_next_edition_finds_its_task(hive_server):
-    def submit(edition):
-        function = Hive("shop", edition=edition).task("reindex")(lambda: None)
-        return function.with_options(unique={"key": "row", "lasting": "waiting"}, idempotency_key="k").submit().task_id
-
-    assert submit(2027) == submit(2028)
+def test_a_repeat_finds_a_task_whose_key_was_stored_as_not_serial(hive_server):
+    unique = {"key": "row", "lasting": "waiting"}
+    function = new_app("shop").task("reindex")(lambda: None).with_options(unique=unique, idempotency_key="k")
+    spec = function.spec_of([], {})
+    del spec["unique"]["is_serial"]
+    assert function.submit_spec(spec).task_id == function.submit().task_id
 
 
 @pytest.mark.parametrize("is_eager", [False, True], ids=["node", "eager"])
 @pytest.mark.parametrize(("on_conflict", "winner"), [("return", 2), ("replace", 3)])
 def test_a_holder_that_submits_its_successors_ends_before_they_start(hive_server, is_eager, on_conflict, winner):
-    app = Hive("shop", edition=2028, slots=4)
+    app = new_app("shop", slots=4)
     events, handles = [], []
 
     @app.task(unique={"key": "row", "lasting": "waiting", "on_conflict": on_conflict})

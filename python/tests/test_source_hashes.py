@@ -1,27 +1,30 @@
 """The source of a cached step's function is a part of its key."""
 
 import functools
-import hashlib
 import runpy
 from dataclasses import dataclass
+from pathlib import Path
 
 import pytest
+from guarded_plans import new_plan
+from unprefixed import task, workflow
 
-from hive_orchestration import InvalidArgumentError, PlanBuilder, TaskFailedError, Worker, get_client, task
+from hive_orchestration import InvalidArgumentError, TaskFailedError, Worker, get_client
 from hive_orchestration.durable.api.children import child_of
 from hive_orchestration.messages.exchange import get
-from hive_orchestration.messages.node_warnings import warn_once
 
 SCALE = "def scale(x: int = 10):\n    return x * 2"
 DURABLE = "def scale(ctx):\n    x = ctx.step('x', lambda: 10 * 2)\n    ctx.sleep('nap', 0.01)\n    return x"
-HEAD = "from hive_orchestration import task\ndef keep(_):\n    return lambda function: function\n"
+HEAD = "from unprefixed import task, workflow\ndef keep(_):\n    return lambda function: function\n"
 
 
 @pytest.fixture
 def load(tmp_path):
     """Writes a module, always to the same file, and returns its function `scale`."""
 
-    def loaded(text, decorator="@task\n"):
+    def loaded(text, decorator=None):
+        if decorator is None:
+            decorator = "@workflow\n" if "ctx.step" in text else "@task\n"
         (tmp_path / "job.py").write_text(HEAD + decorator + text, encoding="utf-8")
         return runpy.run_path(str(tmp_path / "job.py"))["scale"]
 
@@ -29,7 +32,7 @@ def load(tmp_path):
 
 
 def plan_of(function, **options):
-    plan = PlanBuilder("scale")
+    plan = new_plan("scale")
     plan.call(function.with_options(**{"cache": True, **options}))
     return plan
 
@@ -46,7 +49,7 @@ def run(function):
 @pytest.mark.parametrize("decorator", ["@task\n", "\n\n# moved\n@task(\n    max_attempts=5,\n)\n"])
 @pytest.mark.parametrize("end", ["\n", "\r\n"])
 def test_the_hash_depends_on_no_python_version_position_or_task_option(load, decorator, end):
-    assert hash_of(load(SCALE.replace("\n", end), decorator)) == hashlib.sha256(SCALE.encode()).hexdigest()
+    assert hash_of(load(SCALE.replace("\n", end), decorator)) == "closure:75d3d0a7e799d3bc70a5a75307999d48ad978740"
 
 
 def test_the_body_the_defaults_and_other_decorators_count(load):
@@ -62,30 +65,26 @@ def test_code_that_is_older_than_its_file_does_not_get_the_files_hash(load):
 
 def test_wrapped_functions_lambdas_and_callable_objects_have_a_hash(load):
     plain = load(SCALE, "")
-    for wrapped in (functools.cache(plain), functools.partial(plain, x=1)):
-        assert hash_of(task("scale")(wrapped)) == hash_of(task(plain))
+    for wrap in (functools.cache, lambda function: functools.partial(function, x=1)):
+        first, same, edited = (hash_of(task("scale")(wrap(one))) for one in (plain, plain, load(SCALE + "0", "")))
+        assert first == same != edited
     for text in ("scale = lambda: 1", "class Scale:\n    def __call__(self): ...\nscale = Scale()"):
         assert hash_of(task("scale")(load(text, "")))
 
 
-def test_unreadable_source_gives_one_warning_unless_there_is_a_version(load, caplog):
-    warn_once.cache_clear()
-    names = {}
-    exec(compile(SCALE, "<generated>", "exec"), names)
-    function = task(names["scale"])
-    assert [hash_of(one, cache={"version": "1"}) for one in (function, load(SCALE))] == [None, None]
-    assert caplog.text == ""
-    assert [hash_of(function), hash_of(function)] == [None, None]
-    assert caplog.text.count("the source of scale cannot be read") == 1
+def test_a_function_with_unreadable_source_counts_by_its_code_unless_there_is_a_version(load):
+    def compiled(text):
+        names = {}
+        exec(compile(text, "<generated>", "exec"), names)
+        return task(names["scale"])
+
+    assert [hash_of(one, cache={"version": "1"}) for one in (compiled(SCALE), load(SCALE))] == [None, None]
+    assert hash_of(compiled(SCALE)) == hash_of(compiled(SCALE)) != hash_of(compiled(SCALE + "0"))
 
 
-def test_reading_the_items_index_without_vary_gives_a_warning(load, caplog):
-    warn_once.cache_clear()
-    function = load("def scale(ctx):\n    return ctx.item_index")
-    plan_of(function, cache={"vary": ["HIVE_ITEM_INDEX"]})
-    assert caplog.text == ""
-    plan_of(function)
-    assert "HIVE_ITEM_INDEX" in caplog.text
+def test_reading_the_items_index_puts_it_into_the_key(load):
+    plan = plan_of(load("def scale(ctx):\n    return ctx.item_index"))
+    assert plan.document()["steps"][0]["task"]["cache"]["vary"] == ["HIVE_ITEM_INDEX"]
 
 
 @pytest.mark.usefixtures("hive_server")
@@ -101,7 +100,7 @@ def test_an_edit_runs_the_step_again_and_an_outdated_worker_stores_nothing(load,
 
 def test_definitions_and_sub_plans_have_the_hash(hive_server, load):
     client, function = hive_server.client, load(SCALE)
-    outer = PlanBuilder("outer")
+    outer = new_plan("outer")
     outer.sub_plan("inner", plan_of(function))
     client.define_plan(outer)
     assert hash_of(function) in str(client.ask(get("/definitions/outer"), dict))
@@ -131,7 +130,7 @@ def test_only_a_worker_that_declares_another_version_stores_nothing(load):
         assert [hits(new), hits(old.with_options(cache={"version": "call"}))] == [(20, 0), (20, 1)]
     with Worker(tasks=[new]):
         assert hits(new) == (200, 1)
-    with Worker(tasks=[load(SCALE)]):  # reports no hash, like a worker of release 1.1.0
+    with Worker(tasks=[load(SCALE)]):  # declares no version, so it reports no hash
         assert hits(stub) == (20, 1)
 
 
@@ -139,28 +138,30 @@ def test_only_a_worker_that_declares_another_version_stores_nothing(load):
 @pytest.mark.parametrize("shape", ["flat", "versioned", "reader inside", "writer inside"])
 @pytest.mark.sampled
 def test_an_edit_of_an_uncached_function_runs_the_cached_step_after_it(load, tmp_path, shape):
-    shared, seen = tmp_path / "shared", []
-    read = task("read", cache=True)(lambda: seen.append(shared.read_text()))
-    between = task("between")(lambda: None)
+    shared, seen = str(tmp_path / "shared"), []
+    read = task("read", cache=True)(lambda: Path(shared).read_text())
+    between = task("between", cache=True)(lambda: None)
     for value in ("old", "newer", "newer"):
         write = load(f"def scale(path):\n    with open(path, 'w') as file: file.write({value!r})")
-        plan, inner = PlanBuilder("outer"), PlanBuilder("inner")
+        plan, inner = new_plan("outer"), new_plan("inner")
         if shape == "reader inside":
             inner.call(read)
             plan.sub_plan("read", inner, needs="between")
         else:
             plan.call(read.with_options(cache={"version": "1"}) if shape == "versioned" else read, needs="between")
         plan.call(between, needs="scale")
-        (inner if shape == "writer inside" else plan).call(write, str(shared))
+        (inner if shape == "writer inside" else plan).call(write, shared)
         if shape == "writer inside":
             plan.sub_plan("scale", inner)
         with Worker(tasks=[write, between, read]):
             plan.submit().result(20)
-    assert seen == ["old", "newer"]
+        (*_, last) = get_client().list_tasks(task_type="read")
+        seen.append(get_client().get_task(last.id).result)
+    assert seen == ["old", "newer", "newer"]
 
 
 def test_functions_that_declare_outputs_or_list_the_items_stay_out_of_later_keys(load):
-    function, plan = load(SCALE), PlanBuilder("apart")
+    function, plan = load(SCALE), new_plan("apart")
     made = plan.call(function.with_options(outputs={"out": "out"}))
     plan.call(function.with_options(items=plan.call(function), cache=True), 1, needs=made)
     assert plan.document()["steps"][2]["task"]["cache"]["source_hash"] == f"unread:{hash_of(function)}"
@@ -176,7 +177,7 @@ def test_sets_are_sorted_in_a_step_but_not_in_a_journals_digest():
     @task
     def count(names: set[str], tagged: Tagged): ...
 
-    letters, plan = list("abcdefghijkl"), PlanBuilder("sets")
+    letters, plan = list("abcdefghijkl"), new_plan("sets")
     names, tagged = set(letters), Tagged({"a": frozenset(letters)}, [2, 1])
     plan.call(count, names, tagged)
     plan.call(count.with_options(items=[names]), tagged=tagged)
@@ -189,7 +190,7 @@ def test_sets_are_sorted_in_a_step_but_not_in_a_journals_digest():
 @pytest.mark.usefixtures("hive_server")
 def test_a_cached_function_outside_a_plan_names_the_remedy(load):
     function, remedy = load(SCALE, "@task(cache=True)\n"), r"with_options\(cache=False\)"
-    caller = task("caller", max_attempts=1)(lambda ctx: ctx.call(function))
+    caller = workflow("caller", max_attempts=1)(lambda ctx: ctx.call(function))
     with pytest.raises(InvalidArgumentError, match=remedy):
         function.submit()
     with Worker(tasks=[function, caller]):

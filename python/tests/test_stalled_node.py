@@ -10,8 +10,9 @@ from api_document import Connection
 from cluster import Cluster
 from frozen_node import frozen
 from journal_session import Session
+from unprefixed import new_app
 
-from hive_orchestration import DeadlineExceededError, Hive, Worker
+from hive_orchestration import DeadlineExceededError
 from hive_orchestration.testing import Server
 
 GRACE_SECONDS = 1.5
@@ -53,7 +54,7 @@ def test_an_http_worker_keeps_its_task_when_its_follower_stalls():
 def test_a_stalled_node_does_not_block_the_event_loop_that_sends_a_step(monkeypatch):
     monkeypatch.setattr("hive_orchestration.worker.session._ANSWER_SECONDS", 120)
     with Server() as server:
-        worker = Worker(url=server.url)
+        app = new_app(url=server.url)
         wakings = []
 
         async def wake_node():
@@ -64,14 +65,14 @@ def test_a_stalled_node_does_not_block_the_event_loop_that_sends_a_step(monkeypa
             server._process.send_signal(signal.SIGSTOP)
             wakings.append(asyncio.ensure_future(wake_node()))
 
-        @worker.task()
+        @app.workflow(prefix=False)
         async def function(ctx):
             await ctx.step("connect", asyncio.sleep, 0)
             await ctx.step("stall", stall_node)
             await wakings[0]
             return "woken"
 
-        with worker:
+        with app:
             # A blocked loop could wake the node only after the request's timeout.
             assert function.with_options(client=server.client).submit().result(timeout=30) == "woken"
         assert len(wakings) == 1
@@ -79,7 +80,7 @@ def test_a_stalled_node_does_not_block_the_event_loop_that_sends_a_step(monkeypa
 
 def test_an_async_wait_without_time_ends_while_the_node_stalls():
     with Server() as server:
-        app = Hive("stalled", edition=2028, url=server.url)
+        app = new_app("stalled", url=server.url)
 
         @app.task
         def idle() -> None:

@@ -6,19 +6,19 @@ from dataclasses import dataclass
 from datetime import date
 
 import pytest
+from guarded_plans import guarded, new_plan
+from unprefixed import task
 
 from hive_orchestration import (
     Context,
     DeadlineExceededError,
     InvalidArgumentError,
-    PlanBuilder,
     TaskCanceledError,
     TaskError,
     TaskFailedError,
     Worker,
     get_client,
     submit_plan,
-    task,
     wait_all,
 )
 
@@ -86,7 +86,7 @@ def wishes(needs):
 @pytest.fixture
 def plan(hive_server):
     with Worker(tasks=[same, square, page, pages, number_of, describe, blob, sizes, input_names, wishes], slots=4):
-        yield PlanBuilder()
+        yield new_plan()
 
 
 def test_an_index_stands_for_a_part_of_the_result(plan):
@@ -120,7 +120,7 @@ MISUSES = {
 @pytest.mark.filterwarnings("error")
 @pytest.mark.parametrize("misuse", MISUSES.values(), ids=MISUSES)
 def test_a_step_does_not_pass_for_its_name(misuse):
-    step = PlanBuilder().call(same, 1)
+    step = new_plan().call(same, 1)
     for reference in (step, step[0]):
         with pytest.raises(TypeError):
             misuse(reference)
@@ -130,7 +130,7 @@ def test_a_step_does_not_pass_for_its_name(misuse):
 
 @pytest.mark.parametrize("name", ["f-string", "format", "percent", "length", "membership", "append", "prepend"])
 def test_a_step_used_as_text_gives_its_name_with_a_warning(name):
-    step = PlanBuilder().call(same, 1)
+    step = new_plan().call(same, 1)
     with pytest.warns(UserWarning, match=r"step\.name") as caught:
         assert MISUSES[name](step) == MISUSES[name]("same")
     assert [warning.filename for warning in caught] == [__file__]
@@ -253,11 +253,11 @@ def test_a_failed_array_has_the_error_of_an_item(plan):
 
 
 def test_a_step_is_no_list_of_items_outside_a_plan():
-    step = PlanBuilder().call(same, [1])
+    step = new_plan().call(same, [1])
     with pytest.raises(InvalidArgumentError, match="only in a plan"):
         square.with_options(items=step).spec_of((), {})
     with pytest.raises(InvalidArgumentError, match="cannot contain steps"):
-        PlanBuilder().call(square.with_options(items=[step]))
+        new_plan().call(same.with_options(items=[step]))
 
 
 def test_the_result_of_a_plan_is_its_expression_or_its_last_step(plan):
@@ -266,14 +266,14 @@ def test_the_result_of_a_plan_is_its_expression_or_its_last_step(plan):
         {"name": "b", "task_type": "same", "payload": {"value": 2}},
         {"name": "tidy", "task_type": "same", "payload": {"value": 3}, "is_finally": True},
     ]
-    assert submit_plan(steps).result(SECONDS) == 2
-    assert submit_plan({"steps": steps, "result": "steps.a.json + 10"}).result(SECONDS) == 11
-    assert submit_plan({"steps": steps, "targets": ["a"]}).result(SECONDS) == 1
+    assert submit_plan(guarded(steps)).result(SECONDS) == 2
+    assert submit_plan(guarded({"steps": steps, "result": "steps.a.json + 10"})).result(SECONDS) == 11
+    assert submit_plan(guarded({"steps": steps, "targets": ["a"]})).result(SECONDS) == 1
     with pytest.raises(InvalidArgumentError, match="no step named 'c'"):
-        submit_plan(steps).result(SECONDS, step="c")
+        submit_plan(guarded(steps)).result(SECONDS, step="c")
 
     async def main():
-        return await (await submit_plan(steps)).result_async(SECONDS, step="a")
+        return await (await submit_plan(guarded(steps))).result_async(SECONDS, step="a")
 
     assert asyncio.run(main()) == 1
 
@@ -304,14 +304,13 @@ def test_an_earlier_result_does_not_stand_in_for_a_step_that_its_condition_skips
 
 @pytest.mark.usefixtures("plan")
 def test_a_plan_that_went_on_after_a_failure_raises_the_error_of_the_step():
-    plan = PlanBuilder(failure_policy="continue")
+    plan = new_plan(failure_policy="continue")
     allowed = plan.call(square.with_options(allow_failure=True), -1)
     fatal = plan.call(square, -2, needs=[allowed])
     created = plan.submit()
     with pytest.raises(TaskFailedError, match="negative") as failed:
         created.result(SECONDS)
-    assert failed.value.task["id"] == created.plan_id
-    assert failed.value.task["failed_item"].step_name == fatal.name
+    assert failed.value.task["step_name"] == fatal.name
     assert "negative" in failed.value.remote_traceback
 
 
@@ -320,7 +319,7 @@ def test_a_plan_without_a_result_raises(plan):
     with pytest.raises(TaskFailedError, match="negative") as failed:
         plan.submit().result(SECONDS)
     assert failed.value.task["step_name"] == "square"
-    waiting = submit_plan([{"name": "nobody runs this"}])
+    waiting = submit_plan(guarded([{"name": "nobody runs this"}]))
     with pytest.raises(DeadlineExceededError):
         waiting.result(0.05)
     get_client().cancel_plan(waiting.plan_id)

@@ -3,16 +3,11 @@
 import asyncio
 
 import pytest
+from guarded_plans import guarded, new_plan
 from raw_http import hivectl
+from unprefixed import new_app
 
-from hive_orchestration import (
-    FailedPreconditionError,
-    InvalidArgumentError,
-    NotFoundError,
-    PlanBuilder,
-    Worker,
-    get_client,
-)
+from hive_orchestration import FailedPreconditionError, InvalidArgumentError, NotFoundError, get_client
 
 SECONDS = 20.0
 
@@ -21,25 +16,25 @@ SECONDS = 20.0
 def calls(hive_server):
     """Runs a worker whose task `double` notes its arguments."""
     seen = []
-    worker = Worker(slots=2)
+    app = new_app(slots=2)
 
-    @worker.task("double")
+    @app.task("double", prefix=False)
     def double(n):
         seen.append(n)
         return n * 2
 
-    with worker:
+    with app:
         yield seen
 
 
 def doubling():
-    plan = PlanBuilder("doubling", parameters=[{"name": "n", "type": "integer"}], result="steps.double.json")
+    plan = new_plan("doubling", parameters=[{"name": "n", "type": "integer"}], result="steps.double.json")
     plan.step("double", "double", {"n": "${{ params.n }}"}, has_templates=True)
     return plan
 
 
 def test_a_builder_runs_as_a_step_and_for_each_item(calls):
-    plan = PlanBuilder(result="steps.each.results.map(r, r.json) + [steps.twice.json]")
+    plan = new_plan(result="steps.each.results.map(r, r.json) + [steps.twice.json]")
     first = plan.step("first", "double", {"n": 5})
     plan.sub_plan("twice", doubling(), {"n": first})
     plan.sub_plan("each", doubling(), {"n": "${{ item }}"}, items=[1, 2])
@@ -48,7 +43,7 @@ def test_a_builder_runs_as_a_step_and_for_each_item(calls):
 
 def test_a_stored_definition_runs_as_a_step(calls):
     get_client().define_plan(doubling().document())
-    plan = PlanBuilder()
+    plan = new_plan()
     plan.sub_plan("stored", "doubling", {"n": 4}, version=1)
     assert plan.submit().result(SECONDS) == 8
     plan.sub_plan("missing", "nothing")
@@ -57,7 +52,7 @@ def test_a_stored_definition_runs_as_a_step(calls):
 
 
 def test_a_step_gets_the_value_of_a_signal(calls, hive_server):
-    plan = PlanBuilder()
+    plan = new_plan()
     late = plan.wait_for_signal("late", signal="never", timeout=0.01, on_timeout="complete", needs=())
     plan.sub_plan("after", doubling(), {"n": plan.wait_for_signal("go", timeout=60)}, needs=late)
     created = plan.submit()
@@ -67,7 +62,7 @@ def test_a_step_gets_the_value_of_a_signal(calls, hive_server):
 
 def test_a_rerun_reuses_results_and_is_idempotent(calls):
     client = get_client()
-    plan = PlanBuilder(parameters=[{"name": "n", "default_value": 1}])
+    plan = new_plan(parameters=[{"name": "n", "default_value": 1}])
     first = plan.step("first", "double", {"n": 100})
     plan.step("second", "double", {"n": "${{ params.n }}"}, needs=first, has_templates=True)
     created = plan.submit()
@@ -95,7 +90,7 @@ def test_a_rerun_reuses_results_and_is_idempotent(calls):
 
 
 def test_a_running_plan_cannot_be_rerun(hive_server):
-    created = get_client().submit_plan([{"name": "a"}])
+    created = get_client().submit_plan(guarded([{"name": "a"}]))
     with pytest.raises(FailedPreconditionError, match="the plan is running"):
         get_client().rerun_plan(created.plan_id, all_steps=True)
 
@@ -103,11 +98,11 @@ def test_a_running_plan_cannot_be_rerun(hive_server):
 def test_sub_plans_nest_16_deep_and_share_named_documents(hive_server):
     plan = {"steps": [{"name": "a", "sub_plan": {"name": "leaf"}}]}
     for _ in range(15):
-        outer = PlanBuilder()
+        outer = new_plan()
         outer.sub_plan("a", plan)
         plan = outer.document()
-    leaf = {"steps": [{"name": "b", "task": {}}]}
-    created = get_client().submit_plan({**plan, "sub_plans": [{"name": "leaf", "document": leaf}]})
+    leaf = guarded([{"name": "b", "task": {}}])
+    created = get_client().submit_plan(guarded({**plan, "sub_plans": [{"name": "leaf", "document": leaf}]}))
     assert created.step_count == 1
     assert get_client().get_execution_plan_status(created.plan_id, wait=SECONDS).status == "completed"
     assert len(get_client().list_plans()) == 17

@@ -12,20 +12,13 @@ import pytest
 from cluster import Cluster, free_ports
 from fake_node import FakeNode
 from frozen_node import frozen
+from guarded_plans import new_plan
 from slow_proxy import SlowProxy
 from test_interrupted_creates import in_background
+from unprefixed import task
 from waiting_for import SECONDS
 
-from hive_orchestration import (
-    Client,
-    File,
-    HiveExecutor,
-    InvalidArgumentError,
-    PlanBuilder,
-    UnavailableError,
-    set_submit_timeout,
-    task,
-)
+from hive_orchestration import Client, File, InvalidArgumentError, UnavailableError, set_submit_timeout
 from hive_orchestration.base.time_limit import current_deadline
 from hive_orchestration.files import renewal
 from hive_orchestration.testing import Server
@@ -72,10 +65,6 @@ def gives_up(*calls):
 def all_ways_to_submit(client):
     function = job.with_options(client=client)
 
-    def with_executor():
-        with HiveExecutor(client) as executor:
-            executor.submit(job).result()
-
     return [
         function.submit,
         lambda: function.map(range(1001)),
@@ -84,7 +73,6 @@ def all_ways_to_submit(client):
         lambda: asyncio.run(function.submit_async()),
         lambda: asyncio.run(function.map_async(range(3))),
         lambda: asyncio.run(function.submit_async(File(__file__, client=client))),
-        with_executor,
     ]
 
 
@@ -232,7 +220,7 @@ def test_the_callers_own_code_has_no_limit(hive_eager):
 def test_the_option_survives_copies_and_stays_out_of_plans():
     assert pickle.loads(pickle.dumps(job.with_options(priority=1))).submit_timeout == SHORT
     assert pickle.loads(pickle.dumps(job.with_options(submit_timeout=None))).submit_timeout is None
-    plan = PlanBuilder()
+    plan = new_plan()
     plan.call(job)
     assert "submit_timeout" not in str(plan.document())
 

@@ -10,9 +10,10 @@ from typing import Any
 import pytest
 from programs import hivectl
 from raw_http import ask
+from unprefixed import task
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import Context, Worker, task
+from hive_orchestration import Context, Worker
 from hive_orchestration.testing import Server
 
 

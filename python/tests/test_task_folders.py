@@ -3,7 +3,9 @@
 import tempfile
 from pathlib import Path
 
-from hive_orchestration import Worker, task
+from unprefixed import task
+
+from hive_orchestration import Worker
 
 
 @task

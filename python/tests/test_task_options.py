@@ -3,8 +3,10 @@
 from datetime import UTC, date, datetime
 
 import pytest
+from guarded_plans import new_plan
+from unprefixed import task
 
-from hive_orchestration import InvalidArgumentError, PlanBuilder, Worker, create_task, get_client, get_task, task
+from hive_orchestration import InvalidArgumentError, Worker, create_task, get_client, get_task
 from hive_orchestration.messages.exchange import get
 
 SECONDS = 20
@@ -69,13 +71,13 @@ def test_an_unknown_option_fails_where_it_is_written():
 
 
 def test_the_rules_of_a_step_are_options_too():
-    plan = PlanBuilder()
+    plan = new_plan()
     plan.call(task("a", allow_failure=True, backoff=2)(lambda: None).with_options(condition="true"))
     step = plan.document()["steps"][0]
     assert (step["allow_failure"], step["condition"], step["task"]["retry"]) == (
         True,
         "true",
-        {"backoff_initial_ms": 2000},
+        {"fallback_attempts": 10, "backoff_initial_ms": 2000},
     )
 
 
@@ -97,7 +99,7 @@ def test_a_schedule_takes_a_task_function_or_a_built_plan(hive_server):
     client = get_client()
     arguments = {"day": date(2025, 1, 2), "at": "${{ schedule.fire_time }}"}
     client.set_schedule("report", report, arguments, every=3600, priority=5)
-    plan = PlanBuilder()
+    plan = new_plan()
     plan.call(report, date(2025, 2, 1), datetime(2025, 1, 1))
     client.set_schedule("plan", plan=plan, every=3600)
     with Worker(tasks=[report]):

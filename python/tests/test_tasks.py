@@ -1,31 +1,26 @@
-"""Task functions, their handles and the executor."""
+"""Task functions and their handles."""
 
 import asyncio
-import concurrent.futures
 import socket
-import sys
 import threading
 import time
 from typing import Any, Callable, Iterator, List
 
 import pytest
-from fake_node import run_program
+from guarded_plans import new_plan
+from unprefixed import task
 
 from hive_orchestration import (
     Client,
     Context,
     DeadlineExceededError,
-    EventBus,
     Handle,
-    HiveExecutor,
     InvalidArgumentError,
     NotFoundError,
-    PlanBuilder,
     Worker,
     get_client,
     get_execution_plan_status,
     get_task,
-    task,
     wait_all,
     wait_first,
     wait_first_async,
@@ -53,16 +48,12 @@ def hang(ctx: Context, key: str) -> str:
     return key
 
 
-MAY_END = {key: threading.Event() for key in ("a", "b", "never")}
+MAY_END = {key: threading.Event() for key in ("a", "b")}
 
 
 @task
 def total(payload: Any) -> int:
     return sum(payload["numbers"] if isinstance(payload, dict) else [payload])
-
-
-def plain(word: str) -> str:
-    return word.upper()
 
 
 @pytest.fixture
@@ -119,7 +110,7 @@ def test_the_first_to_end_is_found(worker: Worker) -> None:
 
 
 def test_results_flow_through_a_plan(worker: Worker) -> None:
-    plan = PlanBuilder("sum")
+    plan = new_plan("sum")
     left = plan.call(add, 1, 2)
     right = plan.call(double, 5)
     whole = plan.call(total, plan.call(add, left, b=right))
@@ -129,61 +120,6 @@ def test_results_flow_through_a_plan(worker: Worker) -> None:
     steps = {step.name: step.id for step in get_client().get_plan_steps(created.plan_id)}
     assert set(steps) == {"add", "slow.double", "add-2", "total", "total-2"}
     assert [get_task(steps[name]).result for name in ("add-2", "total", "total-2")] == [13, 13, 17]
-
-
-def test_the_executor_is_a_standard_one(worker: Worker) -> None:
-    with HiveExecutor() as executor:
-        assert list(executor.map(add, range(100))) == list(range(1, 101))
-        futures = [executor.submit(double, x) for x in range(3)]
-        assert {future.result() for future in concurrent.futures.as_completed(futures)} == {0, 2, 4}
-        with pytest.raises(TypeError):
-            executor.submit(add)  # type: ignore
-    with pytest.raises(RuntimeError, match="after shutdown"):
-        executor.submit(add, 1)
-
-
-def test_a_canceled_future_cancels_its_task(worker: Worker) -> None:
-    client = get_client()
-    executor = HiveExecutor()
-    kept, canceled = executor.submit(double, 1), executor.submit(hang, "never")
-    for event in EventBus(client).subscribe("task.started", task_type="hang", after="e0"):
-        task_id = event.task_id
-        break
-    assert kept.result(SECONDS) == 2
-    executor.shutdown(cancel_futures=True)
-    assert canceled.cancelled()
-    assert client.get_task(task_id, wait=SECONDS).status == "canceled"
-
-
-def test_a_call_that_is_canceled_at_once_is_not_run(hive_server: Server) -> None:
-    client = hive_server.client
-    with HiveExecutor() as executor:
-        assert executor.submit(plain, "word").cancel()
-    statuses = [task.status for task in client.list_tasks(task_type="plain")]
-    # asyncio can cancel the call before it has created its task.
-    assert statuses in (["canceled"], [])
-
-
-SUBMIT_AND_END = """
-import sys
-from hive_orchestration import HiveExecutor
-
-def plain(word): ...
-
-executor = HiveExecutor()
-for word in "abc":
-    executor.submit(plain, word)
-"""
-
-
-@pytest.mark.parametrize("end", ["", "executor.shutdown(wait=False)"], ids=["as it is", "shut down"])
-@pytest.mark.long
-def test_a_program_that_ends_loses_no_call(end: str, hive_server: Server) -> None:
-    worker = Worker()
-    worker.add(plain)
-    with worker:
-        run_program(SUBMIT_AND_END + end, hive_server.url.replace("127.0.0.1", "localhost"))
-    assert [task.status for task in hive_server.client.list_tasks(task_type="plain")] == ["completed"] * 3
 
 
 def test_a_wait_ends_in_time_although_no_node_answers(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -216,13 +152,6 @@ def test_a_wrong_id_fails_nobody_elses_wait(worker: Worker) -> None:
     results = asyncio.run(main())
     assert [type(one) for one in results[3:6]] == [InvalidArgumentError, InvalidArgumentError, NotFoundError]
     assert results[:3] + results[6:] == [1, 2, 3, 4, 5]
-
-
-def test_the_executor_runs_plain_functions_that_workers_have(hive_server: Server) -> None:
-    worker = Worker()
-    worker.add(plain)
-    with worker, HiveExecutor() as executor:
-        assert executor.submit(plain, "word").result(SECONDS) == "WORD"
 
 
 def test_a_handle_of_any_task_can_be_made(worker: Worker) -> None:

@@ -11,9 +11,10 @@ from typing import Any, Iterator
 
 import pytest
 from frozen_node import frozen
+from unprefixed import task
 from waiting_for import eventually
 
-from hive_orchestration import Client, InvalidArgumentError, PermissionDeniedError, Worker, set_client, task
+from hive_orchestration import Client, InvalidArgumentError, PermissionDeniedError, Worker, set_client
 from hive_orchestration.testing import Server, find_program
 
 NODE_NAME = "n1.example.org"  # not the address that the tests connect to

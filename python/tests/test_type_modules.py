@@ -1,12 +1,10 @@
 """A call names its function's module, so that a worker notices another module's function of the same name."""
 
-import json
-
-import pytest
-from fake_node import FakeNode
+from guarded_plans import new_plan
+from unprefixed import new_app, task, workflow
 from waiting_for import SECONDS
 
-from hive_orchestration import Client, Context, PlanBuilder, Worker, create_task, get_client, get_task, task
+from hive_orchestration import Context, create_task, get_client, get_task
 from hive_orchestration.messages.exchange import get
 
 
@@ -21,14 +19,20 @@ def cleanup_of(module, *task_type):
 billing, mail = cleanup_of("billing"), cleanup_of("mail")
 
 
+def app_of(*functions, **options):
+    app = new_app(**options)
+    app.add(*functions)
+    return app
+
+
 def plan_of(function, **options):
-    plan = PlanBuilder("inner")
+    plan = new_plan("inner")
     plan.call(function.with_options(**options))
     return plan
 
 
 def nested(function):
-    plan = PlanBuilder("outer")
+    plan = new_plan("outer")
     plan.sub_plan("inner", plan_of(function))
     return plan
 
@@ -38,13 +42,13 @@ def fired(**work):
     return get_client().trigger_schedule("yearly")[0]
 
 
-@task(max_attempts=1)
+@workflow(max_attempts=1)
 def flow(ctx: Context, is_plan: bool):
-    return ctx.call(plan_of(billing) if is_plan else billing)
+    return ctx.call(plan_of(billing), result=False) if is_plan else ctx.call(billing)
 
 
 def test_no_kind_of_call_runs_the_function_of_another_module(hive_server, caplog):
-    with Worker(tasks=[mail, flow], check_modules=True, slots=2):
+    with app_of(mail, flow, slots=2):
         calls = [
             billing.submit().task_id,
             *(one.task_id for one in billing.map(["a", "b"])),
@@ -66,21 +70,13 @@ def test_no_kind_of_call_runs_the_function_of_another_module(hive_server, caplog
     assert [conflict in error for error in errors if "type=cleanup" in error] == [True] * len(calls)
 
 
-def test_without_the_check_the_worker_warns_once(hive_server, caplog):
-    with Worker(tasks=[mail]):
-        assert [billing.submit().result(timeout=SECONDS) for _ in range(2)] == ["mail"] * 2
-    (warning,) = [record for record in caplog.records if "billing.cleanup" in record.getMessage()]
-    assert warning.levelname == "WARNING"
-    assert "mail.cleanup" in warning.getMessage()
-
-
 def test_scripts_and_explicit_types_match_any_module(hive_server):
     anywhere = [cleanup_of("__main__"), cleanup_of("__mp_main__"), cleanup_of("moved", "cleanup")]
-    with Worker(tasks=[mail], check_modules=True):
+    with app_of(mail):
         assert [one.submit().result(timeout=SECONDS) for one in anywhere] == ["mail"] * 3
         assert get_task(create_task("cleanup"), wait=SECONDS).result == "mail"
     for function in anywhere:
-        with Worker(tasks=[function], check_modules=True):
+        with app_of(function):
             assert billing.submit().result(timeout=SECONDS) == function()
 
 
@@ -95,33 +91,6 @@ def test_the_module_changes_no_payload_idempotency_hash_or_cache_key(hive_server
         client.set_schedule("new", function, cron="0 0 1 1 *", is_new=True)
     assert nested(billing).document() == nested(mail).document()
     client.cancel_task(first)
-    with Worker(tasks=[billing], check_modules=True):
+    with app_of(billing):
         for function in (billing, mail):
-            assert plan_of(function, cache=True).submit().result(timeout=SECONDS) == "billing"
-
-
-@pytest.mark.parametrize(
-    "call",
-    [
-        lambda client: billing.with_options(client=client).submit("type_module"),
-        lambda client: nested(billing).submit(client=client),
-        lambda client: client.set_schedule("a", billing, every=60),
-        lambda client: client.set_schedule("a", plan=nested(billing), every=60),
-    ],
-)
-def test_a_node_of_release_1_1_is_asked_again_without_the_module(call):
-    bodies = []
-
-    def answer(_method, _place, body):
-        bodies.append(json.dumps(body))
-        if '"type_module": ' in bodies[-1]:
-            return 400, {"code": "invalid_argument", "message": "unknown field", "field": "[0].type_module"}
-        return 200, {"items": [{"task_id": "task-1"}], "plan_id": "plan-1", "schedule": {"spec": {}}}
-
-    with FakeNode(answer) as node:
-        client = Client(node.url)
-        call(client)
-        call(client)
-        client.close()
-    assert len(bodies) == 3
-    assert bodies[1] == bodies[0].replace(', "type_module": "billing"', "")
+            assert plan_of(function, cache={"version": "1"}).submit().result(timeout=SECONDS) == "billing"

@@ -11,9 +11,9 @@ from api_document import Connection
 from cluster import Cluster
 from journal_session import Session, entry_key
 from programs import hivectl
+from unprefixed import new_app
 from waiting_for import eventually
 
-from hive_orchestration import Worker
 from hive_orchestration.testing import Server
 
 # A Session sends no heartbeats.
@@ -53,7 +53,7 @@ def deploy_a_bug(node):
     """Two tasks complete on version v1. Then five fail on v2, and wait for a retry."""
     with closing(Connection(node.url)) as api:
         for version, count, report in (("v1", 2, {"completed": {}}), ("v2", 5, {"failed": {"is_retryable": True}})):
-            worker = Session(api, "mail", name=version, version=version, journal_level=21, queues=[version])
+            worker = Session(api, "mail", name=version, version=version, journal_level=23, queues=[version])
             for _ in range(count):
                 worker.begin(queue=version, retry=LONG_BACKOFF)
                 worker.report(**report)
@@ -102,7 +102,7 @@ def test_the_items_of_an_array_count_but_not_the_array_or_its_plan(node, api):
 
 
 def test_each_waking_of_a_workflow_is_an_attempt_and_parking_is_a_failure(node, api):
-    worker = Session(api, "flow", journal_level=21)
+    worker = Session(api, "flow", journal_level=23)
     task = worker.begin()
     worker.report(restarted={})
     worker.claim()
@@ -116,7 +116,7 @@ def test_each_waking_of_a_workflow_is_an_attempt_and_parking_is_a_failure(node, 
 
 
 def test_a_workflow_whose_step_needs_three_tries_is_failing(node, api):
-    worker = Session(api, "flaky", journal_level=21)
+    worker = Session(api, "flaky", journal_level=23)
     step = entry_key("step", "charge")
     for _ in range(3):
         worker.begin()
@@ -129,7 +129,7 @@ def test_a_workflow_whose_step_needs_three_tries_is_failing(node, api):
 
 
 def test_a_run_is_found_by_the_error_of_a_step_that_is_retried(node, api):
-    worker = Session(api, "order", journal_level=21)
+    worker = Session(api, "order", journal_level=23)
     step = entry_key("step", "charge")
     task = worker.begin()
     worker.record(step, step={"outcome": "failed", "is_retryable": True, "message": "PSP is down " + "x" * 300})
@@ -157,7 +157,7 @@ def suspend_for_a_retry(worker):
 
 
 def test_an_attempt_that_suspends_for_the_retry_of_a_step_is_no_success(node, api):
-    worker = Session(api, "seal", journal_level=21)
+    worker = Session(api, "seal", journal_level=23)
     worker.begin()
     suspend_for_a_retry(worker)
     worker.begin()
@@ -170,7 +170,7 @@ def test_an_attempt_that_suspends_for_the_retry_of_a_step_is_no_success(node, ap
 
 
 def test_a_move_to_now_ends_the_backoff_of_a_step_but_no_sleep(node, api):
-    worker = Session(api, "hurried", journal_level=21)
+    worker = Session(api, "hurried", journal_level=23)
     task = worker.begin()
     suspend_for_a_retry(worker)
     assert "moved" in hivectl(node, "task", "move", task, "--delay", "1h")
@@ -199,7 +199,7 @@ def test_an_error_group_begins_with_the_first_attempt_that_had_its_error(node, a
 
 
 def test_runs_in_the_backoff_of_a_step_are_retrying_and_one_move_runs_them(node, api):
-    worker = Session(api, "ship", journal_level=21)
+    worker = Session(api, "ship", journal_level=23)
     api.ask("CreateTasks", {"type": "ship"})
     api.ask("CreatePlan", {"document": {"steps": [{"name": "ship", "task": {"type": "ship"}}]}})
     for _ in range(2):
@@ -218,7 +218,7 @@ def test_runs_in_the_backoff_of_a_step_are_retrying_and_one_move_runs_them(node,
 
 
 def test_the_error_of_a_step_keeps_its_first_time_and_one_task_does_not_mark_its_type(node, api):
-    worker = Session(api, "sync", journal_level=21)
+    worker = Session(api, "sync", journal_level=23)
     worker.begin(retry={"max_attempts": 20})
     first_times = set()
     for number in range(1, 6):
@@ -277,16 +277,16 @@ def test_a_bulk_change_and_its_dry_run_count_the_items_of_an_array(node, api):
 
 
 def test_a_short_attempt_has_the_run_time_that_its_worker_measured(node, api):
-    worker = Worker(url=node.url, slots=1)
+    app = new_app(url=node.url, slots=1)
 
-    @worker.task("brief")
+    @app.task("brief", prefix=False)
     def brief():
         end = time.monotonic() + 0.003
         while time.monotonic() < end:
             pass
 
     node.client.create_tasks([{"task_type": "brief"}] * 20)
-    with worker:
+    with app:
         assert stats_of(node, "brief", (20, 20, 0, 20))["current"]["run_p50_ms"] >= 3
     assert min(one["status"]["ran_ms"] for one in api.ask("ListTasks", type="brief")["tasks"]) >= 3
 

@@ -1,7 +1,6 @@
 """Arguments and results are rebuilt by their annotations, and travel as plain JSON."""
 
 import asyncio
-import contextlib
 import enum
 import subprocess
 import sys
@@ -16,17 +15,16 @@ from uuid import UUID
 
 import pydantic
 import pytest
+from unprefixed import task
 
 from hive_orchestration import (
     Handle,
-    HiveExecutor,
     InvalidArgumentError,
     TaskFailedError,
     Worker,
     create_task,
     get_queued_tasks,
     get_task,
-    task,
     wait_all,
 )
 
@@ -170,10 +168,9 @@ def test_every_way_to_submit_rebuilds_the_result(hive_server):
     async def submit():
         return [await (await echo.submit_async(Point(1))), *await asyncio.gather(*await echo.map_async([Point(2)]))]
 
-    with Worker(tasks=[echo]), HiveExecutor() as executor:
+    with Worker(tasks=[echo]):
         assert asyncio.run(submit()) == [Point(1), Point(2)]
         assert wait_all(echo.map([Point(3)]), SECONDS) == [Point(3)]
-        assert executor.submit(echo, Point(4)).result(SECONDS) == Point(4)
         assert echo.handle(create_task("echo", {"value": {"x": 5}}), hive_server.client).result(SECONDS) == Point(5)
         assert Handle(echo.submit(Point(6)).task_id, hive_server.client, None).result(SECONDS) == {"x": 6, "y": 0}
 
@@ -238,50 +235,46 @@ def test_a_wrong_payload_from_elsewhere_fails_its_task_without_a_retry(hive_serv
     assert "payload.value.x" in ended.message
 
 
-def test_plain_values_are_checked_only_by_a_strict_task(hive_server):
-    loose, _ = echo_of(list[int], "loose")
-    pair, _ = echo_of(tuple[int, int], "pair")
-    strict, _ = echo_of(list[int], "strict", strict=True)
+def test_plain_values_are_checked_too(hive_server):
+    echo, _ = echo_of(list[int])
 
-    @task(strict=True)
+    @task
     def lies() -> int:
         return "text"
 
-    with Worker(tasks=[loose, pair, strict, lies]):
-        assert loose.submit([1, "two"]).result(SECONDS) == [1, "two"]
-        assert pair.submit([1, 2, 3]).result(SECONDS) == [1, 2, 3]
-        assert strict.submit([1, 2]).result(SECONDS) == [1, 2]
+    with Worker(tasks=[echo, lies]):
+        assert echo.submit([1, 2]).result(SECONDS) == [1, 2]
         with pytest.raises(InvalidArgumentError) as refused:
-            strict.submit([1, "two"])
+            echo.submit([1, "two"])
         assert refused.value.field == "payload.value[1]"
-        assert get_task(create_task("strict", {"value": 5}), wait=SECONDS).state == "failed"
+        assert get_task(create_task("echo", {"value": 5}), wait=SECONDS).state == "failed"
         with pytest.raises(TaskFailedError, match="Expected `int`, got `str`"):
             lies.submit().result(SECONDS)
 
 
-def test_a_result_that_does_not_fit_completes_and_stays_plain(hive_server, caplog):
+def test_a_result_that_does_not_fit_fails_its_task(hive_server):
     @task
     def sloppy() -> Point:
         return Point("one")
 
-    with Worker(tasks=[sloppy]):
-        assert sloppy.submit().result(SECONDS) == {"x": "one", "y": 0}
-    assert "result.x" in caplog.text
+    with Worker(tasks=[sloppy]), pytest.raises(TaskFailedError, match=r"result\.x"):
+        sloppy.submit().result(SECONDS)
 
 
 @pytest.mark.long
-def test_plain_tasks_import_neither_msgspec_nor_pydantic():
+def test_plain_tasks_import_no_pydantic_and_msgspec_only_for_their_checks():
     program = """
 import sys
 sys.path[:0] = sys.argv[1:]
-from hive_orchestration import *
-@task
+from hive_orchestration import Hive
+print(sorted({"msgspec", "pydantic"} & set(sys.modules)))
+@Hive("shop", edition=2028).task
 def add(a: int, b: list[str]) -> dict[str, int]: ...
 add.spec_of((1, []), {})
 add.signature.encode_result({})
 print(sorted({"msgspec", "pydantic"} & set(sys.modules)))
 """
-    assert subprocess.check_output([sys.executable, "-c", program, *sys.path], text=True) == "[]\n"
+    assert subprocess.check_output([sys.executable, "-c", program, *sys.path], text=True) == "[]\n['msgspec']\n"
 
 
 @pytest.mark.parametrize(
@@ -289,12 +282,19 @@ print(sorted({"msgspec", "pydantic"} & set(sys.modules)))
     [
         (dict[bool, int], {True: 1, False: 2}),
         (dict[Optional[int], str], {None: "a", 2: "b"}),
-        (dict[Literal[1, 2], int], {1: 1}),
         (Counter[int], Counter([1, 1])),
         (Optional[list[dict[str, dict[bool, int]]]], [{"true": {True: 1}}]),
         (dict[bool, int], {"maybe": 1}),
-        (dict[Union[int, str], int], {"1": 1}),
     ],
+)
+def test_a_dict_whose_keys_would_not_arrive_with_their_type_is_refused(hint, value):
+    with pytest.raises(InvalidArgumentError) as refused:
+        echo_of(hint)[0].spec_of((value,), {})
+    assert refused.value.field == "payload.value"
+
+
+@pytest.mark.parametrize(
+    ("hint", "value"), [(dict[Literal[1, 2], int], {1: 1}), (dict[Union[int, str], int], {"1": 1})]
 )
 def test_the_keys_of_a_dict_keep_their_annotated_type(hive_eager, hint, value):
     seen = []
@@ -307,26 +307,19 @@ def test_the_keys_of_a_dict_keep_their_annotated_type(hive_eager, hint, value):
     assert repr(task(echo).submit(value).result()) == repr(seen[0]) == repr(value)
 
 
-def test_a_strict_task_fails_if_it_returns_none_against_its_annotation(hive_server):
-    def returning_none(name, hint, **options):
+def test_a_task_fails_if_it_returns_none_against_its_annotation(hive_server):
+    def returning_none(name, hint):
         def function():
-            if name == "swallowed":
-                raise ArithmeticError
+            pass
 
         function.__annotations__ = {"return": hint}
-        return task(name, **options)(function)
+        return task(name)(function)
 
-    strict = {"number": int, "swallowed": int, "optional": Optional[int], "none": None, "unsupported": Literal[1.5]}
-    functions = [returning_none(name, hint, strict=True) for name, hint in strict.items()]
-    worker = Worker(tasks=[*functions, returning_none("loose", int)])
-
-    @worker.around_task
-    def swallow(_ctx):
-        with contextlib.suppress(ArithmeticError):
-            yield
+    hints = {"number": int, "optional": Optional[int], "none": None, "unsupported": Literal[1.5]}
+    worker = Worker(tasks=[returning_none(name, hint) for name, hint in hints.items()])
 
     with worker:
-        ended = {name: get_task(create_task(name), wait=SECONDS) for name in (*strict, "loose")}
+        ended = {name: get_task(create_task(name), wait=SECONDS) for name in hints}
     failed = ended.pop("number")
     assert (failed.state, failed.attempt) == ("failed", 1)
     assert "the result does not fit its annotation" in failed.message

@@ -7,8 +7,9 @@ from dataclasses import dataclass
 from datetime import date
 
 import pytest
+from unprefixed import task
 
-from hive_orchestration import Context, TaskFailedError, current_context, task, wait_all
+from hive_orchestration import Context, TaskFailedError, current_context, wait_all
 from hive_orchestration.authoring import tasks
 from hive_orchestration.testing import eager, find_program
 

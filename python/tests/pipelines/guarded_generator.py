@@ -1,4 +1,4 @@
-"""Random pipelines of edition 2028 over external inputs, and a model that says exactly which commands an edit runs.
+"""Random pipelines over external inputs, and a model that says exactly which commands an edit runs.
 
 Every command writes a checksum of all that it was given, so a stale result has other bytes. No edit returns to an
 earlier state, so every command that an edit reaches must run.
@@ -126,7 +126,6 @@ class GuardedPipeline:
         external = {"type": "external"}
         results = [f"steps.{step.tag}.files.out" if step.hands == "file" else "null" for step in self.steps]
         return {
-            "edition": 2028,
             "name": "generated",
             "params": {"sheet": {"type": "list", "columns": columns}, "ref": external, "inbox": external},
             "defaults": {"retry": {"max_attempts": 1}},

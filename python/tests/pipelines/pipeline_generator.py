@@ -1,7 +1,6 @@
 """Random pipelines of shell steps, and random edits that know which steps they reach.
 
-Every step writes all that it was given into its result, so a stale result has other bytes. A ``Pipeline`` uses only
-keys that release 1.1.0 accepts.
+Every step writes all that it was given into its result, so a stale result has other bytes.
 """
 
 import itertools
@@ -250,9 +249,9 @@ class Pipeline:
 class SheetPipeline(Pipeline):
     """The list is a sheet with a column that no step reads. Each row names a file, which is uploaded or external."""
 
-    def __init__(self, seed, *, edition, is_external):
+    def __init__(self, seed, *, is_external):
         super().__init__(seed)
-        self.edition, self.is_external = edition, is_external
+        self.is_external = is_external
         self.note = self.word()
         self.data = {}  # by item, once it has been edited
         if not self._lists():
@@ -279,7 +278,7 @@ class SheetPipeline(Pipeline):
         plan["params"]["list"]["columns"] = {"id": "string", "data": "external" if self.is_external else "file"}
         if self.is_external:
             plan["params"]["input"]["type"] = "external"
-        return {"edition": self.edition, **plan} if self.edition else plan
+        return plan
 
     def _written(self, step, shared):
         written = super()._written(step, shared)
@@ -317,7 +316,7 @@ class SheetPipeline(Pipeline):
 
     def _edit_note(self):
         self.note = self.word()
-        return Edit("unread column", steps=[] if self.edition else self._lists(), arrays=self._lists())
+        return Edit("unread column", arrays=self._lists())
 
 
 def template(expression):

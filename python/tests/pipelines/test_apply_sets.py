@@ -21,11 +21,11 @@ def rig(tmp_path):
         made.check_tables()
 
 
-def write_team(rig, name, edition=1):
+def write_team(rig, name, revision=1):
     """A folder with one entry of each kind, which all have its name."""
-    settings = SETTINGS.replace("1", str(edition)).replace("NAME", name).replace("URL", rig.nodes[0].url)
+    settings = SETTINGS.replace("1", str(revision)).replace("NAME", name).replace("URL", rig.nodes[0].url)
     rig.write(f"{name}/settings.yaml", settings)
-    rig.write(f"{name}/{name}.yaml", f"steps: [{{name: s{edition}}}]")
+    rig.write_plan(f"steps: [{{name: s{revision}}}]", f"{name}/{name}.yaml")
 
 
 def apply(rig, folder, *options):
@@ -61,7 +61,7 @@ def test_a_change_without_a_set_keeps_the_set(rig):
     write_team(rig, "a")
     apply(rig, "a", "--set=a")
     assert apply(rig, "a") == set()
-    write_team(rig, "a", edition=2)
+    write_team(rig, "a", revision=2)
     assert apply(rig, "a") == every_kind("a", "updated")
     assert apply(rig, "a", "--set=a") == set()
 
@@ -83,11 +83,11 @@ def test_a_set_adopts_entries_without_a_set_and_takes_others_only_on_request(rig
 @pytest.mark.parametrize("options", [["--set=a"], []])
 @pytest.mark.sampled
 def test_a_definition_that_another_set_uses_is_not_pruned(rig, options):
-    apply(rig, rig.write("shared.yaml", "steps: [{name: s}]"), *options)
+    apply(rig, rig.write_plan("steps: [{name: s}]", "shared.yaml"), *options)
     write_team(rig, "a")
     for text, user in (
         ("schedules: {b: {every: 1000h, definition: shared}}", "the schedule b starts it"),
-        ("steps: [{name: s, plan: {definition: shared}}]", "the definition b@1 includes it"),
+        ("edition: 2028\nsteps: [{name: s, plan: {definition: shared}}]", "the definition b@1 includes it"),
     ):
         apply(rig, rig.write("b.yaml", text), "--set=b", "--prune")
         assert user in refusal(rig, "a", "--prune", *options)

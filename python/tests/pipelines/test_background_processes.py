@@ -14,8 +14,8 @@ OUTLIVE = "while kill -0 $$ 2>/dev/null; do sleep 0.01; done"
 DAEMON = "setsid sleep 1000 >/dev/null 2>&1 &"
 
 
-def plan_of(*, strict=True, **step):
-    return f"strict: {json.dumps(strict)}\nsteps: [{json.dumps({'name': 'a', 'retry': {'max_attempts': 1}, **step})}]\n"
+def plan_of(**step):
+    return f"steps: [{json.dumps({'name': 'a', 'retry': {'max_attempts': 1}, **step})}]\n"
 
 
 def log_of(rig, plan):
@@ -45,7 +45,7 @@ def test_the_output_of_a_process_substitution_is_whole(rig):
     ],
 )
 @pytest.mark.sampled
-def test_a_strict_step_waits_for_its_background_processes(rig, code):
+def test_a_step_waits_for_its_background_processes(rig, code):
     plan, steps = rig.run(plan_of(run=code.replace("LATE", f"{OUTLIVE}; echo late")))
     assert steps["a"]["state"] == "completed"
     assert json.loads(rig.ctl("-o", "json", "task", "result", steps["a"]["task_id"]))["stdout"] == "late\n"
@@ -108,24 +108,9 @@ def test_a_step_with_outputs_waits_for_a_daemon_even_if_it_has_none_open(rig):
     assert "were killed" not in log_of(rig, plan)
 
 
-@pytest.mark.long
-def test_other_plans_kill_background_processes_and_warn_if_work_is_kept(rig):
-    for code, keys, is_warned in (
-        ("sleep 1000 & touch o", {"outputs": {"o": "o"}}, True),
-        ("sleep 1000 &", {"cache": True}, True),
-        ("setsid sleep 1000 & sleep 0.1", {"cache": True}, True),
-        (f"{DAEMON} sleep 0.1; touch o", {"outputs": {"o": "o"}}, True),
-        ("sleep 1000 &", {}, False),
-        ("true & wait", {"cache": True}, False),
-    ):
-        plan, steps = rig.run(plan_of(strict=False, run=code, **keys))
-        assert steps["a"]["state"] == "completed"
-        assert ("its outputs may be incomplete" in log_of(rig, plan)) == is_warned
-
-
 @pytest.mark.parametrize("step", [{"run": "true"}, {"type": "${{ 'process' }}", "payload": {"argv": ["true"]}}])
 @pytest.mark.sampled
-def test_a_strict_command_needs_a_worker_that_waits(bare_rig, step):
+def test_a_command_needs_a_worker_that_waits(bare_rig, step):
     session = {"name": "old", "slots": 8, "supports_files": True, "grace_ms": 600_000}
     post(bare_rig, "/sessions", session)
     plan = bare_rig.submit(plan_of(**step))

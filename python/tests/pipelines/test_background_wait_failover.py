@@ -1,4 +1,4 @@
-"""A strict step waits for a background writer while its cluster loses the leader."""
+"""A step waits for a background writer while its cluster loses the leader."""
 
 import pytest
 from cluster import Cluster

@@ -1,12 +1,12 @@
-"""A strict step from Python waits for a background writer through retries, drains and crashes."""
+"""A step from Python waits for a background writer through retries, drains and crashes."""
 
 import pytest
 from cluster import free_ports
 from file_rig import Rig
+from guarded_plans import new_plan
 from test_background_processes import OUTLIVE
 from waiting_for import SECONDS, eventually, is_alive
 
-from hive_orchestration import PlanBuilder
 from hive_orchestration.testing import Server
 
 WRITER = f"""(
@@ -17,7 +17,7 @@ WRITER = f"""(
 
 
 def submit(rig, code=WRITER):
-    plan = PlanBuilder("late", strict=True)
+    plan = new_plan("late")
     plan.step("a", "process", {"argv": ["sh", "-c", code]}, outputs={"o": "o"}, max_attempts=2, backoff=0.001)
     return plan.submit(client=rig.nodes[0].client).plan_id
 

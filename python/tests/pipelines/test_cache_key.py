@@ -11,6 +11,11 @@ def step(name: str, run: str = "true", **more: object) -> dict[str, object]:
     return {"name": name, "run": f"echo {name} >> $RUNS; {run}", "cache": True, **more}
 
 
+def cached(name: str, run: str = "true", **more: object) -> dict[str, object]:
+    """A need that notes nothing. Without the cache, it would make the steps after it run every time."""
+    return {"name": name, "run": run, "cache": True, **more}
+
+
 def run_steps(rig: Rig, *steps: dict[str, object]) -> list[str]:
     plan, ended = rig.run("steps: " + json.dumps(steps))
     assert rig.state(plan) == "completed", ended
@@ -28,8 +33,8 @@ def test_steps_for_different_workers_do_not_share_a_result(bare_rig: Rig) -> Non
 @pytest.mark.long
 def test_swapping_the_names_of_two_needs_misses(rig: Rig) -> None:
     use = step("use", "cat $HIVE_INPUTS_DIR/a >> $RUNS", needs=["a", "b"])
-    assert run_steps(rig, {"name": "a", "run": "echo 1"}, {"name": "b", "run": "echo 2"}, use) == ["1", "use"]
-    assert run_steps(rig, {"name": "b", "run": "echo 1"}, {"name": "a", "run": "echo 2"}, use) == ["2", "use"]
+    assert run_steps(rig, cached("a", "echo 1"), cached("b", "echo 2"), use) == ["1", "use"]
+    assert run_steps(rig, cached("b", "echo 1"), cached("a", "echo 2"), use) == ["2", "use"]
 
 
 @pytest.mark.long
@@ -55,28 +60,31 @@ def test_a_variable_counts_only_if_it_is_named_or_listed(rig: Rig) -> None:
 @pytest.mark.long
 def test_a_need_without_outputs_contributes_its_own_key(rig: Rig) -> None:
     def run(version: int) -> list[str]:
-        work = {"run": f"true {version}"}
+        work = {"run": f"true {version}", "cache": True}
         inner = {"steps": [{"name": "work", **work}]}
         needs: dict[str, dict[str, object]] = {
-            "uncached": {**work},
-            "cached": {**work, "cache": True},
+            "cached": work,
             "array": {**work, "foreach": [1, 2]},
             "sub_plan": {"plan": inner},
             "sub_plans": {"plan": inner, "foreach": [1, 2]},
-            "gate": {"needs": "the_uncached"},
-            "skipped": {"needs": "the_uncached", "if": "false", "run": "true"},
-            "same_file": {"run": f"true {version} > out", "outputs": {"out": "out"}},
-            "other_file": {"run": f"echo {version} > out", "outputs": {"out": "out"}},
+            "gate": {"needs": "the_cached"},
+            "skipped": {"needs": "the_cached", "if": "false", "run": "true"},
+            "same_file": {"run": f"true {version} > out", "cache": True, "outputs": {"out": "out"}},
+            "other_file": {"run": f"echo {version} > out", "cache": True, "outputs": {"out": "out"}},
         }
         return run_steps(
             rig,
             *({"name": f"the_{name}", **need} for name, need in needs.items()),
-            *(step(name, needs=f"the_{name}", when="none_failed") for name in needs),
-            {"name": "caller", "needs": "the_uncached", "plan": {"steps": [step("inside")]}},
+            *(step(name, needs=f"the_{name}", when="none_failed") for name in needs if "file" not in name),
+            *(
+                step(name, "cat ${{ steps.the_" + name + ".files.out }}", needs=f"the_{name}")
+                for name in ("same_file", "other_file")
+            ),
+            {"name": "caller", "needs": "the_cached", "plan": {"steps": [step("inside")]}},
         )
 
     everything = run(1)
-    assert len(everything) == 10
+    assert len(everything) == 9
     assert run(1) == []
     assert run(2) == [name for name in everything if name != "same_file"]
 
@@ -88,10 +96,10 @@ def test_a_new_first_item_runs_alone_unless_a_stage_reads_positions_or_all_items
         return run_steps(
             rig,
             step("first", "echo $HIVE_ITEM > out", foreach=items, outputs={"out": "out"}),
-            step("files", files={"in": "${{ item }}"}, **files),
-            step("results", needs="files", foreach="${{ steps.files.results }}"),
-            step("earlier", items_of="files"),
-            step("template", "true ${{ item.path }}", **files),
+            step("files", "cat in", files={"in": "${{ item }}"}, **files),
+            step("results", "true ${{ item.output }}", needs="files", foreach="${{ steps.files.results }}"),
+            step("earlier", "true ${{ steps.files.item.output }}", items_of="files"),
+            step("template", "cat ${{ item }}; true ${{ item.path }}", **files),
             step("variable", 'true "$HIVE_ITEM"', **files),
             step("listed", cache={"vary": ["HIVE_ITEM"]}, **files),
             step("whole", "ls $HIVE_INPUTS_DIR", **files),
@@ -111,7 +119,7 @@ def test_items_that_read_all_their_inputs_cover_the_step_that_lists_them(rig: Ri
         return run_steps(
             rig,
             {"name": "numbers", "argv": ["echo", items]},
-            {"name": "settings", "run": "echo 1"},
+            cached("settings", "echo 1"),
             step("all", "grep -r . $HIVE_INPUTS_DIR", **listed),
             step("both", "cat $HIVE_INPUTS_DIR/settings; grep -r . $HIVE_INPUTS_DIR", **listed),
             step("computed", "echo settings; n=num; cat $HIVE_INPUTS_DIR/${n}bers", **listed),
@@ -130,7 +138,7 @@ def test_a_name_that_the_command_can_extend_counts_as_the_listing_step(rig: Rig)
         return run_steps(
             rig,
             {"name": "numbers", "argv": ["echo", items]},
-            {"name": "num", "run": "echo 1"},
+            cached("num", "echo 1"),
             step("glob", 'cat "$HIVE_INPUTS_DIR/num"*', **listed),
             step("suffix", 'x=bers; cat "$HIVE_INPUTS_DIR/num"$x', **listed),
             step("variable", "f=$HIVE_INPUTS_DIR/num; cat ${f}bers", **listed),
@@ -143,7 +151,7 @@ def test_a_name_that_the_command_can_extend_counts_as_the_listing_step(rig: Rig)
 @pytest.mark.long
 def test_an_item_covers_the_key_of_its_own_earlier_item(rig: Rig) -> None:
     def run(changed: str) -> list[str]:
-        load = {"name": "load", "foreach": ["a", "b"], "run": "true ${{ item == '" + changed + "' }}"}
+        load = cached("load", "true ${{ item }} ${{ item == '" + changed + "' }}", foreach=["a", "b"])
         return run_steps(rig, load, step("use", "echo $HIVE_ITEM >> $RUNS", items_of="load"))
 
     run("none")
@@ -153,9 +161,9 @@ def test_an_item_covers_the_key_of_its_own_earlier_item(rig: Rig) -> None:
 @pytest.mark.long
 def test_a_step_behind_reused_needs_has_the_key_of_a_fresh_plan(rig: Rig) -> None:
     steps = [
-        {"name": "one", "run": "true"},
-        {"name": "many", "foreach": [1, 2], "run": "true"},
-        {"name": "inner", "plan": {"steps": [{"name": "work", "run": "true"}]}},
+        cached("one", "true 1"),
+        cached("many", foreach=[1, 2]),
+        {"name": "inner", "plan": {"steps": [cached("work", "true 2")]}},
         step("last", "true ${{ params.n }}", needs=["one", "many", "inner"]),
     ]
     text = "params: {n: 1}\nsteps: " + json.dumps(steps)
@@ -193,7 +201,8 @@ def test_of_many_equal_items_one_runs_and_the_status_counts_the_rest(rig: Rig) -
 
 @pytest.mark.long
 def test_a_rerun_warns_that_the_cache_cannot_see_the_new_work_of_a_step_without_outputs(rig: Rig) -> None:
-    steps = [step("fetch"), step("use", "touch o", needs="fetch", outputs={"o": "o"}), step("last", needs="use")]
+    use = step("use", "touch o", needs="fetch", foreach="${{ steps.fetch.json }}", outputs={"o": "o"})
+    steps = [step("fetch", "echo [1]"), use, step("last", needs="use")]
     plan, _ = rig.run("steps: " + json.dumps(steps))
     command = ["plan", "rerun", plan, "--dry-run", "--from", "fetch"]
     assert 'step "use" can still hit the cache' in rig.try_ctl(*command).stderr

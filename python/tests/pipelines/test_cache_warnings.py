@@ -5,14 +5,16 @@ from pathlib import Path
 
 from cluster import Cluster
 from file_rig import Rig
+from guarded_plans import new_plan
+from unprefixed import task
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import PlanBuilder, Worker, task
+from hive_orchestration import Worker
 from hive_orchestration.testing import Server
 
 
 def plan_of(*steps: dict[str, object]) -> str:
-    return "edition: 2027\nsteps: " + json.dumps(steps)
+    return "steps: " + json.dumps(steps)
 
 
 def causes(rig: Rig, plan: str) -> list[tuple[str, str]]:
@@ -137,7 +139,7 @@ def test_an_array_warns_if_its_worker_has_other_code(hive_server: Server, tmp_pa
 
     rig = Rig([hive_server], tmp_path)
     for deployed, items, expected in [(old, [1], []), (new, [1, 2, 3], [("deployed", "other_code")])]:
-        plan = PlanBuilder("mixed")
+        plan = new_plan("mixed")
         plan.call(old.with_options(items=items))
         with Worker(tasks=[deployed]):
             created = plan.submit()

@@ -4,7 +4,6 @@ import pytest
 from file_rig import Rig
 
 HEAD = """
-edition: 2027
 params:
   data: {type: external, default: data.fa}
   rows: {type: list, columns: {id: string, reads: external, spare: external}}
@@ -28,25 +27,23 @@ def _inputs(rig: Rig) -> None:
     rig.write("sheet.csv", "id,reads,spare\nA,a.fq,spare\nB,b.fq,spare\n")
 
 
-def ran(rig: Rig, steps: str, head: str = HEAD) -> list[str]:
+def ran(rig: Rig, steps: str) -> list[str]:
     """What a plan that completes has written to $RUNS."""
-    rig.ctl("plan", "submit", "--wait", rig.write_plan(head + steps), "-p", "rows=@sheet.csv")
+    rig.ctl("plan", "submit", "--wait", rig.write_plan(HEAD + steps), "-p", "rows=@sheet.csv")
     return rig.runs()
 
 
-@pytest.mark.parametrize("mode", ["edition: 2027", pytest.param("strict: true", marks=pytest.mark.long)])
-def test_equal_outputs_stop_the_reruns_unless_an_input_has_changed(rig: Rig, mode: str) -> None:
-    head = HEAD.replace("edition: 2027", mode)
+def test_equal_outputs_stop_the_reruns_unless_an_input_has_changed(rig: Rig) -> None:
     steps = """
       - {name: list, run: "echo list >> $RUNS; echo ${{ params.data }} > l; : EDIT", outputs: {l: l}}
       - {name: free, run: "echo free >> $RUNS; echo after > o; : EDIT", outputs: {o: o}}
       - {name: read, needs: list, files: {l: "${{ steps.list.files.l }}"}, run: "xargs cat < l >> $RUNS", cache: true}
       - {name: after, needs: free, files: {o: "${{ steps.free.files.o }}"}, run: "cat o >> $RUNS", cache: true}
     """
-    assert ran(rig, steps, head) == ["after", "data.fa", "free", "list"]
-    assert ran(rig, steps.replace("EDIT", "edited"), head) == ["free", "list"]
+    assert ran(rig, steps) == ["after", "data.fa", "free", "list"]
+    assert ran(rig, steps.replace("EDIT", "edited")) == ["free", "list"]
     rig.write("data.fa", "new\n")
-    assert ran(rig, steps, head) == ["list", "new"]
+    assert ran(rig, steps) == ["list", "new"]
 
 
 def test_items_and_sub_plans_receive_inputs_from_the_steps_that_they_read(rig: Rig) -> None:
@@ -153,8 +150,7 @@ def test_reruns_of_a_sub_plan_do_not_trust_the_inputs_that_were_carried_into_it(
         assert rig.runs() == [content]
 
 
-@pytest.mark.parametrize("edition", [2027, 2028])
-def test_a_step_of_a_sub_plan_receives_what_stands_behind_its_parameters(rig: Rig, edition: int) -> None:
+def test_a_step_of_a_sub_plan_receives_what_stands_behind_its_parameters(rig: Rig) -> None:
     steps = """
 - {name: sum, run: "echo ${{ params.data }} > l", outputs: {l: l}, cache: true}
 - name: outer
@@ -173,14 +169,12 @@ def test_a_step_of_a_sub_plan_receives_what_stands_behind_its_parameters(rig: Ri
             - {name: far, cache: true, run: "xargs cat < ${{ params.far }} >> $RUNS; : far"}
             - {name: other, cache: true, run: "echo other >> $RUNS; : ${{ params.other }}"}
 """
-    head = HEAD.replace("2027", str(edition))
-    assert ran(rig, steps, head) == ["data.fa"] * 3 + ["free", "other"]
+    assert ran(rig, steps) == ["data.fa"] * 3 + ["free", "other"]
     rig.write("data.fa", "changed\n")
-    assert ran(rig, steps, head) == ["changed"] * 3 + (["free", "other"] if edition == 2027 else [])
+    assert ran(rig, steps) == ["changed"] * 3
 
 
-@pytest.mark.parametrize("edition", [2027, 2028])
-def test_an_edited_path_reaches_only_the_steps_of_a_sub_plan_that_read_it(rig: Rig, edition: int) -> None:
+def test_an_edited_path_reaches_only_the_steps_of_a_sub_plan_that_read_it(rig: Rig) -> None:
     steps = """
 - name: outer
   foreach: [text]
@@ -198,14 +192,12 @@ def test_an_edited_path_reaches_only_the_steps_of_a_sub_plan_that_read_it(rig: R
             - {name: far, cache: true, run: "cat ${{ params.far }}.fa >> $RUNS; : far"}
             - {name: other, cache: true, run: "echo other >> $RUNS; : ${{ params.other }}"}
 """
-    head = HEAD.replace("2027", str(edition))
-    assert ran(rig, steps, head) == ["data.fa"] * 4 + ["free", "other"]
+    assert ran(rig, steps) == ["data.fa"] * 4 + ["free", "other"]
     rig.write("data.fa", "changed\n")
-    assert ran(rig, steps, head) == ["changed"] * 4 + (["free", "other"] if edition == 2027 else [])
+    assert ran(rig, steps) == ["changed"] * 4
 
 
-@pytest.mark.parametrize("edition", [2027, 2028])
-def test_item_files_bring_only_the_inputs_of_the_items_that_they_name(rig: Rig, edition: int) -> None:
+def test_item_files_bring_only_the_inputs_of_the_items_that_they_name(rig: Rig) -> None:
     steps = """
 - {name: one, needs: each, cache: true, run: "xargs cat < ${{ steps.each.item_files['A'].l }} >> $RUNS; :"}
 - {name: two, needs: each, cache: true, run: "xargs cat < ${{ steps.each.item_files['B'].l }} >> $RUNS; :"}
@@ -216,10 +208,9 @@ def test_item_files_bring_only_the_inputs_of_the_items_that_they_name(rig: Rig, 
   params: {l: "${{ steps.each.item_files[item].l }}"}
   plan: {steps: [{name: s, cache: true, run: "cat $(<${{ params.l }}) >> $RUNS"}]}
 """
-    head = HEAD.replace("2027", str(edition))
-    assert ran(rig, EACH + steps, head) == ["a.fq"] * 3 + ["b.fq"] * 3
+    assert ran(rig, EACH + steps) == ["a.fq"] * 3 + ["b.fq"] * 3
     rig.write("b.fq", "changed\n")
-    assert ran(rig, EACH + steps, head) == ["changed"] * 3
+    assert ran(rig, EACH + steps) == ["changed"] * 3
 
 
 def test_taking_the_fingerprints_of_a_sub_plan_is_no_run(rig: Rig) -> None:
@@ -231,8 +222,7 @@ def test_taking_the_fingerprints_of_a_sub_plan_is_no_run(rig: Rig) -> None:
   plan: {params: {own: {type: external}}, steps: [{name: s, cache: true, run: "cat ${{ params.own }}"}]}
 - {name: after, needs: sub, cache: true, run: "echo ${{ steps.sub.json.s }} >> $RUNS"}
 """.replace("DIR", str(rig.folder))
-    head = HEAD.replace("2027", "2028")
     for content in ("old", "new"):
         rig.write("own", content)
-        assert ran(rig, steps, head) == [content]
-        assert ran(rig, steps, head) == []
+        assert ran(rig, steps) == [content]
+        assert ran(rig, steps) == []

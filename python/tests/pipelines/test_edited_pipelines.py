@@ -17,12 +17,9 @@ from waiting_for import SECONDS
 FIRST_SEED = int(os.environ.get("HIVE_PROPERTY_SEED", "1"))
 SEEDS = range(FIRST_SEED, FIRST_SEED + int(os.environ.get("HIVE_PROPERTY_SEQUENCES", "2")))
 KINDS = {
-    "released": Pipeline,
-    "external": functools.partial(SheetPipeline, edition=None, is_external=True),
-    "2027": functools.partial(SheetPipeline, edition=2027, is_external=False),
-    "2027-external": functools.partial(SheetPipeline, edition=2027, is_external=True),
-    "2028": functools.partial(SheetPipeline, edition=2028, is_external=False),
-    "2028-external": functools.partial(SheetPipeline, edition=2028, is_external=True),
+    "list": Pipeline,
+    "sheet": functools.partial(SheetPipeline, is_external=False),
+    "external": functools.partial(SheetPipeline, is_external=True),
 }
 
 
@@ -36,7 +33,7 @@ class History:
 
     def _command(self, pipeline):
         document = pipeline.document(self.rig.folder / self.name, is_cached=self.is_cached)
-        path = self.rig.write(f"{self.name}.yaml", json.dumps(document, indent=1))
+        path = self.rig.write_plan(json.dumps(document, indent=1), f"{self.name}.yaml")
         start = ["rerun", self.plan, "--failed", "--file"] if self.is_rerun and self.plan else ["submit"]
         return ["plan", *start, path, *(f"--param={name}={value}" for name, value in pipeline.arguments().items())]
 
@@ -122,7 +119,7 @@ def find_exact_faults(pipeline, edit, fresh, cache):
 
 @pytest.mark.parametrize("seed", SEEDS)
 @pytest.mark.long
-def test_edition_2028_runs_exactly_what_an_edit_reaches(rig, seed):
+def test_the_cache_runs_exactly_what_an_edit_reaches(rig, seed):
     pipeline = GuardedPipeline(seed, rig.folder)
     fresh, cache = History(rig, "fresh"), History(rig, "cache", is_cached=True)
     cache.run(pipeline)

@@ -6,13 +6,13 @@ from contextlib import closing
 
 import pytest
 from file_rig import Rig
+from unprefixed import new_app
 from waiting_for import eventually
 
-from hive_orchestration import Client, Worker
+from hive_orchestration import Client
 from hive_orchestration.errors import HiveError
 
 SHEET = """
-edition: 2027
 failure_policy: continue
 params:
   samples: {type: list, columns: {id: string, reads: external, spare: {type: external, optional: true}}}
@@ -23,13 +23,13 @@ steps:
     run: echo ${{ item.id }} >> "$RUNS"; wc -c < ${{ item.reads }}
     cache: true
 """
-ONE = "edition: 2027\nparams: {data: {type: external, default: data}}\nsteps:\n"
+ONE = "params: {data: {type: external, default: data}}\nsteps:\n"
 READ = ONE + """- {name: read, run: 'echo read >> "$RUNS"; ls ${{ params.data }}', cache: true}\n"""
 
 
 def ran(rig: Rig, text: str, *arguments: str) -> list[str]:
     """What a plan that completes has written to $RUNS."""
-    rig.ctl("plan", "submit", "--wait", rig.write_plan(text), *arguments)
+    rig.submit(text, "--wait", *arguments)
     return rig.runs()
 
 
@@ -100,7 +100,6 @@ def test_a_fingerprint_of_the_content_ignores_the_time(rig):
 
 def test_edited_paths_links_and_manifests_never_give_stale_results(rig):
     text = """
-        edition: 2027
         params: {ref: {type: external, default: db/ref.fa}}
         defaults: {cache: true}
         steps:
@@ -125,7 +124,6 @@ def test_edited_paths_links_and_manifests_never_give_stale_results(rig):
 
 def test_a_manifest_covers_inputs_that_only_sub_plans_declare(rig):
     text = """
-        edition: 2027
         defaults: {cache: true}
         steps:
           - name: sub
@@ -177,7 +175,6 @@ def test_items_and_results_cannot_hide_an_input_behind_an_edited_path(rig):
 @pytest.mark.long
 def test_a_changed_lane_runs_only_its_sample_and_the_join(rig):
     text = """
-        edition: 2027
         params: {rows: {type: list, columns: {id: string, reads: external}}}
         defaults: {cache: true}
         steps:
@@ -205,17 +202,17 @@ def test_a_function_gets_the_path_and_can_pass_it_on(rig):
         defaults: {cache: true}
         steps:
           - {name: list, type: listed, payload: {path: "${{ params.data }}"}}
-          - {name: read, needs: list, foreach: "${{ steps.list.json }}", run: 'cat "$HIVE_ITEM" >> $RUNS'}
+          - {name: read, needs: list, foreach: "${{ steps.list.json }}", run: 'cat "$HIVE_ITEM" >> $RUNS', cache: true}
     """
     seen = []
-    worker = Worker(url=rig.nodes[0].url)
+    app = new_app(url=rig.nodes[0].url)
 
-    @worker.task
+    @app.task(prefix=False)
     def listed(path: str) -> list[str]:
         seen.append(path)
         return [path]
 
-    with worker:
+    with app:
         for content in ("old", "newer"):
             path = rig.write("größe", content)
             assert ran(rig, text, "-p", "data=größe") == [content]
@@ -233,7 +230,7 @@ def test_a_command_fails_if_its_input_changed_and_is_not_cached_if_a_folder_grew
     assert "has changed since the plan began" in rig.run(touch.replace("TIME", "1"))[1]["read"]["reason_text"]
     assert rig.totals().get("cache_entries", 0) == 0
     ran(rig, touch.replace("TIME", "2").replace("external,", "external, fingerprint: content,"))
-    assert rig.totals()["cache_entries"] == 1
+    assert rig.totals().get("cache_entries", 0) == 0
 
 
 def test_no_hit_follows_an_uncached_command_whose_input_changed(rig):
@@ -276,7 +273,7 @@ def test_a_compressed_file_covers_its_sidecars_even_a_declared_index(rig):
 def test_a_step_can_write_an_index_beside_an_input_or_its_link(rig):
     rig.write("data", "1")
     text = READ.replace("ls ${{ params.data }}", "echo index > ${{ params.data }}.fai")
-    assert [ran(rig, text) for _ in range(3)] == [["read"], ["read"], []]
+    assert [ran(rig, text) for _ in range(3)] == [["read"]] * 3, "a step that writes a sidecar is not cached"
     plan, _ = rig.run(ONE + "- {name: s, files: {d/ref: {external: data}}, run: cp d/ref d/index, outputs: {d: d}}")
     rig.ctl("file", "get", f"{plan}/s/d", "got")
     assert [path.name for path in (rig.folder / "got").iterdir()] == ["index"]
@@ -350,7 +347,7 @@ def test_schedules_and_definitions_take_fingerprints_for_each_run(rig):
 
 
 def test_a_sub_plan_takes_the_fingerprint_of_a_computed_path(rig):
-    rig.write("inner.yaml", READ)
+    rig.write_plan(READ, "inner.yaml")
     text = """steps: [{name: sub, plan: inner.yaml, params: {data: "${{ 'FOLDER' + '/found' }}"}}]"""
     text = text.replace("FOLDER", str(rig.folder))
     rig.write("found", "1")
@@ -407,15 +404,15 @@ def test_a_path_as_text_gets_a_warning(rig):
     path = rig.write("a", "1")
     rig.write("sheet.csv", f"id,reads,unused\nA,{path},{path}\n")
     as_text = SHEET.replace("reads: external", "reads: string")
-    for text, count in [(as_text, 1), (SHEET, 0), (as_text.replace("edition: 2027", "strict: true"), 1)]:
+    for text, count in [(as_text, 1), (SHEET, 0)]:
         submitted = rig.try_submit(text, "-p", "samples=@sheet.csv")
         assert submitted.stderr.count("as text, so the cache does not notice") == count
     warning = rig.try_submit(READ.replace("external", "string"), "-p", f"data={rig.folder}", "--wait").stderr
     assert "if the plan writes there, set `cache: false`" in warning
     rig.write("data", "1")
-    rig.write("data_2", "1")
-    ended = rig.try_submit(READ.replace("}}'", "}} ${{ params.data }}_2'"), "--wait")
-    assert f"does not notice changes to {rig.folder}/data_2;" in ended.stderr
+    rig.write("data_2.csv", "1")
+    ended = rig.try_submit(READ.replace("}}'", "}} ${{ params.data }}_2.csv'"), "--wait")
+    assert f"does not notice changes to {rig.folder}/data_2.csv;" in ended.stderr
 
 
 def test_hivectl_warns_of_the_paths_that_a_worker_misses(rig: Rig) -> None:
@@ -450,7 +447,7 @@ def test_mistakes_are_named(rig):
 def test_a_sub_plan_that_is_created_in_parts_keeps_its_order(rig):
     chain = "".join(f"- {{name: s{i + 1}, needs: s{i}}}\n" for i in range(1100))
     last = "- {name: last, needs: s1100, run: 'cat ${{ params.data }} >> $RUNS'}"
-    rig.write("inner.yaml", ONE + "- {name: s0}\n" + chain + last)
+    rig.write_plan(ONE + "- {name: s0}\n" + chain + last, "inner.yaml")
     _, steps = rig.run(f"steps: [{{name: sub, plan: inner.yaml, params: {{data: {rig.write('found', 'read')}}}}}]")
     inner = rig.steps(steps["sub"]["sub_plan_id"])
     assert (inner["s1"]["needs"], inner["last"]["needs"], rig.runs()) == (["s0"], ["s1100"], ["read"])

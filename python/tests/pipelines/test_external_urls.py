@@ -17,7 +17,6 @@ from test_external_inputs import ran
 from waiting_for import eventually
 
 PLAN = """
-edition: 2027
 params: {url: {type: external}}
 steps: [{name: read, run: 'echo read >> "$RUNS"; echo ${{ params.url }}', cache: true}]
 """
@@ -71,29 +70,28 @@ def test_https_follows_redirects_but_not_to_http(bare_rig, site):
     rig.start_worker()
     with Site(tls) as secure:
         url = f"{secure.url}/latest"
-        for target, is_new in [("/a?signature=1", True), ("/a?signature=2", False), ("/b", True)]:
-            secure.pages.update({target: secure.pages["/a"], "/latest": (302, b"", {"Location": target})})
+        for target, is_new in [("/a", True), ("/a", False), ("/b", True)]:
+            secure.pages.update({target: secure.pages["/a"], "/latest": (301, b"", {"Location": target})})
             assert runs(rig, url) == is_new
         assert {method for method, _ in secure.requests} == {"HEAD"}
-        secure.pages["/latest"] = (302, b"", {"Location": f"{site.url}/a"})
-        assert "Protocol" in failure(rig, url)
+        secure.pages["/latest"] = (301, b"", {"Location": f"{site.url}/a"})
+        assert "less secure protocol" in check_log(rig, rig.run(PLAN, "-p", f"url={url}")[1])
     assert site.requests == []
 
 
 @pytest.mark.long
 def test_a_server_that_refuses_head(rig, site):
     site.refuses_head = True
-    for headers in ({"ETag": '"1"'}, {"ETag": '"2"'}, {"Last-Modified": "Fri, 01 Jan 2027 00:00:00 GMT"}):
+    for headers in ({"ETag": '"1"'}, {"ETag": '"2"'}, {"Last-Modified": "Fri, 01 Jan 2021 00:00:00 GMT"}):
         site.pages["/a"] = (200, b"1", headers)
         assert [runs(rig, f"{site.url}/a") for _ in range(2)] == [True, False]
-    assert "status 404" in failure(rig, f"{site.url}/b")
+    assert "status 404" in check_log(rig, rig.run(PLAN, "-p", f"url={site.url}/b")[1])
 
 
 def test_files_declares_a_url_that_the_command_names(rig, site):
     url = f"{site.url}/a"
     rig.write("shared/a", "")
     text = f"""
-        edition: 2027
         steps:
           - {{name: own, cache: true, files: [{{external: "{url}"}}], run: "echo own $(ls) >> $RUNS; echo {url}"}}
           - name: shared
@@ -117,7 +115,7 @@ def test_a_url_with_only_a_weak_etag_is_cached_only_by_its_content(rig, site):
     plan, _ = rig.run(PLAN, "-p", f"url={url}")
     assert (rig.runs(), rig.totals().get("cache_entries", 0)) == (["read"], 0)
     assert f"no fingerprint from {url}" in rig.explain(plan, "read")
-    assert f"an input has no fingerprint: {url}\n" in rig.try_ctl("plan", "status", plan).stderr
+    assert f"an input has no fingerprint: {url}: it has no strong ETag" in rig.try_ctl("plan", "status", plan).stderr
     by_content = PLAN.replace("external", "external, fingerprint: content")
     for content, is_new in [(b"1", True), (b"1", False), (b"2", True)]:
         site.pages["/a"] = (200, content + bytes(200_000), {})
@@ -182,7 +180,6 @@ def test_the_check_survives_its_worker_and_the_leader(tmp_path, site):
         rig.check_tables()
 
 
-EDITIONS = pytest.mark.parametrize("edition", ["2027", "2028"])
 BY_CONTENT = PLAN.replace("external", "external, fingerprint: content")
 
 
@@ -213,11 +210,11 @@ def has_run(rig: Rig) -> bool:
 def test_a_url_that_needs_credentials_is_used_but_not_cached(rig: Rig, site: Site) -> None:
     page = (200, b"Sign in", {"ETag": '"page"', "Content-Type": "text/HTML; charset=utf-8"})
     site.pages.update({"/login?next=a": page, "/v2/report": page, "/401": (401, b"", {}), "/403": (403, b"", {})})
-    site.pages["/hidden"] = (302, b"", {"Location": "/login?next=a"})
+    site.pages["/hidden"] = (301, b"", {"Location": "/login?next=a"})
     for name, why, text in [
         ("hidden", "may be a sign-on page", PLAN),
         ("hidden", "may be a sign-on page", BY_CONTENT),
-        ("401", "status 401", PLAN.replace("2027", "2028")),
+        ("401", "status 401", PLAN),
         ("403", "status 403", BY_CONTENT),
     ]:
         plan, steps = rig.run(text, "-p", f"url={site.url}/{name}")
@@ -225,18 +222,15 @@ def test_a_url_that_needs_credentials_is_used_but_not_cached(rig: Rig, site: Sit
         assert why in rig.try_ctl("task", "logs", steps["hive.inputs"]["task_id"]).stderr
         assert "an input has no fingerprint" in rig.try_ctl("plan", "status", plan).stderr
     for name, target in [("report", "/v2/report"), ("latest", "/a")]:
-        site.pages[f"/{name}"] = (302, b"", {"Location": target})
+        site.pages[f"/{name}"] = (301, b"", {"Location": target})
         assert outcome(rig, PLAN, f"{site.url}/{name}") == ("completed", 1)
-
-
-GUARDED = PLAN.replace("2027", "2028")
 
 
 def check_log(rig: Rig, steps: dict) -> str:
     return rig.try_ctl("task", "logs", steps["hive.inputs"]["task_id"]).stderr
 
 
-@pytest.mark.parametrize("text", [GUARDED, BY_CONTENT.replace("2027", "2028")], ids=["metadata", "content"])
+@pytest.mark.parametrize("text", [PLAN, BY_CONTENT], ids=["metadata", "content"])
 def test_a_url_that_does_not_answer_for_itself_is_used_but_not_cached(rig: Rig, site: Site, text: str) -> None:
     site.pages["/latest"] = (302, b"", {"Location": "/a"})
     site.pages["/loop"] = (302, b"", {"Location": "/loop"})
@@ -259,50 +253,49 @@ def test_a_permanent_redirect_counts_with_its_whole_target(rig: Rig, site: Site,
     site.pages["/old"] = (301, b"", {"Location": "/new"})
     for target, is_new in [("/a?v=1", True), ("/a?v=1", False), ("/a?v=2", True), ("/b?v=2", True)]:
         site.pages.update({"/new": (308, b"", {"Location": target}), target: (200, b"1", validator)})
-        assert runs(rig, f"{site.url}/old", GUARDED) == is_new
+        assert runs(rig, f"{site.url}/old") == is_new
     site.pages["/b?v=2"] = (200, b"2", {name: value.replace("1", "2") for name, value in validator.items()})
-    assert runs(rig, f"{site.url}/old", GUARDED)
+    assert runs(rig, f"{site.url}/old")
 
 
 def test_only_a_strong_validator_is_trusted(rig: Rig, site: Site) -> None:
     url = f"{site.url}/a"
     for year, is_new in [(2020, True), (2020, False), (2021, True)]:
         site.pages["/a"] = (200, b"1", {"ETag": '""', "Last-Modified": f"Wed, 01 Jan {year} 00:00:00 GMT"})
-        assert runs(rig, url, GUARDED) == is_new
-    assert "the cache may miss a change" in check_log(rig, rig.run(PLAN, "-p", f"url={url}")[1])
-    rig.runs()
+        assert runs(rig, url) == is_new
 
     def script(_path: str) -> Answer:
         return 200, b"1", {"Last-Modified": formatdate(time.time() + has_run(rig), usegmt=True)}
 
     with Scripted(script) as server:
-        assert outcome(rig, GUARDED, server.url) == ("completed", 0)
-        assert outcome(rig, BY_CONTENT.replace("2027", "2028"), server.url) == ("completed", 1)
+        assert outcome(rig, PLAN, server.url) == ("completed", 0)
+        assert outcome(rig, BY_CONTENT, server.url) == ("completed", 1)
 
 
 def test_a_url_without_validators_is_compared_by_content_after_its_step(rig: Rig) -> None:
     with Scripted(lambda _path: (200, b"2" if has_run(rig) else b"1", {})) as server:
-        assert outcome(rig, BY_CONTENT.replace("2027", "2028"), server.url) == ("failed", 0)
+        assert outcome(rig, BY_CONTENT, server.url) == ("failed", 0)
 
 
 def test_a_url_does_not_vouch_for_a_longer_one(rig: Rig, site: Site) -> None:
     url = f"{site.url}/a"
     site.pages["/a/e.csv"] = site.pages["/a"]
-    longer = GUARDED.replace("url }}", "url }}/e.csv")
+    longer = PLAN.replace("url }}", "url }}/e.csv")
     plan, _ = rig.run(longer, "-p", f"url={url}")
     assert (rig.runs(), rig.totals().get("cache_entries", 0)) == (["read"], 0)
     assert f"an input has no fingerprint: {url}/e.csv\n" in rig.try_ctl("plan", "status", plan).stderr
     declared = longer.replace("params: {", f"params: {{whole: {{type: external, default: '{url}/e.csv'}}, ")
     assert outcome(rig, declared, url) == ("completed", 1)
-    items = GUARDED.replace("name: read,", "name: read, foreach: '${{ [params.url] }}',")
+    items = PLAN.replace("name: read,", "name: read, foreach: '${{ [params.url] }}',")
     assert outcome(rig, items.replace("echo ${{ params.url }}", "echo ${{ item }}"), url) == ("completed", 1)
 
 
 def test_messages_hide_the_password_and_query_of_a_url(rig: Rig, site: Site) -> None:
     url, shown = (site.url.replace("//", f"//{user}@") for user in ("bob:SECRET", "***"))
-    plan, steps = rig.run(GUARDED, "-p", f"url={url}/b?sig=SECRET")
+    plan, steps = rig.run(PLAN, "-p", f"url={url}/b?sig=SECRET")
     assert f"no fingerprint from {shown}/b?***" in rig.explain(plan, "read")  # which also prints the command
     messages = [check_log(rig, steps), rig.try_ctl("plan", "status", plan).stderr]
+    site.pages["/b?sig=SECRET"] = (503, b"", {"Retry-After": "3600"})
     for message in [*messages, failure(rig, f"{url}/b?sig=SECRET")]:
         assert f"{shown}/b?***" in message
         assert "SECRET" not in message
@@ -311,21 +304,19 @@ def test_messages_hide_the_password_and_query_of_a_url(rig: Rig, site: Site) -> 
 @pytest.mark.long
 def test_the_check_outlasts_more_than_the_default_attempts(rig: Rig, site: Site) -> None:
     site.pages["/a"] = (503, b"", {"Retry-After": "1"})
-    plan = rig.submit(GUARDED, "-p", f"url={site.url}/a")
+    plan = rig.submit(PLAN, "-p", f"url={site.url}/a")
     eventually(lambda: site.requests.count(("HEAD", "/a")) > 3 * 4, "three attempts have failed")
     site.pages["/a"] = (200, b"1", {"ETag": '"1"'})
     steps = rig.wait(plan)
     assert (steps["hive.inputs"]["attempt"] > 3, steps["read"]["state"]) == (True, "completed")
 
 
-@EDITIONS
-def test_only_a_new_etag_or_time_of_a_url_fails_its_step(rig: Rig, edition: str) -> None:
+def test_only_a_new_etag_or_time_of_a_url_fails_its_step(rig: Rig) -> None:
     strong, monday = {"ETag": '"1"'}, {"Last-Modified": "Mon, 04 Jan 2021 00:00:00 GMT"}
     tuesday = {"Last-Modified": "Tue, 05 Jan 2021 00:00:00 GMT"}
-    intact = ("completed", 1 if edition == "2028" else 0)
     cases: dict[str, tuple[Answer, Answer, tuple[str, int]]] = {
         "/mirror": ((200, b"1", strong), (302, b"", {"Location": "/other/mirror"}), ("completed", 0)),
-        "/length": ((200, b"", strong), (200, b"1", strong), intact),
+        "/length": ((200, b"", strong), (200, b"1", strong), ("completed", 1)),
         "/dated": ((200, b"", monday), (200, b"1", monday), ("completed", 0)),
         "/etag": ((200, b"1", strong), (200, b"1", {"ETag": '"2"'}), ("failed", 0)),
         "/now": ((200, b"1", monday), (200, b"1", {"Last-Modified": formatdate(usegmt=True)}), ("failed", 0)),
@@ -339,7 +330,7 @@ def test_only_a_new_etag_or_time_of_a_url_fails_its_step(rig: Rig, edition: str)
 
     with Scripted(script) as server:
         for path, (_, _, expected) in cases.items():
-            assert outcome(rig, PLAN.replace("2027", edition), server.url + path) == expected, path
+            assert outcome(rig, PLAN, server.url + path) == expected, path
 
 
 def test_the_worker_waits_as_long_as_a_server_asks(rig: Rig) -> None:
@@ -355,17 +346,9 @@ def test_the_worker_waits_as_long_as_a_server_asks(rig: Rig) -> None:
         _, steps = rig.run(PLAN, "-p", f"url={server.url}/a")
         assert (steps["hive.inputs"]["attempt"], rig.runs()) == (1, ["read"])
         assert times[1] - times[0] >= 1
-        assert "and asks to wait 3" in failure(rig, f"{server.url}/closed", GUARDED)
+        assert "and asks to wait 3" in failure(rig, f"{server.url}/closed")
         assert server.requests.count(("HEAD", "/closed")) == 1
         assert ("GET", "/closed") not in server.requests
-
-
-def test_edition_2027_keeps_its_backoff_after_a_long_retry_after(rig: Rig, site: Site) -> None:
-    site.pages["/a"] = (503, b"", {"Retry-After": "3600"})
-    plan = rig.submit(PLAN, "-p", f"url={site.url}/a")
-    eventually(lambda: "cannot read" in rig.explain(plan, "hive.inputs"), "the check has failed")
-    site.pages["/a"] = (200, b"1", {"ETag": '"1"'})
-    assert rig.wait(plan)["read"]["state"] == "completed"
 
 
 def test_a_cancel_ends_the_wait_that_a_server_has_asked_for(rig: Rig, site: Site) -> None:
@@ -392,8 +375,7 @@ def listing(objects: dict[str, tuple[str, int]]) -> Answer:
     return 200, f"<ListBucketResult>{contents}</ListBucketResult>".encode(), {}
 
 
-@EDITIONS
-def test_a_prefix_that_has_only_gained_objects_does_not_fail_its_step(bare_rig: Rig, edition: str) -> None:
+def test_a_prefix_that_has_only_gained_objects_does_not_fail_its_step(bare_rig: Rig) -> None:
     rig, first = bare_rig, {"b": ("1", 1), "d": ("1", 3)}
     cases = {
         "same": (first, ("completed", 1)),
@@ -401,12 +383,12 @@ def test_a_prefix_that_has_only_gained_objects_does_not_fail_its_step(bare_rig: 
         "slow": ({**first, "e": ("1", 2)}, ("completed", 0)),
         "overwritten": ({**first, "d": ("2", 4)}, ("failed", 0)),
         "lost": ({"b": first["b"]}, ("failed", 0)),
-        "rewritten": ({**first, "d": ("1", 4)}, ("completed", 1 if edition == "2027" else 0)),
+        "rewritten": ({**first, "d": ("1", 4)}, ("completed", 0)),
     }
     with Scripted(lambda path: listing(cases[path[1:].partition("?")[0]][0] if has_run(rig) else first)) as server:
         start_s3_worker(rig, server)
         for bucket, (_, expected) in cases.items():
-            assert outcome(rig, PLAN.replace("2027", edition), f"s3://{bucket}/") == expected, bucket
+            assert outcome(rig, PLAN, f"s3://{bucket}/") == expected, bucket
 
 
 ARRAY = PLAN.replace("name: read,", "name: read, array: 1-8,").replace("echo read", "echo ${{ item }}")
@@ -422,7 +404,7 @@ def test_the_items_of_an_array_share_a_listing(bare_rig: Rig, gained: dict[str, 
 
 
 def test_items_that_missed_a_change_of_their_prefix_are_not_reused_once_it_is_undone(bare_rig: Rig) -> None:
-    rig, text, undone = bare_rig, ARRAY.replace("2027", "2028"), []
+    rig, undone = bare_rig, []
 
     def script(_path: str) -> Answer:
         done = (rig.folder / "runs").read_text().split() if has_run(rig) else []
@@ -430,9 +412,9 @@ def test_items_that_missed_a_change_of_their_prefix_are_not_reused_once_it_is_un
 
     with Scripted(script) as server:
         start_s3_worker(rig, server)
-        assert outcome(rig, text, "s3://hive/db/")[0] == "failed"
+        assert outcome(rig, ARRAY, "s3://hive/db/")[0] == "failed"
         undone.append(True)
-        assert outcome(rig, text, "s3://hive/db/") == ("completed", 8)
+        assert outcome(rig, ARRAY, "s3://hive/db/") == ("completed", 8)
 
 
 def test_items_that_end_during_a_listing_share_the_next_one(bare_rig: Rig) -> None:

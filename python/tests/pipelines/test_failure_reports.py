@@ -3,7 +3,6 @@
 import json
 
 LANES = """
-strict: true
 steps:
   - {name: optional, run: exit 65, allow_failure: true}
   - name: sample
@@ -11,7 +10,6 @@ steps:
     foreach: [S1]
     name_by: ${{ item }}
     plan:
-      strict: true
       steps:
         - name: lane
           foreach: [x, y]
@@ -54,7 +52,6 @@ def test_items_that_dropped_out_of_the_outputs_are_named_also_if_they_are_reused
 
 def test_a_failed_plan_writes_its_other_samples_and_moves_stale_results_aside(rig):
     text = """
-        edition: 2027
         params: {bad: none}
         steps:
           - name: sample

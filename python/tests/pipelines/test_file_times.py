@@ -1,9 +1,10 @@
 """An index is not older than its data."""
 
-from hive_orchestration import Context, Worker, task
+from unprefixed import task
+
+from hive_orchestration import Context, Worker
 
 PLAN = """
-strict: true
 steps:
   - {name: a, run: "echo i > x.bai; seq 500000 > x.bam", outputs: {index: x.bai, both: {glob: "x.*"}}}
   - name: process

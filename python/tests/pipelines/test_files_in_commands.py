@@ -1,4 +1,4 @@
-"""Under the edition, a file in a command is its path, and `files` takes lists."""
+"""A file in a command is its path, and `files` takes lists."""
 
 import json
 import subprocess
@@ -16,19 +16,19 @@ R1 = "params.rows.map(r, r.r1)"
 R2 = "params.rows.map(r, r.r2)"
 
 
-def run_steps(rig: Rig, steps: list[dict[str, Any]], mode: str = "edition: 2027") -> subprocess.CompletedProcess[str]:
+def run_steps(rig: Rig, steps: list[dict[str, Any]]) -> subprocess.CompletedProcess[str]:
     """Both files in the column r1 are named a.fq, and the second row has no r2."""
     for path, content in {"one/a.fq": "1", "one/b.fq": "2", "two/a.fq": "3", ODD_NAME: "odd"}.items():
         rig.write(path, content)
     rig.write("sheet.csv", "r1,r2\none/a.fq,one/b.fq\ntwo/a.fq,\n")
     named = [{"name": f"s{index}", **step} for index, step in enumerate(steps)]
     outputs = ", ".join(f"steps.{step['name']}.output" for step in named)
-    text = f"{mode}{HEAD}steps: {json.dumps(named)}\nresult: '[{outputs}]'"
+    text = f"{HEAD}steps: {json.dumps(named)}\nresult: '[{outputs}]'"
     return rig.try_submit(text, "-p", "rows=@sheet.csv", "-p", f"odd=@{ODD_NAME}", "--wait")
 
 
-def check_outputs(rig: Rig, cases: list[tuple[dict[str, Any], str]], mode: str = "edition: 2027") -> None:
-    ended = run_steps(rig, [step for step, _ in cases], mode)
+def check_outputs(rig: Rig, cases: list[tuple[dict[str, Any], str]]) -> None:
+    ended = run_steps(rig, [step for step, _ in cases])
     assert ended.returncode == 0, ended.stdout + ended.stderr
     assert json.loads(rig.ctl("task", "result", ended.stdout.split()[1])) == [output for _, output in cases]
 
@@ -102,15 +102,8 @@ def test_files_that_cannot_be_placed_fail_the_step(bare_rig: Rig) -> None:
         assert message in ended.stdout
 
 
-def test_a_plan_without_the_edition_gets_json(rig: Rig) -> None:
-    reference = f'{{"$file":"{rig.put("same", b"odd")}","bytes":3}}'
-    check_outputs(rig, [({"run": "echo ${{ params.odd }} ${{ [1, 2] }}"}, f"{reference} [1,2]")], "strict: true")
-    refused = run_steps(rig, [{"run": "true", "files": ["${{ params.odd }}"]}], "strict: true")
-    assert "only in a plan with an edition" in refused.stderr
-
-
 def test_explain_shows_the_arguments_that_the_command_got(rig: Rig) -> None:
     rig.write("a.fq", "read")
-    text = "edition: 2027\nparams: {f: {type: file}}\nsteps: [{name: a, run: 'cat ${{ [params.f, params.f] }}'}]"
+    text = "params: {f: {type: file}}\nsteps: [{name: a, run: 'cat ${{ [params.f, params.f] }}'}]"
     plan, _ = rig.run(text, "-p", "f=@a.fq")
     assert rig.explain(plan, "a").split("->")[-1].count(".hive-files/") == 2

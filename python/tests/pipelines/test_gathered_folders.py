@@ -48,11 +48,11 @@ def test_workers_hivectl_and_http_read_a_folder_with_parts(rig: Rig) -> None:
 
 
 def test_foreach_sees_the_files_and_links_of_all_parts(rig: Rig) -> None:
-    plan, _ = rig.run("""
-        steps:
-          - {name: split, array: 1-2, run: mkdir o; cd o; touch $(seq 9999); ln -s 1 link, outputs: {out: o}}
-        """)
-    folder = "folder=" + json.dumps({"$file": rig.json("file", "list", f"{plan}/split")[0]["$file"]})
+    def folder_with(command: str) -> str:
+        split = {"name": "split", "array": "1-2", "run": f"mkdir o; cd o; touch $(seq 9999); {command}"}
+        plan, _ = rig.run(f"steps: {json.dumps([{**split, 'outputs': {'out': 'o'}}])}")
+        return "folder=" + json.dumps({"$file": rig.json("file", "list", f"{plan}/split")[0]["$file"]})
+
     text = "params: {folder: {type: object}}\nsteps: [{name: each, foreach: '${{ params.folder }}', type: idle}]\n"
-    assert rig.steps(rig.submit(text, "-p", folder))["each"]["items"]["total"] == 19_998
-    assert "0001/link" in rig.try_submit(text + "strict: true", "-p", folder).stderr
+    assert rig.steps(rig.submit(text, "-p", folder_with("true")))["each"]["items"]["total"] == 19_998
+    assert "0001/link" in rig.try_submit(text, "-p", folder_with("ln -s 1 link")).stderr

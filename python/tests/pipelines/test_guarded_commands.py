@@ -1,10 +1,9 @@
-"""What edition 2028 keeps from a command: an external file's original, a null in a path, and a withheld variable."""
+"""What a plan keeps from a command: an external file's original, a null in a path, and a withheld variable."""
 
 import json
 import os
 from typing import Any
 
-import pytest
 from file_rig import Rig
 
 PARAMS = "params: {x: {type: string}, data: {type: external}}"
@@ -12,11 +11,10 @@ DATA = "${{ params.data }}"
 NULL = "${{ params.x }}"
 
 
-def run_steps(rig: Rig, edition: int, steps: list[dict[str, Any]], *arguments: str) -> list[tuple[str, str]]:
+def run_steps(rig: Rig, steps: list[dict[str, Any]], *arguments: str) -> list[tuple[str, str]]:
     """The state of each step, and its log and error."""
     named = [{"name": f"s{index}", "allow_failure": True, **step} for index, step in enumerate(steps)]
-    head = f"edition: {edition}\n" if edition else ""
-    _, ended = rig.run(f"{head}{PARAMS}\nsteps: {json.dumps(named)}", *arguments)
+    _, ended = rig.run(f"{PARAMS}\nsteps: {json.dumps(named)}", *arguments)
     tasks = [ended[step["name"]]["task_id"] for step in named]
     logs = [rig.try_ctl("task", "logs", task) for task in tasks]
     statuses = [rig.read(f"/tasks/{task}")["status"] for task in tasks]
@@ -33,7 +31,6 @@ def test_a_step_changes_only_its_copy_of_an_external_file(rig: Rig) -> None:
     os.utime(original, (1_000_000, 1_000_000))
     plan, _ = rig.run(
         """
-        edition: 2028
         params: {data: {type: external}}
         steps:
           - name: edit
@@ -64,22 +61,9 @@ def test_folders_and_lists_stay_links(rig: Rig) -> None:
         {"files": {"all": {"external": "folder"}}, "run": "test -L all"},
         {"files": [DATA], "run": "true", "outputs": {"o": "data"}},
     ]
-    ended = run_steps(rig, 2028, steps, "-p", "data=folder/data")
+    ended = run_steps(rig, steps, "-p", "data=folder/data")
     assert [state for state, _ in ended] == ["completed", "completed", "failed"]
     assert "For a single file, files: {PATH: FILE} gives a copy" in ended[2][1]
-
-
-def test_an_earlier_edition_is_warned_of_writing_through_a_link(rig: Rig) -> None:
-    original = rig.write("data", "a\n")
-    writer = {"files": {"own": DATA}, "run": "echo b >> own", "outputs": {"o": "own"}}
-    for edition, is_warned in [(2027, True), (2028, False)]:
-        text = f"edition: {edition}\n{PARAMS}\nsteps: {json.dumps([{'name': 's', **writer}])}"
-        assert ("also a link to an external input" in rig.try_submit(text, "--dry-run").stderr) == is_warned
-    listed = {"files": [DATA], "run": "true", "outputs": {"o": "data"}}
-    (_, log), (_, refusal) = run_steps(rig, 2027, [writer, listed], "-p", "data=data")
-    assert original.read_text() == "a\nb\n"
-    assert "'own' is a link, so writing to it changes the original" in log
-    assert "would change the external input itself" in refusal
 
 
 # These commands only print their words.
@@ -120,11 +104,9 @@ ALONE: list[dict[str, Any]] = [
 ]
 
 
-@pytest.mark.parametrize(("edition", "state"), [(2028, "failed"), (2027, "completed"), (0, "completed")])
-def test_a_null_that_is_joined_to_text_fails_its_step_or_is_logged(rig: Rig, edition: int, state: str) -> None:
-    ended = run_steps(rig, edition, JOINED + ALONE)
-    found = [(one, "a null becomes empty text" in text) for one, text in ended]
-    assert found == [(state, True)] * len(JOINED) + [("completed", False)] * len(ALONE)
+def test_a_null_that_is_joined_to_text_fails_its_step(rig: Rig) -> None:
+    found = [(state, "a null becomes empty text" in text) for state, text in run_steps(rig, JOINED + ALONE)]
+    assert found == [("failed", True)] * len(JOINED) + [("completed", False)] * len(ALONE)
 
 
 def test_a_skipped_steps_folder_is_no_empty_path(rig: Rig) -> None:
@@ -132,7 +114,7 @@ def test_a_skipped_steps_folder_is_no_empty_path(rig: Rig) -> None:
         {"if": "false", "run": "mkdir out", "outputs": {"out": "out"}},
         {"needs": "s0", "when": "none_failed", "run": "echo ${{ steps.s0.files.out }}/old"},
     ]
-    state, text = run_steps(rig, 2028, steps)[1]
+    state, text = run_steps(rig, steps)[1]
     assert state == "failed"
     assert "a null becomes empty text at" in text
     assert "steps.s0.files.out" in text
@@ -141,27 +123,21 @@ def test_a_skipped_steps_folder_is_no_empty_path(rig: Rig) -> None:
 def test_a_variable_that_a_null_leaves_unset_is_no_empty_path(rig: Rig) -> None:
     code = "echo $A/old >> $RUNS"
     steps: list[dict[str, Any]] = [{"run": code}, {"script": code}, {"argv": ["sh", "-c", code]}]
-    ended = run_steps(rig, 2028, [{**step, "env": {"A": NULL}, "retry": {"max_attempts": 1}} for step in steps])
+    ended = run_steps(rig, [{**step, "env": {"A": NULL}, "retry": {"max_attempts": 1}} for step in steps])
     assert [state for state, _ in ended] == ["failed"] * 3
     assert rig.runs() == []
 
 
 def test_a_function_gets_no_argument_with_a_joined_null(rig: Rig) -> None:
-    [(state, text)] = run_steps(rig, 2028, [{"type": "clean", "payload": {"folder": f"{NULL}/old"}}])
+    [(state, text)] = run_steps(rig, [{"type": "clean", "payload": {"folder": f"{NULL}/old"}}])
     assert state == "failed"
     assert "a null becomes empty text at" in text
 
 
-@pytest.mark.parametrize(
-    ("edition", "expected"),
-    [
-        (2028, [("failed", True), ("failed", True), ("failed", True), ("completed", False), ("completed", False)]),
-        (2027, [("completed", False)] * 5),
-    ],
-)
-def test_a_withheld_variable_gives_no_default(rig: Rig, edition: int, expected: list[tuple[str, bool]]) -> None:
+def test_a_withheld_variable_gives_no_default(rig: Rig) -> None:
     printed = rig.write("printed.sh", 'echo "${HIVE_STEP:-other}"')
     parsed = rig.write("parsed.sh", 'date -d "${HIVE_STEP:-today}"')
     commands = [f"sh {printed}", f"sh {parsed}", f"sh {parsed} || true", "env | grep _STEP= || true"]
     steps = [{"run": code, "cache": True} for code in [*commands, f"sh {printed} $HIVE_STEP"]]
-    assert [(state, "the step used HIVE_STEP" in text) for state, text in run_steps(rig, edition, steps)] == expected
+    found = [(state, "the step used HIVE_STEP" in text) for state, text in run_steps(rig, steps)]
+    assert found == [("failed", True)] * 3 + [("completed", False)] * 2

@@ -1,17 +1,23 @@
-"""Under the edition, a cached command gets only what its key covers."""
+"""A cached command gets only what its key covers."""
 
 import json
 from contextlib import closing
-from typing import Any
+from typing import Any, TypedDict
 
 import pytest
 from file_rig import Rig
+from unprefixed import new_app
 from waiting_for import eventually
 
-from hive_orchestration import Client, Context, File, Worker
+from hive_orchestration import Client, Context, File
 
 Step = dict[str, Any]
 OUT = {"out": "out"}
+
+
+class Loaded(TypedDict):
+    data: File
+    table: str
 
 
 def step(name: str, run: str = "true", **more: object) -> Step:
@@ -19,18 +25,21 @@ def step(name: str, run: str = "true", **more: object) -> Step:
     return {"name": name, "run": f"echo {name} >> $RUNS; {run}", "cache": True, **more}
 
 
-def plan_of(*steps: Step, edition: int = 2027) -> str:
-    return f"edition: {edition}\nsteps: " + json.dumps(steps)
+def plan_of(*steps: Step) -> str:
+    return "steps: " + json.dumps(steps)
 
 
-def run_steps(rig: Rig, *steps: Step, edition: int = 2027) -> list[str]:
-    plan, ended = rig.run(plan_of(*steps, edition=edition))
+def run_steps(rig: Rig, *steps: Step) -> list[str]:
+    plan, ended = rig.run(plan_of(*steps))
     assert rig.state(plan) == "completed", ended
     return rig.runs()
 
 
-def test_a_variable_is_unset_unless_it_counts(rig: Rig) -> None:
-    rig.write("show.sh", "echo $1 $(env | grep -oE '^HIVE_(ITEM|STEP|INPUTS)[A-Z_]*' | sort) >> $RUNS")
+def test_a_variable_is_withheld_unless_it_counts(rig: Rig) -> None:
+    rig.write(
+        "show.sh",
+        "echo $1 $(env | grep -v withheld-from- | grep -oE '^HIVE_(ITEM|STEP|INPUTS)[A-Z_]*' | sort) >> $RUNS",
+    )
 
     def show(name: str, arguments: str = "", **more: object) -> Step:
         run = f"sh {rig.folder}/show.sh {name} {arguments}"
@@ -74,11 +83,11 @@ def test_a_script_that_reads_the_fire_time_fails_and_explain_says_why(rig: Rig) 
     times = "--from", "2024-01-01T00:00:00Z", "--to", "2025-06-01T00:00:00Z"
     for plan in rig.ctl("schedule", "backfill", "yearly", *times).split():
         assert rig.wait(plan)["hidden"]["state"] == "failed"
-        assert "does not get HIVE_STEP, HIVE_SCHEDULE, HIVE_FIRE_TIME" in rig.explain(plan, "hidden")
+        assert "the step used HIVE_FIRE_TIME" in rig.explain(plan, "hidden")
     assert rig.runs() == ["hidden", "hidden", "named", "named"]
 
 
-def test_an_uncached_need_makes_a_step_run_unless_the_step_refers_to_it(rig: Rig) -> None:
+def test_an_uncached_need_makes_a_step_run_unless_it_hands_over_a_file_or_lists_the_items(rig: Rig) -> None:
     needs: list[Step] = [
         {"name": "load", "run": "echo [1] | tee out", "outputs": OUT},
         {"name": "sum", "needs": "load", "run": "echo 1"},
@@ -96,16 +105,13 @@ def test_an_uncached_need_makes_a_step_run_unless_the_step_refers_to_it(rig: Rig
         step("condition", needs="load", **{"if": "steps.load.json == [1]"}),
         step("continued", items_of="array"),
         {"name": "below", "needs": "load", "foreach": [1], "plan": {"steps": [step("below")]}},
+        step("checksum", "echo ${{ steps.sum.output }}", needs="sum"),
     ]
     once = [
-        step("value", "echo ${{ steps.load.output }}", needs="load"),
         step("file", needs="load", files={"in": "${{ steps.load.files.out }}"}),
-        step("input", 'cat "$HIVE_INPUTS_DIR/load"', needs="load"),
         step("listed", needs="load", foreach="${{ steps.load.json }}"),
-        step("earlier", "echo ${{ steps.array.item.output }}", items_of="array"),
-        step("checksum", "echo ${{ steps.sum.output }}", needs="sum"),
         {"name": "cached", "plan": {"steps": [step("cached")]}},
-        step("after_hits", needs=["value", "listed", "cached", "empty"]),
+        step("after_hits", needs=["file", "listed", "cached", "empty"]),
     ]
     assert run_steps(rig, *needs, *repeated, *once) == sorted(one["name"] for one in [*repeated, *once])
     assert run_steps(rig, *needs, *repeated, *once) == sorted(one["name"] for one in repeated)
@@ -123,7 +129,7 @@ def test_the_forecast_and_explain_name_the_need_that_makes_a_step_run(rig: Rig) 
     assert "runs again after each run of 'load'" in rig.explain(json.loads(rerun.stdout)["id"], "count")
 
 
-def test_under_2028_a_need_that_has_run_spares_a_step_only_through_its_files(rig: Rig) -> None:
+def test_a_need_that_has_run_spares_a_step_only_through_its_files(rig: Rig) -> None:
     optional = {"out": "out", "none": {"path": "none", "optional": True}}
     needs: list[Step] = [
         {"name": "load", "run": "echo [1] | tee out", "outputs": optional},
@@ -182,24 +188,22 @@ def test_under_2028_a_need_that_has_run_spares_a_step_only_through_its_files(rig
         step("each_found", needs="found", foreach="${{ steps.found.json }}"),
     ]
     steps = [*needs, *repeated, *once]
-    for edition, again in ((2028, repeated), (2027, [])):
-        assert run_steps(rig, *steps, edition=edition) == sorted(one["name"] for one in [*repeated, *once])
-        assert run_steps(rig, *steps, edition=edition) == sorted(one["name"] for one in again)
+    assert run_steps(rig, *steps) == sorted(one["name"] for one in [*repeated, *once])
+    assert run_steps(rig, *steps) == sorted(one["name"] for one in repeated)
 
 
-def test_under_2028_a_finally_step_needs_all_other_steps(rig: Rig) -> None:
+def test_a_finally_step_needs_all_other_steps(rig: Rig) -> None:
     load = {"name": "load", "run": "echo 1 > out", "outputs": OUT}
     last = json.dumps([step("count"), step("file", "cat ${{ steps.load.files.out }}")])
-    for edition, again in ((2028, ["count"]), (2027, [])):
-        for expected in (["count", "file"], again):
-            rig.run(f"{plan_of(load, edition=edition)}\nfinally: {last}")
-            assert rig.runs() == expected
+    for expected in (["count", "file"], ["count"]):
+        rig.run(f"{plan_of(load)}\nfinally: {last}")
+        assert rig.runs() == expected
 
 
-def test_under_2028_a_step_that_can_hit_after_an_uncached_load_gets_advice(rig: Rig) -> None:
+def test_a_step_that_can_hit_after_an_uncached_load_gets_advice(rig: Rig) -> None:
     def advice(*steps: Step) -> str:
         load = {"name": "load", "run": "echo [1]", "cache": False}
-        text = plan_of(load, *steps, edition=2028) + "\nparams: {db: {type: external}}\ndefaults: {cache: true}"
+        text = plan_of(load, *steps) + "\nparams: {db: {type: external}}\ndefaults: {cache: true}"
         return rig.try_submit(text, "--dry-run").stderr
 
     query = step("query", "touch out", needs="load", outputs=OUT)
@@ -217,27 +221,26 @@ def test_under_2028_a_step_that_can_hit_after_an_uncached_load_gets_advice(rig: 
 
 
 def test_a_load_that_is_cached_through_defaults_gets_advice(rig: Rig) -> None:
-    def has_advice(edition: int = 2028, is_reader_cached: bool = False, **more: object) -> bool:
+    def has_advice(is_reader_cached: bool = False, **more: object) -> bool:
         load = {"name": "load", "run": "echo t | tee out", **more}
         count = step("count", ": ${{ steps.load.output }}", needs="load", cache=is_reader_cached)
-        submitted = rig.try_submit(plan_of(load, count, edition=edition) + "\ndefaults: {cache: true}", "--dry-run")
+        submitted = rig.try_submit(plan_of(load, count) + "\ndefaults: {cache: true}", "--dry-run")
         assert submitted.returncode == 0, submitted.stderr
         return "step count: it reads step load, which has no outputs and is cached" in submitted.stderr
 
     assert has_advice()
-    assert has_advice(2027)
     assert not has_advice(cache=True)
     assert not has_advice(cache=False)
     assert not has_advice(outputs=OUT)
     assert not has_advice(is_reader_cached=True)
 
 
-def test_under_2028_a_file_in_a_functions_result_spares_the_steps_that_get_it(rig: Rig) -> None:
-    worker = Worker(url=rig.nodes[0].url)
+def test_a_file_in_a_functions_result_spares_the_steps_that_get_it(rig: Rig) -> None:
+    app = new_app(url=rig.nodes[0].url)
     data = rig.write("data", "1")
 
-    @worker.task
-    def load(version: int) -> dict[str, object]:
+    @app.task(prefix=False)
+    def load(version: int) -> Loaded:
         return {"data": File(data), "table": "orders" * bool(version)}
 
     def run(version: int) -> list[str]:
@@ -246,17 +249,16 @@ def test_under_2028_a_file_in_a_functions_result_spares_the_steps_that_get_it(ri
             {"name": "load", "type": "load", "payload": {"version": version}},
             step("file", "cat ${{ steps.load.json.data }}", needs="load"),
             step("table", ": ${{ steps.load.json.table }}", needs="load"),
-            edition=2028,
         )
 
-    with worker:
+    with app:
         assert run(1) == ["file", "table"]
         assert run(2) == ["table"]
         rig.write("data", "22")
         assert run(2) == ["file", "table"]
 
 
-def test_a_reader_of_an_uncached_value_gets_advice_under_2027_and_a_forecast_under_2028(rig: Rig) -> None:
+def test_a_reader_of_an_uncached_value_is_forecast_to_run(rig: Rig) -> None:
     steps = (
         {"name": "load", "run": "echo [1]"},
         {"name": "sum", "run": "touch out", "outputs": OUT},
@@ -264,36 +266,37 @@ def test_a_reader_of_an_uncached_value_gets_advice_under_2027_and_a_forecast_und
         step("file", ": ${{ steps.sum.files.out }}", needs="sum"),
         step("count", ": ${{ steps.load.output }}", needs="load"),
     )
-    advice = "step count: it reuses an old result whenever the uncached step load prints the same text"
-    for edition, outcome in ((2027, "unknown"), (2028, "run")):
-        path = rig.write_plan(plan_of(*steps, edition=edition))
-        assert (advice in rig.try_ctl("plan", "submit", "--dry-run", path).stderr) == (edition == 2027)
-        forecast = {one["name"]: one for one in rig.json("plan", "submit", "--dry-run", path)["forecast"]["steps"]}
-        assert [forecast[name]["outcome"] for name in ("listed", "file", "count")] == ["unknown", "unknown", outcome]
+    path = rig.write_plan(plan_of(*steps))
+    forecast = {one["name"]: one for one in rig.json("plan", "submit", "--dry-run", path)["forecast"]["steps"]}
+    assert [forecast[name]["outcome"] for name in ("listed", "file", "count")] == ["unknown", "unknown", "run"]
     assert forecast["count"]["reason"] == '"load" runs first, and hands the step no file'
 
 
-def test_the_keys_of_edition_2027_stay_as_released(rig: Rig) -> None:
+def test_the_keys_stay_as_released(rig: Rig) -> None:
     """The queue, the commands and the results are fixed, and no key here covers the id of a task."""
-    last = {"name": "last", "run": "cat ${{ params.file }}; : ${{ params.value }}", "cache": True}
-    passed = {"file": "${{ steps.file.files.out }}", "value": "${{ steps.load.output }}"}
+    last = {"name": "last", "run": "cat ${{ params.file }}", "cache": True}
+    passed = {"file": "${{ steps.file.files.out }}"}
     _, steps = rig.run(
         plan_of(
-            {"name": "load", "run": "echo orders"},
             {"name": "file", "run": "echo 1 > out", "outputs": OUT, "cache": True},
-            {"name": "value", "needs": "load", "run": ": ${{ steps.load.output }}", "cache": True},
-            {"name": "input", "needs": "load", "run": "cat $HIVE_INPUTS_DIR/load", "cache": True},
-            {"name": "inner", "needs": ["load", "file"], "params": passed, "plan": {"steps": [last]}},
+            {
+                "name": "value",
+                "needs": "file",
+                "run": ": ${{ steps.file.output }} ${{ steps.file.files.out }}",
+                "cache": True,
+            },
+            {"name": "input", "needs": "file", "run": "ls $HIVE_INPUTS_DIR ${{ steps.file.files.out }}", "cache": True},
+            {"name": "inner", "needs": "file", "params": passed, "plan": {"steps": [last]}},
         )
     )
     steps.update(rig.steps(steps["inner"]["sub_plan_id"]))
     tasks = {name: rig.json("task", "get", steps[name]["task_id"]) for name in ("file", "value", "input", "last")}
     keys = {name: task["status"]["cache"]["key"][:16] for name, task in tasks.items()}
     assert keys == {
-        "file": "8414fc8b4b8a474a",
-        "input": "69e81508c04ecd93",
-        "last": "26b06c2ca608cd1c",
-        "value": "12e198967b4250e4",
+        "file": "3944aa6b09d3c354",
+        "input": "52c1cdb0abd7ef75",
+        "last": "483478ed54d9277a",
+        "value": "bdaf77e1f2d01bbb",
     }
 
 
@@ -318,33 +321,31 @@ def test_a_column_counts_only_where_it_can_be_read(rig: Rig) -> None:
 
 
 def test_the_whole_row_counts_for_a_function(bare_rig: Rig) -> None:
-    worker, notes = Worker(url=bare_rig.nodes[0].url), []
+    app, notes = new_app(url=bare_rig.nodes[0].url), []
 
-    @worker.task
+    @app.task(prefix=False)
     def read(ctx: Context, name: str) -> None:
         notes.append(f"{name} {ctx.item['note']}")
 
     each = {"name": "each", "type": "read", "payload": {"name": "${{ item.id }}"}, "cache": True}
-    with worker:
+    with app:
         for note in ("old", "old", "new"):
             run_steps(bare_rig, {**each, "foreach": [{"id": "a", "note": note}]})
     assert notes == ["a old", "a new"]
 
 
-def test_the_queue_counts_and_no_key_equals_a_released_one(rig: Rig) -> None:
-    def key(head: str, **more: str) -> str:
-        plan = rig.submit(f"{head}\nsteps: " + json.dumps([{"name": "a", "type": "a", "cache": True, **more}]))
+def test_the_queue_counts(rig: Rig) -> None:
+    def key(**more: str) -> str:
+        plan = rig.submit(plan_of({"name": "a", "type": "a", "cache": True, **more}))
         return str(rig.json("task", "get", rig.steps(plan)["a"]["task_id"])["status"]["cache"]["key"])
 
-    of_1_2_0 = "5b4a418d434cd0198ca689e4ce09c40249dc3df6ea04a95f759679105972b36c"
-    assert key("strict: true") == key("strict: true", queue="other") == of_1_2_0
-    assert len({of_1_2_0, key("edition: 2027"), key("edition: 2027", queue="other"), key("edition: 2028")}) == 4
+    assert key() == key() != key(queue="other")
 
 
 @pytest.mark.long
 def test_editing_a_referenced_need_counts_unless_it_declares_outputs(rig: Rig) -> None:
     def run(version: int) -> list[str]:
-        work = {"run": f"true {version}"}
+        work = {"run": f"true {version}", "cache": True}
         return run_steps(
             rig,
             {"name": "a", **work},
@@ -379,10 +380,10 @@ def test_explain_names_the_input_files_that_differ(rig: Rig) -> None:
     text = plan_of(step("read", files=[{"local": name} for name in ("src", "edited", "same")]))
     earlier, _ = rig.run(text)
     (rig.folder / "src/old.py").unlink()
-    for name in ("src/__pycache__/same.pyc", "edited"):
+    for name in ("src/deep/new.py", "edited"):
         rig.write(name, "2")
     plan, _ = rig.run(text)
-    assert "These input files differ: edited, src (__pycache__/same.pyc, old.py)." in rig.explain(plan, "read")
+    assert "These input files differ: edited, src (deep/new.py, old.py)." in rig.explain(plan, "read")
     token = rig.json("token", "create", "scoped", "--role", "submitter", "--type", "process")["secret"]
     with closing(Client(rig.nodes[0].url, token=token)) as client:
         created = client.submit_plan_file(rig.write_plan(plan_of(step("read"))))

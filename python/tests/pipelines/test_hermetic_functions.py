@@ -1,4 +1,4 @@
-"""Under the edition, a cached function's closure and defaults count, and it cannot read what its key leaves out."""
+"""A cached function's closure and defaults count, and it cannot read what its key leaves out."""
 
 import asyncio
 import enum
@@ -21,9 +21,10 @@ import pydantic
 import pytest
 from file_rig import Rig
 from test_external_urls import Site
+from unprefixed import new_app, task
 from waiting_for import SECONDS
 
-from hive_orchestration import Context, File, Handle, Hive, InvalidArgumentError, PlanBuilder, TaskFailedError, task
+from hive_orchestration import Context, File, Handle, Hive, InvalidArgumentError, TaskFailedError
 from hive_orchestration.worker import options
 
 PROGRAM = """
@@ -82,8 +83,8 @@ def cycle(number: int) -> list[object]:
     return made
 
 
-def policy_of(function: Callable[..., Any], plan: Any = None, cache: Any = True) -> Any:
-    plan = plan or Hive("lab", edition=2027).plan("plan")
+def policy_of(function: Callable[..., Any], cache: Any = True) -> Any:
+    plan = new_app("lab").plan("plan")
     plan.call(task("work", cache=cache)(function))
     return plan.document()["steps"][0]["task"]["cache"]
 
@@ -105,9 +106,8 @@ def policy_of(function: Callable[..., Any], plan: Any = None, cache: Any = True)
         lambda n: holding(cycle(n)),
     ],
 )
-def test_the_values_that_a_function_holds_count_only_under_the_edition(make: Callable[[int], Any]) -> None:
+def test_the_values_that_a_function_holds_count(make: Callable[[int], Any]) -> None:
     assert policy_of(make(2)) == policy_of(make(2)) != policy_of(make(3))
-    assert policy_of(make(2), PlanBuilder("plan")) == policy_of(make(3), PlanBuilder("plan"))
 
 
 def policy_in_module(expression: str, limit: int, name: str = "__main__") -> Any:
@@ -163,9 +163,9 @@ def test_a_function_may_name_the_standard_output_streams_but_no_other_file() -> 
 
 @pytest.mark.usefixtures("hive_server")
 def test_an_app_counts_by_its_name_and_what_is_stored_on_it() -> None:
-    app = Hive("named", edition=2027)
+    app = new_app("named")
     before = policy_of(holding(app))
-    assert policy_of(holding(Hive("other", edition=2027))) != before
+    assert policy_of(holding(new_app("other"))) != before
     app.task("work")(holding(1))
     with app:
         assert policy_of(holding(app)) == before
@@ -177,7 +177,6 @@ def test_a_function_that_holds_an_existing_path_needs_a_version(tmp_path: Path) 
     for function in (holding(tmp_path), lambda path=tmp_path: path):
         with pytest.raises(InvalidArgumentError, match=r"uses the path.*File.*version"):
             policy_of(function)
-        assert policy_of(function, PlanBuilder("plan"))["source_hash"]
     assert policy_of(holding(PurePath(tmp_path)))["source_hash"]
 
 
@@ -191,7 +190,6 @@ def test_a_value_that_cannot_be_read_needs_a_version() -> None:
         with pytest.raises(InvalidArgumentError, match=r"type Connection, whose state cannot be read.*version"):
             policy_of(holding(database))
         assert policy_of(holding(database), cache={"version": "1"})["version"] == "1"
-        assert policy_of(holding(database), PlanBuilder("plan"))["source_hash"]
 
 
 def test_a_closure_beyond_the_limits_needs_a_version() -> None:
@@ -206,7 +204,7 @@ def test_a_closure_beyond_the_limits_needs_a_version() -> None:
 
 @pytest.mark.usefixtures("hive_server")
 def test_a_result_is_stored_only_for_the_closure_that_made_it(caplog: pytest.LogCaptureFixture) -> None:
-    app, settings = Hive("closures", edition=2027), {"factor": 0}
+    app, settings = new_app("closures"), {"factor": 0}
 
     @app.task(cache=True)
     def scale(number: int) -> int:
@@ -228,7 +226,7 @@ def test_a_result_is_stored_only_for_the_closure_that_made_it(caplog: pytest.Log
 @pytest.mark.usefixtures("hive_server")
 def test_each_wait_for_a_plan_warns_of_an_array_with_mixed_code(caplog: pytest.LogCaptureFixture) -> None:
     def deploy(factor: int) -> tuple[Hive, Any]:
-        app = Hive("mixed", edition=2027)
+        app = new_app("mixed")
 
         @app.task(cache=True)
         def scale(number: int) -> int:
@@ -256,7 +254,7 @@ def test_each_wait_for_a_plan_warns_of_an_array_with_mixed_code(caplog: pytest.L
 
 @pytest.mark.usefixtures("hive_server")
 def test_a_function_gets_its_position_only_if_that_counts() -> None:
-    app = Hive("positions", edition=2027)
+    app = new_app("positions")
 
     @app.task(cache=True)
     def visible(ctx: Context, name: str) -> str:
@@ -280,7 +278,7 @@ def test_a_function_gets_its_position_only_if_that_counts() -> None:
 
 
 def test_a_path_must_be_an_input_that_the_key_covers(rig: Rig, caplog: pytest.LogCaptureFixture) -> None:
-    app, data = Hive("paths", edition=2027, url=rig.nodes[0].url), rig.folder / "data"
+    app, data = new_app("paths", url=rig.nodes[0].url), rig.folder / "data"
     data.write_text("first")
 
     @app.task(cache=True)
@@ -316,17 +314,17 @@ def test_a_path_must_be_an_input_that_the_key_covers(rig: Rig, caplog: pytest.Lo
 
 @pytest.mark.usefixtures("hive_server")
 def test_an_item_that_is_not_json_is_named() -> None:
-    plan = Hive("lab", edition=2027).plan()
+    plan = new_app("lab").plan()
     plan.step("each", "work", items=[{}, {"day": date(2027, 1, 1)}])
     with pytest.raises(InvalidArgumentError, match=re.escape("steps[0].task.fan_out.items[1].day")):
         plan.submit()
 
 
-@pytest.mark.parametrize(("edition", "is_async"), [(2027, False), (2028, True)])
+@pytest.mark.parametrize("is_async", [False, True])
 def test_a_result_is_not_stored_if_an_input_has_changed_meanwhile(
-    rig: Rig, caplog: pytest.LogCaptureFixture, edition: int, is_async: bool
+    rig: Rig, caplog: pytest.LogCaptureFixture, is_async: bool
 ) -> None:
-    app, folder = Hive("changes", edition=edition, url=rig.nodes[0].url), rig.folder / "data"
+    app, folder = new_app("changes", url=rig.nodes[0].url), rig.folder / "data"
     single, inner = rig.write("single", "1"), rig.write("data/größe/a", "1")
     rig.write(os.fsdecode(b"data/\xff"), "1")
     for name, target in [("loop", "."), ("again", "größe"), ("broken", "missing"), ("link", "größe/a")]:
@@ -353,11 +351,8 @@ def test_a_result_is_not_stored_if_an_input_has_changed_meanwhile(
             caplog.clear()
 
 
-@pytest.mark.parametrize(("edition", "entries", "warning"), [(2027, 1, "finds no file at"), (2028, 0, "be checked")])
-def test_a_worker_that_cannot_see_an_input_stores_its_result_before_edition_2028(
-    rig: Rig, caplog: pytest.LogCaptureFixture, edition: int, entries: int, warning: str
-) -> None:
-    app, data = Hive("unseen", edition=edition, url=rig.nodes[0].url), rig.write("data", "1")
+def test_a_worker_that_cannot_see_an_input_stores_no_result(rig: Rig, caplog: pytest.LogCaptureFixture) -> None:
+    app, data = new_app("unseen", url=rig.nodes[0].url), rig.write("data", "1")
 
     @app.task(cache={"version": "1"})
     def hide(path: str) -> None:
@@ -368,16 +363,15 @@ def test_a_worker_that_cannot_see_an_input_stores_its_result_before_edition_2028
         plan = app.plan(parameters=parameters, arguments={"a": str(data)})
         plan.call(hide.with_options(has_templates=True), "${{ params.a }}")
         plan.submit().result(SECONDS)
-    assert rig.totals().get("cache_entries", 0) == entries
-    assert warning in caplog.text
+    assert rig.totals().get("cache_entries", 0) == 0
+    assert "be checked" in caplog.text
 
 
-@pytest.mark.parametrize(("edition", "entries"), [(2027, 1), (2028, 0)])
 @pytest.mark.parametrize("unchecked", ["cannot check a URL", "does not check external paths"])
 def test_a_result_is_not_stored_if_its_worker_cannot_check_an_input(
-    rig: Rig, caplog: pytest.LogCaptureFixture, edition: int, entries: int, unchecked: str
+    rig: Rig, caplog: pytest.LogCaptureFixture, unchecked: str
 ) -> None:
-    app = Hive("unchecked", edition=edition, url=rig.nodes[0].url)
+    app = new_app("unchecked", url=rig.nodes[0].url)
 
     @app.task(cache={"version": "1"})
     def read(location: str) -> None:
@@ -391,13 +385,13 @@ def test_a_result_is_not_stored_if_its_worker_cannot_check_an_input(
         plan = app.plan(parameters=parameters, arguments={"a": location})
         plan.call(read.with_options(has_templates=True), "${{ params.a }}")
         plan.submit().result(SECONDS)
-    assert (rig.totals().get("cache_entries", 0), unchecked in caplog.text) == (entries, not entries)
+    assert (rig.totals().get("cache_entries", 0), unchecked in caplog.text) == (0, True)
     assert "an input changed" not in caplog.text
 
 
 @pytest.mark.parametrize("is_async", [False, True])
 def test_a_write_that_keeps_size_and_time_keeps_a_result_out_of_the_cache(rig: Rig, is_async: bool) -> None:
-    app, data = Hive("rewrites", edition=2028, url=rig.nodes[0].url), rig.write("data", "good")
+    app, data = new_app("rewrites", url=rig.nodes[0].url), rig.write("data", "good")
 
     def rewrite(path: str) -> None:
         before = os.stat(path)

@@ -1,9 +1,8 @@
-"""What edition 2028 leaves out of an uploaded folder."""
+"""What hivectl leaves out of an uploaded folder."""
 
 import os
 import subprocess
 
-import pytest
 from file_rig import Rig
 
 STEPS = "steps: [{name: list, cache: true, files: [{local: src}], run: 'cd src; find . ! -type d >> $RUNS'}]\n"
@@ -48,7 +47,7 @@ def test_an_upload_has_the_files_that_git_would_add(rig: Rig) -> None:
     environment = {"PATH": os.environ["PATH"]}
     subprocess.run([*git, "init", "-q"], check=True, env=environment)
     listed = subprocess.check_output([*git, "ls-files", "-oz", "--exclude-per-directory=.gitignore"], env=environment)
-    files, notes = uploaded(rig, f"edition: 2028\n{STEPS}")
+    files, notes = uploaded(rig, STEPS)
     assert files == sorted(listed.decode().split("\0")[:-1])
     assert "sub/y.log" in files
     assert ".gitignore leaves out !bang, #hash, .hidden.log, 1a.dat, a/b/c/z and " in notes
@@ -58,7 +57,7 @@ def test_litter_changes_no_cache_key(rig: Rig) -> None:
     rig.write("src/.gitignore", "*.log\nresults/\n")
     rig.write("src/main.py", "")
     (rig.folder / "src/logs").mkdir()
-    plan = f"edition: 2028\n{STEPS}"
+    plan = STEPS
     assert uploaded(rig, plan)[0] == [".gitignore", "main.py"]
     for path in ["logs/a.log", "__pycache__/a.pyc", "logs/.git", ".hive-earlier-results/1/a"]:
         rig.write(f"src/{path}", "x")
@@ -71,18 +70,13 @@ def test_litter_changes_no_cache_key(rig: Rig) -> None:
     assert (rig.folder / "src/results/new/in").is_file()
 
 
-@pytest.mark.parametrize("edition", [2027, 2028])
-def test_the_edition_decides_what_is_uploaded(rig: Rig, edition: int) -> None:
+def test_local_files_parameters_and_sub_plans_leave_out_the_same_files(rig: Rig) -> None:
     rig.write("src/.gitignore", ".env\n")
     rig.write("src/.env", "secret")
-    expected = [".gitignore"] if edition == 2028 else [".env", ".gitignore"]
-    files, notes = uploaded(rig, f"{STEPS}edition: {edition}")
-    assert files == expected
-    assert ("the upload includes .env" in notes) == (edition == 2027)
-    rig.wait_for_total("pieces", len(expected))
-    by_parameter = STEPS.replace("[{local: src}]", "{src: '${{ params.p }}'}").replace("cache: true, ", "")
-    assert (
-        uploaded(rig, f"edition: {edition}\nparams: {{p: {{type: file}}}}\n{by_parameter}", "-p", "p=@src")[0] == files
-    )
-    rig.write("inner.yaml", f"edition: {edition}\n{STEPS.replace('cache: true, ', '')}")
-    assert uploaded(rig, "edition: 2028\nsteps: [{name: inner, plan: inner.yaml}]")[0] == files
+    assert uploaded(rig, STEPS)[0] == [".gitignore"]
+    rig.wait_for_total("pieces", 1)
+    uncached = STEPS.replace("cache: true, ", "")
+    by_parameter = "params: {p: {type: file}}\n" + uncached.replace("[{local: src}]", "{src: '${{ params.p }}'}")
+    assert uploaded(rig, by_parameter, "-p", "p=@src")[0] == [".gitignore"]
+    rig.write_plan(uncached, "inner.yaml")
+    assert uploaded(rig, "steps: [{name: inner, plan: inner.yaml}]")[0] == [".gitignore"]

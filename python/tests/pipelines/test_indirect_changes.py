@@ -36,7 +36,7 @@ def test_a_rerun_notices_how_a_number_inside_a_parameter_is_written(rig, text):
     ids=["until", "max"],
 )
 @pytest.mark.long
-def test_the_step_after_a_loop_without_outputs_runs_if_the_loop_is_given_more_rounds(rig, repeat):
+def test_the_step_after_a_loop_without_outputs_sees_its_rounds_every_time(rig, repeat):
     text = f"""
 params: {{rounds: N}}
 steps:
@@ -44,7 +44,7 @@ steps:
   - {{name: loop, needs: clear, run: "echo x >> $RUNS.shared", repeat: {repeat}}}
   - {{name: count, needs: loop, run: "wc -l < $RUNS.shared >> $RUNS", cache: true}}
 """
-    for rounds, expected in [("2", ["2"]), ("2", []), ("3", ["3"])]:
+    for rounds, expected in [("2", ["2"]), ("2", ["2"]), ("3", ["3"])]:
         rig.run(text.replace(": N", f": {rounds}"))
         assert rig.runs() == expected
 
@@ -54,9 +54,10 @@ def test_the_number_of_polls_does_not_count_for_the_next_step(rig):
     text = """
 steps:
   - name: poll
-    run: if test -e $RUNS.ready; then echo ready; else touch $RUNS.ready; fi
+    run: if test -e $RUNS.ready; then echo ready; else touch $RUNS.ready; fi; touch o
+    outputs: {o: o}
     repeat: {until: "output.contains('ready')", every: 1ms, max: 9}
-  - {name: work, needs: poll, run: "echo work >> $RUNS", cache: true}
+  - {name: work, needs: poll, run: "echo work >> $RUNS; cat ${{ steps.poll.files.o }}", cache: true}
 """
     rig.run(text)
     rig.run(text)

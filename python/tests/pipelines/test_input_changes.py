@@ -1,6 +1,5 @@
 """Which changes of an input on a shared disk cause a cache miss, and which fail a step or a retry."""
 
-import hashlib
 import os
 import re
 import sqlite3
@@ -13,17 +12,15 @@ from cluster import Cluster
 from file_rig import Rig
 from waiting_for import eventually
 
-EDITIONS = pytest.mark.parametrize("edition", [2027, 2028])
 SMALL_BYTES_MAX = 16 << 20
 READ = "echo read >> $RUNS; ls ${{ params.data }}"
 SWAP = "cp -p $D $D.old; printf x | dd of=$D conv=notrunc; touch -r $D.old $D; rm $D.old"
 
 
-def plan_of(edition: int, run: str = READ, *, data: str = "data", by_content: bool = False) -> str:
+def plan_of(run: str = READ, *, data: str = "data", by_content: bool = False) -> str:
     """A plan with one cached step, which has the input's path in $D."""
     option = ", fingerprint: content" if by_content else ""
     return f"""
-        edition: {edition}
         params: {{data: {{type: external, default: {data}{option}}}}}
         steps:
           - {{name: s, cache: true, retry: {{max_attempts: 1}}, env: {{D: "${{{{ params.data }}}}"}}, run: '{run}'}}
@@ -52,34 +49,28 @@ def verdict(rig: Rig, text: str) -> str:
     return "failed"
 
 
-def input_lines(rig: Rig, plan: str) -> list[str]:
-    return str(rig.ctl("task", "result", rig.steps(plan)["hive.inputs"]["task_id"])).splitlines()
-
-
-@EDITIONS
 @pytest.mark.parametrize(
     ("size", "run", "expected"),
     [
-        (SMALL_BYTES_MAX, "touch $D", ("failed", "not stored")),
-        (1, SWAP, ("stored", "failed")),
-        (1, "mv $D $D-moved; ln -s $D-moved $D", ("not stored", "not stored")),
-        (1, "cp -p $D old; cp -p old $D", ("stored", "not stored")),
-        (1, "echo > $D.fai", ("stored", "not stored")),
-        (1, "rm $D", ("failed", "failed")),
-        (1, "rm $D; mkfifo $D", ("not stored", "not stored")),
-        (SMALL_BYTES_MAX, "echo >> $D", ("failed", "failed")),
-        (SMALL_BYTES_MAX + 1, "touch $D", ("failed", "failed")),
-        (SMALL_BYTES_MAX + 1, "chmod 600 $D; ln $D $D-link", ("stored", "not stored")),
-        (SMALL_BYTES_MAX + 1, "mv $D $D-moved; ln -s $D-moved $D", ("not stored", "not stored")),
+        (SMALL_BYTES_MAX, "touch $D", "not stored"),
+        (1, SWAP, "failed"),
+        (1, "mv $D $D-moved; ln -s $D-moved $D", "not stored"),
+        (1, "cp -p $D old; cp -p old $D", "not stored"),
+        (1, "echo > $D.fai", "not stored"),
+        (1, "rm $D", "failed"),
+        (1, "rm $D; mkfifo $D", "not stored"),
+        (SMALL_BYTES_MAX, "echo >> $D", "failed"),
+        (SMALL_BYTES_MAX + 1, "touch $D", "failed"),
+        (SMALL_BYTES_MAX + 1, "chmod 600 $D; ln $D $D-link", "not stored"),
+        (SMALL_BYTES_MAX + 1, "mv $D $D-moved; ln -s $D-moved $D", "not stored"),
     ],
 )
-def test_a_file_changes_during_its_step(rig: Rig, edition: int, size: int, run: str, expected: tuple[str, str]) -> None:
+def test_a_file_changes_during_its_step(rig: Rig, size: int, run: str, expected: str) -> None:
     sparse(rig, "data", size)
-    assert verdict(rig, plan_of(edition, run)) == expected[edition - 2027]
+    assert verdict(rig, plan_of(run)) == expected
 
 
-@EDITIONS
-def test_a_folder_changes_during_its_step(rig: Rig, edition: int) -> None:
+def test_a_folder_changes_during_its_step(rig: Rig) -> None:
     sparse(rig, "older", 1)
     sparse(rig, "data/a", 1)
     for run, expected in [
@@ -89,41 +80,36 @@ def test_a_folder_changes_during_its_step(rig: Rig, edition: int) -> None:
         ("touch $D/newer; echo >> $D/a", "failed"),
         ("rm $D/new", "failed"),
     ]:
-        assert verdict(rig, plan_of(edition, run)) == expected, run
-    assert verdict(rig, plan_of(edition, "touch $D/newest", by_content=True)) == "not stored"
+        assert verdict(rig, plan_of(run)) == expected, run
+    assert verdict(rig, plan_of("touch $D/newest", by_content=True)) == "not stored"
 
 
-@EDITIONS
-def test_a_large_file_that_counts_by_content_changes_during_its_step(rig: Rig, edition: int) -> None:
+def test_a_large_file_that_counts_by_content_changes_during_its_step(rig: Rig) -> None:
     sparse(rig, "data", SMALL_BYTES_MAX + 1)
-    assert verdict(rig, plan_of(edition, "chmod 600 $D", by_content=True)) == (
-        "not stored" if edition == 2028 else "stored"
-    )
-    assert verdict(rig, plan_of(edition, SWAP, by_content=True)) == ("failed" if edition == 2028 else "stored")
+    assert verdict(rig, plan_of("chmod 600 $D", by_content=True)) == "not stored"
+    assert verdict(rig, plan_of(SWAP, by_content=True)) == "failed"
 
 
-@EDITIONS
-def test_only_edition_2028_sees_a_swap_with_the_same_size_and_time(rig: Rig, edition: int) -> None:
+def test_a_swap_with_the_same_size_and_time_is_seen(rig: Rig) -> None:
     for name, size in [("small", 1), ("large", SMALL_BYTES_MAX + 1), ("folder/a", 1)]:
-        text = plan_of(edition, data=name.split("/")[0])
+        text = plan_of(data=name.split("/")[0])
         sparse(rig, name, size)
         assert [has_run(rig, text), has_run(rig, text)] == [True, False]
         sparse(rig, name, size, "2")
-        assert has_run(rig, text) == (edition == 2028), name
+        assert has_run(rig, text), name
 
 
 def test_a_small_file_counts_only_by_its_content(rig: Rig) -> None:
     sparse(rig, "data", 1)
-    assert has_run(rig, plan_of(2028))
+    assert has_run(rig, plan_of())
     (rig.folder / "data").unlink()
     (rig.folder / "data").symlink_to(rig.write("elsewhere", "1"))
-    assert not has_run(rig, plan_of(2028))
+    assert not has_run(rig, plan_of())
 
 
-@EDITIONS
-def test_a_retry_goes_on_unless_the_data_has_changed(rig: Rig, edition: int) -> None:
+def test_a_retry_goes_on_unless_the_data_has_changed(rig: Rig) -> None:
     sparse(rig, "data/a", 1)
-    plan, _ = rig.run(plan_of(edition, "false"))
+    plan, _ = rig.run(plan_of("false"))
     (rig.folder / "data").rename(rig.folder / "moved")
     (rig.folder / "data").symlink_to("moved")
     (rig.folder / "data/a").chmod(0o600)
@@ -135,35 +121,34 @@ def test_a_retry_goes_on_unless_the_data_has_changed(rig: Rig, edition: int) -> 
 
 
 @pytest.mark.parametrize("is_written", [False, True])
-def test_a_sub_plan_of_edition_2028_does_not_take_the_weaker_fingerprint_from_above(rig: Rig, is_written: bool) -> None:
-    written = "edition: 2028\nsteps: [{name: s, cache: true, files: {d: {external: data}}, run: 'echo read >> $RUNS'}]"
-    inner = rig.write_plan(written if is_written else plan_of(2028))
-    text = f"edition: 2027\nsteps: [{{name: call, plan: {inner.name}}}]"
+def test_a_sub_plan_sees_a_swap_with_the_same_size_and_time(rig: Rig, is_written: bool) -> None:
+    written = "steps: [{name: s, cache: true, files: {d: {external: data}}, run: 'echo read >> $RUNS'}]"
+    inner = rig.write_plan(written if is_written else plan_of())
+    text = f"steps: [{{name: call, plan: {inner.name}}}]"
     for content, expected in [("1", True), ("1", False), ("2", True)]:
         sparse(rig, "data", 1, content)
         assert has_run(rig, text) == expected
 
 
-@EDITIONS
-def test_only_known_formats_replace_the_extension_under_edition_2028(rig: Rig, edition: int) -> None:
-    text = plan_of(edition, data="x.fa.gz")
+def test_only_known_formats_replace_the_extension(rig: Rig) -> None:
+    text = plan_of(data="x.fa.gz")
     rig.write("x.fa.gz", "")
     assert has_run(rig, text)
     for name in ("x.fa.gz.anything", "x.dict", "x.alt", "x.rev.1.bt2", "x.HDR.gz"):
         rig.write(name, "")
         assert has_run(rig, text), name
     rig.write("x.yaml", "")
-    assert has_run(rig, text) == (edition == 2027)
-    reader = plan_of(edition, f"cat {rig.folder}/x.dict {rig.folder}/x.yaml", data="x.fa.gz")
+    assert not has_run(rig, text)
+    reader = plan_of(f"cat {rig.folder}/x.dict {rig.folder}/x.yaml", data="x.fa.gz")
     warned = re.findall(r"does not notice changes to (.*);", rig.try_submit(reader, "--wait").stderr)
-    assert warned == ([f"{rig.folder}/x.yaml"] if edition == 2028 else [])
+    assert warned == [f"{rig.folder}/x.yaml"]
 
 
-def test_what_belongs_to_a_file_under_edition_2028(rig: Rig) -> None:
+def test_what_belongs_to_a_file(rig: Rig) -> None:
     target = rig.write("store/ref.fa", "")
     (rig.folder / "x.fa").symlink_to(target)
     rig.write("x.gtf", "")
-    text = plan_of(2028, data="x.fa")
+    text = plan_of(data="x.fa")
     assert has_run(rig, text)
     for name in ("x.fa-wal", "store/ref.fa.fai", "store/ref.dict", "x.fa.idx/part"):
         rig.write(name, "")
@@ -177,7 +162,7 @@ def test_what_belongs_to_a_file_under_edition_2028(rig: Rig) -> None:
 
 def steps_of(*steps: str) -> str:
     """A plan whose steps are cached, unless they say otherwise."""
-    head = "edition: 2028\nparams: {data: {type: external, default: data}}\nsteps:\n"
+    head = "params: {data: {type: external, default: data}}\nsteps:\n"
     return head + "".join(f"  - {{{step}{'' if 'cache:' in step else ', cache: true'}}}\n" for step in steps)
 
 
@@ -187,7 +172,7 @@ COPY = 'files: {own: "${{ params.data }}"}'
 def test_a_sidecar_that_has_changed_before_a_retry_is_not_stored(rig: Rig) -> None:
     rig.write("data", "")
     rig.write("data.fai", "old")
-    text = plan_of(2028, f"grep -q . {rig.folder}/ready; {READ}")
+    text = plan_of(f"grep -q . {rig.folder}/ready; {READ}")
     plan, _ = rig.run(text)
     rig.write("ready", "1")
     rig.write("data.fai", "new")
@@ -298,47 +283,13 @@ def test_an_output_leaves_out_only_unchanged_copies(rig: Rig) -> None:
     assert sorted(rig.runs()) == ["chmod", "edited", "index.fai"]
 
 
-@EDITIONS
-def test_large_inputs_are_never_read(rig: Rig, edition: int) -> None:
+def test_large_inputs_are_never_read(rig: Rig) -> None:
     for name in ("data", "data.fai", "folder/a"):
         sparse(rig, name, 10**10)
     for name in ("data", "folder"):
-        assert [has_run(rig, plan_of(edition, data=name)) for _ in range(2)] == [True, False]
+        assert [has_run(rig, plan_of(data=name)) for _ in range(2)] == [True, False]
     read_bytes = int(Path(f"/proc/{rig.workers[0].pid}/io").read_text().split()[1])
     assert read_bytes < SMALL_BYTES_MAX
-
-
-@EDITIONS
-def test_a_time_from_an_archive_gets_a_note_under_edition_2027(rig: Rig, edition: int) -> None:
-    for time, has_note in [(315_532_800, edition == 2027), (1_700_000_000, False)]:
-        os.utime(rig.write("data", "1"), (time, time))
-        log = rig.try_ctl("task", "logs", rig.run(plan_of(edition))[1]["hive.inputs"]["task_id"]).stderr
-        assert ("use edition 2028" in log) == has_note
-
-
-def test_the_fingerprints_of_edition_2027_stay_as_in_1_3_0(rig: Rig) -> None:
-    def digest(text: bytes) -> bytes:
-        return hashlib.sha256(text).digest()
-
-    def mixed(*texts: bytes) -> bytes:
-        total = 0
-        for text in texts:
-            total ^= int.from_bytes(digest(text), "big")
-        return total.to_bytes(32, "big")
-
-    sparse(rig, "data/a", 1)
-    sparse(rig, "data/b/c", 2)
-    metadata = mixed(bytes(rig.folder / "data"), b"/a\x00\x001 1700000000 5", b"/b/c\x00\x002 1700000000 5")
-    names = digest(digest(b"") + b"\0/b\0/b/c\0/a\0")
-    stamp, rest = digest(metadata).hex()[:8], digest(metadata + b"+" + names).hex()[:8]
-    plan, _ = rig.run(plan_of(2027))
-    assert input_lines(rig, plan)[0].split()[:2] == [stamp + rest, stamp]
-
-    rig.write("data/a.txt", "sidecar")
-    by_content, _ = rig.run(plan_of(2027, data="data/a", by_content=True))
-    assert input_lines(rig, by_content)[0].split()[0] == "d20cd7ea9c8829b3"
-    data_stamp = mixed(b"/a\x001 1700000000000000005", b"/b/c\x002 1700000000000000005").hex()[:8]
-    assert input_lines(rig, plan)[0].split()[2] == data_stamp
 
 
 def list_folder(rig: Rig, location: object) -> str:

@@ -37,7 +37,6 @@ SUB_PLAN = f"""
           outputs: {{calls: calls}}
 """
 FIRST = """
-edition: 2028
 steps:
   - name: first
     foreach: [a, b]
@@ -59,12 +58,11 @@ def summary(rig: Rig, text: str) -> dict[str, str]:
     return dict(re.findall(r"^(\w+(?: \w+)?)  +(.*)$", printed, re.MULTILINE))
 
 
-@pytest.mark.parametrize("edition", [2027, 2028])
 @pytest.mark.parametrize("work", [COMMAND, SUB_PLAN], ids=["command", "sub-plan"])
-def test_a_changed_sample_reruns_only_its_own_pair(rig: Rig, edition: int, work: str) -> None:
-    text = f"edition: {edition}" + PAIRS + work
+def test_a_changed_sample_reruns_only_its_own_pair(rig: Rig, work: str) -> None:
+    text = PAIRS + work
     write_sheet(rig)
-    assert summary(rig, text).get("work") == ("6 ran" if edition == 2028 else None)
+    assert summary(rig, text)["work"] == "6 ran"
     assert rig.runs() == ["t1n1", "t2n2"]
     rig.write("n2.fq", "new")
     lines = summary(rig, text)
@@ -75,7 +73,7 @@ def test_a_changed_sample_reruns_only_its_own_pair(rig: Rig, edition: int, work:
 
 
 def test_a_plain_step_and_a_foreach_receive_the_inputs_of_the_items_that_they_read(rig: Rig) -> None:
-    text = "edition: 2028" + PAIRS[: PAIRS.index("  - name: compare")]
+    text = PAIRS[: PAIRS.index("  - name: compare")]
     text += """
   - name: one
     needs: align
@@ -98,7 +96,7 @@ def test_a_plain_step_and_a_foreach_receive_the_inputs_of_the_items_that_they_re
 
 
 def test_explain_and_the_report_say_what_ran_and_why(rig: Rig) -> None:
-    text = "edition: 2028" + PAIRS + COMMAND
+    text = PAIRS + COMMAND
     write_sheet(rig)
     summary(rig, text)
     rig.write("n1.fq.fai", "index")

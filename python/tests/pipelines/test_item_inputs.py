@@ -2,18 +2,28 @@
 
 import functools
 import json
+import logging
 import multiprocessing
 from typing import Any
 
 import pytest
 from file_rig import Rig
+from guarded_plans import new_plan
+from unprefixed import task, workflow
 from waiting_for import SECONDS
 
-from hive_orchestration import Context, InvalidArgumentError, PlanBuilder, Worker, current_context, task, workflow
+from hive_orchestration import Context, InvalidArgumentError, Worker, current_context
 from hive_orchestration.messages.exchange import get
 from hive_orchestration.testing import Server
 
-runs: list[str] = []
+runs = logging.getLogger("runs")
+"""A list would count in the cache key of the functions that name it."""
+
+
+def take_runs(caplog: pytest.LogCaptureFixture) -> list[str]:
+    names = sorted(record.getMessage() for record in caplog.records if record.name == runs.name)
+    caplog.clear()
+    return names
 
 
 @task
@@ -23,7 +33,7 @@ def scan(names: list[str]) -> list[str]:
 
 @task
 def count(ctx: Context, name: str) -> int:
-    runs.append(name)
+    runs.warning(name)
     return len(ctx.inputs["scan"])
 
 
@@ -33,19 +43,19 @@ def needs_of(ctx: Context) -> list[str]:
 
 @task
 def delegate(ctx: Context, name: str) -> list[str]:
-    runs.append(name)
+    runs.warning(name)
     return needs_of(ctx)
 
 
 @task
 def upper(name: str) -> str:
-    runs.append(name)
+    runs.warning(name)
     return name.upper()
 
 
 @task
 def attempt(ctx: Context, name: str) -> int:
-    runs.append(name)
+    runs.warning(name)
     return ctx.attempt
 
 
@@ -65,13 +75,12 @@ def attempt(ctx: Context, name: str) -> int:
 )
 @pytest.mark.sampled
 def test_a_new_first_item_runs_alone_unless_the_function_can_read_the_list(
-    function: Any, cache: Any, results: list[Any], ran: list[str]
+    caplog: pytest.LogCaptureFixture, function: Any, cache: Any, results: list[Any], ran: list[str]
 ) -> None:
     def run(*names: str) -> Any:
-        runs.clear()
-        plan = PlanBuilder("items")
+        plan = new_plan("items")
         plan.call(function.with_options(items=plan.call(scan, list(names)), cache=cache))
-        return plan.submit().result(SECONDS), sorted(runs)
+        return plan.submit().result(SECONDS), take_runs(caplog)
 
     with Worker(tasks=[scan, function]):
         run("b")
@@ -127,7 +136,7 @@ def stub(name: str) -> int:
 @pytest.mark.sampled
 def test_items_that_read_the_list_unseen_get_it_and_are_not_cached(called: Any, real: Any, cache: Any) -> None:
     def run(*names: str) -> Any:
-        plan = PlanBuilder("items")
+        plan = new_plan("items")
         plan.call(called.with_options(items=plan.call(scan, list(names)), cache=cache))
         assert plan.document()["steps"][1]["task"]["cache"]["source_hash"].startswith("unread:")
         return plan.submit().result(SECONDS)
@@ -137,25 +146,24 @@ def test_items_that_read_the_list_unseen_get_it_and_are_not_cached(called: Any, 
 
 
 def test_a_function_without_readable_source_can_be_a_cached_array() -> None:
-    plan = PlanBuilder("items")
+    plan = new_plan("items")
     unreadable = task("unreadable")(eval("lambda name: name"))
     plan.call(unreadable.with_options(items=plan.call(scan, ["a"]), cache=True))
-    assert plan.document()["steps"][1]["task"]["cache"] == {"source_hash": "unread:"}
+    assert plan.document()["steps"][1]["task"]["cache"]["source_hash"].startswith("unread:closure:")
 
 
 def test_item_only_must_be_a_boolean() -> None:
     with pytest.raises(InvalidArgumentError, match="True or False"):
-        PlanBuilder().step("each", "upper", items=["a"], cache={"item_only": "yes"})
+        new_plan().step("each", "upper", items=["a"], cache={"item_only": "yes"})
 
 
 def run_each(rig: Rig, names: list[str], **each: object) -> dict[str, Any]:
     """Runs a plan file whose step `each` has the output of `scan` as its items."""
     steps = [
         {"name": "scan", "argv": ["echo", json.dumps(names)]},
-        {"name": "settings", "run": "echo 1"},
+        {"name": "settings", "run": "echo 1", "cache": True},
         {"name": "each", "needs": ["scan", "settings"], "foreach": "${{ steps.scan.json }}", **each},
     ]
-    runs.clear()
     plan, ended = rig.run("steps: " + json.dumps(steps))
     assert rig.state(plan) == "completed", ended
     return dict(ended["each"])
@@ -166,13 +174,14 @@ def run_each(rig: Rig, names: list[str], **each: object) -> dict[str, Any]:
 )
 @pytest.mark.long
 def test_a_function_in_a_plan_file_gets_the_list_unless_it_is_item_only(
-    rig: Rig, cache: object, ran: list[str], needs: list[str]
+    rig: Rig, caplog: pytest.LogCaptureFixture, cache: object, ran: list[str], needs: list[str]
 ) -> None:
     node: Server = rig.nodes[0]
     with Worker(tasks=[delegate], url=node.url):
         for names in (["b"], ["a", "b"]):
+            caplog.clear()
             each = run_each(rig, names, type="delegate", payload={"name": "${{ item }}"}, cache=cache)
-    assert sorted(runs) == ran
+    assert take_runs(caplog) == ran
     item = next(iter(node.client.list_tasks(array_id=each["task_id"])))
     assert node.client.get_task(item.id).result == needs
     fetched = node.client.ask(get(f"/tasks/{item.id}/inputs"), dict)["inputs"]
@@ -183,7 +192,7 @@ def test_a_function_in_a_plan_file_gets_the_list_unless_it_is_item_only(
 def test_a_script_file_finds_the_list_only_if_the_command_names_it(rig: Rig) -> None:
     script = rig.write("look.sh", 'cd "$HIVE_INPUTS_DIR"; echo $HIVE_ITEM $(ls -d s*) >> "$RUNS"')
 
-    def run(names: list[str], argument: str = "", cache: bool = True) -> list[str]:
+    def run(names: list[str], argument: str = "$HIVE_INPUTS_DIR/settings", cache: bool = True) -> list[str]:
         run_each(rig, names, run=f"sh {script} {argument}", cache=cache)
         return rig.runs()
 
@@ -191,7 +200,7 @@ def test_a_script_file_finds_the_list_only_if_the_command_names_it(rig: Rig) -> 
     assert run(["a", "b"]) == ["a settings"]
     assert run(["b"], "$HIVE_INPUTS_DIR/scan") == ["b scan settings"]
     assert run(["a", "b"], "$HIVE_INPUTS_DIR/scan") == ["a scan settings", "b scan settings"]
-    assert run(["b"], cache=False) == ["b scan settings"]
+    assert run(["b"], "", cache=False) == ["b scan settings"]
 
 
 @pytest.mark.parametrize(

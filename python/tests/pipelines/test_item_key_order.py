@@ -4,9 +4,11 @@ import json
 
 import pytest
 from file_rig import Rig
+from guarded_plans import new_plan
+from unprefixed import new_app, task
 from waiting_for import SECONDS
 
-from hive_orchestration import Hive, PlanBuilder, Worker, task
+from hive_orchestration import Worker
 
 
 @task
@@ -14,18 +16,18 @@ def keys(item: dict) -> list:
     return list(item)
 
 
-def test_only_an_array_in_a_plan_sorts_the_keys_of_its_items(hive_server):
+def test_the_items_of_an_array_keep_the_order_of_their_keys(hive_server):
     array = keys.with_options(items=[{"name": "n", "age": 3}])
-    plan = PlanBuilder()
+    plan = new_plan()
     plan.call(array)
     with Worker(tasks=[keys]):
         assert array.submit().result(SECONDS) == [["name", "age"]]
-        assert plan.submit().result(SECONDS) == [["age", "name"]]
+        assert plan.submit().result(SECONDS) == [["name", "age"]]
 
 
 @pytest.mark.usefixtures("hive_server")
-def test_items_and_results_keep_their_order_under_the_edition() -> None:
-    app = Hive("order", edition=2027)
+def test_items_and_results_keep_their_order() -> None:
+    app = new_app("order")
     rows = [{"z": 1, "a": {"y": 2, "b": 3}}, {"a": {"b": 3, "y": 2}, "z": 1}]  # these must not share a cache entry
 
     @app.task(cache=True)
@@ -42,7 +44,6 @@ def test_items_and_results_keep_their_order_under_the_edition() -> None:
 def test_a_sheet_keeps_its_columns_in_order_through_a_sub_plan_and_a_rerun(rig: Rig) -> None:
     rig.write("sheet.csv", "z,a\n1,x\n")
     text = """
-        edition: 2027
         params:
           rows: {type: list, columns: {z: integer, a: string, m: {type: string, optional: true}}}
         steps:

@@ -19,12 +19,11 @@ def ran(rig: Rig, text: str) -> list[str]:
     return rig.runs()
 
 
-@pytest.mark.parametrize("edition", [2027, 2028])
 @pytest.mark.parametrize("is_nested", [False, True])
-def test_only_new_and_changed_files_run(rig: Rig, edition: int, is_nested: bool) -> None:
+def test_only_new_and_changed_files_run(rig: Rig, is_nested: bool) -> None:
     inner = f"{{params: {{inbox: {{type: external}}}}, steps: [{EACH}]}}"
     step = f'{{name: sub, params: {{inbox: "${{{{ params.inbox }}}}"}}, plan: {inner}}}' if is_nested else EACH
-    text = f"edition: {edition}\n{PARAMS}steps: [{step}]"
+    text = f"{PARAMS}steps: [{step}]"
     (rig.folder / "inbox").mkdir()
     assert ran(rig, text) == []
     for name in ("b", "it's c", "deep/d", ".hidden", ".git/e"):
@@ -43,7 +42,6 @@ def test_other_inputs_in_the_folder_are_no_items(rig: Rig) -> None:
     paths = {"inbox": "inbox", "deep": "inbox/deep", "one": "inbox/a", "more": "inbox/.more"}
     params = json.dumps({name: {"type": "external", "default": path} for name, path in paths.items()})
     plan, _ = rig.run(f"""
-        edition: 2028
         params: {params}
         steps: [{EACH}, {{name: more, foreach: "${{{{ params['more'] }}}}", run: 'true'}}]
         result: steps.each.items + steps.more.items
@@ -55,7 +53,7 @@ def test_other_inputs_in_the_folder_are_no_items(rig: Rig) -> None:
 def test_a_rerun_lists_the_folder_again_and_a_retry_keeps_its_items(rig: Rig) -> None:
     rig.write("inbox/a", "a\n")
     last = f"{{name: last, needs: each, run: 'test -e {rig.folder}/go', retry: {{max_attempts: 1}}}}"
-    plan, _ = rig.run(f"edition: 2028\n{PARAMS}steps: [{EACH}, {last}]")
+    plan, _ = rig.run(f"{PARAMS}steps: [{EACH}, {last}]")
     rig.write("go", "")
     rig.ctl("plan", "retry", plan)
     assert rig.wait(plan)["last"]["state"] == "completed"
@@ -69,7 +67,7 @@ def test_a_rerun_lists_the_folder_again_and_a_retry_keeps_its_items(rig: Rig) ->
 def test_a_retry_compares_each_listed_file(rig: Rig, text: str, state: str) -> None:
     os.utime(rig.write("inbox/a", "a\n"), (10**9, 10**9))
     last = f"{{name: last, needs: each, run: 'test -e {rig.folder}/go', retry: {{max_attempts: 1}}}}"
-    plan, _ = rig.run(f"edition: 2028\n{PARAMS}steps: [{EACH}, {last}]")
+    plan, _ = rig.run(f"{PARAMS}steps: [{EACH}, {last}]")
     rig.write("go", "")
     rig.write("inbox/a", text)
     rig.ctl("plan", "retry", plan)
@@ -80,7 +78,7 @@ def test_a_retry_compares_each_listed_file(rig: Rig, text: str, state: str) -> N
 def test_a_broken_link_is_skipped_with_a_warning(rig: Rig) -> None:
     rig.write("inbox/a", "a\n")
     (rig.folder / "inbox/latest").symlink_to("gone")
-    plan, _ = rig.run(f"edition: 2028\n{PARAMS}steps: [{EACH}]")
+    plan, _ = rig.run(f"{PARAMS}steps: [{EACH}]")
     assert (rig.state(plan), rig.runs()) == ("completed", ["a"])
     assert f"skips the broken links in {rig.folder}/inbox: latest" in rig.try_ctl("plan", "status", plan).stderr
 
@@ -89,7 +87,7 @@ def test_a_failure_names_the_file_that_has_changed_in_a_folder(rig: Rig) -> None
     for name in ("a", "logs/tool.log"):
         rig.write(f"inbox/{name}", "")
     write = "{name: write, run: 'echo 1 >> ${{ params.inbox }}/logs/tool.log', cache: true}"
-    _, steps = rig.run(f"edition: 2028\n{PARAMS}steps: [{write}]")
+    _, steps = rig.run(f"{PARAMS}steps: [{write}]")
     assert "its most recently changed file is logs/tool.log" in steps["write"]["reason_text"]
 
 
@@ -99,7 +97,7 @@ def test_a_missing_or_wrong_listing_is_no_empty_folder(bare_rig: Rig, listed: st
     rig.write("inbox/a", "a\n")
     worker = {"name": "own", "features": ["external_inputs", "guarded_inputs"], "grace_ms": 600_000}
     session = post(rig, "/sessions", worker)["session_id"]
-    plan = rig.submit(f"edition: 2027\n{PARAMS}steps: [{EACH}]")
+    plan = rig.submit(f"{PARAMS}steps: [{EACH}]")
     (task,) = post(rig, f"/sessions/{session}/claim?wait=20s", {})["tasks"]
     assert "guarded_inputs" in task["spec"]["worker_features"]
     long, short = "0" * 16, "0" * 8

@@ -17,7 +17,7 @@ steps:
 
 
 def write_project(rig, word):
-    rig.write("ops/job.yaml", SCRIPTED)
+    rig.write_plan(SCRIPTED, "ops/job.yaml")
     rig.write("ops/env.yml", "dependencies: [python]\n")
     rig.write("ops/s.sh", f"echo {word} >> $RUNS")
 
@@ -31,7 +31,7 @@ def runs_of(rig, *command):
 
 def test_a_local_file_is_relative_to_its_plan_file_and_part_of_the_key(rig):
     write_project(rig, "one")
-    outer = rig.write("outer.yaml", "steps: [{name: inner, plan: ops/job.yaml}]")
+    outer = rig.write_plan("steps: [{name: inner, plan: ops/job.yaml}]", "outer.yaml")
     first = rig.ctl("plan", "submit", outer).split()[0]
     rig.wait(first)
     assert rig.runs() == ["one"]
@@ -73,18 +73,13 @@ def test_a_local_file_is_refused_over_http_or_if_it_is_missing(bare_rig):
     assert "cannot read ops/s.sh" in message
 
 
-def test_skipped_links_are_named_and_a_strict_plan_is_refused(rig):
+def test_a_link_that_foreach_would_skip_is_refused(rig):
     rig.write("in/a", "a\n")
     (rig.folder / "in/b").symlink_to("a")
-    rig.write("each.yaml", EACH)
-    rig.write("strict.yaml", "strict: true" + EACH)
-    rig.ctl("plan", "define", "strict.yaml")
+    rig.ctl("plan", "define", rig.write_plan(EACH, "each.yaml"))
     outer = 'params: {f: {type: object}}\nsteps: [{name: s, plan: each.yaml, params: {folder: "${{ params.f }}"}}]'
     assert 'step "s/each": foreach skips the link "b"' in rig.try_submit(outer, "-p", "f=@in", "--dry-run").stderr
-    ended = rig.try_submit(EACH, "-p", "folder=@in", "--wait")
-    assert ended.stderr.count('warning: step "each": foreach skips the link "b"') == 1
-    assert rig.runs() == ["a"]
-    for command in (("submit", "strict.yaml"), ("run", "strict")):
+    for command in (("submit", "each.yaml"), ("run", "each")):
         ended = rig.try_ctl("plan", *command, "-p", "folder=@in")
         assert ended.returncode != 0
         assert 'skips the link "b"' in ended.stderr
@@ -94,13 +89,11 @@ def test_skipped_links_are_named_and_a_strict_plan_is_refused(rig):
 def test_a_run_of_a_definition_names_skipped_links_once_and_before_the_upload(bare_rig):
     rig = bare_rig
     rig.write("in/a", "a\n").with_name("b").symlink_to("a")
-    rig.ctl("plan", "define", rig.write("strict.yaml", "strict: true" + EACH))
-    assert "the plan is strict" in rig.try_ctl("plan", "run", "strict", "-p", "folder=@in").stderr
+    rig.ctl("plan", "define", rig.write_plan(EACH))
+    for options in (["--dry-run"], []):
+        ended = rig.try_ctl("plan", "run", "test", "-p", "folder=@in", *options)
+        assert (ended.returncode != 0, ended.stderr.count('skips the link "b"')) == (True, 1), ended.stderr
     assert not objects_in(rig.store)
-    rig.ctl("plan", "define", rig.write("each.yaml", EACH))
-    for options in (["--dry-run"], [], ["--dry-run"]):
-        ended = rig.try_ctl("plan", "run", "each", "-p", "folder=@in", *options)
-        assert (ended.returncode, ended.stderr.count('skips the link "b"')) == (0, 1), ended.stderr
 
 
 def test_a_schedule_of_a_task_names_the_parameter_option_that_it_refuses(bare_rig):
@@ -116,10 +109,6 @@ def test_links_in_the_output_of_a_step_are_reported_when_foreach_starts(rig):
 - {name: each, needs: make, foreach: "${{ steps.make.files.d }}", run: "true"}
 """
     each = rig.run(text)[1]["each"]
-    logs = rig.try_ctl("task", "logs", each["task_id"])
-    assert each["state"] == "completed"
-    assert 'skips the link "b"' in logs.stdout + logs.stderr
-    each = rig.run("strict: true\n" + text)[1]["each"]
     assert each["state"] == "failed"
     assert 'skips the link "b"' in each["reason_text"]
 
@@ -128,7 +117,7 @@ def test_follow_links_uploads_targets_and_refuses_loops_and_broken_links(rig):
     rig.write("in/a", "a\n")
     (rig.folder / "in/file").symlink_to(rig.write("far/b", "b\n"))
     (rig.folder / "in/folder").symlink_to("../far")
-    submit = ("plan", "submit", rig.write_plan("strict: true" + EACH), "-p", "folder=@in")
+    submit = ("plan", "submit", rig.write_plan(EACH), "-p", "folder=@in")
     assert "add --follow-links" in rig.try_ctl(*submit).stderr
     assert runs_of(rig, *submit, "--follow-links") == ["a", "b", "b"]
     for target, message in (("../in", "leads back"), ("gone", "cannot follow the link in/folder/bad")):
@@ -141,8 +130,8 @@ def test_follow_links_uploads_targets_and_refuses_loops_and_broken_links(rig):
 def test_every_command_takes_a_parameter_file_and_follows_links(rig):
     (rig.folder / "in").mkdir()
     (rig.folder / "in/link").symlink_to(rig.write("target", "first\n"))
-    rig.write("each.yaml", "strict: true" + EACH)
-    rig.write("local.yaml", "steps: [{name: a, files: {in: {local: in}}, run: cat in/link >> $RUNS}]")
+    rig.write_plan(EACH, "each.yaml")
+    rig.write_plan("steps: [{name: a, files: {in: {local: in}}, run: cat in/link >> $RUNS}]", "local.yaml")
     rig.write("v.yaml", "folder: '@in'")
     rig.ctl("plan", "define", "each.yaml")
     first = rig.json("plan", "submit", "each.yaml", "--params-file", "v.yaml", "--follow-links", "--wait")["id"]

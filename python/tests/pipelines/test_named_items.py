@@ -181,6 +181,12 @@ def test_an_array_outside_a_plan_names_its_items(rig: Rig) -> None:
     assert "[x y] hi" in rig.ctl("task", "logs", array)
 
 
+def test_a_client_names_the_items_of_an_array(rig: Rig) -> None:
+    array = rig.nodes[0].client.create_task("process", {"argv": ["true"]}, items=[{"id": "a"}], name_by="id")
+    rig.ctl("task", "wait", array)
+    assert [item["item_name"] for item in items(rig, array)] == ["a"]
+
+
 @pytest.mark.long
 def test_a_scheduled_array_names_its_items(rig: Rig) -> None:
     rig.write("items.json", '[{"id": "a", "lane": "b"}]')

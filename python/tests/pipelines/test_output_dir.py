@@ -15,7 +15,6 @@ NOTICE = "HIVE-OUT-OF-DATE.txt"
 
 def plan_of(script, name="out"):
     return f"""
-        strict: true
         steps:
           - {{name: a, run: "{script}", outputs: {{out: {{path: out, optional: true}}}}, retry: {{max_attempts: 1}}}}
         outputs: {{"{name}": steps.a.files.out}}"""
@@ -56,7 +55,10 @@ def test_the_results_of_earlier_batches_are_moved_aside(rig):
     moved = "moved 1 earlier result (2 B) that this run did not produce to .hive-earlier-results/1"
     assert json.loads(ended.stdout)["advice"] == [moved]
     assert content_of(rig.folder / "results/out") == {"feb": "2", "sum": "2"}
-    assert produce(rig, "echo 3 > out").stderr == "results: 1 written, 0 unchanged, 2 removed\n"
+    assert produce(rig, "echo 3 > out").stderr.splitlines() == [
+        "note: moved 2 earlier results (4 B) that this run did not produce to .hive-earlier-results/2",
+        "results: 1 written, 0 unchanged, 2 removed",
+    ]
     assert produce(rig, "echo 4 > out").returncode == 0
     earlier = rig.folder / ".hive-earlier-results"
     kept = {str(path.relative_to(earlier)): path.read_text() for path in earlier.rglob("*") if path.is_file()}
@@ -194,13 +196,12 @@ def test_definitions_and_reruns_write_outputs_but_another_plan_does_not_remove_t
     first = rig.json("plan", "run", "test", "--output-dir", "results")["id"]
     assert [one["name"] for one in rig.json("plan", "outputs", first)] == ["out"]
     second = rig.json("plan", "rerun", first, "--all", "--output-dir", "results")["id"]
-    other = rig.write("other.yaml", plan_of("touch out", "different"))
+    other = rig.write_plan(plan_of("touch out", "different"), "other.yaml")
     assert "of another plan, 'test'" in rig.try_ctl("plan", "submit", other, "--output-dir", "results").stderr
     assert content_of(rig.folder / "results") == {"out": rig.steps(second)["a"]["task_id"]}
 
 
 CHAIN = """
-strict: true
 params: {v: 1, data: {type: object}}
 steps:
   - {name: a, run: "echo ${{ params.v }} > o", outputs: {o: o}}
@@ -264,7 +265,7 @@ def test_every_command_refuses_unfit_outputs_before_it_starts_a_plan(rig):
         plan_of("touch out", NOTICE): "reserved",
         plan_of("touch out", "different"): "of another plan, 'test'",
     }.items():
-        file = rig.write("other.yaml", text)
+        file = rig.write_plan(text, "other.yaml")
         rig.ctl("plan", "define", file)
         first = rig.json("plan", "submit", file, "--wait")["id"]
         for command in (("run", "other"), ("rerun", first, "--all"), ("rerun", first, "--all", "--file", file)):

@@ -7,7 +7,6 @@ import random
 import pytest
 
 NAMED = """
-strict: true
 params: {suffix: {default: txt}}
 steps:
   - name: each

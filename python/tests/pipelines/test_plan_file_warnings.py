@@ -1,9 +1,10 @@
-"""Warnings that only a plan file shows, so that hivectl must print them itself."""
+"""Mistakes that only a plan file shows, so that hivectl must find them itself."""
 
 
-def test_every_command_that_reads_a_plan_file_warns_of_an_ignored_interpreter(bare_rig):
-    file = bare_rig.write("lax.yaml", "{steps: [{name: a, run: x, if: 'false'}], defaults: {interpreter: [bash, -e]}}")
-    first = bare_rig.json("plan", "submit", file, "--wait")["id"]
+def test_every_command_that_reads_a_plan_file_refuses_an_ignored_interpreter(bare_rig):
+    steps = "steps: [{name: a, run: x, if: 'false'}]\n"
+    first = bare_rig.json("plan", "submit", bare_rig.write_plan(steps), "--wait")["id"]
+    file = bare_rig.write_plan(steps + "defaults: {interpreter: [bash, -e]}")
     for command in (
         ("apply", "-f", file),
         ("plan", "define", file, "--name", "other"),
@@ -11,4 +12,4 @@ def test_every_command_that_reads_a_plan_file_warns_of_an_ignored_interpreter(ba
         ("schedule", "create", "yearly", "--every", "300d", "--plan", file),
     ):
         ended = bare_rig.try_ctl(*command)
-        assert (ended.returncode, ended.stderr.count("'run' ignores")) == (0, 1), (command, ended.stderr)
+        assert (ended.returncode != 0, ended.stderr.count("'run' ignores")) == (True, 1), (command, ended.stderr)

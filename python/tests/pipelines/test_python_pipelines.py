@@ -1,14 +1,16 @@
-"""Named items, globs, large folders, forecasts and strict plans, from Python."""
+"""Named items, globs, large folders and forecasts, from Python."""
 
 import os
 import runpy
 import sys
 
 import pytest
+from guarded_plans import new_plan
 from programs import running, shell
+from unprefixed import task
 from waiting_for import SECONDS, eventually
 
-from hive_orchestration import Context, File, InvalidArgumentError, PlanBuilder, TaskFailedError, Worker, task
+from hive_orchestration import Context, File, InvalidArgumentError, TaskFailedError, Worker
 from hive_orchestration.files.globs import find_matches
 from hive_orchestration.files.listing import list_chosen
 from hive_orchestration.messages.exchange import get
@@ -32,7 +34,7 @@ def describe(ctx: Context, sample: dict, reads: int) -> list:
 
 
 def pipeline(*names):
-    plan = PlanBuilder("samples", strict=True)
+    plan = new_plan("samples")
     aligned = plan.call(align.with_options(items=[{"id": name} for name in names]))
     plan.call(describe.with_options(items_of=aligned), reads=aligned["reads"])
     return plan
@@ -59,17 +61,17 @@ def test_items_keep_their_names_records_and_files_and_only_a_new_one_runs(hive_s
 
 
 def test_a_forecast_takes_a_plan_file_with_parameters_and_includes(hive_server):
-    text = "{params: {go: {default: true}}, steps: [{name: a, if: params.go, plan: inner.yaml}]}"
-    includes = {"inner.yaml": "steps: [{name: b, run: ls, cache: true}]"}
+    text = "{edition: 2028, params: {go: {default: true}}, steps: [{name: a, if: params.go, plan: inner.yaml}]}"
+    includes = {"inner.yaml": "edition: 2028\nsteps: [{name: b, run: ls, cache: true}]"}
     for go, outcome in ((True, "run"), (False, "skip")):
         forecast = hive_server.client.forecast_plan("a.yaml", params={"go": go}, text=text, includes=includes)
         assert forecast.steps[0].outcome == outcome
 
 
 def test_a_sub_plan_gets_the_result_of_its_earlier_item(hive_server):
-    plan = PlanBuilder()
+    plan = new_plan()
     more = plan.call(align.with_options(items=[{"id": "ccc"}]))
-    inner = PlanBuilder("inner", parameters=[{"name": "n", "type": "integer"}], result="params.n * 2")
+    inner = new_plan("inner", parameters=[{"name": "n", "type": "integer"}], result="params.n * 2")
     inner.step("nap", "", wait={"duration_ms": 1})
     plan.sub_plan("each", inner, {"n": more["reads"]}, items_of=more)
     with Worker(tasks=[align, describe]):
@@ -87,15 +89,15 @@ def test_a_sub_plan_gets_the_result_of_its_earlier_item(hive_server):
     ],
 )
 def test_a_misused_option_is_named(options, field):
-    plan = PlanBuilder()
+    plan = new_plan()
     plan.step("b", "work", **options)
     with pytest.raises(InvalidArgumentError) as refusal:
         plan.document()
     assert refusal.value.field == f"steps[0].{field}"
 
 
-def test_a_strict_plan_fails_inside_a_pipe(rig):
-    plan = PlanBuilder(strict=True)
+def test_a_plan_fails_inside_a_pipe(rig):
+    plan = new_plan()
     plan.step("pipe", "process", {"argv": ["/bin/sh", "-c", "false | cat"]}, max_attempts=1)
     with pytest.raises(TaskFailedError):
         plan.submit(client=rig.nodes[0].client).result(SECONDS)
@@ -104,6 +106,7 @@ def test_a_strict_plan_fails_inside_a_pipe(rig):
 def test_a_rerun_can_keep_an_approval(rig):
     client = rig.nodes[0].client
     text = """
+        edition: 2028
         params: {v: {default: 1}}
         steps: [{name: ok, wait: {approval: {prompt: Ship}}}, {name: ship, needs: ok, run: "echo ${{ params.v }}"}]
     """
@@ -125,7 +128,7 @@ def count_files(folder: File) -> list:
 @pytest.mark.long
 def test_a_function_gets_a_folder_that_has_parts(rig):
     script = "mkdir o; cd o; seq 5001 | xargs touch; printf $HIVE_ITEM > 1; ln -s 1 l"
-    plan = PlanBuilder()
+    plan = new_plan()
     plan.step("make", "process", shell(script), items=[7, 8], outputs={"o": "o"})
     plan.step("count", "count_files", {"folder": "${{ steps.make.files.o }}"}, needs="make", has_templates=True)
     with Worker(tasks=[count_files], url=rig.nodes[0].url):
@@ -178,11 +181,11 @@ def test_a_worker_with_threads_warns_once_of_what_it_cannot_enforce(hive_server,
 
 CHILDREN = """
 import subprocess
-from hive_orchestration import Worker
+from hive_orchestration import Hive
 
-worker = Worker(processes=1)
+app = Hive("children", edition=2028, processes=1)
 
-@worker.task
+@app.task
 def run(script):
     return subprocess.getoutput(script)
 """
@@ -203,6 +206,6 @@ def test_child_processes_hide_gpus_notice_memory_kills_and_fill_the_cache(hive_s
         with pytest.raises(TaskFailedError, match="out of memory"):
             limited.submit(f"cd {tmp_path}/hive-*/ && echo oom_kill 1 > memory.events").result(SECONDS)
         assert "memory_limits" in client.ask(get("/workers"), dict)["workers"][0]["spec"]["features"]
-        plan = PlanBuilder()
+        plan = new_plan()
         plan.call(run.with_options(cache=True), "echo $$")
         assert plan.submit().result(SECONDS) == plan.submit().result(SECONDS)

@@ -4,8 +4,10 @@ import json
 from urllib.request import Request, urlopen
 
 import pytest
+from guarded_plans import FLAGS
+from unprefixed import workflow
 
-from hive_orchestration import Worker, workflow
+from hive_orchestration import Worker
 
 EACH = """
 defaults: {retry: {max_attempts: 1}}
@@ -66,7 +68,7 @@ def test_an_array_that_kept_its_items_across_a_retry_runs_again(rig):
 
 @pytest.mark.long
 def test_a_sub_plan_runs_again_if_one_of_its_steps_had_stale_inputs(rig):
-    rig.write("inner.yaml", EACH + JOIN + "  - {name: last, needs: join, run: test -e $RUNS.mended}")
+    rig.write_plan(EACH + JOIN + "  - {name: last, needs: join, run: test -e $RUNS.mended}", "inner.yaml")
     plan, _ = rig.run("steps: [{name: inner, plan: inner.yaml, retry: {max_attempts: 1}}]")
     rig.write("runs.mended", "")
     retry(rig, plan)
@@ -76,7 +78,6 @@ def test_a_sub_plan_runs_again_if_one_of_its_steps_had_stale_inputs(rig):
 
 
 FIELDS = """
-strict: false
 labels: {team: red}
 params: {file: a}
 steps:
@@ -92,7 +93,7 @@ steps:
 def test_a_rerun_notices_each_field_that_changes_the_work(rig):
     rig.write("one", "1")
     rig.write("two", "2")
-    plan, steps = rig.run(FIELDS)
+    plan, _ = rig.run(FIELDS)
 
     def running(*arguments):
         choice = rig.json("plan", "rerun", plan, "--failed", "--dry-run", *arguments)
@@ -107,7 +108,6 @@ def test_a_rerun_notices_each_field_that_changes_the_work(rig):
         ("local: one", "local: two", {"local"}),
         ("name_by: x", "name_by: y", {"named"}),
         ("red", "blue", {"team"}),
-        ("strict: false", "strict: true", set(steps)),
     ]:
         assert running("--file", rig.write_plan(FIELDS.replace(old, new))) == expected, new
 
@@ -115,7 +115,7 @@ def test_a_rerun_notices_each_field_that_changes_the_work(rig):
 def test_a_source_hash_counts_only_if_both_plans_have_one(rig):
     def document(source_hash):
         task = {"type": "process", "payload": {"argv": ["true"]}, "cache": {"source_hash": source_hash}}
-        return {"document": {"steps": [{"name": "a", "task": task}]}}
+        return {"document": {**FLAGS, "steps": [{"name": "a", "task": task}]}}
 
     def post(path, body):
         request = Request(
@@ -165,7 +165,6 @@ def test_a_plan_cannot_be_retried_after_a_rerun_has_repeated_its_workflow(rig, s
 
 
 READERS = """
-edition: 2027
 params: {kept: {type: external, default: kept}, data: {type: external, required: true}}
 steps:
   - {name: free, run: "cat ${{ params.kept }} >> $RUNS"}
@@ -174,15 +173,13 @@ steps:
 """
 
 
-@pytest.mark.parametrize("edition", ["2027", "2028"])
 @pytest.mark.parametrize("first_type", ["string", "external"])
-def test_a_step_that_only_has_reused_unchecked_runs_in_a_later_rerun(rig, edition, first_type):
-    text = READERS.replace("2027", edition)
+def test_a_step_that_only_has_reused_unchecked_runs_in_a_later_rerun(rig, first_type):
     rig.write("kept", "kept\n")
     data = rig.write("data", "old\n")
-    plan, _ = rig.run(text.replace("external, required", f"{first_type}, required"), "-p", f"data={data}")
+    plan, _ = rig.run(READERS.replace("external, required", f"{first_type}, required"), "-p", f"data={data}")
     rig.write("data", "newer\n")
-    file = rig.write_plan(text)
+    file = rig.write_plan(READERS)
     for _ in range(3):
         plan = rig.json("plan", "rerun", plan, "--only", "last", "--file", file, "--wait")["id"]
     plan = rerun(rig, plan)
@@ -191,25 +188,15 @@ def test_a_step_that_only_has_reused_unchecked_runs_in_a_later_rerun(rig, editio
     assert rig.runs() == []
 
 
-def test_a_rerun_under_another_edition_repeats_commands(rig):
-    text = "edition: 2027\nsteps: [{name: a, run: echo a >> $RUNS}]"
-    plan, _ = rig.run(text)
-    plan = rerun(rig, plan, "--file", rig.write_plan(text.replace("2027", "2028")))
-    assert rig.runs() == ["a"]
-    rerun(rig, plan)
-    assert rig.runs() == []
-
-
 @pytest.mark.parametrize(
-    ("edition", "reader", "is_warned"),
+    ("reader", "is_warned"),
     [
-        ("2027", "run: 'echo ${{ steps.load.output }}'", True),
-        ("2028", "run: 'echo ${{ steps.load.output }}'", False),
-        ("2028", "foreach: '${{ steps.load.json }}', run: 'echo ${{ item }}'", True),
+        ("run: 'echo ${{ steps.load.output }}'", False),
+        ("foreach: '${{ steps.load.json }}', run: 'echo ${{ item }}'", True),
     ],
 )
-def test_a_rerun_warns_of_unseen_work_only_if_the_reader_can_hit(rig, edition, reader, is_warned):
+def test_a_rerun_warns_of_unseen_work_only_if_the_reader_can_hit(rig, reader, is_warned):
     steps = f"[{{name: load, run: 'echo [1]'}}, {{name: read, needs: load, cache: true, {reader}}}]"
-    plan, _ = rig.run(f"edition: {edition}\nsteps: {steps}")
+    plan, _ = rig.run(f"steps: {steps}")
     ended = rig.try_ctl("plan", "rerun", plan, "--from", "load", "--dry-run")
     assert (ended.returncode, "can still hit the cache" in ended.stderr) == (0, is_warned)

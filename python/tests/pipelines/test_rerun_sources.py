@@ -3,9 +3,11 @@
 import json
 
 from file_rig import Rig
+from guarded_plans import new_plan
+from unprefixed import task
 from waiting_for import SECONDS
 
-from hive_orchestration import PlanBuilder, Worker, task
+from hive_orchestration import Worker
 
 
 @task("edited", cache=True)
@@ -20,7 +22,7 @@ def new(number: int) -> int:
 
 def test_the_warning_names_the_steps_until_they_have_run_with_the_right_source(hive_server, tmp_path):
     rig = Rig([hive_server], tmp_path)
-    plan, inner = PlanBuilder("outer"), PlanBuilder("inner")
+    plan, inner = new_plan("outer"), new_plan("inner")
     inner.call(new, 1)
     plan.call(old, 2)
     steps = [plan.call(new, 3), plan.call(new.with_options(items=[4])), plan.sub_plan("nested", inner)]
@@ -49,7 +51,7 @@ def test_a_rerun_that_reuses_an_edited_uncached_function_leaves_no_stale_entry(h
     read = task("read", cache=True)(lambda: shared[-1])
 
     def plan_of(write):
-        plan = PlanBuilder("shared")
+        plan = new_plan("shared")
         plan.call(read, needs=plan.call(write))
         return plan
 

@@ -10,11 +10,10 @@ from file_rig import Rig
 
 PARAMS = "params: {data: {type: external, default: data}, x: {type: string}}"
 DATA = "${{ params.data }}"
-EDITIONS = pytest.mark.parametrize("edition", [2027, 2028])
 
 
-def plan_of(edition: int, *steps: dict[str, object]) -> str:
-    return f"edition: {edition}\n{PARAMS}\nsteps: {json.dumps(steps)}\n"
+def plan_of(*steps: dict[str, object]) -> str:
+    return f"{PARAMS}\nsteps: {json.dumps(steps)}\n"
 
 
 def summary(rig: Rig, text: str, *arguments: str) -> dict[str, str]:
@@ -22,63 +21,44 @@ def summary(rig: Rig, text: str, *arguments: str) -> dict[str, str]:
     return dict(re.findall(r"^(\w+(?: \w+)?)  +(.*)$", printed, re.MULTILINE))
 
 
-@pytest.mark.parametrize(
-    ("edition", "step", "warning"),
-    [
-        (2027, {"files": {"own": DATA}, "run": ": > own"}, "'own' is a link, so writing to it changes the original"),
-        (2027, {"run": "echo ${{ params.x }}/old"}, "a null becomes empty text"),
-        (2027, {"foreach": [1, 2], "run": "echo ${{ params.x }}/old"}, "a null becomes empty text"),
-        (2028, {"run": f": > {DATA}"}, "an external input changed"),
-    ],
-)
 @pytest.mark.parametrize("is_nested", [False, True])
-def test_the_warning_of_an_uncached_step_is_in_the_summary_and_the_report(
-    rig: Rig, edition: int, step: dict[str, object], warning: str, is_nested: bool
-) -> None:
+def test_the_warning_of_an_uncached_step_is_in_the_summary_and_the_report(rig: Rig, is_nested: bool) -> None:
     rig.write("data", "a\n")
-    step = {"name": "s", **step}
+    step: dict[str, object] = {"name": "s", "run": f": > {DATA}"}
     if is_nested:
         inner = {"params": {"data": {"type": "external"}, "x": {"type": "string"}}, "steps": [step]}
         step = {"name": "sub", "params": {"data": DATA}, "plan": inner}
-    ended = rig.try_submit(plan_of(edition, step), "--wait", "-o", "json")
+    ended = rig.try_submit(plan_of(step), "--wait", "-o", "json")
     assert ended.returncode == 0, ended.stderr
     plan = json.loads(ended.stdout)
     (found,) = plan["status"]["cache_warnings"]
-    assert (found["step_name"], warning in found["message"]) == ("s", True)
+    assert (found["step_name"], "an external input changed" in found["message"]) == ("s", True)
     assert f"warning: {found['message']}" in ended.stderr
     assert rig.json("report", plan["id"])["plan"]["status"]["cache_warnings"] == [found]
 
 
-def test_a_fingerprint_that_may_miss_a_change_is_in_the_summary(rig: Rig) -> None:
-    os.utime(rig.write("data", "a"), (1, 1))
-    ended = rig.try_submit(plan_of(2027, {"name": "s", "run": f"cat {DATA}", "cache": True}), "--wait")
-    assert re.search(r'^warning: step "hive.inputs" .* the time is before 1990', ended.stderr, re.MULTILINE)
-
-
 def test_writing_through_a_link_fails_an_uncached_step(rig: Rig) -> None:
     rig.write("data", "a\n")
-    _, steps = rig.run(plan_of(2028, {"name": "s", "files": [DATA], "run": "echo s >> $RUNS; : > data"}))
+    _, steps = rig.run(plan_of({"name": "s", "files": [DATA], "run": "echo s >> $RUNS; : > data"}))
     assert (steps["s"]["state"], rig.runs()) == ("failed", ["s"])
     assert "'data' is a link, so writing to it changes the original" in steps["s"]["reason_text"]
 
 
-@EDITIONS
-def test_a_step_that_only_reads_has_no_warning(rig: Rig, edition: int) -> None:
+def test_a_step_that_only_reads_has_no_warning(rig: Rig) -> None:
     rig.write("data", "a\n")
-    ended = rig.try_submit(plan_of(edition, {"name": "s", "files": [DATA], "run": f"cmp data {DATA}"}), "--wait")
+    ended = rig.try_submit(plan_of({"name": "s", "files": [DATA], "run": f"cmp data {DATA}"}), "--wait")
     assert (ended.returncode, ended.stderr) == (0, "")
 
 
-@EDITIONS
 @pytest.mark.parametrize("command", ["submit", "files", "run", "rerun"])
-def test_results_in_an_external_folder_are_refused_or_warned_of(rig: Rig, edition: int, command: str) -> None:
+def test_results_in_an_external_folder_are_refused(rig: Rig, command: str) -> None:
     rig.write("data/a", "a\n")
     (rig.folder / "link").symlink_to("data")
     step = {"name": "s", "run": f"ls {DATA} > o", "outputs": {"o": "o"}}
-    text = plan_of(edition, step)
+    text = plan_of(step)
     if command == "files":
         step |= {"run": "ls in > o", "files": {"in": {"external": "data"}}}
-        text = f"edition: {edition}\nsteps: [{json.dumps(step)}]\n"
+        text = f"steps: [{json.dumps(step)}]\n"
     text += "outputs: {o: '${{ steps.s.files.o }}'}"
     start = ["submit", str(rig.write_plan(text))]
     if command == "run":
@@ -89,14 +69,14 @@ def test_results_in_an_external_folder_are_refused_or_warned_of(rig: Rig, editio
     assert "external input" not in rig.try_ctl("plan", *start, "--output-dir", "data-out").stderr
     ended = rig.try_ctl("plan", *start, "--output-dir", "link/results")
     assert f"link/results is in the external input {rig.folder}/data," in ended.stderr
-    assert (ended.returncode == 0, (rig.folder / "data/results").exists()) == (edition == 2027, edition == 2027)
+    assert (ended.returncode == 0, (rig.folder / "data/results").exists()) == (False, False)
 
 
 def test_an_upload_that_gitignore_has_emptied_is_refused(rig: Rig) -> None:
     for name in ("a.fq", "deep/b.fq", ".gitkeep"):
         rig.write(f"reads/{name}", name)
     rig.write("reads/.gitignore", "*.fq\n")
-    text = "edition: 2028\nparams: {d: {type: file}}\nsteps: [{name: s, foreach: '${{ params.d }}', run: 'true'}]"
+    text = "params: {d: {type: file}}\nsteps: [{name: s, foreach: '${{ params.d }}', run: 'true'}]"
     ended = rig.try_submit(text, "--wait", "-p", "d=@reads")
     assert ended.returncode != 0
     assert ".gitignore leaves out all its files (a.fq, deep/b.fq); move those rules" in ended.stderr
@@ -109,7 +89,7 @@ def test_the_summary_names_the_files_of_a_folder_that_ran(rig: Rig, kind: str, v
     for name in ("aa", "ab", "deep/aa"):
         rig.write(f"in/{name}", name)
     step = {"name": "s", "foreach": "${{ params.d }}", "run": "cat ${{ item }}", "cache": True}
-    text = f"edition: 2028\nparams: {{d: {{type: {kind}}}}}\nsteps: [{json.dumps(step)}]"
+    text = f"params: {{d: {{type: {kind}}}}}\nsteps: [{json.dumps(step)}]"
     lines = summary(rig, text, "-p", f"d={value}")
     assert (lines["work"], lines["ran for"]) == ("3 ran", "aa, ab, deep/aa")
     rig.write("in/deep/aa", "new")
@@ -119,7 +99,6 @@ def test_the_summary_names_the_files_of_a_folder_that_ran(rig: Rig, kind: str, v
 
 def test_explain_names_only_the_inputs_that_reach_a_step(rig: Rig) -> None:
     text = """
-        edition: 2028
         params: {all: {type: external, default: in}, one: {type: external, default: in/a}}
         defaults: {cache: true}
         steps:
@@ -137,7 +116,7 @@ def test_explain_names_only_the_inputs_that_reach_a_step(rig: Rig) -> None:
 def test_a_cached_run_over_large_inputs_reads_none_of_them(rig: Rig) -> None:
     for index in range(1000):
         os.truncate(rig.write(f"data/{index}", ""), 10**10)
-    text = plan_of(2028, {"name": "s", "foreach": DATA, "run": "test -s ${{ item }}", "cache": True})
+    text = plan_of({"name": "s", "foreach": DATA, "run": "test -s ${{ item }}", "cache": True})
     rig.wait(rig.submit(text), seconds=600)
 
     def bytes_read() -> int:

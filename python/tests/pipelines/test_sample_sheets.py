@@ -31,7 +31,7 @@ def shared(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def records(shared):
-    a, b = (shared.json("file", "put", f"in/{name}.fq") for name in "ab")
+    a, b = ({**shared.json("file", "put", f"in/{name}.fq"), "name": f"{name}.fq"} for name in "ab")
     return [
         {"id": "007", "r1": a, "r2": b, "lane": 1, "note": "Köln"},
         {"id": "1e3", "r1": b, "r2": None, "lane": 2, "note": 'x "y"'},
@@ -270,8 +270,8 @@ def test_an_empty_value_in_a_parameter_file_replaces_the_default_unless_it_is_nu
 
 def test_a_path_that_is_passed_as_text_gets_a_warning(shared):
     plan = plan_with("{x: {}, y: {type: string}}")
-    for head, value, is_accepted in [("", "x", True), ("strict: true\n", "x", False), ("strict: true\n", "y", True)]:
-        ended = shared.try_submit(head + plan, "-p", f"{value}=@in/a.fq")
+    for value, is_accepted in [("x", False), ("y", True)]:
+        ended = shared.try_submit(plan, "-p", f"{value}=@in/a.fq")
         assert "is passed as text" in ended.stderr
         assert (ended.returncode == 0) == is_accepted
     assert "warning" not in shared.try_submit(plan, "-p", "x=@carol").stderr
@@ -283,8 +283,7 @@ def test_a_large_sheet_reaches_definitions_schedules_sub_plans_and_reruns(bare_r
     note = "x" * max(500, 2_300_000 // SAMPLES)  # more than an ordinary request holds
     rows = "".join(f"{i:05},{note}\n" for i in range(SAMPLES - 1))
     rig.write("ops/sheet.csv", "id,note\n" + "first,${{ text }}\n" + rows)
-    rig.write(
-        "ops/big.yaml",
+    rig.write_plan(
         """
         params: {samples: {columns: {id: string}}, at: 0}
         steps:
@@ -296,6 +295,7 @@ def test_a_large_sheet_reaches_definitions_schedules_sub_plans_and_reruns(bare_r
               result: params.all[params.at]
         result: "[size(params.samples), steps.inner.json]"
         """,
+        "ops/big.yaml",
     )
     rig.write("ops/times.yaml", "schedules: {applied: {every: 300d, definition: big, params: {samples: '@sheet.csv'}}}")
     given = ("-p", "samples=@ops/sheet.csv")
@@ -336,7 +336,6 @@ def test_each_sample_gets_its_own_pair_of_files(rig):
     note = "x" * (100_000 // count)
     rig.write("sheet.csv", "id,r1,r2,note\n" + "".join(f"{i:05},reads/{i}a,reads/{i}b,{note}\n" for i in range(count)))
     text = """
-        strict: true
         params: {samples: {columns: {id: string, r1: file, r2: file}}}
         steps:
           - name: pair

@@ -8,9 +8,11 @@ from typing import Any
 import pytest
 from cluster import Cluster
 from file_rig import Rig
+from guarded_plans import new_plan
+from unprefixed import new_app
 from waiting_for import eventually
 
-from hive_orchestration import Hive, InvalidArgumentError, PlanBuilder
+from hive_orchestration import InvalidArgumentError
 
 GROUPS = """
 params: {rows: {type: list}}
@@ -19,7 +21,6 @@ result: steps.each.items
 """
 
 SAMPLES = """
-edition: 2027
 defaults: {cache: true}
 params: {rows: {type: list, columns: {id: string, reads: file}}}
 steps:
@@ -132,7 +133,6 @@ def test_no_sample_waits_for_a_slower_one(rig: Rig) -> None:
 
 def test_only_the_first_failed_samples_are_named(bare_rig: Rig) -> None:
     text = """
-        edition: 2027
         steps:
           - name: sample
             array: 10-30
@@ -200,11 +200,11 @@ def test_a_written_fail_fast_stops_the_other_samples(rig: Rig) -> None:
 
 
 def test_an_apps_plan_groups_rows_and_goes_on_after_a_failure(rig: Rig) -> None:
-    inner = PlanBuilder(parameters=[{"name": "lanes"}])
+    inner = new_plan(parameters=[{"name": "lanes"}])
     code = "test ${{ params.lanes[0] }} != 0 || exit 65; echo ${{ params.lanes }} >> $RUNS"
     inner.step("work", "process", {"argv": ["bash", "-c", code]}, has_templates=True)
     rows = [{"id": "b", "lane": 2}, {"id": "a", "lane": 0}, {"id": "b", "lane": 1}]
-    plan = Hive("lab", edition=2027).plan()
+    plan = new_app("lab").plan()
     lanes = {"lanes": "${{ item.rows.map(r, r.lane) }}"}
     plan.sub_plan("sample", inner, lanes, items=rows, group_by="id", order_by=["lane"], max_parallel=1)
     assert rig.wait(plan.submit(client=rig.nodes[0].client).plan_id)["sample"]["state"] == "failed"
@@ -218,7 +218,7 @@ def test_an_apps_plan_groups_rows_and_goes_on_after_a_failure(rig: Rig) -> None:
 def test_an_apps_plan_takes_external_inputs_and_lists_of_files(rig: Rig, tmp_path: Path) -> None:
     for name in ("a1", "a2", "b1", "ref"):
         (tmp_path / name).write_text(name)
-    app = Hive("lab", edition=2027)
+    app = new_app("lab")
     inner = app.plan(parameters=[{"name": "reads"}])
     merge = {"argv": ["bash", "-c", "cat [ab]? > all"]}
     options: dict[str, Any] = {"cache": True, "has_templates": True}

@@ -3,8 +3,9 @@
 import json
 
 import pytest
+from unprefixed import workflow
 
-from hive_orchestration import Context, Worker, workflow
+from hive_orchestration import Context, Worker
 from hive_orchestration.messages.exchange import get
 
 DAYS = ["2026-01-01T00:00:00Z", "2026-01-02T00:00:00Z"]

@@ -10,9 +10,12 @@ from pathlib import Path
 
 import pytest
 from file_rig import program
+from guarded_plans import FLAGS
 from waiting_for import eventually
 
 FAILING = "steps: [{name: a, run: 'echo half > part; exit 1', outputs: {out: out}, retry: {max_attempts: 1}}]"
+COMMAND_FEATURES = ["background_wait", "guarded_steps", "guarded_inputs"]
+WITHOUT_GLOBS = {"name": "own", "supports_files": True, "features": COMMAND_FEATURES, "grace_ms": 600_000}
 
 
 def post(rig, path, body):
@@ -37,15 +40,11 @@ def log_of(rig, step):
     return ended.stdout + ended.stderr
 
 
-@pytest.mark.parametrize(
-    ("head", "features", "is_stored"),
-    [("edition: 2027", [], False), ("edition: 2027", ["guarded_steps"], True), ("", [], True)],
-)
-def test_the_edition_caches_only_the_results_of_workers_that_withhold_variables(bare_rig, head, features, is_stored):
+@pytest.mark.parametrize(("features", "is_stored"), [([], False), (["guarded_steps"], True)])
+def test_only_the_results_of_workers_that_withhold_variables_are_cached(bare_rig, features, is_stored):
     rig = bare_rig
     session = post(rig, "/sessions", {"name": "own", "features": features, "grace_ms": 600_000})["session_id"]
-    text = head + "\nsteps: [{name: a, type: own, cache: true}]"
-    plan = rig.submit(text)
+    plan = rig.submit("steps: [{name: a, type: own, cache: true}]")
     (task,) = post(rig, f"/sessions/{session}/claim?wait=20s", {})["tasks"]
     report = {"task_id": task["task_id"], "attempt": task["attempt"], "completed": {}}
     post(rig, f"/sessions/{session}/reports", {"reports": [report]})
@@ -58,7 +57,7 @@ def test_the_edition_caches_only_the_results_of_workers_that_withhold_variables(
 
 def test_a_glob_waits_for_a_worker_that_supports_it_but_an_expression_does_not(bare_rig):
     rig = bare_rig
-    session = post(rig, "/sessions", {"name": "old", "slots": 8, "supports_files": True, "grace_ms": 600_000})
+    session = post(rig, "/sessions", {**WITHOUT_GLOBS, "slots": 8})
     plan = rig.submit("""
         steps:
           - {name: glob, run: touch a, outputs: {out: {glob: "*"}}}
@@ -73,7 +72,7 @@ def test_a_glob_waits_for_a_worker_that_supports_it_but_an_expression_does_not(b
 
 
 def test_an_idle_worker_without_a_needed_feature_does_not_meet_the_demand(bare_rig):
-    post(bare_rig, "/sessions", {"name": "old", "supports_files": True, "grace_ms": 600_000})
+    post(bare_rig, "/sessions", WITHOUT_GLOBS)
     bare_rig.submit("steps: [{name: glob, run: touch a, outputs: {out: {glob: '*'}}}]")
     with urllib.request.urlopen(f"{bare_rig.nodes[0].url}/api/v1/demand", timeout=30) as response:
         demand = json.load(response)
@@ -88,11 +87,11 @@ def test_a_task_can_list_the_features_that_it_needs(bare_rig):
     assert post(bare_rig, f"/sessions/{session['session_id']}/claim?wait=20s", {})["tasks"][0]["task_id"] == task
 
 
-def test_a_strict_command_must_leave_room_for_the_feature_that_it_gets(bare_rig):
-    def submit(*more, is_strict=True):
-        features = [*(f"f{number}" for number in range(15)), *more]
+def test_a_command_must_leave_room_for_the_features_that_it_gets(bare_rig):
+    def submit(*more):
+        features = [*(f"f{number}" for number in range(13)), *more]
         task = {"type": "process", "payload": {"argv": ["true"]}, "worker_features": features}
-        document = {"is_strict": is_strict, "steps": [{"name": "a", "task": task}]}
+        document = {**FLAGS, "steps": [{"name": "a", "task": task}]}
         return post(bare_rig, "/plans", {"document": document})["plan_id"]
 
     with pytest.raises(urllib.error.HTTPError) as refusal:
@@ -100,7 +99,7 @@ def test_a_strict_command_must_leave_room_for_the_feature_that_it_gets(bare_rig)
     answer = refusal.value.read().decode()
     assert "steps[0].task.worker_features" in answer
     assert "at most 15 entries" in answer
-    for plan in (submit(), submit("background_wait"), submit("last", is_strict=False)):
+    for plan in (submit(), submit(*COMMAND_FEATURES)):
         bare_rig.ctl("task", "cancel", plan)
         post(bare_rig, f"/plans/{plan}/reruns", {"failed": True})
 
@@ -120,7 +119,7 @@ def test_a_request_for_no_gpus_hides_them_however_it_is_written(bare_rig):
 @pytest.mark.long
 def test_a_memory_request_that_is_not_enforced_gets_warnings_and_runs(bare_rig):
     start_worker(bare_rig, "--cgroup", "none")
-    ended = bare_rig.try_submit("strict: true\nsteps: [{name: a, run: 'true', resources: {memory: 32MiB}}]")
+    ended = bare_rig.try_submit("steps: [{name: a, run: 'true', resources: {memory: 32MiB}}]")
     assert "warning: step a: its memory request is not enforced" in ended.stderr
     step = bare_rig.wait(ended.stdout.split()[0])["a"]
     assert step["state"] == "completed"

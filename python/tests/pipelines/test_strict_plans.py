@@ -1,10 +1,11 @@
-"""`strict: true`, the warnings that it turns into errors, and `cache` in `defaults`."""
+"""Strict shell code, the mistakes that submit refuses, and `cache` in `defaults`."""
 
 import json
 import urllib.error
 import urllib.request
 
 import pytest
+from guarded_plans import FLAGS
 from waiting_for import eventually
 
 ONCE = "failure_policy: continue\ndefaults: {retry: {max_attempts: 1}}\n"
@@ -16,8 +17,8 @@ def states(steps):
     return {name: step["state"] for name, step in steps.items()}
 
 
-def post_plan(rig, task, *, is_strict):
-    body = {"document": {"is_strict": is_strict, "steps": [{"name": "a", "task": {"type": "process", **task}}]}}
+def post_plan(rig, task):
+    body = {"document": {**FLAGS, "steps": [{"name": "a", "task": {"type": "process", **task}}]}}
     request = urllib.request.Request(
         f"{rig.nodes[0].url}/api/v1/plans", json.dumps(body).encode(), {"Content-Type": "application/json"}
     )
@@ -38,14 +39,13 @@ def test_shell_code_stops_at_its_first_failing_command(rig):
         "chosen_type": {"type": "${{ 'process' }}", "payload": {"script": PIPE}},
     }
     text = f"{ONCE}steps: {json.dumps([{'name': name, **step} for name, step in failing.items()])}\n"
-    assert states(rig.run(text)[1]) == dict.fromkeys(failing, "completed")
-    _, steps = rig.run(text + "strict: true")
+    _, steps = rig.run(text)
     assert states(steps) == dict.fromkeys(failing, "failed")
     assert {name for name, step in steps.items() if "exit code" not in step["reason_text"]} == {"items"}
 
 
 def test_a_worker_without_bash_says_so(rig):
-    _, steps = rig.run(ONCE + "strict: true\nsteps: [{name: a, run: 'true', env: {PATH: /nowhere}}]")
+    _, steps = rig.run(ONCE + "steps: [{name: a, run: 'true', env: {PATH: /nowhere}}]")
     assert "'bash' is not in PATH (/nowhere); install it on this worker" in steps["a"]["reason_text"]
 
 
@@ -60,37 +60,31 @@ steps:
     foreach: ${{ params.source }}
     run: printf '%s|%s\\n' ${{ item.path }} "${{ item.path }}" >> $RUNS
 """
-    assert "the shell would expand" in rig.try_submit(text, "--dry-run").stderr
-    ended = rig.try_submit(text + "strict: true", "--wait", "-p", "source=@in")
+    ended = rig.try_submit(text, "--wait", "-p", "source=@in")
     assert "warning" not in ended.stderr
     assert rig.runs() == [f"{name}|{name}" for name in names]
 
 
-@pytest.mark.parametrize("outer", ["true", "false"])
-@pytest.mark.sampled
-def test_each_sub_plan_decides_for_itself(rig, outer):
-    rig.write("strict.yaml", f"{ONCE}strict: true\nparams: {{v: file$X}}\nsteps: [{ECHO}]")
-    rig.ctl("plan", "define", "--name", "stored", "strict.yaml")
-    _, steps = rig.run(f"""{ONCE}strict: {outer}
+def test_every_kind_of_sub_plan_is_strict(rig):
+    rig.ctl("plan", "define", rig.write_plan(f"{ONCE}params: {{v: file$X}}\nsteps: [{ECHO}]", "stored.yaml"))
+    _, steps = rig.run(f"""{ONCE}
 steps:
-  - {{name: file, plan: strict.yaml}}
+  - {{name: file, plan: stored.yaml}}
   - {{name: stored, plan: {{definition: stored}}, params: {{v: stored$X}}}}
-  - {{name: lax, plan: {{params: {{v: lax$X}}, steps: [{ECHO}]}}}}
+  - {{name: inline, plan: {{params: {{v: inline$X}}, steps: [{ECHO}]}}}}
 """)
-    assert states(steps) == {"file": "failed", "stored": "failed", "lax": "completed"}
-    assert rig.runs() == ["file$X", "lax", "stored$X"]
+    assert states(steps) == {"file": "failed", "stored": "failed", "inline": "failed"}
+    assert rig.runs() == ["file$X", "inline$X", "stored$X"]
 
 
 @pytest.mark.long
 def test_reruns_definitions_and_schedules_stay_strict(rig):
     text = f"{ONCE}params: {{v: a$X}}\nsteps: [{ECHO}]\n"
-    lax, _ = rig.run(text)
-    assert rig.runs() == ["a"]
-    path = rig.write_plan(text + "strict: true")
+    path = rig.write_plan(text)
     rig.ctl("plan", "define", "--name", "stored", path)
-    strict, _ = rig.run(text + "strict: true")
+    plan, _ = rig.run(text)
     assert rig.runs() == ["a$X"]
-    for command in (("rerun", lax, "--failed", "--file", path), ("rerun", strict, "--failed"), ("run", "stored")):
+    for command in (("rerun", plan, "--failed", "--file", path), ("rerun", plan, "--failed"), ("run", "stored")):
         assert rig.try_ctl("plan", *command, "--wait").returncode == 3
         assert rig.runs() == ["a$X"]
     rig.ctl("schedule", "create", "yearly", "--cron", "0 0 1 1 *", "--plan", path)
@@ -99,19 +93,18 @@ def test_reruns_definitions_and_schedules_stay_strict(rig):
     eventually(lambda: runs.exists() and runs.read_text() == "a$X\n", "the scheduled step has run")
 
 
-def test_a_document_over_http_can_be_strict(rig):
-    plan = post_plan(rig, {"payload": {"argv": ["sh", "-c", PIPE]}, "retry": {"max_attempts": 1}}, is_strict=True)
+def test_a_document_over_http_is_strict(rig):
+    plan = post_plan(rig, {"payload": {"argv": ["sh", "-c", PIPE]}, "retry": {"max_attempts": 1}})
     assert states(rig.wait(plan["plan_id"])) == {"a": "failed"}
     slip = {"payload": {"argv": ["true"]}, "resources": {"memory": "4000"}}
-    assert "has no unit" in post_plan(rig, slip, is_strict=False)["warnings"][0]
     with pytest.raises(urllib.error.HTTPError) as refused:
-        post_plan(rig, slip, is_strict=True)
+        post_plan(rig, slip)
     with refused.value:
-        assert "because the plan is strict" in refused.value.read().decode()
+        assert "has no unit" in refused.value.read().decode()
 
 
 @pytest.mark.long
-def test_warnings_about_wrong_results_are_errors(bare_rig):
+def test_mistakes_that_give_wrong_results_are_refused(bare_rig):
     plans = {
         "'run' ignores": "steps: [{name: a, run: x}], defaults: {interpreter: [bash, -e]}",
         "an old file": "defaults: {cwd: /srv}, steps: [{name: a, run: x, outputs: {o: o}}]",
@@ -122,28 +115,21 @@ def test_warnings_about_wrong_results_are_errors(bare_rig):
         "also runs if": "steps: [{name: a, wait: {approval: true}, allow_failure: true}, {name: b, needs: a}]",
     }
     for problem, keys in plans.items():
-        for form in ("{%s}", "{strict: true, steps: [{name: inner, plan: {%s}}]}"):
-            lax = bare_rig.try_ctl("plan", "submit", bare_rig.write("lax.yaml", form % keys))
-            assert (lax.returncode, lax.stderr.count(problem)) == (0, 1), (problem, lax.stderr)
-            strict = bare_rig.try_ctl("plan", "submit", bare_rig.write("strict.yaml", form % f"{keys}, strict: true"))
-            assert strict.returncode != 0
-            assert all(part in strict.stderr for part in ("strict.yaml:1", problem, "the plan is strict"))
+        for form in ("{edition: 2028, %s}", "{edition: 2028, steps: [{name: inner, plan: {%s}}]}"):
+            ended = bare_rig.try_ctl("plan", "submit", bare_rig.write("wrong.yaml", form % keys))
+            assert ended.returncode != 0
+            assert all(part in ended.stderr for part in ("wrong.yaml:1", problem)), ended.stderr
 
 
-@pytest.mark.parametrize("strict", ["true", "false"])
-def test_the_subject_of_a_case_does_not_choose_the_program(bare_rig, strict):
-    text = f"strict: {strict}\nparams: {{v: x}}\nsteps: [{{name: a, run: 'CODE'}}]"
-    case = bare_rig.try_submit(text.replace("CODE", "case ${{ params.v }} in a) true;; esac"))
+def test_the_subject_of_a_case_does_not_choose_the_program(bare_rig):
+    case = bare_rig.try_submit("params: {v: x}\nsteps: [{name: a, run: 'case ${{ params.v }} in a) true;; esac'}]")
     assert case.returncode == 0
     assert "params.v" not in case.stderr
-    if strict == "false":
-        branch = bare_rig.try_submit(text.replace("CODE", "case a in a) ${{ params.v }};; esac"))
-        assert "params.v chooses the program" in branch.stderr
 
 
 @pytest.mark.long
 def test_memory_is_checked_when_its_expression_is_evaluated(rig):
-    text = "strict: true\nparams: {m: x}\nsteps: [{name: a, run: 'true', resources: {memory: '${{ params.m }}'}}]"
+    text = "params: {m: x}\nsteps: [{name: a, run: 'true', resources: {memory: '${{ params.m }}'}}]"
     for amount, problem in (("4000", "has no unit"), ("500m", "write 500Mi")):
         assert problem in rig.run(text, "-p", f"m={amount}")[1]["a"]["reason_text"]
     assert states(rig.run(text, "-p", "m=100000000")[1]) == {"a": "completed"}
@@ -164,7 +150,6 @@ steps:
 @pytest.mark.long
 def test_a_count_can_have_a_zero_fraction(rig):
     text = """
-strict: true
 params: {n: 1, size: 2.0}
 steps:
   - {name: a, foreach: "${{ range(params.size) }}", max_failures: 1.0, run: "echo ${{ params.n + item }} >> $RUNS"}
@@ -181,7 +166,7 @@ def test_the_default_cache_goes_to_the_steps_that_can_have_one(rig):
     text = """
 defaults: {cache: {version: one}}
 steps:
-  - {name: plain, run: echo plain >> $RUNS}
+  - {name: plain, run: echo plain | tee o >> $RUNS, outputs: {o: o}}
   - {name: merged, run: echo merged >> $RUNS, cache: {ttl: 1h}}
   - {name: own, run: echo own >> $RUNS, cache: {version: own}}
   - {name: never, run: echo never >> $RUNS, cache: false}

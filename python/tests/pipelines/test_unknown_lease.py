@@ -1,4 +1,4 @@
-"""hive-worker reads a step's files at a node that does not know the lease, like a lagging follower of release 1.1.0."""
+"""hive-worker reads a step's files at a node that does not know the lease, like a lagging follower."""
 
 from cluster import free_ports
 from file_rig import Rig

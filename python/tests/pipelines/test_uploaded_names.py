@@ -2,14 +2,15 @@
 
 import pytest
 from file_rig import Rig
+from unprefixed import new_app
 from waiting_for import SECONDS
 
-from hive_orchestration import File, Hive
+from hive_orchestration import File
 from hive_orchestration.values.references import naming_files
 
 
 def test_a_file_keeps_its_name_as_an_argument_an_item_a_parameter_and_a_result(rig: Rig) -> None:
-    app = Hive("names", edition=2027, url=rig.nodes[0].url)
+    app = new_app("names", url=rig.nodes[0].url)
     for name in ("a.csv", "b.csv", "c.csv"):
         rig.write(name, "equal content")
 

@@ -3,7 +3,11 @@
 import time
 from pathlib import Path
 
-from hive_orchestration import Context, File, task, workflow
+from unprefixed import new_app
+
+from hive_orchestration import Context, File
+
+app = new_app("rotating")
 
 
 def pause(folder: str, name: str) -> None:
@@ -13,13 +17,13 @@ def pause(folder: str, name: str) -> None:
         time.sleep(0.005)
 
 
-@task("rotating.read")
+@app.task
 def read(folder: str, source: File) -> str:
     pause(folder, "read")
     return source.path().read_text()
 
 
-@task("rotating.write")
+@app.task
 def write(ctx: Context, folder: str) -> File:
     (ctx.folder / "made").write_text(folder)
     made = File(ctx.folder / "made")
@@ -28,7 +32,7 @@ def write(ctx: Context, folder: str) -> File:
     return made
 
 
-@workflow("rotating.flow")
+@app.workflow
 def flow(ctx: Context, folder: str, source: File) -> str:
     ctx.step("pause", lambda: pause(folder, "flow"))
     return ctx.step("read", lambda: source.path().read_text()) + ctx.call(read, f"{folder}/child", source)

@@ -187,7 +187,8 @@ class Worker:
 
     def __init__(self, caller: Caller, **spec: Any) -> None:
         self.caller = caller
-        self.spec = {"name": new_name("machine"), "slots": 16, "supports_files": True, "journal_level": 21, **spec}
+        self.spec = {"name": new_name("machine"), "slots": 16, "supports_files": True, "journal_level": 23}
+        self.spec |= {"features": ["guarded_steps"], **spec}  # without it, its results are not cached
         opened = caller.ask("OpenSession", self.spec)
         self.session = opened["session_id"]
         self.id = opened["worker"]["id"]

@@ -276,7 +276,7 @@ def test_a_forecast_does_not_look_into_a_foreign_folder(team: Team) -> None:
     each = step("each", team.spec(fan_out={"items": "${{ params.file }}"}, cache={}), has_templates=True)
     request = {"document": {"steps": [each], **with_argument(folder)}, "is_dry_run": True, "with_forecast": True}
     assert "hidden-link" not in refused(team.submitter.send("SubmitPlanFile", request))
-    assert "hidden-link" not in refused(team.submitter.send_plan(each, **with_argument(folder), is_strict=True))
+    assert "hidden-link" not in refused(team.submitter.send_plan(each, **with_argument(folder)))
 
 
 # What must keep working

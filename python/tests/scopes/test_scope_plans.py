@@ -301,13 +301,12 @@ def runs(caller: Caller, worker: Worker, one: Json) -> bool:
     return has_run
 
 
-def test_scoped_plans_share_results_only_within_a_queue(team: Team) -> None:
+def test_plans_share_results_only_within_a_queue(team: Team) -> None:
     worker = Worker(team.admin, task_types=[team.type])
     colleague = team.node.token("submitter", queues=[team.queue])
     here, there = cached_step(team, team.queue), cached_step(team, team.second_queue)
     assert runs(team.admin, worker, here)
-    assert not runs(team.admin, worker, there)
-    assert runs(team.submitter, worker, here)
+    assert not runs(team.submitter, worker, here)
     assert not runs(colleague, worker, here)
     assert runs(team.submitter, worker, there)
 

@@ -1,30 +1,27 @@
-"""`edition: 2027` in plan files, and the same rules for `app.plan()` and over HTTP."""
+"""The rules that protect a plan's steps: in plan files, for `app.plan()` and over HTTP."""
 
 import json
 import os
-import pty
-import subprocess
+import re
 import urllib.error
 import urllib.request
 
 import pytest
 from cluster import Cluster
-from file_rig import Rig, program
+from file_rig import Rig
+from guarded_plans import FLAGS, new_plan
+from unprefixed import new_app
 from waiting_for import eventually
 
-from hive_orchestration import Hive, PlanBuilder
 from hive_orchestration.testing import Server
 
-EDITION = "edition: 2027\n"
-STRICT = "strict: true\n"
 ONCE = "failure_policy: continue\ndefaults: {retry: {max_attempts: 1}}\n"
 UNSET = "echo out/$SAMPEL"
-FLAGS = dict.fromkeys(("is_strict", "has_guarded_steps", "has_hermetic_cache"), True)
 
 
 @pytest.fixture(scope="module")
 def shared(tmp_path_factory):
-    with Server() as node, Rig([node], tmp_path_factory.mktemp("edition")) as made:
+    with Server() as node, Rig([node], tmp_path_factory.mktemp("rules")) as made:
         made.start_worker("--queue", "default")
         yield made
         made.check_tables()
@@ -58,37 +55,26 @@ def post(rig, route, body):
 
 def test_a_file_cannot_name_another_edition_or_turn_strict_off(shared):
     steps = listed(a={})
-    assert ":2: edition: must be 2027 or 2028, not '2030'" in refusal(shared, "edition: 2030\n" + steps)
-    assert "strict: cannot be false" in refusal(shared, EDITION + "strict: false\n" + steps)
-    inline = listed(a={"plan": {"strict": False, "steps": [{"name": "b"}]}})
-    assert "steps[0].plan.strict: cannot be false" in refusal(shared, inline + EDITION)
-    assert not refusal(shared, EDITION + STRICT + steps)
-
-
-@pytest.mark.parametrize("missing", ["is_strict", "has_guarded_steps"])
-def test_a_flag_needs_the_one_before_it(shared, missing):
-    document = {**FLAGS, missing: False, "steps": [{"name": "a"}]}
-    assert f"needs {missing}" in post(shared, "plans", {"document": document})["detail"]
+    ended = shared.try_ctl("plan", "submit", "--dry-run", shared.write("later.yaml", f"{steps}edition: 2030"))
+    assert ended.returncode != 0
+    assert re.search(r":2: edition: must be .*2028, not '2030'", ended.stderr)
+    assert ":2: strict: " in refusal(shared, "strict: false\n" + steps)
+    assert "steps[0].plan.strict: " in refusal(shared, listed(a={"plan": {"strict": False, "steps": [{"name": "b"}]}}))
 
 
 @pytest.mark.parametrize(
-    ("head", "count", "cause"),
+    ("head", "count", "added"),
     [
-        ({"is_strict": True}, 16, "a strict plan adds 'background_wait'"),
-        (FLAGS, 15, "the edition adds 'guarded_steps'"),
-        (
-            {"parameters": [{"name": "data", "type": "string", "external": "metadata"}]},
-            16,
-            "a plan with external inputs adds 'external_inputs'",
-        ),
+        ({}, 14, "guarded_inputs"),
+        ({"parameters": [{"name": "data", "type": "string", "external": "metadata"}]}, 13, "external_inputs"),
     ],
 )
-def test_a_command_must_leave_room_for_the_features_that_its_plan_adds(shared, head, count, cause):
+def test_a_command_must_leave_room_for_the_features_that_its_plan_adds(shared, head, count, added):
     def submit(features):
         task = {"type": "process", "payload": {"argv": ["true"]}, "worker_features": [f"f{i}" for i in range(features)]}
-        return post(shared, "plans", {"document": {**head, "steps": [{"name": "a", "task": task}]}})
+        return post(shared, "plans", {"document": {**FLAGS, **head, "steps": [{"name": "a", "task": task}]}})
 
-    assert f"at most 15 entries, because {cause}" in submit(count)["detail"]
+    assert re.search(f"at most 15 entries, because .* adds '{added}'", submit(count)["detail"])
     shared.ctl("plan", "cancel", submit(count - 1)["plan_id"])
 
 
@@ -110,8 +96,7 @@ def test_an_unset_variable_is_an_error_in_all_shell_code(shared):
         startup_file={"run": 'test "$READY" = 1', "env": {"BASH_ENV": str(startup)}},
         other_language={"script": "BEGIN { print 1 }", "interpreter": ["awk", "-f"]},
     )
-    assert not failures(shared, STRICT + text)
-    failed = failures(shared, EDITION + text)
+    failed = failures(shared, text)
     assert failed.keys() == failing.keys()
     assert "line 2: SAMPEL: unbound variable" in failed["script"]
 
@@ -119,7 +104,7 @@ def test_an_unset_variable_is_an_error_in_all_shell_code(shared):
 def test_each_item_and_attempt_has_an_empty_folder_unless_it_sets_cwd(shared, tmp_path):
     run = 'test -z "$(ls -A)"; touch scratch; pwd >> "$RUNS"; test "$HIVE_ATTEMPT" = 2'
     each = {"foreach": ["x", "y"], "run": run, "retry": {"backoff": "1ms"}}
-    assert not failures(shared, EDITION + listed(each=each, placed={"cwd": str(tmp_path), "run": "touch kept"}))
+    assert not failures(shared, listed(each=each, placed={"cwd": str(tmp_path), "run": "touch kept"}))
     folders = set(shared.runs())
     assert len(folders) == 4
     assert not any(map(os.path.exists, folders))
@@ -132,7 +117,7 @@ def test_the_rules_outlast_a_killed_worker_and_a_failover(tmp_path):
     later = {"needs": "a", "run": UNSET + " ${{ 1 }}", "retry": {"max_attempts": 1}}
     with Cluster({}) as cluster, Rig(cluster.nodes, tmp_path) as rig:
         worker = rig.start_worker()
-        plan = rig.submit(EDITION + listed(a={"run": run}, later=later))
+        plan = rig.submit(listed(a={"run": run}, later=later))
         eventually(lambda: (runs := tmp_path / "runs").exists() and runs.read_text(), "the step runs")
         (folder,) = rig.runs()
         worker.kill()
@@ -149,8 +134,7 @@ def test_outputs_are_refused_at_once_without_a_file_store(tmp_path):
     step = {"name": "a", "run": "touch o", "outputs": {"o": "o"}}
     with Cluster({}) as cluster, Rig(cluster.nodes, tmp_path) as rig:
         for text in (listed(a=step), listed(a={"plan": {"steps": [step]}})):
-            assert "outputs need a file store" in rig.try_submit(EDITION + text).stderr
-            assert rig.try_submit(text).returncode == 0
+            assert "outputs need a file store" in rig.try_submit(text).stderr
 
 
 def test_only_a_step_that_opens_cut_output_fails(shared):
@@ -164,24 +148,16 @@ def test_only_a_step_that_opens_cut_output_fails(shared):
     }
     other = {"needs": ["long", "each", "short"], "run": 'grep 1 "$HIVE_INPUTS_DIR/short"'}
     text = ONCE + listed(long=cut, each={**cut, "foreach": [1]}, short={"run": "echo 1"}, other=other, **readers)
-    assert not failures(shared, STRICT + text)
-    failed = failures(shared, EDITION + text)
+    failed = failures(shared, text)
     assert failed.keys() == readers.keys()
     assert all("truncated" in reason for reason in failed.values()), failed
 
 
 @pytest.mark.parametrize(
-    ("head", "option", "state"),
-    [
-        (STRICT, "", "completed"),
-        (EDITION, "", "failed"),
-        ("edition: 2028\n", "", "failed"),
-        (EDITION, "fails_plan: false", "completed"),
-        (EDITION, "allow_failure: true", "completed"),
-    ],
+    ("option", "state"), [("", "failed"), ("fails_plan: false", "completed"), ("allow_failure: true", "completed")]
 )
-def test_a_failed_cleanup_fails_the_plan(shared, head, option, state):
-    plan, _ = shared.run(f"steps: [{{name: a}}]\nfinally: [{{name: release, run: exit 65, {option}}}]\n{head}")
+def test_a_failed_cleanup_fails_the_plan(shared, option, state):
+    plan, _ = shared.run(f"steps: [{{name: a}}]\nfinally: [{{name: release, run: exit 65, {option}}}]")
     assert shared.state(plan) == state
 
 
@@ -200,9 +176,8 @@ def test_a_step_that_could_run_without_a_need_must_say_when(shared, test):
     def plan(**more):
         return listed(deploy={"needs": ["build", "test"], **more}, build={}, maybe={"if": "false"}, test=test)
 
-    assert 'step "deploy" would also run if "test" is skipped' in refusal(shared, EDITION + plan())
-    assert not refusal(shared, EDITION + plan(when="completed"))
-    assert not refusal(shared, STRICT + plan())
+    assert 'step "deploy" would also run if "test" is skipped' in refusal(shared, plan())
+    assert not refusal(shared, plan(when="completed"))
 
 
 def test_needs_that_are_skipped_together_or_never_need_no_when(shared):
@@ -215,7 +190,7 @@ def test_needs_that_are_skipped_together_or_never_need_no_when(shared):
         either={"needs": ["anyway", "maybe"], "when": "completed"},
         last={"needs": ["anyway", "either"]},
     )
-    assert not refusal(shared, EDITION + steps)
+    assert not refusal(shared, steps)
 
 
 def test_text_cannot_be_compared_with_a_number_or_a_boolean(shared):
@@ -224,22 +199,18 @@ def test_text_cannot_be_compared_with_a_number_or_a_boolean(shared):
     steps = {name: {"if": f"size(params.rows.filter(s, {test})) >= 0"} for name, test in {**wrong, **right}.items()}
     text = ONCE + "params: {rows: {type: list, columns: {id: string, n: integer}}}\n" + listed(**steps)
     sheet = ("-p", f"rows=@{shared.write('sheet.csv', os.linesep.join(['id,status,n', 'T1,1,2']))}")
-    assert not failures(shared, STRICT + text, *sheet)
-    failed = failures(shared, EDITION + text, *sheet)
+    failed = failures(shared, text, *sheet)
     assert failed.keys() == wrong.keys()
     assert "the string '1' never equals an integer; declare the type of its column" in failed["number"]
 
 
 def test_foreach_skips_hidden_files_and_links(shared):
-    names = [".DS_Store", "a.csv", "b/.checkpoints/c.csv", "b/c.csv"]
-    for name in names:
+    for name in (".DS_Store", "a.csv", "b/.checkpoints/c.csv", "b/c.csv"):
         shared.write(f"data/{name}", name)
     each = {"foreach": "${{ params.data }}", "run": 'echo ${{ item.path }} >> "$RUNS"'}
     text = "params: {data: {type: object}}\n" + listed(each=each)
-    shared.run(STRICT + text, "-p", "data=@data")
-    assert shared.runs() == names
     (shared.folder / "data/.latest").symlink_to("a.csv")
-    shared.run(EDITION + text, "-p", "data=@data")
+    shared.run(text, "-p", "data=@data")
     assert shared.runs() == ["a.csv", "b/c.csv"]
 
 
@@ -253,9 +224,8 @@ steps:
       steps: [{name: inner, plan: {steps: [{name: a, run: 'echo ${A-none} $B >> "$RUNS"'}]}}]
 defaults: {env: {A: outer, B: outer}, queue: unserved}
 """
-    for head, line in [(STRICT, "none"), (EDITION, "outer inner")]:
-        assert not failures(shared, head + text)
-        assert shared.runs() == [line]
+    assert not failures(shared, text)
+    assert shared.runs() == ["outer inner"]
 
 
 def test_the_default_cache_leaves_out_steps_that_work_only_by_side_effects(shared):
@@ -269,24 +239,20 @@ steps:
   - {name: report, needs: load, run: echo report | tee o >> $RUNS, outputs: {o: o}}
 defaults: {cache: true}
 """
-    for head, repeated in [(EDITION, ["load", "report"]), (STRICT, [])]:
-        for expected in (["file", "gate", "load", "own", "report", "value"], repeated):
-            shared.run(head + steps)
-            assert shared.runs() == expected
+    for expected in (["file", "gate", "load", "own", "report", "value"], ["load", "report"]):
+        shared.run(steps)
+        assert shared.runs() == expected
 
 
-def test_an_expression_in_the_name_of_an_output_is_reported(shared):
+def test_an_expression_in_the_name_of_an_output_is_refused(shared):
     text = "steps: [{name: a, run: touch o, outputs: {o: o}}]\noutputs: {'day-${{ 1 }}': steps.a.files.o}"
-    for head in (EDITION, STRICT):
-        ended = shared.try_submit(head + text, "--wait")
-        assert "in the name of an output are not evaluated" in ended.stderr
-        assert (ended.returncode == 0) == (head == STRICT)
+    assert "in the name of an output are not evaluated" in refusal(shared, text)
 
 
 @pytest.mark.parametrize("kind", ["file", "list"])
 def test_a_path_without_its_at_sign_is_told_what_to_write(shared, kind):
     shared.write("ids.csv", "id\nA\n")
-    text = f"{EDITION}params: {{ids: {{type: {kind}}}}}\n{listed(a={})}"
+    text = f"params: {{ids: {{type: {kind}}}}}\n{listed(a={})}"
     assert 'to pass this file, write "@ids.csv"' in shared.try_submit(text, "-p", "ids=ids.csv").stderr
     assert not failures(shared, text, "-p", "ids=@ids.csv")
 
@@ -294,7 +260,7 @@ def test_a_path_without_its_at_sign_is_told_what_to_write(shared, kind):
 def test_a_listed_local_file_keeps_its_folders(shared):
     shared.write("src/a", "a")
     shared.write("src/b", "b")
-    shared.run(EDITION + "steps: [{name: a, files: [{local: src/a}, {local: ./src/b}], run: cat src/* >> $RUNS}]")
+    shared.run("steps: [{name: a, files: [{local: src/a}, {local: ./src/b}], run: cat src/* >> $RUNS}]")
     assert shared.runs() == ["ab"]
 
 
@@ -310,21 +276,12 @@ def test_cleanup_and_polling_do_not_inherit_the_cache(shared):
         poll={**call("poll"), "repeat": {"until": "true", "max": 1}},
     )
     for first in (["cached"], []):
-        shared.run(f"{EDITION}defaults: {{cache: true}}\n{steps}finally: [{json.dumps(call('last'))}]")
+        shared.run(f"defaults: {{cache: true}}\n{steps}finally: [{json.dumps(call('last'))}]")
         assert shared.runs() == [*first, "last", "off", "own", "poll"]
 
 
-@pytest.mark.parametrize("reference", ["inner.yaml", {"definition": "inner"}])
-def test_other_sub_plans_must_be_strict(shared, reference):
-    for head, is_accepted in [("", False), (STRICT, True), (EDITION, True)]:
-        shared.ctl("plan", "define", shared.write("inner.yaml", head + listed(a={})))
-        ended = shared.try_submit(EDITION + listed(a={"plan": reference}))
-        assert (ended.returncode == 0) == is_accepted
-        assert ("can run only strict sub-plans" in ended.stderr) != is_accepted
-
-
-def test_the_edition_holds_however_the_plan_is_started(shared):
-    path = shared.write_plan(EDITION + listed(a={"run": '[[ -o nounset ]]; echo ${{ plan.id }} >> "$RUNS"'}))
+def test_the_rules_hold_however_the_plan_is_started(shared):
+    path = shared.write_plan(listed(a={"run": '[[ -o nounset ]]; echo ${{ plan.id }} >> "$RUNS"'}))
 
     def check_run():
         eventually(lambda: (runs := shared.folder / "runs").exists() and runs.read_text(), "the step runs")
@@ -347,22 +304,15 @@ def test_the_edition_holds_however_the_plan_is_started(shared):
     check_run()
 
 
-def test_a_rerun_that_adds_the_edition_repeats_its_commands(shared):
-    text = ONCE + listed(a={"run": UNSET + " ${{ 1 }}"}, b={})
-    plan, _ = shared.run(STRICT + text)
-    ended = shared.try_ctl("plan", "rerun", plan, "--from", "b", "--file", shared.write_plan(EDITION + text), "--wait")
-    assert "unbound variable" in ended.stdout + ended.stderr
-
-
 def test_a_command_waits_for_a_worker_with_the_feature(bare_rig):
-    spec = {"name": "old", "slots": 1, "features": ["background_wait"], "supports_files": True}
+    spec = {"name": "old", "slots": 1, "features": ["background_wait", "guarded_inputs"], "supports_files": True}
     assert "detail" not in post(bare_rig, "workers", spec)
-    plan = bare_rig.submit(EDITION + listed(a={"run": "true"}))
-    assert "'guarded_steps', from release 1.3.0" in bare_rig.explain(plan, "a")
+    plan = bare_rig.submit(listed(a={"run": "true"}))
+    assert "'guarded_steps'" in bare_rig.explain(plan, "a")
 
 
-def test_the_plan_of_an_app_has_the_edition_and_passes_it_on(shared):
-    plan, inner = Hive("shop", edition=2027, url=shared.nodes[0].url).plan(), PlanBuilder()
+def test_the_plan_of_an_app_follows_the_rules_in_its_sub_plans_too(shared):
+    plan, inner = new_app("shop", url=shared.nodes[0].url).plan(), new_plan()
     inner.step("a", "process", {"argv": ["true"]})
     inner.step("release", "process", {"script": UNSET}, is_finally=True, max_attempts=1)
     plan.step("a", "process", {"argv": ["true"]})
@@ -370,23 +320,3 @@ def test_the_plan_of_an_app_has_the_edition_and_passes_it_on(shared):
     submitted = plan.submit().plan_id
     assert "unbound variable" in shared.wait(submitted)["last"]["reason_text"]
     assert shared.state(submitted) == "failed"
-
-
-@pytest.mark.parametrize(
-    ("text", "hints"),
-    [
-        (listed(a={"run": "true"}, b={"script": "true"}), 1),
-        (STRICT + listed(a={"plan": {"steps": [{"name": "b", "run": "true"}]}}), 1),
-        (listed(a={"argv": ["true"]}), 0),
-        ("strict: false\n" + listed(a={"run": "true"}), 0),
-        (listed(a={"plan": {"steps": [{"name": "b", "run": "true"}]}}) + EDITION, 0),
-    ],
-)
-def test_shell_code_without_an_edition_gets_one_hint_on_a_terminal(shared, text, hints):
-    command = [program("hivectl"), "plan", "submit", "--dry-run", shared.write_plan(text)]
-    ends = pty.openpty()
-    with open(ends[0], "rb") as screen, open(ends[1], "wb", buffering=0) as terminal:
-        subprocess.run(command, env=shared.environment, stdout=subprocess.PIPE, stderr=terminal, timeout=60, check=True)
-        terminal.write(b"end\n")
-        assert sum(b"edition: 2027" in line for line in iter(screen.readline, b"end\r\n")) == hints
-    assert "edition: 2027" not in shared.try_submit(text, "--dry-run").stderr
