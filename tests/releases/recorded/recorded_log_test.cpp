@@ -23,6 +23,42 @@ std::string first_difference(const table_rows& recorded, const table_rows& repla
   return "recorded " + show(recorded, left) + "replayed " + show(replayed, right);
 }
 
+/// Applies a member's log from its start up to `last`, and compares the outcome with `expected`.
+void check_replay(const replication::table_log_store& log, replication::log_index last, std::uint32_t level,
+                  const core::table_reader& expected) {
+  const temporary_folder folder;
+  node_fixture node;
+  node.context->config.node.data_dir = folder.path().string();
+  node.context->config.cluster.name = "recorded";  // from level 20, only a member keeps the digest
+  entry_machine follower{node.context};
+  REQUIRE(follower.load());
+  const auto replayed = node.store.write();
+  std::size_t count = 0;
+  log.scan(log.load().first, last, [&](replication::log_index index, const auto& entry) {
+    if (entry->type != replication::entry_type::command) return;
+    follower.apply(index, entry->payload, *replayed);
+    ++count;
+  });
+
+  CHECK(count > 500);
+  CHECK(follower.state().rules_level == level);
+  for (std::size_t i = 0; i < core::table_count; ++i) {
+    const auto where = static_cast<core::table>(i);
+    if (where == core::table::log || where == core::table::log_meta) continue;
+    INFO("table " << core::table_names.at(i));
+    CHECK(first_difference(rows_of(expected, where), rows_of(*replayed, where)) == std::string{});
+  }
+}
+
+void check_plans_have_edition_2028(const core::table_reader& tables) {
+  const table_rows plans = rows_of(tables, core::table::plan);
+  CHECK(plans.size() > 20);
+  CHECK(std::ranges::all_of(plans, [](const auto& row) {
+    v1::PlanSpec plan;
+    return plan.ParseFromString(row.second) && plan.has_guarded_inputs();
+  }));
+}
+
 }  // namespace
 
 TEST_CASE("the log of each release replays to the same bytes") {
@@ -30,29 +66,25 @@ TEST_CASE("the log of each release replays to the same bytes") {
   INFO(recorded.name());
   const temporary_folder folder;
   unpack_recording(recorded.name(), folder.path());
-
-  node_fixture node;
-  node.context->config.node.data_dir = folder.path().string();
-  node.context->config.cluster.name = "recorded";  // from level 20, only a member keeps the digest
-  entry_machine follower{node.context};
-  REQUIRE(follower.load());
   const auto member = open_recorded_store(folder.path() / "member");
   const auto member_tables = member->write();
   const replication::table_log_store log{*member_tables};
-  const replication::stored_state stored = log.load();
-  REQUIRE(stored.last > stored.applied.index + 500);
-  const auto replayed = node.store.write();
-  log.scan(stored.applied.index + 1, stored.last,
-           [&](replication::log_index index, const auto& entry) { follower.apply(index, entry->payload, *replayed); });
-
-  CHECK(follower.state().rules_level == recorded.level);
   const auto data = open_recorded_store(folder.path() / "data");
-  const auto expected = data->read();
-  for (std::size_t i = 0; i < core::table_count; ++i) {
-    const auto where = static_cast<core::table>(i);
-    INFO("table " << core::table_names.at(i));
-    CHECK(first_difference(rows_of(*expected, where), rows_of(*replayed, where)) == std::string{});
-  }
+  check_replay(log, log.load().last, recorded.level, *data->read());
+  if (recorded.has_only_edition_2028) check_plans_have_edition_2028(*data->read());
+}
+
+TEST_CASE("a log of real plans and apps of edition 2028 replays to the same bytes") {
+  const auto has_edition = [](const recording& one) { return one.level >= level_of_edition_2028; };
+  const recording recorded = GENERATE_COPY(filter(has_edition, from_range(listed_releases())));
+  INFO(recorded.release);
+  const temporary_folder folder;
+  unpack_recording(recorded.release + "-usage", folder.path());
+  const auto member = open_recorded_store(folder.path() / "data");
+  const auto tables = member->write();
+  const replication::table_log_store log{*tables};
+  check_replay(log, log.load().applied.index, recorded.level, *tables);
+  check_plans_have_edition_2028(*tables);
 }
 
 }  // namespace hive::test

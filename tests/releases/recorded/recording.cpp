@@ -9,8 +9,8 @@
 
 namespace hive::test {
 
-std::vector<recording> expected_recordings() {
-  std::vector<recording> expected;
+std::vector<recording> listed_releases() {
+  std::vector<recording> releases;
   std::ifstream lines{HIVE_SOURCE_FOLDER "/tests/releases/releases.txt"};
   for (std::string line; std::getline(lines, line);) {
     if (line.starts_with('#')) continue;
@@ -20,11 +20,19 @@ std::vector<recording> expected_recordings() {
     std::uint32_t level = 0;
     if (!(std::istringstream{line} >> version >> commit >> format >> level))
       throw std::runtime_error{"malformed line in releases.txt: " + line};
-    if (level == 0) continue;
-    expected.push_back({version, core::rules_level_min});
-    expected.push_back({version, level});
+    if (level != 0) releases.push_back({version, level});
   }
-  if (expected.empty()) throw std::runtime_error{"releases.txt names no release with a rules level"};
+  if (releases.empty()) throw std::runtime_error{"releases.txt names no release with a rules level"};
+  return releases;
+}
+
+std::vector<recording> expected_recordings() {
+  std::vector<recording> expected;
+  for (const recording& newest : listed_releases()) {
+    expected.push_back({newest.release, core::rules_level_min});
+    expected.push_back(newest);
+    if (newest.level >= level_of_edition_2028) expected.push_back({newest.release, newest.level, true});
+  }
   return expected;
 }
 

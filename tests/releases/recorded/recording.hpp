@@ -11,13 +11,21 @@
 
 namespace hive::test {
 
+constexpr std::uint32_t level_of_edition_2028 = 23;
+
 /// A log and a data folder that a release has written. record.cpp describes the contents.
 struct recording {
   std::string release;
   std::uint32_t level = 0;
+  bool has_only_edition_2028 = false;
 
-  [[nodiscard]] std::string name() const { return release + "-level-" + std::to_string(level); }
+  [[nodiscard]] std::string name() const {
+    return release + "-level-" + std::to_string(level) + (has_only_edition_2028 ? "-edition-2028" : "");
+  }
 };
+
+/// The releases of tests/releases/releases.txt that have a rules level, each with its highest one.
+std::vector<recording> listed_releases();
 
 /// The recordings that must exist according to tests/releases/releases.txt.
 std::vector<recording> expected_recordings();

@@ -3,7 +3,7 @@ import { randomInt } from "node:crypto";
 import { appendFileSync, existsSync } from "node:fs";
 import { Hive, TaskError } from "hive-orchestration";
 
-const app = new Hive("typescript", { edition: Number(process.argv[3]), workerName: process.argv[2], slots: 8 });
+const app = new Hive("typescript", { edition: 2028, workerName: process.argv[2], slots: 8 });
 
 function note(ctx, step) {
   appendFileSync("steps.txt", `ran ${ctx.taskId} ${ctx.attempt} ${step}\n`);

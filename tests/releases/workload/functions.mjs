@@ -2,14 +2,16 @@
 // of `order`.
 import { randomInt } from "node:crypto";
 import { appendFileSync } from "node:fs";
-import { task, Worker } from "hive-orchestration";
+import { newApp } from "./apps.mjs";
 
-const double = task("typescript_double", (number) => 2 * number);
+const app = newApp("task");
 
-const order = task("typescript_order", async (record, ctx) => {
+const double = app.task("typescript_double", { prefix: false }, (number) => 2 * number);
+
+app.workflow("typescript_order", { prefix: false }, async (record, ctx) => {
   const step = (name, body) =>
     ctx.step(name, () => {
-      appendFileSync(record, `ran ${ctx.taskId} ${ctx.attempt} ${name}\n`);
+      appendFileSync(record, `ran ${ctx.taskId} ${ctx.attempt} ${name} ${ctx.stepKey}\n`);
       return body();
     });
   const draw = () => step("draw", () => randomInt(1e9));
@@ -17,11 +19,11 @@ const order = task("typescript_order", async (record, ctx) => {
   const numbers = [await draw(), await draw()];
   const receipt = await step("write", () => ctx.files.put(Buffer.from(`receipt ${numbers[0]}`)));
   const doubled = await ctx.call(double, numbers[1]);
-  await ctx.sleep("cool", 10);
+  await ctx.sleep("cool", "10ms");
   const answer = await ctx.approval("release");
   const go = await ctx.signal("go");
   const text = await step("read", async () => (await ctx.files.read(receipt)).toString());
   return { numbers, doubled, answer: answer.message, go, receipt: text };
 });
 
-await new Worker({ name: process.argv[2], tasks: [double, order], slots: 4 }).run();
+await app.run();

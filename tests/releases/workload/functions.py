@@ -1,31 +1,32 @@
-"""A worker with a durable function that keeps a file in its journal. Usage: functions.py WORKER_NAME.
+"""A worker with a durable function that keeps a file in its journal. Usage: functions.py WORKER_NAME STYLE.
 
-Recorded journals replay against this code, so do not change the calls of `order`.
+Recorded journals replay against this code, so do not change the calls of `order`. Its runs began as plain
+tasks; see apps.py.
 """
 
 import random
-import sys
 from collections.abc import Callable
 from typing import TypeVar
 
-from hive_orchestration import Context, File, Worker
+from apps import new_app
+from hive_orchestration import Context, File
 
 Value = TypeVar("Value")
-worker = Worker(sys.argv[1], slots=4)
+app = new_app("task")
 
 
-@worker.task("python_double")
+@app.task("python_double", prefix=False)
 def double(number: int) -> int:
     return 2 * number
 
 
-@worker.task("python_order")
+@app.workflow("python_order", prefix=False)
 def order(ctx: Context, payload: str) -> dict[str, object]:
     """Each step appends a line to the file that `payload` names when it runs."""
 
     def note(step: str, body: Callable[[], Value]) -> Value:
         with open(payload, "a", encoding="utf-8") as lines:
-            lines.write(f"ran {ctx.task_id} {ctx.attempt} {step}\n")
+            lines.write(f"ran {ctx.task_id} {ctx.attempt} {step} {ctx.step_key}\n")
         return body()
 
     def draw() -> int:
@@ -48,4 +49,4 @@ def order(ctx: Context, payload: str) -> dict[str, object]:
     return {"numbers": numbers, "doubled": doubled, "answer": answer.message, "go": go, "receipt": text}
 
 
-worker.run()
+app.run()

@@ -15,6 +15,17 @@ from typing import Any
 from hive_orchestration.testing import Server
 from scene import HERE, LANGUAGES, STEP_RECORD, Scene, running_scene, wait_until
 
+LONGEST_GRACE = "3650d"  # a cancel's grace period must outlast the recording's age
+PAYMENT_STEPS = ("authorize", "capture")
+
+
+def with_edition(scene: Scene, name: str) -> Path:
+    """Writes a copy of a plan file that has edition 2028, and another name."""
+    copy = scene.folder / f"{name}-2028.yaml"
+    text = (HERE / f"{name}.yaml").read_text().replace(f"name: {name}\n", f"name: {name}-2028\n", 1)
+    copy.write_text(f"edition: 2028\n{text}")
+    return copy
+
 
 def wait_for_entry(scene: Scene, task: str, name: str) -> None:
     client = scene.node.client
@@ -38,7 +49,7 @@ def suspend_orders(scene: Scene, language: str) -> dict[str, str]:
 
 
 def suspend_cpp(scene: Scene) -> dict[str, str]:
-    """The functions are in tests/integration/support/durable_handlers.cpp."""
+    """app.cpp has the functions. The release began them in its hive_test_worker."""
     journaled, restarted = (scene.node.client.create_task(name, STEP_RECORD) for name in ("journaled", "restarting"))
     for number in "123":
         scene.run("task", "signal", restarted, "n", number)
@@ -104,6 +115,32 @@ def fill_stock(scene: Scene, language: str, name: str) -> str:
     return task
 
 
+def interrupt_runs(scene: Scene, language: str) -> dict[str, Any]:
+    """Leaves plain tasks before and in the cleanup of a cancel, in and after a race, and inside a step."""
+    client = scene.node.client
+    names = ("waiting", "notified", "cleaning", "surviving")
+    bookings = {name: client.create_task(f"{language}_booking", {"survives": name == "surviving"}) for name in names}
+    for task in bookings.values():
+        wait_for_entry(scene, task, "go")
+    for name in ("cleaning", "surviving"):
+        client.cancel_task(bookings[name], grace=LONGEST_GRACE)
+        wait_for_entry(scene, bookings[name], "settled")
+
+    auctions = {name: client.create_task(f"{language}_auction") for name in ("open", "decided")}
+    for task in auctions.values():
+        wait_for_entry(scene, task, "bid")
+    client.signal_task(auctions["decided"], "bid", "early")
+    wait_for_entry(scene, auctions["decided"], "go")
+    client.signal_task(auctions["decided"], "close", "lost")
+    wait_for_entry(scene, auctions["decided"], "go")
+
+    (scene.folder / "hang").touch()
+    payments = {step: client.create_task(f"{language}_payment", {"stops_in": step}) for step in PAYMENT_STEPS}
+    wait_until("the steps run", lambda: all(step in scene.steps_run(task) for step, task in payments.items()))
+    step_keys = {task: scene.step_keys(task) for task in [*bookings.values(), *payments.values()]}
+    return {"bookings": bookings, "auctions": auctions, "payments": payments, "step_keys": step_keys}
+
+
 def scatter_labels(data: Path) -> dict[str, list[str]]:
     """Gives a new folder a sorted run. Returns the tasks that have some of the labels.
 
@@ -124,7 +161,7 @@ def storage_format(data: Path) -> int:
 
 
 def run_definitions(scene: Scene) -> dict[str, Any]:
-    """Stores two versions of a definition and a schedule, and fills the cache."""
+    """Stores two versions of a definition, a schedule and a definition of edition 2028, and fills the cache."""
     (scene.folder / "texts").mkdir()
     (scene.folder / "texts/a").write_text("one\n")
     (scene.folder / "texts/b").write_text("two\n")
@@ -135,6 +172,8 @@ def run_definitions(scene: Scene) -> dict[str, Any]:
     scene.result(plan)
     scene.run("schedule", "create", "daily", "--cron", "@daily", "--definition", "shout", "-p", "source=@texts")
     scene.run("schedule", "pause", "daily")
+    scene.run("plan", "define", with_edition(scene, "shout"))
+    scene.result(scene.ask("plan", "run", "shout-2028", "-p", "source=@texts")["plan_id"])
     keys = [entry["key"] for entry in scene.ask("cache", "list")]
     return {"plan": plan, "source": scene.ask("file", "put", "texts"), "cache_keys": keys}
 
@@ -151,9 +190,9 @@ def store_folder(scene: Scene) -> dict[str, Any]:
     return {"file": scene.ask("file", "put", "tree"), "sha256": hashlib.sha256(content).hexdigest()}
 
 
-def stop_at_gate(scene: Scene) -> str:
+def stop_at_gate(scene: Scene, file: Path) -> str:
     """The plan also names the uploaded folder, which keeps that in the store."""
-    plan = scene.ask("plan", "submit", HERE / "gated.yaml", "-p", "attachment=@tree")["plan_id"]
+    plan = scene.ask("plan", "submit", file, "-p", "attachment=@tree")["plan_id"]
 
     def is_at_gate() -> bool:
         steps = scene.ask("plan", "status", plan, "--steps")["steps"]
@@ -165,24 +204,27 @@ def stop_at_gate(scene: Scene) -> str:
 
 def record(folder: Path) -> None:
     labeled = scatter_labels(folder / "data")
-    with running_scene(folder, 2027) as scene:
+    with running_scene(folder, "bare", ["hive_test_worker", "cpp", "4"]) as scene:
         functions = suspend_orders(scene, "python") | suspend_orders(scene, "typescript") | suspend_cpp(scene)
-        work = {
+        work: dict[str, Any] = {
             "functions": functions,
             "journals": {name: scene.ask("task", "journal", task) for name, task in functions.items()},
             "shout": run_definitions(scene),
             "folder": store_folder(scene),
-            "gated": stop_at_gate(scene),
+            "gated": stop_at_gate(scene, HERE / "gated.yaml"),
+            "gated_2028": stop_at_gate(scene, with_edition(scene, "gated")),
             "workflows": {language: leave_workflows(scene, language) for language in LANGUAGES},
             "labeled": labeled,
             "merged": [scene.relay_row(key) for key in ("first", "second")],
             "apps": {language: leave_app_runs(scene, language) for language in LANGUAGES},
             "kept": {language: fill_stock(scene, language, "kept") for language in LANGUAGES},
+            "interrupted": {language: interrupt_runs(scene, language) for language in LANGUAGES},
         }
         scene.run("debug", "check")
-    with Server(data_dir=folder / "data") as node:  # without workers, these messages stay pending
+    with Server(data_dir=folder / "data") as node:  # without workers, these messages and cancels stay pending
         for language in LANGUAGES:
             node.client.signal_task(None, "deposit", 8, unique_key=f"account:{language}")
+            node.client.cancel_task(work["interrupted"][language]["bookings"]["notified"], grace=LONGEST_GRACE)
     if (found := storage_format(folder / "data")) != 4:
         sys.exit(f"the folder has storage format {found}, which is not the newest")
     if b"sorted_run" not in subprocess.check_output(["mdb_dump", "-l", folder / "data"]):

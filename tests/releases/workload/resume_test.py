@@ -1,4 +1,4 @@
-"""Today's node and SDKs finish the work that each release left in its data folder. record.py describes that work."""
+"""Today's node and apps finish the work that each release left in its data folder. record.py describes that work."""
 
 import functools
 import hashlib
@@ -18,7 +18,7 @@ LISTED = [line.split() for line in (RELEASES / "releases.txt").read_text().split
 WITH_JOURNALS = [version for version, *_, level in LISTED if int(level) >= 20]
 WITH_WORKFLOWS = [version for version, *_, level in LISTED if int(level) >= 21]
 WITH_APPS = [version for version, *_, level in LISTED if int(level) >= 22]
-EDITIONS = (2027, 2028)
+WITH_EDITION_2028 = [version for version, *_, level in LISTED if int(level) >= 23]
 
 
 def unpack(archive, folder):
@@ -36,22 +36,16 @@ def release(request):
     return request.param
 
 
-@pytest.fixture
-def edition(release):
-    """The edition of the apps that continue the work. They began it with 2027."""
-    return 2027 if release in WITH_APPS else None
-
-
 @pytest.fixture(scope="module")
 def scene_of(tmp_path_factory):
-    """Starts one scene for each release and edition, at its first use."""
+    """Starts one scene for each release, at its first use."""
     with ExitStack() as stack:
 
         @functools.cache
-        def start(release, edition):
+        def start(release):
             folder = tmp_path_factory.mktemp("release")
             prepare_workload(release, folder)
-            running = stack.enter_context(running_scene(folder, edition))
+            running = stack.enter_context(running_scene(folder))
             stack.callback(running.run, "file", "check")
             stack.callback(running.run, "debug", "check")
             return running
@@ -60,8 +54,8 @@ def scene_of(tmp_path_factory):
 
 
 @pytest.fixture
-def scene(scene_of, release, edition):
-    return scene_of(release, edition)
+def scene(scene_of, release):
+    return scene_of(release)
 
 
 @pytest.fixture
@@ -73,6 +67,19 @@ def recorded_steps(work, function):
     """The result of each step, as the release reported it."""
     entries = work["journals"][function]["journal"]["entries"]
     return [entry["value"] for entry in entries if entry["key"]["kind"] == "step"]
+
+
+def reasons_of_shout(scene, plan, greeting):
+    """Waits for a run of shout.yaml, and returns the reasons of its cached commands."""
+    assert scene.result(plan) == f"{greeting} ONE TWO"
+    steps = {step["name"]: step for step in scene.ask("plan", "status", plan, "--steps")["steps"]}
+    items = scene.ask("task", "list", "--array", steps["each"]["task_id"])["tasks"]
+    return [steps["join"].get("reason"), *(item["status"].get("reason") for item in items)]
+
+
+def step_key_prefix(work, function):
+    """The prefix as the release reported it. Release 1.1.0 had none, and used the task and its generation."""
+    return work["journals"][function]["journal"].get("step_key_prefix") or f"{work['functions'][function]}/0"
 
 
 @pytest.mark.parametrize("language", LANGUAGES)
@@ -94,6 +101,7 @@ def test_a_suspended_function_continues_with_its_recorded_steps(scene, work, lan
         "receipt": f"receipt {first}",
     }
     assert scene.steps_run(task) == ["read"]
+    assert scene.step_keys(task) == {"read": step_key_prefix(work, f"{language} {state}") + "/read#1"}
     assert len(scene.ask("task", "list", "--parent", task)["tasks"]) == 1
     assert "has not asked for" not in scene.node.client.get_task_logs(task)
 
@@ -103,6 +111,7 @@ def test_a_suspended_cpp_function_continues_with_its_recorded_steps(scene, work)
     scene.run("task", "signal", task, "go", '"late"')
     assert scene.result(task) == [1, 2, "late", 1, True, True, "decline", True]
     assert scene.steps_run(task) == ["ship"]
+    assert scene.step_keys(task) == {"ship": step_key_prefix(work, "cpp journaled") + "/ship#1"}
     lines = [line.split() for line in (scene.folder / STEP_RECORD).read_text().splitlines()]
     replayed = {(words[3], int(words[4])) for words in lines if words[:2] == ["got", task] and words[3] != "ship"}
     assert replayed == set(zip(["reserve", "charge"], recorded_steps(work, "cpp journaled"), strict=True))
@@ -158,7 +167,6 @@ def test_a_stream_continues_behind_its_recorded_items(scene, work, language):
 
 
 @pytest.mark.parametrize("release", WITH_APPS)
-@pytest.mark.parametrize("edition", EDITIONS)
 @pytest.mark.parametrize("language", LANGUAGES)
 def test_open_undo_blocks_are_undone_only_by_a_failure_or_a_cancel(scene, work, language):
     left, client = work["apps"][language], scene.node.client
@@ -181,7 +189,6 @@ def test_open_undo_blocks_are_undone_only_by_a_failure_or_a_cancel(scene, work, 
 
 
 @pytest.mark.parametrize("release", WITH_APPS)
-@pytest.mark.parametrize("edition", EDITIONS)
 @pytest.mark.parametrize("language", LANGUAGES)
 def test_open_asks_are_handled_once_and_get_their_replies(scene, work, language):
     left = work["apps"][language]
@@ -194,7 +201,6 @@ def test_open_asks_are_handled_once_and_get_their_replies(scene, work, language)
 
 
 @pytest.mark.parametrize("release", WITH_APPS)
-@pytest.mark.parametrize("edition", EDITIONS)
 @pytest.mark.parametrize("language", LANGUAGES)
 def test_an_entity_that_was_in_memory_or_canceled_has_kept_its_state(scene, work, language):
     client = scene.node.client
@@ -206,6 +212,61 @@ def test_an_entity_that_was_in_memory_or_canceled_has_kept_its_state(scene, work
     for name, stock in stocks.items():
         assert stock.request("add", 8, timeout=PATIENCE_S) == 1 + 2 + 4 + 8
         assert scene.steps_run(tasks[name]) == ["add-8"]
+
+
+@pytest.mark.parametrize("release", WITH_EDITION_2028)
+@pytest.mark.parametrize("language", LANGUAGES)
+@pytest.mark.parametrize("name", ["waiting", "notified", "cleaning", "surviving"])
+def test_the_cancel_of_a_plain_task_arrives_once_and_later_steps_run(scene, work, language, name):
+    left, client = work["interrupted"][language], scene.node.client
+    task = left["bookings"][name]
+    steps = ["release", "notify"] if name in ("waiting", "notified") else ["notify"]
+    if name == "waiting":
+        client.cancel_task(task)
+    client.signal_task(task, "settled")
+    assert client.get_task(task, wait=PATIENCE_S).state == ("completed" if name == "surviving" else "canceled")
+    assert scene.steps_run(task) == steps
+    assert scene.step_keys(task) == {
+        step: left["step_keys"][task]["reserve"].replace("reserve", step) for step in steps
+    }
+
+
+@pytest.mark.parametrize("release", WITH_EDITION_2028)
+@pytest.mark.parametrize("language", LANGUAGES)
+@pytest.mark.parametrize("name", ["open", "decided"])
+def test_a_plain_task_whose_race_loses_a_signal_is_parked_until_its_code_reads_that(scene, work, language, name):
+    task, client = work["interrupted"][language]["auctions"][name], scene.node.client
+    if name == "open":
+        client.signal_task(task, "bid", "late")
+        wait_until("the race is decided", lambda: scene.steps_run(task))
+        client.signal_task(task, "close", "lost")
+    client.signal_task(task, "go")
+    client.signal_task(task, "close", "kept")
+    wait_until("the run is parked", lambda: client.get_task(task).reason == "parked")
+    assert "race" in client.get_task(task).parking["message"]
+
+    (scene.folder / f"fixed-{task}").touch()
+    assert scene.result(task) == ["late" if name == "open" else "early", "lost", "kept"]
+    assert scene.steps_run(task) == (["award"] if name == "open" else [])
+
+
+@pytest.mark.parametrize("release", WITH_EDITION_2028)
+@pytest.mark.parametrize("language", LANGUAGES)
+@pytest.mark.parametrize("steps", [["authorize", "capture"], ["capture"]], ids=["first step", "later step"])
+def test_a_step_that_was_running_in_a_plain_task_runs_again_with_its_key(scene, work, language, steps):
+    left, cut_off = work["interrupted"][language], steps[0]
+    task = left["payments"][cut_off]
+    assert scene.result(task) == "paid"
+    assert scene.steps_run(task) == steps
+    assert scene.step_keys(task)[cut_off] == left["step_keys"][task][cut_off]
+
+
+@pytest.mark.parametrize("release", WITH_EDITION_2028)
+def test_a_plan_of_edition_2028_continues_and_its_cache_entries_hit(scene, work):
+    scene.run("task", "signal", work["gated_2028"], "go")
+    assert scene.result(work["gated_2028"]) == "kept"
+    plan = scene.ask("plan", "run", "shout-2028", "-p", f"source={json.dumps(work['shout']['source'])}")["plan_id"]
+    assert reasons_of_shout(scene, plan, "hello") == ["cached"] * 3
 
 
 @pytest.mark.parametrize("release", WITH_APPS)
@@ -247,12 +308,6 @@ def test_the_outputs_of_a_finished_plan_are_read(scene, work):
 
 
 def test_each_version_of_a_definition_runs_with_the_cache_entries_that_are_valid(release, scene, work):
-    def reasons_of(plan, greeting):
-        assert scene.result(plan) == f"{greeting} ONE TWO"
-        steps = {step["name"]: step for step in scene.ask("plan", "status", plan, "--steps")["steps"]}
-        items = scene.ask("task", "list", "--array", steps["each"]["task_id"])["tasks"]
-        return [steps["join"].get("reason"), *(item["status"].get("reason") for item in items)]
-
     def cache_keys():
         return [entry["key"] for entry in scene.ask("cache", "list")]
 
@@ -261,9 +316,9 @@ def test_each_version_of_a_definition_runs_with_the_cache_entries_that_are_valid
     source = json.dumps(work["shout"]["source"])
     first = scene.ask("plan", "run", "shout@1", "-p", f"source={source}")["plan_id"]
     has_old_keys = release == "1.1.0"  # new plans do not use the keys of rules level 20
-    assert reasons_of(first, "hello") == [None if has_old_keys else "cached"] * 3
+    assert reasons_of_shout(scene, first, "hello") == [None if has_old_keys else "cached"] * 3
     (newest,) = scene.ask("schedule", "trigger", "daily")["task_ids"]
-    assert reasons_of(newest, "welcome") == ["cached"] * 3
+    assert reasons_of_shout(scene, newest, "welcome") == ["cached"] * 3
     assert set(old_keys) <= set(cache_keys())
     assert len(cache_keys()) == len(old_keys) + (3 if has_old_keys else 0)
 

@@ -7,7 +7,7 @@ import subprocess
 import sys
 import time
 import urllib.request
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Any
@@ -20,6 +20,7 @@ HERE = Path(__file__).resolve().parent
 CHECKOUT = Path(hive_orchestration.__file__).resolve().parents[3]
 PATIENCE_S = 120
 STEP_RECORD = "steps.txt"  # the payload of every function: a file in the workers' folder
+CPP_APP = ("hive_workload_app", "cpp")
 LANGUAGES = ("python", "typescript")
 # A recording soon gets older than the default retention, which would purge its finished work.
 LONGEST_RETENTION = {"HIVE_TASKS_RETENTION_MS": "315360000000", "HIVE_EVENTS_RETENTION_MS": "315360000000"}
@@ -66,35 +67,49 @@ class Scene:
         with urllib.request.urlopen(request, timeout=PATIENCE_S) as response:
             return str(json.load(response)["task_id"])
 
+    def _notes(self, task: str) -> list[list[str]]:
+        lines = [line.split() for line in (self.folder / STEP_RECORD).read_text().splitlines()]
+        return [words[3:] for words in lines if words[:2] == ["ran", task]]
+
     def steps_run(self, task: str) -> list[str]:
         """The steps of a function whose bodies have run in this scene."""
-        lines = [line.split() for line in (self.folder / STEP_RECORD).read_text().splitlines()]
-        return [words[3] for words in lines if words[:2] == ["ran", task]]
+        return [step for step, *_ in self._notes(task)]
 
-    def worker_commands(self, edition: int | None) -> list[list[str | Path]]:
+    def step_keys(self, task: str) -> dict[str, str]:
+        """The keys of those steps, for a function that notes them."""
+        return {words[0]: words[1] for words in self._notes(task)}
+
+    def worker_commands(self, style: str) -> list[list[str | Path]]:
+        """apps.py describes the styles."""
         (self.folder / "node_modules").mkdir()
         (self.folder / "node_modules/hive-orchestration").symlink_to(CHECKOUT / "typescript")
-        apps: list[list[str | Path]] = [
-            [sys.executable, "-B", HERE / "app.py", "python-app", str(edition)],
-            ["node", shutil.copy(HERE / "app.mjs", self.folder), "typescript-app", str(edition)],
-        ]
-        return [
-            *(apps if edition else []),
+        for program in HERE.glob("*.mjs"):
+            shutil.copy(program, self.folder)
+        commands: list[list[str | Path]] = [
             [self.programs / "hive-worker", "--name", "processes", "--slots", "4"],
-            [self.programs.parent / "tests/hive_test_worker", "cpp", "4"],
-            [sys.executable, "-B", HERE / "functions.py", "python"],
-            ["node", shutil.copy(HERE / "functions.mjs", self.folder), "typescript"],
-            [sys.executable, "-B", HERE / "workflows.py", "python-workflows"],
-            ["node", shutil.copy(HERE / "workflows.mjs", self.folder), "typescript-workflows"],
+            [sys.executable, "-B", HERE / "app.py", "python-app", "2028"],
+            ["node", "app.mjs", "typescript-app"],
         ]
+        for program, suffix in (("functions", ""), ("workflows", "-workflows"), ("interrupted", "-interrupted")):
+            commands.append([sys.executable, "-B", HERE / f"{program}.py", f"python{suffix}", style])
+            commands.append(["node", f"{program}.mjs", f"typescript{suffix}", style])
+        return commands
 
 
 @contextmanager
-def running_scene(folder: Path, edition: int | None = None) -> Iterator[Scene]:
-    """Runs a node on FOLDER/data, and its workers; with an edition, also the apps. Leaving the block kills them all."""
-    with Server(environment=LONGEST_RETENTION, data_dir=folder / "data") as node, ExitStack() as workers:
+def running_scene(
+    folder: Path, style: str = "app", cpp_worker: Sequence[str] = CPP_APP, settings: dict[str, str] | None = None
+) -> Iterator[Scene]:
+    """Runs a node on FOLDER/data, and its workers. Leaving the block kills them all.
+
+    `cpp_worker` is a test program with its arguments, or empty. `settings` are the node's variables."""
+    environment = LONGEST_RETENTION | (settings or {})
+    with Server(environment=environment, data_dir=folder / "data") as node, ExitStack() as workers:
         scene = Scene(node, folder)
-        for command in scene.worker_commands(edition):
+        commands = scene.worker_commands(style)
+        if cpp_worker:
+            commands.append([scene.programs.parent / "tests" / cpp_worker[0], *cpp_worker[1:]])
+        for command in commands:
             worker = workers.enter_context(subprocess.Popen(command, env=scene.environment, cwd=folder))
             workers.callback(worker.kill)
         yield scene

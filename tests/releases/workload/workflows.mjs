@@ -1,16 +1,18 @@
 // The workflows of workflows.py, in JavaScript. Recorded journals replay against this code, so do not change its calls.
 import { randomInt } from "node:crypto";
 import { appendFileSync, existsSync } from "node:fs";
-import { task, Worker, workflow } from "hive-orchestration";
+import { newApp } from "./apps.mjs";
+
+const app = newApp("workflow");
 
 function note(ctx, step) {
   appendFileSync("steps.txt", `ran ${ctx.taskId} ${ctx.attempt} ${step}\n`);
   return randomInt(1e9);
 }
 
-const negate = task("typescript_negate", (number) => -number);
+const negate = app.task("typescript_negate", { prefix: false }, (number) => -number);
 
-const trip = workflow("typescript_trip", async (_, ctx) => {
+app.workflow("typescript_trip", { prefix: false }, async (_, ctx) => {
   const book = (what) => ctx.step("book", () => note(ctx, what));
   const numbers = [await book("flight"), await book("hotel")];
   const negated = await ctx.call(negate, numbers[0]);
@@ -27,11 +29,11 @@ async function deposit(state, cents, ctx) {
   return state.balance;
 }
 
-const account = workflow("typescript_account", ({ state }, ctx) =>
+app.workflow("typescript_account", { prefix: false }, ({ state }, ctx) =>
   ctx.serve({ balance: 0, ...state }, { deposit }, { restartEvery: 2 }),
 );
 
-const story = workflow("typescript_story", async (_, ctx) => {
+app.workflow("typescript_story", { prefix: false }, async (_, ctx) => {
   let tries = 0;
   const tell = (word) => () => {
     note(ctx, word);
@@ -42,4 +44,4 @@ const story = workflow("typescript_story", async (_, ctx) => {
   await ctx.step("tell", tell(await ctx.signal("go")));
 });
 
-await new Worker({ name: process.argv[2], tasks: [negate, trip, account, story], slots: 4 }).run();
+await app.run();

@@ -1,13 +1,15 @@
-"""A worker with workflows, an entity and a stream. Usage: workflows.py WORKER_NAME.
+"""A worker with workflows, an entity and a stream. Usage: workflows.py WORKER_NAME STYLE; see apps.py.
 
 Recorded journals replay against this code, so do not change its calls.
 """
 
 import random
-import sys
 from pathlib import Path
 
-from hive_orchestration import Context, Worker, task, workflow
+from apps import new_app
+from hive_orchestration import Context
+
+app = new_app("workflow")
 
 
 def note(ctx: Context, step: str) -> int:
@@ -17,12 +19,12 @@ def note(ctx: Context, step: str) -> int:
     return random.randrange(10**9)
 
 
-@task("python_negate")
+@app.task("python_negate", prefix=False)
 def negate(number: int) -> int:
     return -number
 
 
-@workflow("python_trip")
+@app.workflow("python_trip", prefix=False)
 def trip(ctx: Context) -> list[object]:
     """Waits for a signal, and is then parked until the file `fixed-python` exists."""
 
@@ -45,12 +47,12 @@ def deposit(ctx: Context, state: dict[str, int], cents: int) -> int:
     return state["balance"]
 
 
-@workflow("python_account")
+@app.workflow("python_account", prefix=False)
 def account(ctx: Context, state: dict[str, int] | None = None) -> None:
     ctx.serve({"balance": 0, **(state or {})}, {"deposit": deposit}, restart_every=2)
 
 
-@workflow("python_story")
+@app.workflow("python_story", prefix=False)
 def story(ctx: Context) -> None:
     tries = []
 
@@ -64,4 +66,4 @@ def story(ctx: Context) -> None:
     ctx.step("tell", tell, ctx.signal("go"))
 
 
-Worker(sys.argv[1], tasks=[negate, trip, account, story], slots=4).run()
+app.run()

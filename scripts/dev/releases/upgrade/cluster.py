@@ -5,6 +5,8 @@ import os
 import pathlib
 import subprocess
 import sys
+import tarfile
+import tempfile
 import time
 from collections.abc import Callable
 from typing import Any
@@ -36,6 +38,8 @@ class Cluster:
         self.endpoints = {node: f"127.0.0.1:{reserve_port()}" for node in NODES}
         self.http_addresses = {node: f"127.0.0.1:{reserve_port()}" for node in NODES}
         self.has_http_and_files = False  # set it before the nodes start
+        self.settings: list[str] = []  # further ones for each member, such as "tasks.retention_ms=1000"
+        self.edition_clients: set[pathlib.Path] = set()  # whose hivectl submits plans of edition 2028
         self.environment = {name: value for name, value in os.environ.items() if not name.startswith("HIVE_")}
         self.environment |= {"HIVE_ENDPOINT": ",".join(self.endpoints.values()), "TMPDIR": str(folder)}
         self.environment["HIVE_URL"] = ",".join(f"http://{address}" for address in self.http_addresses.values())
@@ -65,7 +69,7 @@ class Cluster:
     def start(self, programs: pathlib.Path, *nodes: int) -> None:
         peers = ",".join(f"{node}={endpoint}" for node, endpoint in self.endpoints.items())
         for node in nodes:
-            settings = ["cluster.name=test", f"cluster.node_id={node}", f"cluster.peers={peers}"]
+            settings = ["cluster.name=test", f"cluster.node_id={node}", f"cluster.peers={peers}", *self.settings]
             if self.has_http_and_files:
                 settings += [f"http.listen={self.http_addresses[node]}", f"files.store={self.folder / 'store'}"]
             self.start_hived(programs, node, self.endpoints[node], *(word for s in settings for word in ("--set", s)))
@@ -133,6 +137,31 @@ class Cluster:
                 raise CheckError(f"hivectl {' '.join(arguments)}: status {done.returncode}: {done.stderr}{done.stdout}")
             time.sleep(0.1)
         return json.loads(done.stdout or "null")  # `file get` prints nothing
+
+    def plan_client(self, wanted: pathlib.Path) -> pathlib.Path:
+        """The release's hivectl stands in for today's while the cluster refuses edition 2028."""
+        return wanted if wanted in self.edition_clients else self.old
+
+    def plan_file(self, name: str, text: str, client: pathlib.Path) -> str:
+        """Writes a plan in the edition that this client submits, and returns its path."""
+        edition = "edition: 2028\n" if client in self.edition_clients else ""
+        with tempfile.NamedTemporaryFile("w", dir=self.folder, prefix=name, suffix=".yaml", delete=False) as file:
+            file.write(edition + text)
+        return file.name
+
+    def pack(self, target: pathlib.Path, *names: str) -> None:
+        """Saves files and folders as a .tar.gz, without owners, times, locks and tokens."""
+
+        def anonymous(entry: tarfile.TarInfo) -> tarfile.TarInfo | None:
+            if pathlib.PurePath(entry.name).name in {"LOCK", "lock.mdb", "ports.json", "token", "activity.txt"}:
+                return None
+            entry.uid = entry.gid = entry.mtime = 0
+            entry.uname = entry.gname = ""
+            return entry
+
+        with tarfile.open(target, "w:gz", compresslevel=9) as archive:
+            for name in names:
+                archive.add(self.folder / name, name, filter=anonymous)
 
     def log_of(self, name: int | str) -> str:
         return (self.folder / f"{name}.log").read_text(encoding="utf-8", errors="replace")

@@ -56,8 +56,6 @@ class Load:
         self._numbers = itertools.count()
         self._is_stopping = threading.Event()
         self._threads = [threading.Thread(target=self._run, daemon=True) for _ in range(THREADS)]
-        for name, text in PLANS.items():
-            (cluster.folder / f"{name}.yaml").write_text(text, encoding="utf-8")
 
     def start(self) -> None:
         for thread in self._threads:
@@ -66,10 +64,13 @@ class Load:
     def cancel(self) -> None:
         self._is_stopping.set()
 
-    def finish(self) -> None:
-        self.cancel()
+    def join(self) -> None:
         for thread in self._threads:
             thread.join()
+
+    def finish(self) -> None:
+        self.cancel()
+        self.join()
         self.check()
 
     def check(self) -> None:
@@ -97,7 +98,9 @@ class Load:
         )
 
     def _submit(self, client: pathlib.Path, key: str, name: str) -> str:
-        return str(self.cluster.ask("plan", "submit", "--key", key, f"{name}.yaml", client=client)["plan_id"])
+        client = self.cluster.plan_client(client)
+        file = self.cluster.plan_file(name, PLANS[name], client)
+        return str(self.cluster.ask("plan", "submit", "--key", key, file, client=client)["plan_id"])
 
     def _task(self, client: pathlib.Path, key: str) -> Work:
         return Work("task", key, self._create(client, key, "--", "echo", key), "completed")

@@ -27,6 +27,10 @@ class Release:
     def has_apps(self) -> bool:
         return self.rules_level >= 22
 
+    @property
+    def has_edition_2028(self) -> bool:
+        return self.rules_level >= 23
+
 
 def read_releases() -> dict[str, Release]:
     lines = (ROOT / "tests/releases/releases.txt").read_text(encoding="utf-8").splitlines()

@@ -67,17 +67,23 @@ def start_schedule(cluster: Cluster) -> None:
 
 
 def suspend_work(cluster: Cluster, release: Release) -> SuspendedWork:
-    """The release's package writes the first journals. Workers of both packages then share the later functions."""
+    """The release's package writes the first journals, as plain tasks."""
     export(release, ["python/src"], cluster.folder)
-    start_python_worker(cluster, "old-python", cluster.folder)
+    start_python_worker(cluster, "old-python", cluster.folder, "functions.py", "bare")
     suspended = SuspendedWork(cluster)
     for number in range(3):
         suspended.start_function(cluster.old, f"held-function-{number}")
         suspended.start_plan(cluster.old, f"held-plan-{number}")
     suspended.hold_waiting()
     report("functions and plans with files wait for the end of the upgrade")
-    start_python_worker(cluster, "new-python", ROOT)
     return suspended
+
+
+def start_todays_programs(cluster: Cluster, load: Load) -> None:
+    """Today's plans and apps have edition 2028, so they need rules level 23. Both packages then share the functions."""
+    cluster.edition_clients.add(cluster.new)
+    if load.suspended:
+        start_python_worker(cluster, "new-python", ROOT, "functions.py", "app")
 
 
 def roll_mixed(cluster: Cluster, load: Load, release: Release) -> None:
@@ -168,10 +174,14 @@ def upgrade_under_load(cluster: Cluster, release: Release) -> None:
         cluster.start_worker(cluster.new, "new-worker")
         start_schedule(cluster)
     load = Load(cluster, [cluster.old, cluster.new] if can_mix else [cluster.old], has_all_features=can_mix)
+    if release.has_edition_2028:
+        cluster.edition_clients.add(cluster.old)
     if release.has_journals_and_files:
         load.suspended = suspend_work(cluster, release)
+    if release.has_edition_2028:
+        start_todays_programs(cluster, load)
     workflows = HeldWorkflows(cluster) if release.has_workflows else None
-    app = HeldApp(cluster) if release.has_apps else None
+    app = HeldApp(cluster, release) if release.has_apps else None
     load.start()
     try:
         run_load(cluster, load, "all nodes are old")
@@ -184,6 +194,8 @@ def upgrade_under_load(cluster: Cluster, release: Release) -> None:
             wait_caught_up(cluster, node)
         level = max(member.get("rules_level_max", 0) for member in status(cluster)["members"])
         cluster.wait_until(f"the rules have the newest level, {level}", lambda: status(cluster)["rules_level"] == level)
+        if not release.has_edition_2028:
+            start_todays_programs(cluster, load)
         if not can_mix:
             cluster.start_worker(cluster.new, "new-worker")
             start_schedule(cluster)

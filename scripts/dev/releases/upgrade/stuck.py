@@ -6,7 +6,6 @@ reference, and takes the missing file for a disk failure when it gathers the arr
 
 import json
 import pathlib
-import tarfile
 
 from .cluster import NODES, CheckError, Cluster, report
 from .releases import Release
@@ -46,17 +45,7 @@ def record_stuck_folders(cluster: Cluster, target: pathlib.Path) -> None:
     cluster.stop(ALONE)
     get_members_stuck(cluster)
     cluster.kill()
-
-    def anonymous(entry: tarfile.TarInfo) -> tarfile.TarInfo | None:
-        if pathlib.PurePath(entry.name).name in {"LOCK", "lock.mdb", "ports.json", "token", "activity.txt"}:
-            return None
-        entry.uid = entry.gid = entry.mtime = 0
-        entry.uname = entry.gname = ""
-        return entry
-
-    with tarfile.open(target, "w:gz") as archive:
-        for name in ("store", *(f"data-{node}" for node in (ALONE, *NODES))):
-            archive.add(cluster.folder / name, name, filter=anonymous)
+    cluster.pack(target, "store", *(f"data-{node}" for node in (ALONE, *NODES)))
 
 
 def check_serves(cluster: Cluster, situation: str) -> None:

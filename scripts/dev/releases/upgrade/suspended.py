@@ -31,13 +31,11 @@ class Plan:
     attachment: str  # the hash of the uploaded file, whose local copy is named like the key
 
 
-def start_python_worker(
-    cluster: Cluster, name: str, checkout: pathlib.Path, program: str = "functions.py", *arguments: str
-) -> None:
-    """The worker runs the Python package of that checkout."""
+def start_python_worker(cluster: Cluster, name: str, checkout: pathlib.Path, program: str, style: str) -> None:
+    """The worker runs the Python package of that checkout. `style` is the program's last argument."""
     python = subprocess.check_output([ROOT / "scripts/dev/suites/test-python", "--path"], text=True).strip()
     package = {"PYTHONPATH": str(checkout / "python/src")}
-    cluster.spawn(name, pathlib.Path(python), "-B", str(WORKLOAD / program), name, *arguments, environment=package)
+    cluster.spawn(name, pathlib.Path(python), "-B", str(WORKLOAD / program), name, style, environment=package)
 
 
 def steps_run(cluster: Cluster, task: str) -> list[str]:
@@ -68,7 +66,9 @@ class SuspendedWork:
     def start_plan(self, client: pathlib.Path, key: str) -> str:
         (self.cluster.folder / key).write_bytes(os.urandom(100_000))
         file = self.cluster.ask("file", "put", key, client=client)
-        arguments = ("-p", f"text={key}", "-p", f"attachment={json.dumps(file)}", str(WORKLOAD / "gated.yaml"))
+        client = self.cluster.plan_client(client)
+        gated = self.cluster.plan_file("gated", (WORKLOAD / "gated.yaml").read_text(encoding="utf-8"), client)
+        arguments = ("-p", f"text={key}", "-p", f"attachment={json.dumps(file)}", gated)
         plan = Plan(
             self.cluster.ask("plan", "submit", "--key", key, *arguments, client=client)["plan_id"], key, file["$file"]
         )

@@ -1,7 +1,7 @@
 """Workflows that the release's package begins and today's finishes after the upgrade."""
 
 from .cluster import CheckError, Cluster, report
-from .releases import ROOT
+from .releases import ROOT, Release
 from .suspended import start_python_worker, steps_run
 
 
@@ -21,7 +21,7 @@ class HeldWorkflows:
     def __init__(self, cluster: Cluster) -> None:
         """The release's package must be in the cluster's folder."""
         self._cluster = cluster
-        start_python_worker(cluster, "old-workflows", cluster.folder, "workflows.py")
+        start_python_worker(cluster, "old-workflows", cluster.folder, "workflows.py", "bare")
         create = ("task", "create", "--type", "python_trip")
         self._suspended, parked = (cluster.ask(*create, "--key", f"trip-{n}")["task_id"] for n in range(2))
         self._signal(parked)
@@ -36,7 +36,7 @@ class HeldWorkflows:
         cluster = self._cluster
         cluster.stop("old-workflows")
         (cluster.folder / "fixed-python").touch()
-        start_python_worker(cluster, "new-workflows", ROOT, "workflows.py")
+        start_python_worker(cluster, "new-workflows", ROOT, "workflows.py", "app")
         cluster.ask("task", "retry", "--parked")
         self._signal(self._suspended)
         for task, (flight, hotel) in self._booked.items():
@@ -50,10 +50,12 @@ class HeldWorkflows:
 class HeldApp:
     """An order that waits inside two undo blocks, and a buyer with an open ask."""
 
-    def __init__(self, cluster: Cluster) -> None:
+    def __init__(self, cluster: Cluster, release: Release) -> None:
         """The release's package must be in the cluster's folder."""
         self._cluster = cluster
-        start_python_worker(cluster, "old-app", cluster.folder, "app.py", "2027")
+        start_python_worker(
+            cluster, "old-app", cluster.folder, "app.py", "2028" if release.has_edition_2028 else "2027"
+        )
         self._order = self._suspend("order", "{}")
         self._buyer = self._suspend("buyer", '{"count": 2}')
 
@@ -66,7 +68,7 @@ class HeldApp:
         """Has today's package reply to the ask, and undo the order."""
         cluster = self._cluster
         cluster.stop("old-app")
-        start_python_worker(cluster, "new-app", ROOT, "app.py", "2027")
+        start_python_worker(cluster, "new-app", ROOT, "app.py", "2028")
         (stock,) = cluster.ask("task", "list", "--type", "python.stock")["tasks"]
         cluster.ask("task", "signal", "--idempotency-key", "once", stock["id"], "confirm")
         _wait_for(cluster, self._buyer, "state", "completed")
