@@ -18,7 +18,8 @@ from contextlib import suppress
 from unprefixed import task, workflow
 from waiting_for import eventually
 
-from hive_orchestration import Context, StepFailed, Worker, create_task, get_client, get_task
+from hive_orchestration import Context, FailedPreconditionError, StepFailed, Worker, create_task, get_client, get_task
+from hive_orchestration.messages.exchange import get
 from hive_orchestration.testing import eager
 
 SECONDS = 20
@@ -128,9 +129,12 @@ def processes(start_method):
 
 
 def parks_at_its_timeout(run):
-    parking = eventually(lambda: get_task(run.task_id).parking, "the run is parked")
-    assert "a gevent timeout has interrupted" in parking["message"], parking
-    get_client().cancel_task(run.task_id, grace=0.001)
+    """Reads the event, because the next attempt can replay the step and so end the parking."""
+    query = {"after": "e0", "name": "task.parked", "task_id": run.task_id}
+    event, *_ = eventually(lambda: get_client().ask(get("/events", query), dict).get("events"), "the run is parked")
+    assert "a gevent timeout has interrupted" in event["task"]["message"], event
+    with suppress(FailedPreconditionError):  # it has completed
+        get_client().cancel_task(run.task_id, grace=0.001)
 
 
 def timeouts():
@@ -169,6 +173,7 @@ def timeout_in_record():
         timeout = gevent.Timeout(0, exception and ValueError)
         if place == "end":
             ctx.step("quick", timeout.start)
+            ctx.step("next", int)  # its report carries the end of the step before it
         else:
             with timeout:
                 ctx.step("slow", gevent.sleep, 1, **({"step_timeout": SECONDS} if place == "thread" else {}))

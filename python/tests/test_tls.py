@@ -11,7 +11,7 @@ from typing import Any, Iterator
 
 import pytest
 from frozen_node import frozen
-from unprefixed import task
+from unprefixed import new_app, task
 from waiting_for import eventually
 
 from hive_orchestration import Client, InvalidArgumentError, PermissionDeniedError, Worker, set_client
@@ -90,16 +90,15 @@ def test_the_submitter_token_counts_beside_a_workers_certificate(folder: Path, m
         monkeypatch.setenv("HIVE_CLIENT_TLS_CERTIFICATE", str(folder / f"{name}.crt"))
         monkeypatch.setenv("HIVE_CLIENT_TLS_KEY", str(folder / f"{name}.key"))
 
-    @task(cron="0 3 29 2 *")
-    def leap() -> None: ...
-
     use_certificate("boss")
     with closing(Client()) as admin:
         token = admin.create_token("submits", "submitter").secret
         use_certificate("works")
-        with Worker(tasks=[leap], submitter_token=token):
-            assert eventually(admin.list_schedules, "the schedule is stored")[0].name == "leap"
-        admin.delete_schedule("leap")
+        app = new_app(submitter_token=token)
+        app.task("leap", cron="0 3 29 2 *")(lambda: None)
+        with app:
+            assert eventually(admin.list_schedules, "the schedule is stored")[0].name == "app.leap"
+        admin.delete_schedule("app.leap")
 
 
 def test_connections_end_with_their_event_loop(server: Server) -> None:
