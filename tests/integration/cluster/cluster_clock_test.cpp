@@ -55,8 +55,10 @@ TEST_CASE("a short-lived leader whose clock is a day ahead stops no timer of the
     return members.ctl({"cluster", "status"}).output.find("the clock of node 2 is 1d behind node 1's") !=
            std::string::npos;
   }));
-  CHECK(http_get(members.metrics_port(0), "/metrics").body.find("hive_clock_peer_skew_seconds{peer=\"3\"} -86") !=
-        std::string::npos);
+  CHECK(eventually([&] {
+    return http_get(members.metrics_port(0), "/metrics").body.find("hive_clock_peer_skew_seconds{peer=\"3\"} -86") !=
+           std::string::npos;
+  }));
   members.kill(0);
   members.wait_leader();
   const auto ended = take(connection->wait_task(begun, 60s));

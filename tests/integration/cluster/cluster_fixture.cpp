@@ -11,6 +11,7 @@
 #include <nlohmann/json.hpp>
 
 #include "apps/hive-bench/nodes/free_ports.hpp"
+#include "core/state/rules_level.hpp"
 
 namespace hive::test {
 namespace {
@@ -40,7 +41,12 @@ cluster::cluster(std::size_t size, std::vector<std::string> settings, const prep
   for (std::size_t i = 0; i < size; ++i) {
     if (!has_come_up(i)) throw std::runtime_error("the cluster did not start:\n" + logs());
   }
-  wait_leader();
+  // A leader raises the rules level once it has met every member, and refuses plans of edition 2028 until then.
+  const auto is_raised = [&] {
+    const auto told = status(wait_leader());
+    return told && told->rules_level() > core::rules_level_min;
+  };
+  if (!eventually(is_raised)) throw std::runtime_error("the rules level was not raised:\n" + logs());
 }
 
 std::size_t cluster::add(std::uint64_t node_id, mode how) {
@@ -196,6 +202,11 @@ void cluster::wait_caught_up(const std::vector<std::size_t>& nodes, std::chrono:
       throw std::runtime_error("node " + std::to_string(node_id(i)) + " stays at entry " +
                                std::to_string(applied.value_or(0)) + " of " + std::to_string(wanted) + ":\n" + logs());
     }
+    // A node refreshes its status only every 250 ms, so `wanted` can lack the latest entries. A barrier covers them.
+    auto settings = settings_at(i);
+    settings.request_timeout_ms = settings.total_timeout_ms = 3'000;
+    if (!eventually([&] { return connect_with(settings)->read_barrier().has_value(); }, patience))
+      throw std::runtime_error("node " + std::to_string(node_id(i)) + " passes no read barrier:\n" + logs());
   }
 }
 

@@ -71,11 +71,11 @@ class cluster {
   /// Removes all in its data folder; it must not run.
   void wipe(std::size_t i);
 
-  /// What node `i` says of the cluster; none if it does not answer in time.
+  /// What node `i` says of the cluster, which can be 250 ms old; none if it does not answer in time.
   [[nodiscard]] std::optional<v1::ClusterStatusResponse> status(std::size_t i);
   /// The index of the node that leads, as it says itself and most members agree. Throws with all logs if there is none.
   std::size_t wait_leader(std::chrono::milliseconds patience = std::chrono::seconds{20});
-  /// Until the nodes have applied the same, which is at least what the leader has committed now.
+  /// Waits until each of the nodes has applied all that was acknowledged before this call.
   void wait_caught_up(const std::vector<std::size_t>& nodes,
                       std::chrono::milliseconds patience = std::chrono::seconds{30});
   [[nodiscard]] std::vector<std::size_t> running();

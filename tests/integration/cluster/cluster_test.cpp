@@ -36,10 +36,7 @@ task_id create(client& connection) {
 void expect_completed_at(cluster& members, const std::vector<std::size_t>& nodes, task_id id) {
   members.wait_caught_up(nodes);
   for (const std::size_t i : nodes) {
-    const auto connection = members.connect_to(i);
-    // What the leader has acknowledged may be a moment away from here.
-    if (const auto barrier = connection->read_barrier(); !barrier) FAIL_CHECK(to_string(barrier.failure()));
-    const auto task = connection->get_task(id);
+    const auto task = members.connect_to(i)->get_task(id);
     if (!task) FAIL_CHECK("node " << members.node_id(i) << ": " << to_string(task.failure()));
     if (task) CHECK(task->status().state() == v1::TASK_STATE_COMPLETED);
   }

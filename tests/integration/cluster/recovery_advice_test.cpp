@@ -43,11 +43,10 @@ std::size_t add_stand_by(cluster& members) {
   return added;
 }
 
-/// The node itself is asked: a status, by which wait_caught_up() goes, may be older than the task.
 task_id create_known_to(cluster& members, std::size_t i) {
   const auto task = members.connect()->create_task(task_of("noop"));
   REQUIRE(task);
-  REQUIRE(eventually([&] { return members.connect_to(i)->get_task(task->id).has_value(); }));
+  members.wait_caught_up({i});
   return task->id;
 }
 

@@ -166,13 +166,9 @@ TEST_CASE("a member whose state differs ends by itself, says what to do, and is 
   members.wait_caught_up({0, 1, 2});
   for (std::uint64_t i = 0; i < replication::state_check::interval; ++i) create();
   members.wait_caught_up({0, 1, 2});
-  // It may hear a moment later that the last entry is committed.
-  const auto reader = members.connect_to(wrong);
-  const auto has_all = [&] {
-    const auto stored = reader->get_tasks(ids, {false, false});
-    return stored && std::all_of(stored->begin(), stored->end(), [](const auto& one) { return one.has_value(); });
-  };
-  CHECK(eventually(has_all));
+  const auto stored = members.connect_to(wrong)->get_tasks(ids, {false, false});
+  REQUIRE(stored);
+  CHECK(std::all_of(stored->begin(), stored->end(), [](const auto& one) { return one.has_value(); }));
   CHECK(members.running().size() == 3);
   CHECK(members.logs().find("states of the members differ") != std::string::npos);
 }

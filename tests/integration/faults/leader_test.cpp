@@ -29,7 +29,12 @@ TEST_CASE("nobody sees what a leader has executed without a majority, and its su
   for (const std::size_t one : others) members.kill(one);
 
   auto answer = std::async(std::launch::async, [&] { return impatient->create_task(hang); });
-  if (!eventually([&] { return members.status(first).value().log_last() > last; })) FAIL(members.logs());
+  // `last` may be from an older status, so an entry beyond it can also be one that is committed.
+  const auto has_uncommitted_entry = [&] {
+    const auto told = members.status(first).value();
+    return told.log_last() > std::max(last, told.commit_index());
+  };
+  if (!eventually(has_uncommitted_entry)) FAIL(members.logs());
   const task_id next{kept->id.value + 1};
   CHECK(members.connect_to(first)->get_task(next).failure().code == errc::not_found);
   CHECK_FALSE(answer.get());
