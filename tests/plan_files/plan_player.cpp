@@ -7,10 +7,10 @@
 
 #include "core/queries/queries.hpp"
 #include "core/records/record_reader.hpp"
-#include "core/state/rules_level.hpp"
 #include "core/views/array_views.hpp"
 #include "plan_files/argo.hpp"
 #include "plan_files/plan_files.hpp"
+#include "tests/plan_files/edition.hpp"
 
 namespace hive::test {
 namespace {
@@ -42,13 +42,10 @@ std::string describe_place(const v1::PlanStep& step, const v1::TaskSpec& spec) {
 
 std::string plan_player::play(const std::string& document, const std::vector<std::string>& script) {
   const bool is_argo = document.find("kind: Workflow") != std::string::npos;
-  const auto read =
-      is_argo ? plan_files::read_argo(document, "argo.yaml", {}) : plan_files::read_plan(document, "plan.yaml");
+  const auto read = is_argo ? plan_files::read_argo(document, "argo.yaml", {})
+                            : plan_files::read_plan(with_edition(document), "plan.yaml");
   if (!read) return "> refused: " + read.failure().message + "\n";
   read_script(script);
-  v1::Command raise;
-  raise.mutable_raise_rules()->set_level(core::rules_level_max);
-  on_.applied(raise);
   v1::PlanDocument whole = read->document();
   if (attempts_.contains("the worker has")) on_.register_worker(attempts_["the worker has"]);
   for (const std::string& target : attempts_["target"]) whole.add_targets(target);

@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "plan_files/plan_files.hpp"
+#include "tests/plan_files/edition.hpp"
 #include "tests/temporary_folder.hpp"
 
 using namespace hive;
@@ -13,7 +14,7 @@ using nlohmann::json;
 namespace {
 
 v1::PlanDocument read(const std::string& text) {
-  auto document = plan_files::read_plan(text, "plan.yaml");
+  auto document = plan_files::read_plan(test::with_edition(text), "plan.yaml");
   if (!document) FAIL(document.failure().message);
   return document->document();
 }
@@ -39,7 +40,6 @@ defaults:
   time_limit: 20s
   output_bytes_max: 1000
   retry_exit_codes: [75]
-  interpreter: [bash, -e]
 steps:
   - name: fetch
     title: Get it
@@ -49,6 +49,7 @@ steps:
     needs: fetch
     script: |
       make
+    interpreter: [bash, -e]
     requires: [gcc, linux]
     labels: {tier: "2"}
     retry: {max_attempts: 1}
@@ -159,7 +160,7 @@ TEST_CASE("a plan without a name takes the file's, cut between characters") {
   const test::temporary_folder folder;
   const auto name_of = [&](const std::string& stem) {
     const auto path = (folder.path() / (stem + ".yaml")).string();
-    std::ofstream{path} << "steps: [{name: a, run: x}]\n";
+    std::ofstream{path} << test::with_edition("steps: [{name: a, run: x}]\n");
     const auto plan = plan_files::read_plan_file(path);
     REQUIRE(plan);
     return plan->head().name();

@@ -51,13 +51,12 @@ TEST_CASE_METHOD(deep_plan, "no step or item is leased below a plan that has jus
   CHECK(at("outer[0]/middle/a").state() == v1::TASK_STATE_CANCELED);
 }
 
-TEST_CASE("a cancel also holds in sub-plans that rules level 20 has created, but only after the raise") {
+TEST_CASE("a cancel also holds in sub-plans that rules level 20 has created") {
   deep_plan hive{{}, level_20};
   hive.nest(three_kinds);
   hive.cancel();
-  const bool is_raised = GENERATE(false, true);
-  if (is_raised) hive.raise_rules(level_21);
-  CHECK(hive.take_at_once().size() == (is_raised ? 0 : 4));
+  hive.raise_to(rules_level_max);
+  CHECK(hive.take_at_once().empty());
 }
 
 TEST_CASE_METHOD(deep_plan, "a resume releases all that a pause has held, however far the pause had come") {

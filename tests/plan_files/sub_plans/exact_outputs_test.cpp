@@ -10,8 +10,6 @@ namespace hive::core {
 namespace {
 
 struct printing_plans : nested_plans {
-  explicit printing_plans(std::uint32_t level = rules_level_max) : nested_plans({}, level) {}
-
   /// Completes every process that is ready with this result.
   void print(const std::string& outcome) {
     for (const std::string& path : take()) complete(path, outcome);
@@ -74,12 +72,6 @@ steps:
   print(truncated_outcome);
   run();
   CHECK_THAT(explain(id_of("last")), Catch::Contains("the output of item 0 is missing: the sub-plan's outputs"));
-}
-
-TEST_CASE("at level 20, an item's output that is truncated or stored as base64 stays null") {
-  const std::string outcome = GENERATE(encoded_outcome("7"), std::string{truncated_outcome});
-  CHECK(printing_plans{level_20}.value_after(outcome, "[steps.each.results[0].output, size(steps.each.results[0])]") ==
-        "[null,6]");
 }
 
 }  // namespace hive::core

@@ -44,13 +44,6 @@ TEST_CASE_METHOD(nested_plans, "large arguments have rows of their own, last thr
   CHECK_FALSE(read_large_argument(tables.inner, child, 0).has_value());
 }
 
-TEST_CASE("at rules level 20 the arguments of a sub-plan are limited to 64 KiB") {
-  nested_plans old{{}, level_20};
-  old.submit(passes_large_argument, text_argument(40'000));
-  CHECK(old.run().empty());
-  CHECK_THAT(old.at("child").reason_text(), Contains("at most 65536 are allowed"));
-}
-
 TEST_CASE_METHOD(nested_plans, "arguments are limited to 8 MiB") {
   CHECK_THAT(refusal_of(passes_large_argument, text_argument(8U << 20U)), Contains("at most 8388608 are allowed"));
 }

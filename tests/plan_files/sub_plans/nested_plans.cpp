@@ -8,31 +8,25 @@
 #include "core/scope/array_rows.hpp"
 #include "core/state/rules_level.hpp"
 #include "plan_files/included_files.hpp"
+#include "tests/plan_files/edition.hpp"
 
 namespace hive::core {
-namespace {
 
-result<v1::PlanDocument> read_document(const std::string& yaml, const std::map<std::string, std::string>& files) {
-  const auto read = plan_files::read_plan_with_includes(yaml, "main.yaml", [&](const std::string& path) {
-    return files.contains(path) ? result<std::string>{files.at(path)}
+result<v1::PlanDocument> nested_plans::read_document(const std::string& yaml) const {
+  // Tests of older data create their plans before they raise the level.
+  const auto text_of = [this](const std::string& text) {
+    return rules.rules_level() < level_23 ? text : test::with_edition(text);
+  };
+  const auto read = plan_files::read_plan_with_includes(text_of(yaml), "main.yaml", [&](const std::string& path) {
+    return files.contains(path) ? result<std::string>{text_of(files.at(path))}
                                 : error{errc::not_found, path + ": cannot be opened", {}};
   });
   if (!read) return read.failure();
   return read->document();
 }
 
-}  // namespace
-
-nested_plans::nested_plans(core_limits limits, std::uint32_t level) : plan_fixture(limits) { raise_rules(level); }
-
-void nested_plans::raise_rules(std::uint32_t level) {
-  v1::Command command;
-  command.mutable_raise_rules()->set_level(level);
-  applied(std::move(command));
-}
-
 result<v1::Command> nested_plans::prepare(const std::string& yaml, const std::string& arguments) const {
-  auto read = read_document(yaml, files);
+  auto read = read_document(yaml);
   if (!read) return read.failure();
   read->set_arguments(arguments);
   if (const auto checked = validate_plan(v1::PlanDocument{*read}, {}); !checked) return checked.failure();
@@ -56,7 +50,7 @@ std::uint64_t nested_plans::submit(const std::string& yaml, const std::string& a
 }
 
 void nested_plans::define(const std::string& name, const std::string& yaml) {
-  const auto read = read_document(yaml, files);
+  const auto read = read_document(yaml);
   REQUIRE(read);
   v1::Command command;
   v1::DefinePlan& definition = *command.mutable_define_plan();
@@ -102,7 +96,7 @@ result<v1::RerunPlanResponse> nested_plans::rerun(const v1::RerunPlanRequest& re
   if (!new_yaml.empty()) {
     v1::RerunPlanRequest with_document = request;
     v1::PlanDocument& next = *with_document.mutable_document();
-    next = *read_document(new_yaml, files);
+    next = *read_document(new_yaml);
     if (auto carried = carry_arguments(*earlier, with_document, next, {}); !carried) return carried.failure();
     const v1::CreatePlan create = create_command(next).create_plan();
     *draft = {create.begin(), {create.steps().begin(), create.steps().end()}};

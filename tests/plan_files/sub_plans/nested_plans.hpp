@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "core/rerun/reuse_choice.hpp"
-#include "core/state/rules_level.hpp"
 #include "tests/core/plans/plan_fixture.hpp"
 
 namespace hive::core {
@@ -17,9 +16,7 @@ using step_paths = std::vector<std::string>;
 /// "each[2]/test" for a step of that item's sub-plan. A step that completes returns its payload.
 class nested_plans : public plan_fixture {
  public:
-  explicit nested_plans(core_limits limits = {}, std::uint32_t level = rules_level_max);
-
-  void raise_rules(std::uint32_t level);
+  using plan_fixture::plan_fixture;
 
   /// The command that creates the plan, or why the file or the validator refuses it.
   [[nodiscard]] result<v1::Command> prepare(const std::string& yaml, const std::string& arguments = {}) const;
@@ -54,6 +51,7 @@ class nested_plans : public plan_fixture {
   std::set<std::string> failing;
 
  private:
+  [[nodiscard]] result<v1::PlanDocument> read_document(const std::string& yaml) const;
   void stage_rerun(plan_draft& draft, const std::string& source_revision);
 };
 

@@ -159,7 +159,7 @@ steps:
 - {name: cool, wait: 1h}
 - {name: never, if: "false", type: t}
 - {name: child, plan: c.yaml}
-- {name: last, needs: [cool, never, child], type: t, payload: "${{ steps.child.json.a }}"}
+- {name: last, needs: [cool, never, child], when: completed, type: t, payload: "${{ steps.child.json.a }}"}
 )";
   submit(yaml);
   advance(3'600'000);
@@ -191,7 +191,7 @@ steps:
 
 }  // namespace
 
-TEST_CASE("from level 23, a rerun repeats a sub-plan only if the work of one of its steps has changed") {
+TEST_CASE("a rerun repeats a sub-plan only if the work of one of its steps has changed") {
   const auto [old, now, is_work] = GENERATE(Catch::Generators::table<std::string, std::string, bool>({
       {"run: 4s", "run: 1m", false},
       {"max_attempts: 1", "max_attempts: 2", false},
@@ -205,17 +205,16 @@ TEST_CASE("from level 23, a rerun repeats a sub-plan only if the work of one of 
       {"name: c,", "name: d,", true},
       {"fails_plan: false", "fails_plan: true", true},
   }));
-  const std::uint32_t level = GENERATE(level_22, level_23);
-  INFO(now << " at level " << level);
-  nested_plans plans{{}, level};
+  INFO(now);
+  nested_plans plans;
   plans.failing = {"last"};
   plans.submit(nested_pipeline);
   REQUIRE(plans.run().size() == 5);
   v1::RerunPlanRequest request = rerun_failed();
   request.set_dry_run(true);
   const auto response = plans.rerun(request, with_text_replaced(nested_pipeline, old, now));
-  CHECK((reason_for(response, "child") == "its sub-plan has changed") == (is_work || level == level_22));
-  CHECK(response->reused_count() == (is_work || level == level_22 ? 0 : 1));
+  CHECK((reason_for(response, "child") == "its sub-plan has changed") == is_work);
+  CHECK(response->reused_count() == (is_work ? 0 : 1));
 }
 
 TEST_CASE_METHOD(nested_plans, "a rerun asks again for an approval if a step of a sub-plan goes to another queue") {

@@ -116,19 +116,16 @@ TEST_CASE_METHOD(guarded_sub_plan, "a sub-plan can be paused and resumed alone, 
 }
 
 TEST_CASE("a sub-plan that is paused after the plan above stays paused when that plan is resumed") {
-  const std::uint32_t level = GENERATE(level_20, level_21);
-  nested_plans hive{{}, level};
+  nested_plans hive;
   hive.submit("steps: [{name: child, plan: {steps: [{name: a, type: t}]}}]");
   const std::uint64_t child = hive.child_of("child");
   hive.pause();
   hive.tick_all();
   CHECK(is_ok(hive.control_other(child, v1::ControlPlan::ACTION_PAUSE).status()));
   hive.resume();
-  if (level == level_21) {
-    CHECK(hive.take().empty());
-    CHECK(hive.state_of(child) == v1::PLAN_STATE_PAUSED);
-    CHECK(is_ok(hive.control_other(child, v1::ControlPlan::ACTION_RESUME).status()));
-  }
+  CHECK(hive.take().empty());
+  CHECK(hive.state_of(child) == v1::PLAN_STATE_PAUSED);
+  CHECK(is_ok(hive.control_other(child, v1::ControlPlan::ACTION_RESUME).status()));
   CHECK(hive.run() == step_paths{"child/a"});
 }
 
@@ -136,7 +133,7 @@ namespace {
 
 /// A client has paused a sub-plan while its first step runs. The sub-plan's step has a second attempt.
 struct paused_sub_plan : nested_plans {
-  explicit paused_sub_plan(std::uint32_t level = level_21, const std::string& of_step = {}) : nested_plans{{}, level} {
+  explicit paused_sub_plan(const std::string& of_step = {}) {
     files["child.yaml"] = "defaults: {type: t, retry: {max_attempts: 1}}\nsteps: [{name: a}, {name: b, needs: a}]";
     submit("steps: [{name: child, plan: child.yaml, retry: {max_attempts: 2, backoff: 1s}, " + of_step + "}]");
     child = child_of("child");
@@ -164,19 +161,14 @@ struct paused_sub_plan : nested_plans {
 }  // namespace
 
 TEST_CASE("a sub-plan that fails while it is paused is still paused at its retry") {
-  const std::uint32_t level = GENERATE(level_20, level_21);
-  paused_sub_plan hive{level};
+  paused_sub_plan hive;
   hive.fail_first_step();
   hive.advance(2000);
-  if (level == level_21) {
-    hive.check_paused_until_resumed({"child/a", "child/b"});
-  } else {
-    CHECK(hive.run() == step_paths{"child/a", "child/b"});
-  }
+  hive.check_paused_until_resumed({"child/a", "child/b"});
 }
 
 TEST_CASE("a sub-plan that times out while it is paused is still paused at its retry") {
-  paused_sub_plan hive{level_21, "timeouts: {run: 10s}"};
+  paused_sub_plan hive{"timeouts: {run: 10s}"};
   hive.finish("child/a");
   hive.advance(10'000);
   hive.advance(2000);

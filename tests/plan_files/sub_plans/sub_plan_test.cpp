@@ -3,6 +3,7 @@
 #include "core/machine/commands.hpp"
 #include "core/plan_documents/document_rows.hpp"
 #include "core/records/record_reader.hpp"
+#include "tests/core/plans/edition.hpp"
 #include "tests/plan_files/sub_plans/nested_plans.hpp"
 
 using namespace hive;
@@ -145,7 +146,7 @@ TEST_CASE_METHOD(nested_plans, "a missing file, a mistake in one and a cycle are
 }
 
 TEST_CASE("documents that name each other in a cycle are refused by the node too") {
-  v1::PlanDocument document;
+  v1::PlanDocument document = test::new_plan();
   v1::PlanStepSpec& step = *document.add_steps();
   step.set_name("a");
   step.mutable_sub_plan()->set_name("self");
@@ -160,15 +161,16 @@ TEST_CASE("documents that name each other in a cycle are refused by the node too
 TEST_CASE_METHOD(nested_plans, "sub-plans nest 16 deep, also through a shared file, and no deeper") {
   CHECK_THAT(refusal_of(nested_in_place(17)), Contains("at most 16 deep"));
   files["deep.yaml"] = nested_in_place(15);
-  CHECK_THAT(refusal_of("steps: [{name: a, plan: deep.yaml}, {name: b, plan: {steps: [{name: c, plan: deep.yaml}]}}]"),
-             Contains("at most 16 deep"));
+  CHECK_THAT(
+      refusal_of("{steps: [{name: a, plan: deep.yaml}, {name: b, plan: {steps: [{name: c, plan: deep.yaml}]}}]}"),
+      Contains("at most 16 deep"));
   submit(nested_in_place(16));
   CHECK(run().size() == 1);
   CHECK(plan_state() == v1::PLAN_STATE_COMPLETED);
 }
 
 TEST_CASE_METHOD(nested_plans, "a plan can use 1,000 different sub-plans") {
-  v1::PlanDocument many;
+  v1::PlanDocument many = test::new_plan();
   for (int i = 0; i < 1001; ++i) {
     v1::PlanStepSpec& step = *many.add_steps();
     step.set_name("s" + std::to_string(i));
@@ -266,11 +268,4 @@ steps:
   CHECK(spec_of("child/a").priority() == 5);
   CHECK(spec_of("child/b").queue() == "fast");
   CHECK(spec_of("child/b").priority() == 1);
-}
-
-TEST_CASE("sub-plans and signal waits need rules level 20, and parameters alone do not") {
-  const nested_plans plans;
-  CHECK(level_of(*plans.prepare("steps: [{name: a, plan: {steps: [{name: b}]}}]")) == 20);
-  CHECK(level_of(*plans.prepare("steps: [{name: a, wait: {signal: go}}]")) == 20);
-  CHECK(level_of(*plans.prepare("{params: {n: 1}, steps: [{name: a}]}")) == 19);
 }

@@ -172,7 +172,7 @@ TEST_CASE("a tree that has grown at level 20 holds up nobody after the raise, an
   large_tree hive{level_20};
   const std::uint64_t large = hive.adopt(hive.applied(*hive.prepare(nested_arrays(3, 1000))));
   for (; hive.tables.size(table::timer) < 20'000; ++hive.now) hive.tick();
-  hive.raise_rules(level_21);
+  hive.raise_to(rules_level_max);
 
   v1::Command delayed;
   delayed.mutable_create_task()->mutable_spec()->set_type("other");
