@@ -43,11 +43,21 @@ process_payload in_folder(const std::string& cwd) {
   return payload;
 }
 
-process_outcome run(const process_payload& payload, const run_options& options = {},
-                    const std::vector<step_input>& inputs = {}) {
-  auto outcome = run_process(hive::test::shared_workplace(), payload, {"task-1", "2", "step one", 0}, inputs, options);
+/// Runs a single command, whose background processes end with it.
+process_outcome run_command(const process_payload& payload, const run_options& options = {},
+                            const std::vector<step_input>& inputs = {}) {
+  run_identity identity{"task-1", "2", "step one", 0};
+  identity.marks_withheld = true;
+  auto outcome = run_process(hive::test::shared_workplace(), payload, identity, inputs, options);
   if (!outcome) FAIL(to_string(outcome.failure()));
   return *outcome;
+}
+
+/// Runs a step of a plan, which waits for its background processes.
+process_outcome run(const process_payload& payload, run_options options = {},
+                    const std::vector<step_input>& inputs = {}) {
+  options.awaits_background = true;
+  return run_command(payload, options, inputs);
 }
 
 std::size_t open_files() {
@@ -278,10 +288,17 @@ TEST_CASE("three levels of children that ignore SIGTERM end with their task") {
 }
 
 TEST_CASE("what a process leaves in the background ends with it, and does not hold the task up") {
-  const auto outcome = run(shell("sleep 300 & echo $!; exit 0"));
+  const auto outcome = run_command(shell("sleep 300 & echo $!; exit 0"));
   CHECK(is_success(outcome));
   CHECK(outcome.duration_ms < 20'000);
   CHECK(all_gone(printed_pids(outcome.stdout_text)));
+}
+
+TEST_CASE("a step waits for what it leaves in the background") {
+  const auto outcome =
+      run(shell("echo early; { while grep -qs 'State:.[^Z]' /proc/$$/status; do :; done; echo late; } &"));
+  CHECK(is_success(outcome));
+  CHECK(outcome.stdout_text == "early\nlate\n");
 }
 
 TEST_CASE("processes that left the group are found and ended") {

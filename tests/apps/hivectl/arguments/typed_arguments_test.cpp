@@ -11,13 +11,13 @@
 
 #include "apps/executor/process_payload.hpp"
 #include "apps/executor/secrets.hpp"
-#include "apps/hivectl/arguments/earlier_form.hpp"
 #include "apps/hivectl/arguments/item_arguments.hpp"
 #include "apps/hivectl/arguments/limit_arguments.hpp"
 #include "apps/hivectl/arguments/payload_argument.hpp"
 #include "apps/hivectl/arguments/plan_arguments.hpp"
 #include "config/settings_loader.hpp"
 #include "plan_files/plan_files.hpp"
+#include "tests/plan_files/edition.hpp"
 #include "wire/gate/access/greeting.hpp"
 
 namespace hive::hivectl {
@@ -85,8 +85,9 @@ TEST_CASE("the option --from-json names the line of a mistake") {
 
 TEST_CASE("plan, secret, token and payload files may have a byte order mark or be UTF-16") {
   const std::size_t encoding = GENERATE(0U, 1U, 2U);
-  CHECK(plan_files::read_plan_file(saved_file{encodings_of("steps:\r\n- name: a\r\n")[encoding]}.path())->name(0) ==
-        "a");
+  CHECK(plan_files::read_plan_file(
+            saved_file{encodings_of(test::with_edition("steps:\r\n- name: a\r\n"))[encoding]}.path())
+            ->name(0) == "a");
   CHECK(decode_json_payload(encodings_of("[1]")[encoding], {}) == "[1]");
   CHECK(decode_json_payload(encodings_of("[1]")[encoding], "text/plain") == encodings_of("[1]")[encoding]);
   const saved_file secret{encodings_of("0123abcd\r\n\r\n")[encoding]};
@@ -106,8 +107,8 @@ TEST_CASE("a configuration file may have a byte order mark, be UTF-16, or end it
 }
 
 TEST_CASE("a parameter keeps the spelling of its number, and takes True") {
-  auto plan =
-      plan_files::read_plan("params: {release: 1.10, b: false, id: 0, phone: +1, n: +2}\nsteps: [{name: a}]", "p.yaml");
+  auto plan = plan_files::read_plan(
+      test::with_edition("params: {release: 1.10, b: false, id: 0, phone: +1, n: +2}\nsteps: [{name: a}]"), "p.yaml");
   REQUIRE(
       set_parameters({"release=2.20", "b=True", "id=12345678901234567890123", "phone=+4912345", "n=2"}, plan->head()));
   CHECK(plan->head().arguments() == R"({"b":true,"id":12345678901234567890123,"n":2,"phone":4912345,"release":2.20})");
@@ -120,23 +121,6 @@ TEST_CASE("a rate may name a unit without a count") {
   CHECK(parse_rate("10/min", 0)->per_ms() == 60'000);
   CHECK(parse_rate("10/1h30m", 0)->per_ms() == 5'400'000);
   CHECK_FALSE(parse_rate("10/", 0));
-}
-
-TEST_CASE("a request can be rewritten as hivectl 1.0.0 sent it") {
-  v1::TaskSpec spec;
-  spec.mutable_fan_out()->set_items(R"([{"b":1.10,"a":1}])");
-  CHECK(to_earlier_form(spec));
-  CHECK(spec.fan_out().items() == R"([{"a":1,"b":1.1}])");
-  CHECK_FALSE(to_earlier_form(spec));
-  const saved_file lines{"a\r\n\nb\n"};
-  spec.mutable_fan_out()->set_items(R"(["a","b"])");
-  CHECK(to_earlier_form(spec, lines.path()));
-  CHECK(spec.fan_out().items() == R"(["a","","b"])");
-  const packed_plan plan = in_earlier_form(*plan_files::read_plan(
-      "params: {v: 1.10}\nsteps: [{name: a, type: t, foreach: [+1], payload: {b: 1e3, a: 1}}]", "p.yaml"));
-  CHECK(plan.head().parameters(0).default_value() == "1.1");
-  CHECK(plan.step(0).task().payload() == R"({"b":1000.0,"a":1})");
-  CHECK(plan.step(0).task().fan_out().number_spellings().empty());
 }
 
 TEST_CASE("a process gets the numbers of its payload as they were written") {

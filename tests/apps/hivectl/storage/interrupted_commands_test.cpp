@@ -15,7 +15,7 @@
 
 #include "base/file_io.hpp"
 #include "core/machine/machine.hpp"
-#include "core/tables/features.hpp"
+#include "core/state/rules_level.hpp"
 #include "persistence/offline/file_rewrite.hpp"
 #include "tests/persistence/small_store.hpp"
 #include "tests/power_cut/power_cut.hpp"
@@ -80,7 +80,7 @@ void make_killed_folder(const fs::path& folder) {
   const auto opened = store::open(options);
   REQUIRE(opened);
   v1::Command command;
-  command.mutable_raise_rules()->set_level(first_level_of(core::feature::row_checksums));
+  command.mutable_raise_rules()->set_level(core::rules_level_max);
   commit_command(**opened, command);
   for (const char letter : {'a', 'b', 'c', 'd'}) {
     if (letter == 'd') REQUIRE((*opened)->checkpoint());

@@ -60,7 +60,7 @@ struct store_in_memory final : piece_store {
 /// only one thread works at a time.
 class file_node {
  public:
-  explicit file_node(std::uint32_t level = core::level_21, std::uint64_t bytes_max = 0) {
+  explicit file_node(std::uint32_t level = core::rules_level_max, std::uint64_t bytes_max = 0) {
     context->store = &tables;
     context->pieces = store;
     context->config.files.bytes_max = bytes_max;
@@ -176,13 +176,12 @@ class file_node {
 }  // namespace
 
 TEST_CASE("a piece that was absent or half copied keeps its name, and is read once it is whole") {
-  const std::uint32_t level = GENERATE(core::level_20, core::level_21);
-  file_node node{level};
+  file_node node;
   node.upload();
   const std::string name = node.name();
   node.store->objects.erase(name);
   CHECK(node.read() == "data_loss");
-  CHECK(node.is_whole() == (level == core::level_20));  // at level 20, the command would give the object up
+  CHECK_FALSE(node.is_whole());
   node.store->objects[name] = "con";
   CHECK(node.read() == "data_loss");
   node.files->tidy(true);
@@ -195,7 +194,7 @@ TEST_CASE("a piece that was absent or half copied keeps its name, and is read on
 }
 
 TEST_CASE("an upload that makes progress outlasts its hold, and an idle one does not") {
-  file_node node{GENERATE(core::level_20, core::level_21)};
+  file_node node;
   node.context->config.files.hold_ms = 2;  // so short that every piece renews it
   const auto pass = [&node](std::int64_t ms) {
     node.now_unix_ms += ms;
@@ -247,7 +246,7 @@ TEST_CASE("an upload is renewed at intervals, for its own pieces, and while it i
 }
 
 TEST_CASE("an upload replaces a lost piece") {
-  file_node node{GENERATE(core::level_20, core::level_21)};
+  file_node node;
   node.upload();
   node.store->objects[node.name()] = "changed";
   CHECK(node.read() == "data_loss");
@@ -257,7 +256,7 @@ TEST_CASE("an upload replaces a lost piece") {
 }
 
 TEST_CASE("an upload replaces a lost piece whose generation is above those of a restored cluster") {
-  file_node node{GENERATE(core::level_20, core::level_21)};
+  file_node node;
   node.upload();
   const auto set_generations = [&](std::uint64_t generations) {
     const auto change = node.tables.write();
@@ -279,7 +278,7 @@ TEST_CASE("the leader records a loss once the level allows it, and notices a pie
   node.upload();
   auto object = node.store->objects.extract(node.name());
   CHECK(node.read() == "data_loss");
-  node.raise_rules(core::level_21);
+  node.raise_rules(core::rules_level_max);
   node.files->tidy(true);
   CHECK_FALSE(node.is_whole());
   node.store->objects.insert(std::move(object));
@@ -294,7 +293,7 @@ TEST_CASE("a piece that release 1.1.0 gave up is not removed, and is found under
   node.record_damage();
   REQUIRE(node.name() != old_name);
   REQUIRE(node.totals().pieces_to_remove() == 1);
-  if (GENERATE(false, true)) node.raise_rules(core::level_21);
+  node.raise_rules(core::rules_level_max);
 
   SECTION("it is back before its removal") { node.files->tidy(false); }
   SECTION("it is half copied at its removal") {
@@ -375,7 +374,7 @@ TEST_CASE("an announcement of several commands is held whole or not at all") {
   std::vector<std::string> contents;
   for (std::uint64_t i = 0; i < count; ++i) contents.push_back(std::to_string(1'000 + i));
   const std::uint64_t bytes_max = GENERATE_COPY(4 * count - 1, 4 * count / 2, 4 * count);
-  file_node node{core::level_20, bytes_max};
+  file_node node{core::rules_level_max, bytes_max};
   const auto answer = node.announce(contents);
   if (bytes_max == 4 * count) {
     CHECK(answer->missing_size() == count);
