@@ -40,11 +40,6 @@ TEST_CASE_METHOD(pause_fixture, "all tries of a change carry one id, and the tim
   CHECK(script.pause_tries.back().id() != first.id());
 }
 
-TEST_CASE_METHOD(pause_fixture, "a node that does not support call ids gets none") {
-  REQUIRE(pause({lost}));
-  for (const v1::CallIdentity& carried : script.pause_tries) CHECK(carried.ByteSizeLong() == 0);
-}
-
 TEST_CASE_METHOD(pause_fixture, "a refusal after a lost answer is recorded before the call returns") {
   script.log_unix_ms = log_unix_ms;
   CHECK(pause({lost, missing}).failure().message == missing.message);

@@ -4,33 +4,39 @@
 #include <memory>
 #include <stdexcept>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
-#include "client/durable/replayer.hpp"
+#include "client/workflows/workflow_attempt.hpp"
 
 namespace hive::test {
 
-/// A journal in memory, on which a test runs attempts of changing code. A child completes at once with its payload.
+/// A journal in memory, on which a test runs attempts of a changing workflow. A child completes at once with its
+/// payload.
 class fake_journal {
  public:
-  using function = std::function<void(durable::replayer&)>;
+  using function = std::function<void(context&)>;
 
-  /// Without a prefix, the journal is of release 1.1.0's kind.
-  explicit fake_journal(const std::string& step_key_prefix = "seed/0") {
+  fake_journal() {
     assignment.set_task_id(1);
-    assignment.set_step_key_prefix(step_key_prefix);
+    assignment.set_step_key_prefix("seed/0");
+    assignment.set_journal_level(23);
+    assignment.set_is_structured(true);
+    assignment.set_is_guarded(true);
   }
 
   /// Runs one attempt as the session does, and returns its last report.
   v1::TaskReport run(const function& code) {
     log.clear();
     durable::replayer attempt{std::make_unique<link>(*this), /*replays_always=*/false};
+    running_ = &attempt;
+    const auto body = [&code](context& ctx, std::string_view /*input*/) { return code(ctx), std::string{"null"}; };
     try {
-      attempt.check_supported();
-      code(attempt);
+      detail::workflow_attempt{attempt, std::make_shared<const app_attempt>(attempt)}.run(body, /*is_backwards=*/false);
     } catch (const durable::suspended&) {  // NOLINT(bugprone-empty-catch): amend() knows why
     }
+    running_ = nullptr;
     attempt.finish();
     v1::TaskReport report;
     report.mutable_completed();
@@ -41,8 +47,7 @@ class fake_journal {
 
   /// Adds a completed entry.
   v1::JournalEntry& add(const durable::entry_key& key, const std::string& value) {
-    v1::JournalEntry& entry = *page().add_entries();
-    *entry.mutable_key() = key.message();
+    v1::JournalEntry& entry = entry_of(key);
     entry.set_outcome(v1::JournalEntry::OUTCOME_COMPLETED);
     entry.set_value(value);
     page().set_last_number(page().last_number() + 1);
@@ -51,6 +56,8 @@ class fake_journal {
   }
 
   v1::JournalPage& page() { return *assignment.mutable_journal(); }
+  /// Valid during run().
+  [[nodiscard]] bool is_replaying() const { return running_->is_replaying(); }
 
   v1::TaskAssignment assignment;
   std::vector<v1::JournalRecord> records;  // of all attempts
@@ -83,22 +90,39 @@ class fake_journal {
     const v1::TaskAssignment assignment_;
   };
 
+  /// Adds an open entry if there is none.
+  v1::JournalEntry& entry_of(const durable::entry_key& key) {
+    for (v1::JournalEntry& entry : *page().mutable_entries()) {
+      if (durable::entry_key::of(entry.key()) == key) return entry;
+    }
+    v1::JournalEntry& entry = *page().add_entries();
+    *entry.mutable_key() = key.message();
+    return entry;
+  }
+
   v1::JournalAnswer apply(const v1::JournalRecord& record) {
     records.push_back(record);
+    v1::JournalAnswer answer;
     if (record.has_key()) {
-      v1::JournalEntry& entry = add(durable::entry_key::of(record.key()),
-                                    record.has_call() ? record.call().task().payload() : record.step().value());
+      const auto key = durable::entry_key::of(record.key());
+      const std::string& value = record.has_call() ? record.call().task().payload() : record.step().value();
+      v1::JournalEntry& entry = record.has_open() ? entry_of(key) : add(key, value);
       entry.set_digest(record.digest());
       entry.set_position(record.position());
       entry.set_is_marker(record.is_marker());
+      entry.set_is_memo(record.is_memo());
       entry.set_is_inserted(record.is_inserted());
+      *answer.mutable_entry() = entry;
     }
-    v1::JournalAnswer answer;
-    *answer.mutable_closed() = page().entries();
+    for (const v1::JournalEntry& entry : page().entries()) {
+      if (entry.number() != 0) *answer.add_closed() = entry;
+    }
     answer.set_known_number(page().last_number());
     answer.set_last_number(page().last_number());
     return answer;
   }
+
+  const durable::replayer* running_ = nullptr;
 };
 
 }  // namespace hive::test

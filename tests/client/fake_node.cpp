@@ -133,11 +133,6 @@ caf::behavior make_front(caf::stateful_actor<front_state>* self, const script_pt
         script->held.push_back([promise] {});
         return promise;
       },
-      [script](const v1::ListTasksRequest& request) {
-        std::lock_guard lock(script->mutex);
-        script->last_list = request;
-        return v1::ListTasksResponse{};
-      },
       [script](const v1::CloseCallRequest& request) {
         std::lock_guard lock(script->mutex);
         script->closed_calls.push_back(request);
@@ -301,10 +296,8 @@ node_actor::behavior_type make_node(node_actor::pointer, const caf::actor& front
         *response.mutable_leadership() = script->leadership;
         return response;
       },
-      [script](const v1::StatusRequest&) {
+      [](const v1::StatusRequest&) {
         v1::StatusResponse response;
-        std::lock_guard lock(script->mutex);
-        response.set_now_unix_ms(script->now_unix_ms);
         response.set_version("fake");
         return response;
       },

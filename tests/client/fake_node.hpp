@@ -36,9 +36,7 @@ struct node_script {
 
   // what the node says of its release
   std::string version;
-  std::int64_t now_unix_ms = 0;
   std::optional<error> check_refusal;
-  v1::ListTasksRequest last_list;
 
   // creates
   int creates_to_swallow = 0;       // taken, but never answered
@@ -52,7 +50,7 @@ struct node_script {
   std::vector<std::function<void()>> held;
 
   // tries to pause a queue
-  std::int64_t log_unix_ms = 0;      // in the hello; 0: the node knows no calls
+  std::int64_t log_unix_ms = 1;      // in the hello
   std::vector<error> pause_answers;  // one for each try, which is never answered if that has no code; then success
   std::vector<v1::CallIdentity> pause_tries;
   std::vector<v1::CloseCallRequest> closed_calls;

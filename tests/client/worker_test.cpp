@@ -40,24 +40,6 @@ TEST_CASE("of a short task only the end is reported") {
   CHECK(message.prefetch() == 0);  // one run says little
 }
 
-TEST_CASE("a worker declares its journal level, unless it has no durable functions or the node is of release 1.1.0") {
-  const bool is_node_new = GENERATE(true, false);
-  const bool has_durable_functions = GENERATE(true, false);
-  fake_node node;
-  {
-    const std::lock_guard lock(node.script().mutex);
-    node.script().log_unix_ms = is_node_new ? 1 : 0;
-  }
-  auto options = options_for(node);
-  options.has_durable_functions = has_durable_functions;
-  worker one(options);
-  one.on("echo", [](task_context& task) { return task.payload(); });
-  REQUIRE(one.start());
-  REQUIRE(one.wait_active(10s));
-  const std::lock_guard lock(node.script().mutex);
-  CHECK(node.script().registrations.at(0).spec().journal_level() == (is_node_new && has_durable_functions ? 21U : 0U));
-}
-
 TEST_CASE("what a short task reports before its end comes after its start") {
   fake_node node;
   worker one(options_for(node));
