@@ -12,17 +12,16 @@ from subjects import ROOT
 
 # What each kind of worker lacks. A driver that stops declaring a feature must not go unnoticed.
 PYTHON_LACKS = {"commands", "cpu_slots", "failure_results"}
-WORKFLOWS = {"branches", "journal_cache", "messages", "step_arguments", "typed_errors", "workflows"}
-WORKFLOWS |= {"edition_2028", "finally", "parallel_steps"}
-JOURNALS = {"digests", "durable_tasks", "journal", "older_editions", *WORKFLOWS}
+WORKFLOW_EXTRAS = {"branches", "finally", "journal_cache", "messages", "parallel_steps", "typed_errors"}
+WORKFLOW_EXTRAS |= {"workflow_retries"}
+JOURNALS = {"digests", "journal", "step_arguments", "workflows", *WORKFLOW_EXTRAS}
 PROCESSES = {"hidden_gpus", "memory_limits"}
 LACKS = {
     "cpp": {"commands", "cpu_slots", "default_name", "http", "hung_handlers", "output_globs", "tokens"}
     | PROCESSES
-    | WORKFLOWS,
-    "cpp-app": {"branches", "durable_tasks", "finally", "journal_cache", "messages", "older_editions", "parallel_steps"}
-    | {"client", "commands", "cpu_slots", "failure_results", "files", "http", "output_globs", "resources", "tokens"}
-    | {"typed_errors", *PROCESSES},
+    | JOURNALS,
+    "cpp-app": {"client", "commands", "cpu_slots", "failure_results", "files", "http", "output_globs", "resources"}
+    | {"tokens", *PROCESSES, *WORKFLOW_EXTRAS},
     "hive-worker": {"client", "file_values", "functions", "http", "hung_handlers", "progress", "retry_hints", "tokens"}
     | JOURNALS,
     "python-threads": PYTHON_LACKS | PROCESSES | {"branches"},
@@ -46,9 +45,9 @@ LACKS["http"] = FEATURES - HTTP_HAS
 # The files of scenarios that the short run plays, by the kinds of worker. The long run plays all files with all kinds.
 SHORT_RUN = {
     tuple(LACKS): {"files", "tasks"},
-    ("cpp", "hive-worker"): {"broken_links", "containers", "credentials", "file_store", "journals", "markers"}
+    ("cpp", "hive-worker"): {"broken_links", "containers", "credentials", "file_store", "markers"}
     | {"refusals", "resources", "restarts", "signals"},
-    ("cpp-app", "python-async", "typescript"): {"edition_2028"},
+    ("cpp-app", "python-async", "typescript"): {"journals", "undo_and_outages"},
     ("python-async",): {"changed_code", "journal_cache", "messages", "responses", "streams", "typed_errors"}
     | {"entities", "workflow_bugs", "workflow_cancels", "workflow_ends"},
 }
@@ -101,7 +100,8 @@ def write_driver(folder, description, run="pass"):
 
 
 def test_a_wrong_result_fails_and_a_missing_feature_is_not_a_pass(tmp_path):
-    run = "import hive_orchestration as h; w = h.Worker(); w.task('t')(lambda payload: ['wrong']); w.run()"
+    app = "import hive_orchestration as h; app = h.Hive('app', edition=2028)"
+    run = f"{app}; app.task('t', prefix=False)(lambda payload: ['wrong']); app.run()"
     driver = write_driver(tmp_path, '{"task_type": "t", "features": []}', run)
     ended = conformance("-k", "a task completes with its result", "-k", "a result can name a file", *driver)
     assert ended.returncode == 1

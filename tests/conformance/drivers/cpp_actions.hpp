@@ -4,7 +4,6 @@
 #include <filesystem>
 #include <fstream>
 #include <functional>
-#include <iterator>
 #include <stdexcept>
 #include <string>
 #include <thread>
@@ -42,21 +41,6 @@ inline void await_gate(const fs::path& folder, const std::string& gate, const st
     }
     std::this_thread::sleep_for(std::chrono::milliseconds{20});  // sleep-allowed: polls for the gate
   }
-}
-
-/// The payload's actions, unless a scenario has deployed others.
-inline json deployed_actions(const json& payload) {
-  if (!payload.contains("code")) return payload.at("actions");
-  std::ifstream code{fs::path{payload.at("folder").get<std::string>()} / payload.at("code").get<std::string>()};
-  return code ? json::parse(code) : payload.at("actions");
-}
-
-/// The actions with which the action `restart` begins again: one for each value so far, and then those after it.
-inline json restarted_actions(const json& values, const json::const_iterator& restart, const json& actions) {
-  json rest = json::array();
-  for (const json& value : values) rest.push_back({{"value", value}});
-  rest.insert(rest.end(), std::next(restart), actions.end());
-  return rest;
 }
 
 }  // namespace conformance

@@ -3,6 +3,7 @@
 #include <atomic>
 #include <cstdint>
 #include <iostream>
+#include <iterator>
 #include <map>
 #include <memory>
 #include <optional>
@@ -28,9 +29,25 @@ namespace {
 
 constexpr hive::task<json(json)> plain_task{"cpp-app"};
 constexpr hive::workflow<json(json)> workflow{"cpp-app.workflow"};
+constexpr hive::workflow<json(json)> lenient_workflow{"cpp-app.lenient"};
 
 hive::duration duration_at(const json& object, const char* key) {
   return hive::duration{object.value(key, std::int64_t{0})};
+}
+
+/// The payload's actions, unless a scenario has deployed others.
+json deployed_actions(const json& payload) {
+  if (!payload.contains("code")) return payload.at("actions");
+  std::ifstream code{fs::path{payload.at("folder").get<std::string>()} / payload.at("code").get<std::string>()};
+  return code ? json::parse(code) : payload.at("actions");
+}
+
+/// The actions with which the action `restart` begins again: one for each value so far, and then those after it.
+json restarted_actions(const json& values, const json::const_iterator& restart, const json& actions) {
+  json rest = json::array();
+  for (const json& value : values) rest.push_back({{"value", value}});
+  rest.insert(rest.end(), std::next(restart), actions.end());
+  return rest;
 }
 
 /// Whether a child with these actions must be a workflow.
@@ -253,9 +270,9 @@ class performer {
 int main(int argument_count, char** arguments) {
   const std::string command = argument_count > 1 ? arguments[1] : "";
   if (command == "describe") {
-    const json features = {"certificates", "cluster",     "default_name",  "digests",        "drain",
-                           "edition_2028", "file_values", "hung_handlers", "journal",        "logs",
-                           "nohup",        "progress",    "retry_hints",   "step_arguments", "workflows"};
+    const json features = {"certificates", "cluster",       "default_name",   "digests",  "drain",
+                           "file_values",  "hung_handlers", "journal",        "logs",     "nohup",
+                           "progress",     "retry_hints",   "step_arguments", "workflows"};
     std::cout << json{{"task_type", plain_task.type}, {"features", features}} << "\n";
     return 0;
   }
@@ -268,9 +285,14 @@ int main(int argument_count, char** arguments) {
   app.on(plain_task, [&app](hive::job& job, const json& payload) {
     return performer{app, payload.at("folder").get<std::string>(), &job, nullptr}.perform(deployed_actions(payload));
   });
-  app.on(workflow, [&app](hive::context& context, const json& payload) {
+  const auto run_workflow = [&app](hive::context& context, const json& payload) {
     return performer{app, payload.at("folder").get<std::string>(), nullptr, &context}.perform(
         deployed_actions(payload));
+  };
+  app.on(workflow, run_workflow);
+  app.on(lenient_workflow, [run_workflow](hive::context& context, const json& payload) {
+    context.accept_changed_arguments();
+    return run_workflow(context, payload);
   });
   if (command == "run") return app.work();
   const hive::rehearsal found = app.rehearse();

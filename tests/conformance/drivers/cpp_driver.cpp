@@ -36,10 +36,6 @@ struct asked_failure : hive::task_error {
   std::string result;
 };
 
-void sleep_durably(hive::task_context& task, const json& how) {
-  task.sleep(how.at("name").get<std::string>(), milliseconds{how.at("ms").get<std::int64_t>()});
-}
-
 /// One attempt. The C++ SDK leaves declared inputs and outputs to the handler, so this class transfers them.
 class attempt {
  public:
@@ -55,7 +51,7 @@ class attempt {
       fs::create_directories(work_);
       for (const auto& input : task_.spec().input_files())
         require(files_.get(input.file().tree(), work_ / input.path(), transfer()));
-      const json values = perform(deployed_actions(payload_));
+      const json values = perform(payload_.at("actions"));
       return hive::task_output{values.dump(), "application/json", store_outputs(/*has_completed=*/true)};
     } catch (const stopped&) {
       return hive::task_canceled{};
@@ -66,22 +62,15 @@ class attempt {
                                 .hold_limits = failure.hold,
                                 .retry_after = failure.delay,
                                 .files = store_outputs(/*has_completed=*/false)};
-    } catch (const hive::durable::entry_failed& failure) {
-      if (task_.spec().outputs().empty()) throw;
-      return hive::task_failure{.message = failure.what(),
-                                .is_retryable = false,
-                                .result = {},
-                                .files = store_outputs(/*has_completed=*/false)};
     }
   }
 
  private:
   json perform(const json& actions) {
     json values = json::array();
-    for (auto at = actions.begin(); at != actions.end(); ++at) {
-      if (at->contains("fail")) throw asked_failure{at->at("fail"), values};
-      if (at->contains("restart")) task_.restart(payload_of(restarted_actions(values, at, actions)));
-      if (json value = act(at->begin().key(), at->begin().value()); !value.is_null())
+    for (const json& action : actions) {
+      if (action.contains("fail")) throw asked_failure{action.at("fail"), values};
+      if (json value = act(action.begin().key(), action.begin().value()); !value.is_null())
         values.push_back(std::move(value));
     }
     return values;
@@ -95,30 +84,14 @@ class attempt {
     if (name == "items") return items_of(text);
     if (name == "read") return read(text);
     if (name == "upload") return upload(text);
-    if (name == "signal") return json::parse(task_.signal(text).value_or("null"));
-    if (name == "call") return json::parse(task_.call(task_type, payload_of(argument)));
-    if (name == "step") {
-      const auto body = [&] { return perform(argument.at("actions")).dump(); };
-      return json::parse(task_.step(argument.at("name").get<std::string>(), body));
-    }
-    if (name == "changed") {
-      const bool is_new = task_.changed(argument.at("name").get<std::string>());
-      return perform(argument.value(is_new ? "then" : "else", json::array()));
-    }
     if (name == "note") note(folder_, text);
-    if (name == "note_key") note(folder_, task_.step_key());
     if (name == "wait") await_gate(folder_, text, [this] { return task_.is_canceled(); });
     if (name == "block") await_gate(folder_, text);
     if (name == "log") task_.log(hive::v1::TaskLogChunk::STREAM_STDOUT, text + "\n");
     if (name == "progress") task_.progress(argument.at("ppm").get<double>() / 1e6, argument.at("message"));
     if (name == "write") std::ofstream{work_ / argument.at("path").get<std::string>()} << repeated(argument);
     if (name == "publish") publish(text);
-    if (name == "sleep") sleep_durably(task_, argument);
     return nullptr;
-  }
-
-  [[nodiscard]] std::string payload_of(const json& actions) const {
-    return json{{"folder", folder_.string()}, {"actions", actions}}.dump();
   }
 
   [[nodiscard]] json items_of(const std::string& pool) const {
@@ -193,9 +166,8 @@ class attempt {
 
 int main(int argument_count, char** arguments) {
   if (argument_count == 2 && std::string_view{arguments[1]} == "describe") {
-    const json features = {"certificates",    "client",      "cluster",   "digests",    "drain",
-                           "failure_results", "file_values", "files",     "journal",    "logs",
-                           "nohup",           "progress",    "resources", "retry_hints"};
+    const json features = {"certificates", "client", "cluster", "drain",    "failure_results", "file_values",
+                           "files",        "logs",   "nohup",   "progress", "resources",       "retry_hints"};
     std::cout << json{{"task_type", task_type}, {"features", features}} << "\n";
     return 0;
   }
@@ -213,10 +185,6 @@ int main(int argument_count, char** arguments) {
 
   hive::worker worker{options};
   worker.on(task_type, [](hive::task_context& task) { return attempt{task}.run(); });
-  worker.on(std::string{task_type} + ".fail", [](hive::task_context& task) {
-    task.fail_on_change();
-    return attempt{task}.run();
-  });
   const auto ended = worker.run();
   if (!ended) std::cerr << to_string(ended.failure()) << "\n";
   return ended ? 0 : 1;

@@ -9,6 +9,9 @@ export const integer = {
   },
 };
 
+/** Undefined stays undefined, so that a missing option gets its default. */
+export const duration = (ms) => (ms === undefined ? undefined : `${ms}ms`);
+
 /** The class that a step lists in `raises`. */
 export class ServiceError extends Error {
   constructor({ message, code }) {
@@ -22,7 +25,7 @@ class QuotaError extends ServiceError {}
 
 /** The journal call of a `request` action. */
 export function requestCall(ctx, { name, timeout_ms, is_number }) {
-  return ctx.request(name, { timeout: timeout_ms, schema: is_number ? integer : undefined });
+  return ctx.request(name, { timeout: duration(timeout_ms), schema: is_number ? integer : undefined });
 }
 
 /** `handlers` has the attempt's other actions. This replaces its `await`, which can now give a request. */
@@ -48,9 +51,16 @@ export function messageActions(ctx, initialState, handlers) {
     emit: (value) => ctx.emit(value),
     emit_text: (what) => ctx.emit(handlers.repeat(what)),
     batch: ({ name, max_wait_ms, quiet_ms, max_size, timeout_ms }) =>
-      ctx.batch(name, { maxWait: max_wait_ms, quiet: quiet_ms, maxSize: max_size, timeout: timeout_ms }),
-    serve: ({ idle_ms, restart_every }) =>
-      ctx.serve(initialState, { left: handlerOf("left"), right: handlerOf("right") }, { idle: idle_ms, restartEvery: restart_every }),
+      ctx.batch(name, {
+        maxWait: duration(max_wait_ms),
+        quiet: duration(quiet_ms),
+        maxSize: max_size,
+        timeout: duration(timeout_ms),
+      }),
+    serve({ idle_ms, restart_every }) {
+      const options = { idle: duration(idle_ms), restartEvery: restart_every };
+      return ctx.serve(initialState, { left: handlerOf("left"), right: handlerOf("right") }, options);
+    },
     should_restart: () => ctx.shouldRestart,
     async loop({ times, actions }) {
       for (let round = 0; round < times; round++) await perform(handlers, actions);

@@ -9,6 +9,7 @@ import asyncio
 import inspect
 import json
 import os
+import re
 import sys
 import time
 from collections.abc import Coroutine
@@ -28,8 +29,6 @@ from hive_orchestration import (
     TaskEvent,
     TaskFailedError,
     TaskStoppedError,
-    Worker,
-    task,
 )
 
 MODE = sys.argv[1]
@@ -39,10 +38,11 @@ FEATURES = [
     *("nohup", "progress", "resources", "retry_hints", "tokens", "digests", "step_arguments", "workflows"),
     *(["branches"] if MODE == "async" else []),
     *("output_globs", "messages", "typed_errors", "journal_cache"),
-    *("durable_tasks", "edition_2028", "finally", "older_editions", "parallel_steps"),
+    *("finally", "parallel_steps", "workflow_retries"),
     *(["hidden_gpus", "memory_limits"] if MODE == "processes" else ["hung_handlers"]),
 ]
 POLL_SECONDS = 0.02
+JOURNAL_CALL = re.compile(r'"(step|signal|sleep|call|restart|changed|child|start|shield|number|undo)":')
 
 
 class ServiceError(Exception):
@@ -99,7 +99,8 @@ class Task:
             while not (self.folder / gate).exists():
                 self.context.raise_if_canceled()
                 if MODE == "async":
-                    await asyncio.sleep(POLL_SECONDS)  # sleep-allowed: polls for the gate
+                    # On a thread, because a workflow may have no timer outside its steps.
+                    await asyncio.to_thread(time.sleep, POLL_SECONDS)  # sleep-allowed: polls for the gate
                 else:
                     self.context.canceled.wait(POLL_SECONDS)
         except BaseException:
@@ -190,10 +191,12 @@ class Task:
         return self._issue(self.context.sleep, pause["name"], pause["ms"] / 1000, is_started=is_started)
 
     def do_call(self, actions: list[dict[str, Any]], *, is_started: bool = False) -> Any:
-        return (self.context.start if is_started else self.context.call)(TASK_TYPE, self._payload(actions))
+        return self.do_child({"actions": actions}, is_started=is_started)
 
     def do_child(self, child: dict[str, Any], *, is_started: bool = False) -> Any:
-        target = CHILD.with_options(**{name: child[name] for name in ("name", "limits") if name in child})
+        function = WORKFLOW if JOURNAL_CALL.search(json.dumps(child["actions"])) else TASK
+        limits = {"limits": child["limits"]} if "limits" in child else {}
+        target = function.with_options(name=child.get("name", TASK_TYPE), **limits)
         return (self.context.start if is_started else self.context.call)(target, self._payload(child["actions"]))
 
     def do_note_key(self, _: bool) -> None:
@@ -353,34 +356,29 @@ async def serve_async(ctx: Context, folder: str, actions: Any, code: str, state:
     return await Task(ctx, folder, state).run({"actions": actions, "code": code})
 
 
-HANDLER = run_async if MODE == "async" else run_plain
-CHILD = task(TASK_TYPE)(HANDLER)
-
-
-def new_worker(settings: dict[str, Any]) -> Worker:
-    cgroup = settings.pop("cgroup", "none")
-    is_workflow = settings.pop("is_workflow", False)
-    if "drain_timeout_ms" in settings:
-        settings["drain_timeout"] = settings.pop("drain_timeout_ms") / 1000
+def app_options(cgroup: str = "none", drain_timeout_ms: int = 0, **options: Any) -> dict[str, Any]:
+    if drain_timeout_ms:
+        options["drain_timeout"] = drain_timeout_ms / 1000
     if MODE == "processes":
-        settings |= {"processes": settings.pop("slots"), "cgroup": cgroup}
-    if "edition" in settings:
-        app = Hive("conformance", **settings)
-        app.add(CHILD)
-        app.workflow(f"{TASK_TYPE}.workflow", prefix=False)(HANDLER)
-        return app
-    worker = Worker(**settings)
-    (worker.workflow if is_workflow else worker.task)(TASK_TYPE)(HANDLER)
-    worker.task(f"{TASK_TYPE}.fail", on_change="fail")(HANDLER)
-    worker.workflow(f"{TASK_TYPE}.workflow")(HANDLER)
-    worker.workflow(f"{TASK_TYPE}.entity")(serve_async if MODE == "async" else serve_plain)
-    return worker
+        options |= {"processes": options.pop("slots", 1), "cgroup": cgroup}
+    return options
+
+
+HANDLER = run_async if MODE == "async" else run_plain
+SETTINGS = json.loads(sys.argv[3]) if len(sys.argv) > 3 else {}
+
+# At the top level, because a child process finds the app by importing this file.
+app = Hive("conformance", edition=2028, **app_options(**SETTINGS))
+TASK = app.task(TASK_TYPE, prefix=False)(HANDLER)
+WORKFLOW = app.workflow(f"{TASK_TYPE}.workflow", prefix=False)(HANDLER)
+app.workflow(f"{TASK_TYPE}.lenient", prefix=False, on_change="fail")(HANDLER)
+app.workflow(f"{TASK_TYPE}.entity", prefix=False)(serve_async if MODE == "async" else serve_plain)
 
 
 if __name__ == "__main__":
     if sys.argv[2] == "describe":
         print(json.dumps({"task_type": TASK_TYPE, "features": FEATURES}))
     elif sys.argv[2] == "rehearse":
-        print(json.dumps([run.task_id for run in new_worker(json.loads(sys.argv[3])).rehearse()]))
+        print(json.dumps([run.task_id for run in app.rehearse()]))
     else:
-        new_worker(json.loads(sys.argv[3])).run()
+        app.run()

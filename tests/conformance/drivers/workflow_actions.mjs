@@ -43,10 +43,8 @@ export function workflowActions(ctx, folder, handlers) {
       return ctx.undo(step.name, undo, () => run(actions));
     },
     async try(block) {
-      const [first, ...rest] = block.actions;
       try {
-        // A plain task reaches its finally block only if it returns the restart without awaiting it.
-        return first.restart ? handlers.restart(true, rest) : await run(block.actions);
+        return await run(block.actions);
       } catch (error) {
         return [caught(error), ...(await run(block.catch))];
       } finally {

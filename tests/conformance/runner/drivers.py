@@ -52,8 +52,6 @@ def describe(name: str, command: list[str]) -> Driver:
     match said:
         case {"task_type": str(task_type), "features": list(features)}:
             features = frozenset(map(str, features)) | (set() if "commands" in features else {"functions"})
-            if "journal" in features and "workflows" not in features:
-                features |= {"durable_tasks", "older_editions"}
             driver = Driver(name, command, task_type, features, said.get("command") or [])
         case _:
             form = '{"task_type": "TYPE", "features": [...]}'

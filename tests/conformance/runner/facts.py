@@ -194,7 +194,9 @@ class Facts:
         return [event["task"]["name"] for event in self._api.get(f"/events?after=e0&name={names}")["events"]]
 
     def _entries(self) -> list[tuple[str, dict[str, Any]]]:
+        """Without memos, because each SDK chooses what it records in them."""
         entries = self._api.get(f"/tasks/{self._task['id']}/journal")["journal"]["entries"]
+        entries = [entry for entry in entries if not entry.get("is_memo")]
         return [(f"{entry['key']['kind']} {entry['key']['name']}", entry) for entry in entries]
 
     def read_journal(self) -> list[str]:

@@ -25,7 +25,6 @@ class Faults:
     bytes_per_second: dict[str, int] = field(default_factory=dict)
     # A value in requests, and what the node gets in its place. Both must be encoded in the same number of bytes.
     altered: tuple[int, int] | tuple[str, str] | None = None
-    hides_advice: bool = False
     # The link's own response to the next `answers_left` HTTP requests that have a report of the kind `to`.
     answer: dict[str, Any] = field(default_factory=dict)
     answers_left: int = 0
@@ -135,14 +134,11 @@ class Link:
             self._changed.wait_for(lambda: direction not in self.faults.stalled or self._releases != releases)
 
     def _edit(self, source: socket.socket, data: bytes, direction: str, is_http: bool) -> bytes:
-        faults = self.faults
-        if not (faults.altered if direction == "up" else faults.hides_advice):
+        if direction != "up" or not self.faults.altered:
             return data
         while select.select([source], [], [], _GATHER_SECONDS)[0] and (more := source.recv(_CHUNK_BYTES)):
             data += more  # the value may span two reads
         faults = self.faults  # the next scenario may have begun meanwhile
-        if direction == "down":
-            return data.replace(b'"advice"', b'"hidden"') if faults.hides_advice else data
         altered = _alter(data, *faults.altered, is_http=is_http) if faults.altered else data
         if altered != data:
             self.seen.add("altered")

@@ -6,7 +6,7 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
-from hive_orchestration import Context, Worker
+from hive_orchestration import Context, Hive
 from hive_orchestration.base.ports import reserve_port
 from hive_orchestration.testing import Server
 
@@ -75,9 +75,9 @@ class Nodes:
 
         Once the cluster has declared the witness lost, the grace period of every other worker is over too.
         """
-        witness = Worker("witness", url=self.members[0].url, token="")
+        witness = Hive("witness", edition=2028, worker_name="witness", url=self.members[0].url, token="")
 
-        @witness.task("witness")
+        @witness.task("witness", prefix=False)
         def wait(ctx: Context) -> None:
             ctx.canceled.wait()
 

@@ -20,12 +20,11 @@ ACTIONS = {
     **dict.fromkeys(["read", "write"], "files"),
     **dict.fromkeys(["changed", "note_key"], "digests"),
     **dict.fromkeys(["child", "start", "await", "first", "cancel", "id", "send"], "workflows"),
-    **dict.fromkeys(["shield", "try", "linger", "throw", "number"], "workflows"),
+    **dict.fromkeys(["shield", "try", "linger", "throw", "number", "undo"], "workflows"),
     **dict.fromkeys(["branch", "timer", "mistake"], "branches"),
     **dict.fromkeys(["request", "reply", "reject", "publish_value", "emit", "emit_text"], "messages"),
     **dict.fromkeys(["batch", "serve", "should_restart", "loop"], "messages"),
     "raise": "typed_errors",
-    "undo": "edition_2028",
     "log": "logs",
     "progress": "progress",
     "items": "resources",
@@ -40,12 +39,12 @@ _STEP_OPTIONS = {
     "max_attempts": "workflows",
     "raises": "typed_errors",
 }
-_STEP_FEATURES = {"deploy": "digests", "old_worker": "digests", "rehearse": "workflows"}
-TYPE_SUFFIXES = {"fail": "digests", "workflow": "workflows", "entity": "messages"}
+_STEP_FEATURES = {"deploy": "digests", "rehearse": "workflows"}
+_TYPE_SUFFIXES = {"lenient": "digests", "workflow": "workflows", "entity": "messages"}
 FEATURES = {*filter(None, ACTIONS.values())} | {
     *("certificates", "cluster", "commands", "cpu_slots", "default_name", "drain", "failure_results", "functions"),
     *("http", "journal_cache", "memory_limits", "nohup", "output_globs", "retry_hints", "step_arguments", "tokens"),
-    *("durable_tasks", "finally", "hung_handlers", "older_editions", "parallel_steps"),
+    *("finally", "hung_handlers", "parallel_steps", "workflow_retries"),
 }
 
 
@@ -113,7 +112,7 @@ def _features_of(action: str, argument: Any) -> set[str]:
 
 
 def _retries_journal(task: dict[str, Any]) -> bool:
-    """Whether the task's retry policy is to apply to a function with a journal, which a workflow need not allow."""
+    """Whether the task's retry policy is to apply to a workflow's own failure, which not every SDK allows."""
     return uses_journal(task["actions"]) and any(one.get("fail", {}).get("is_retryable") for one in task["actions"])
 
 
@@ -160,8 +159,8 @@ def _read_scenario(
     if any("inputs" in task or "outputs" in task.get("spec", {}) for task in tasks):
         features.add("files")
     if any(map(_retries_journal, tasks)):
-        features.add("durable_tasks")
-    features |= {TYPE_SUFFIXES[task["as"]] for task in tasks if "as" in task}
+        features.add("workflow_retries")
+    features |= {_TYPE_SUFFIXES[task["as"]] for task in tasks if "as" in task}
     features |= {_STEP_FEATURES[step] for step, _ in flat if step in _STEP_FEATURES}
     tasks += [code for step, code in flat if step in ("deploy", "message") and "actions" in code]
     for action, argument in all_actions([one for task in tasks for one in task["actions"]]):

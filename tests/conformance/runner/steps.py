@@ -17,6 +17,8 @@ from .scenarios import all_actions, uses_journal
 from .subject import Subject
 
 _HOLD_SECONDS = 0.5
+# What an app sets in each of its plans.
+_PLAN_FLAGS = dict.fromkeys(["is_strict", "has_guarded_steps", "has_hermetic_cache", "has_guarded_inputs"], True)
 
 # ---- Steps that run for each kind of worker
 
@@ -28,17 +30,15 @@ def submit(subject: Subject, task: dict[str, Any], _deadline: float) -> None:
         return
     steps = [{"name": earlier, "task": _spec(subject, earlier, one)} for earlier, one in task["after"].items()]
     steps.append({"name": name, "task": _spec(subject, name, task), "needs": list(task["after"])})
-    plan_id = api.call("POST", "/plans", {"document": {"steps": steps}})["plan_id"]
+    plan_id = api.call("POST", "/plans", {"document": {**_PLAN_FLAGS, "steps": steps}})["plan_id"]
     subject.tasks |= {step["name"]: step["task_id"] for step in api.get(f"/plans/{plan_id}?with_steps=true")["steps"]}
 
 
 def _spec(subject: Subject, name: str, task: dict[str, Any]) -> dict[str, Any]:
     inputs = [{"path": path, "file": _upload(subject, what)} for path, what in task.get("inputs", {}).items()]
     spec = subject.new_spec(name, task["actions"], task.get("process", {}))
-    if "durable_tasks" not in subject.driver.features and uses_journal(task["actions"]):
-        spec["type"] += ".workflow"
-    elif "as" in task:
-        spec["type"] += f".{task['as']}"
+    if "as" in task or uses_journal(task["actions"]):
+        spec["type"] += f".{task.get('as', 'workflow')}"
     return {**spec, **task.get("spec", {}), **({"input_files": inputs} if inputs else {})}
 
 
@@ -97,10 +97,6 @@ def rehearse(subject: Subject, broken: list[str], _deadline: float) -> None:
     found, expected = subject.rehearse(seconds=60), sorted(subject.tasks[name] for name in broken)
     if not isinstance(found, list) or sorted(map(str, found)) != expected:
         raise StepError(f"the rehearsal lists {found}, expected {expected}")
-
-
-def old_worker(subject: Subject, what: str, _deadline: float) -> None:
-    {"start": subject.add_old_worker, "leave": subject.remove_old_worker}[what]()
 
 
 def expect(subject: Subject, expected: dict[str, Any], deadline: float) -> None:
@@ -177,10 +173,9 @@ def _faults(
     bytes_per_second: dict[str, int] | None = None,
     alter_number: list[int] | None = None,
     alter_file: str = "",
-    hide_advice: bool = False,
     answer: dict[str, Any] | None = None,
 ) -> Faults:
-    faults = Faults(DIRECTIONS[stall] if stall else set(), bytes_per_second or {}, hides_advice=hide_advice)
+    faults = Faults(DIRECTIONS[stall] if stall else set(), bytes_per_second or {})
     if alter_number:
         faults.altered = (alter_number[0], alter_number[1])
     if alter_file:
@@ -238,7 +233,7 @@ def allow_ms(_nodes: Nodes, milliseconds: int, _deadline: float) -> None:
 FOR_EACH: dict[str, Callable[[Subject, Any, float], None]] = {
     "open": open_gate,
     **{step.__name__: step for step in (submit, request, expect, check, worker, link, lose_response)},
-    **{step.__name__: step for step in (response, deploy, rehearse, old_worker, message, successor)},
+    **{step.__name__: step for step in (response, deploy, rehearse, message, successor)},
 }
 FOR_ALL: dict[str, Callable[[Nodes, Any, float], None]] = {
     step.__name__: step for step in (node, store, credentials, witness, allow_ms)

@@ -14,7 +14,7 @@ from .drivers import Driver
 from .errors import StepError, UnavailableError
 from .link import Faults, Link
 from .nodes import Nodes
-from .scenarios import TYPE_SUFFIXES, Setup, all_actions
+from .scenarios import Setup, all_actions
 
 _SLOTS = 4
 _LOG_LINES_SHOWN = 15
@@ -54,7 +54,6 @@ class Subject:
         self.tasks: dict[str, str] = {}
         self.requests: dict[str, str] = {}  # by name, the query that reads the reply
         self.actions: list[tuple[str, Any]] = []
-        self._old_worker = ""
         self._setup = setup
         self._home = home
         self.cgroup.mkdir(parents=True)
@@ -75,7 +74,6 @@ class Subject:
             with suppress(StepError):  # it has ended, or was purged
                 self.nodes.api.call("POST", f"/tasks/{task_id}/cancel", {"grace_ms": 1, "is_immediate": True})
         self._open_gates()
-        self.remove_old_worker()
         if self.is_disturbed or any(process.poll() is not None for process in self.processes):
             self._kill_workers()
             self.deregister()
@@ -126,23 +124,11 @@ class Subject:
         except ValueError:
             raise StepError(f"the rehearsal must print JSON, but printed {ended.stdout[:200]!r}") from None
 
-    def add_old_worker(self) -> None:
-        """Registers a worker of the driver's types that declares no journal level. Its queue is always empty."""
-        types = [self.driver.task_type, *(f"{self.driver.task_type}.{suffix}" for suffix in TYPE_SUFFIXES)]
-        spec = {"name": f"old-{self.folder.name}", "slots": 1, "task_types": types, "queues": ["unused"]}
-        self.nodes.api.call("POST", "/sessions", spec)
-        (self._old_worker,) = (one["id"] for one in self.workers() if one["spec"]["name"] == spec["name"])
-
-    def remove_old_worker(self) -> None:
-        if self._old_worker:
-            self.nodes.api.call("DELETE", f"/workers/{self._old_worker}")
-            self._old_worker = ""
-
     def workers(self) -> list[dict[str, Any]]:
         """This driver's workers that have not left."""
         workers = self.nodes.api.get("/workers")["workers"]
         mine = [one for one in workers if self.driver.task_type in one["spec"]["task_types"]]
-        return [one for one in mine if one["state"] in ("active", "draining", "lost") and one["id"] != self._old_worker]
+        return [one for one in mine if one["state"] in ("active", "draining", "lost")]
 
     def deregister(self) -> None:
         """Has the node requeue the tasks of killed workers at once."""

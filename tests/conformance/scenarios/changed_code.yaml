@@ -1,4 +1,4 @@
-# Journal level 21: how calls find their entries, step keys, and code that changes while a run waits.
+# How calls find their entries, step keys, and code that changes while a run waits.
 x-suspended: &suspended {expect: {reason: suspended, open: [signal go]}}
 x-go: &go {request: [POST, "/tasks/${main}/signals/go", {value: go}]}
 x-actions:
@@ -15,30 +15,9 @@ x-actions:
   - &guard {changed: {name: guard, then: [*new], else: [*old]}}
 
 scenarios:
-  - name: a journal that begins beside an older worker keeps the old step keys, and is matched by count
-    needs: [durable_tasks]
-    steps:
-      - old_worker: start
-      - submit: {actions: [*key, *ada, *bob, *pause]}
-      - *suspended
-      - old_worker: leave
-      - deploy: {actions: [*key, *bob, *ada, *pause, *key]}
-      - *go
-      - expect:
-          state: completed
-          result: [[], [ada], [bob], go, []]
-          step_keys: ["${main}/0/pay#1", "${main}/0/pay#2"]
-          warnings: ""
-
-  - name: a workflow gets the new step keys even beside an older worker
-    steps:
-      - old_worker: start
-      - submit: {as: workflow, actions: [*key]}
-      - expect: {state: completed, step_keys: ["SEED1/0/pay#1"]}
-
   - name: a digest ignores the order of keys, and tells equal calls apart
     steps:
-      - submit: {as: fail, actions: [{call: [{value: {a: 1, b: 2}}]}, *ada, *ada, *pause]}
+      - submit: {as: workflow, actions: [{call: [{value: {a: 1, b: 2}}]}, *ada, *ada, *pause]}
       - *suspended
       - deploy: {actions: [*ada, {call: [{value: {b: 2, a: 1}}]}, *ada, *pause, *ada]}
       - *go
@@ -71,7 +50,7 @@ scenarios:
 
   - name: reordered calls get their own results
     steps:
-      - submit: {as: fail, actions: [*ada, *bob, *pause]}
+      - submit: {as: workflow, actions: [*ada, *bob, *pause]}
       - *suspended
       - deploy: {actions: [*bob, *ada, *tax, *pause]}
       - *go
@@ -86,60 +65,29 @@ scenarios:
       - *go
       - expect: {state: completed, result: [[tax], [ada], go], notes: [ada, tax]}
 
-  - name: an ambiguous match is a bug, or takes the unasked entry with a warning
-    needs: [durable_tasks]
+  - name: an ambiguous match parks even a workflow that accepts changed arguments
     steps:
-      - submit: {as: fail, actions: [*ada, *bob, *pause]}
+      - submit: {as: lenient, actions: [*ada, *bob, *pause]}
       - *suspended
-      - submit: {task: plain, actions: [*ada, *bob, *pause]}
-      - expect: {task: plain, reason: suspended, open: [signal go]}
       - deploy: {actions: [*bob, *tax, *pause]}
-      - deploy: {task: plain, actions: [*bob, *tax, *pause]}
       - *go
-      - request: [POST, "/tasks/${plain}/signals/go", {value: go}]
-      - expect: {state: failed, message: {contains: "${type}"}}
-      - expect: {task: plain, state: completed, result: [[bob], [ada], go], warnings: {contains: "${type}"}}
-      - check: {notes: [ada, bob, ada, bob]}
+      - expect: {parking: {contains: "${type}"}, notes: [ada, bob]}
 
-  - name: a call with a changed argument runs nothing, and logs a warning
-    needs: [durable_tasks]
+  - name: a workflow that accepts a changed argument runs nothing, and logs a warning
     steps:
-      - submit: {as: fail, actions: [*ada, *pause]}
+      - submit: {as: lenient, actions: [*ada, *pause]}
       - *suspended
       - deploy: {actions: [*bob, *pause]}
       - *go
       - expect: {state: completed, result: [[ada], go], notes: [ada], warnings: {contains: "${type}"}}
 
-  - name: swapped results are a bug
-    needs: [durable_tasks]
+  - name: swapped results park even a workflow that accepts changed arguments
     steps:
-      - submit: {as: fail, actions: [*ada, *pause]}
+      - submit: {as: lenient, actions: [*ada, *pause]}
       - *suspended
       - deploy: {actions: [*tax, *ada, *pause]}
       - *go
-      - expect: {state: failed, message: {contains: "${type}"}, notes: [ada], children: [completed]}
-
-  - name: a plain task logs swapped results, and matches by count
-    needs: [durable_tasks]
-    steps:
-      - submit: {actions: [*ada, *pause]}
-      - *suspended
-      - deploy: {actions: [*tax, *ada, *pause]}
-      - *go
-      - expect: {state: completed, result: [[ada], [ada], go], notes: [ada, ada], warnings: {contains: "${type}"}}
-
-  - name: a call with a name of its own can be added before a recorded one
-    needs: [durable_tasks]
-    steps:
-      - submit: {actions: [*ada, *pause]}
-      - *suspended
-      - deploy: {actions: [{child: {name: tax, actions: [{note: tax}, {value: tax}]}}, *ada, *pause]}
-      - *go
-      - expect:
-          state: completed
-          result: [[tax], [ada], go]
-          notes: [ada, tax]
-          journal: {contains: call tax completed}
+      - expect: {parking: {contains: "${type}"}, notes: [ada], children: [completed]}
 
   - name: step keys differ between steps, children, generations and reruns
     steps:
@@ -150,20 +98,17 @@ scenarios:
       - request: [POST, "/tasks/${main}/rerun", {}]
       - expect: {step_keys: {contains: "SEED3/0/pay#1"}}
 
-  - name: a workflow opens a step before its body runs, and a plain task does not
-    needs: [durable_tasks]
+  - name: a workflow opens a step before its body runs
     steps:
       - submit: {as: workflow, actions: [*paying]}
-      - submit: {task: plain, actions: [*paying]}
-      - expect: {step_keys: ["SEED1/0/pay#1", "SEED2/0/pay#1"]}
+      - expect: {step_keys: ["SEED1/0/pay#1"]}
       - check: {open: [step pay]}
-      - check: {task: plain, open: []}
       - open: end
       - expect: {state: completed, journal: [step pay completed]}
 
   - name: a guard is false behind a suspension, and true beyond it
     steps:
-      - submit: {as: fail, actions: [{signal: first}, *pause]}
+      - submit: {as: workflow, actions: [{signal: first}, *pause]}
       - request: [POST, "/tasks/${main}/signals/first", {value: 1}]
       - *suspended
       - deploy:
@@ -178,18 +123,9 @@ scenarios:
           result: [1, [old], go, [new]]
           flags: [step behind inserted, step behind marker, step beyond marker]
 
-  - name: a guard is true beyond a step that was removed earlier
-    needs: [durable_tasks]
-    steps:
-      - submit: {actions: [*old, *last, *pause]}
-      - *suspended
-      - deploy: {actions: [*last, *pause, *guard]}
-      - *go
-      - expect: {state: completed, notes: [old, last, new]}
-
   - name: a guard keeps its answer after a suspension
     steps:
-      - submit: {as: fail, actions: [{changed: {name: guard, then: [*pause, *new], else: [*old]}}]}
+      - submit: {as: workflow, actions: [{changed: {name: guard, then: [*pause, *new], else: [*old]}}]}
       - expect: {reason: suspended, journal: [step guard completed]}
       - *go
       - expect: {state: completed, notes: [new]}
@@ -235,38 +171,15 @@ scenarios:
       - *go
       - expect: {reason: suspended, open: [signal end]}
       - request: [POST, "/tasks/${main}/signals/end", {value: end}]
-      - expect: {state: completed, result: [work, go, end], notes: [old, last], warnings: ""}
+      - expect: {state: completed, result: [work, go, end], notes: [old, last], warnings: {contains: amend may be lost}}
 
   - name: a guard that was true can be deleted
     steps:
-      - submit: {as: fail, actions: [*guard, *pause]}
+      - submit: {as: workflow, actions: [*guard, *pause]}
       - *suspended
       - deploy: {actions: [*new, *pause, *last]}
       - *go
       - expect: {state: completed, notes: [new, last], warnings: ""}
-
-  - name: old code that meets a newer run is a bug, or logs a warning
-    needs: [durable_tasks]
-    steps:
-      - submit: {as: fail, actions: [*guard, *pause]}
-      - *suspended
-      - deploy: {actions: [*old, *pause]}
-      - *go
-      - expect: {state: failed, message: {contains: guard}, notes: [new]}
-      - submit: {task: plain, actions: [*guard, *pause]}
-      - expect: {task: plain, reason: suspended, open: [signal go]}
-      - deploy: {task: plain, actions: [*old, *pause]}
-      - request: [POST, "/tasks/${plain}/signals/go", {value: go}]
-      - expect: {task: plain, state: completed, notes: [new, new, old], warnings: {contains: new}}
-
-  - name: before edition 2028, old code makes a call that a guard has left out, and logs a warning
-    needs: [durable_tasks]
-    steps:
-      - submit: {as: fail, actions: [{changed: {name: waived, else: [*old]}}, *pause]}
-      - *suspended
-      - deploy: {actions: [*old, *pause]}
-      - *go
-      - expect: {state: completed, notes: [old], warnings: {contains: waived}}
 
   - name: a workflow is parked before it starts new work, and restoring the code frees it
     steps:
@@ -343,19 +256,18 @@ scenarios:
       - expect: {state: failed, message: {contains: declined}, notes: [old, last], parking: null}
 
   - name: after a crash, a step keeps its key, and old code does not take the other branch
-    needs: [durable_tasks]
     steps:
       - submit: {task: keyed, actions: [*paying]}
       - expect: {step_keys: ["SEED1/0/pay#1"]}
       - submit:
-          as: fail
+          as: workflow
           actions: [{changed: {name: guard, then: [{step: {name: new, actions: [{note: new}, {wait: end}]}}]}}]
       - expect: {notes: {contains: new}}
       - worker: crash
       - deploy: {actions: [*old]}
       - open: end
       - worker: start
-      - expect: {state: failed, message: {contains: guard}, notes: {lacks: old}}
+      - expect: {parking: {contains: guard}, notes: {lacks: old}}
       - expect: {task: keyed, state: completed, step_keys: ["SEED1/0/pay#1", "SEED1/0/pay#1"]}
 
   - name: a change to a step whose worker was lost parks a workflow, unless it is guarded
@@ -391,31 +303,11 @@ scenarios:
       - worker: start
       - expect: {parking: {contains: pay}, notes: [bob]}
 
-  - name: a plain task whose attempt is lost before a guard takes the new branch
-    steps:
-      - submit: {actions: &late_guard [*last, {note: began}, {block: end}, *guard]}
-      - &lose_before_guard
-        - expect: {notes: [last, began]}
-        - worker: crash
-        - open: end
-        - worker: start
-        - expect: {state: completed, notes: {contains: new, lacks: old}, flags: [step guard marker]}
-
   - name: a workflow whose attempt is lost before a guard takes the new branch
     steps:
-      - submit: {as: workflow, actions: *late_guard}
-      - *lose_before_guard
-
-  - name: a run that began as a plain task takes only its bug handling from a workflow
-    needs: [durable_tasks]
-    steps:
-      - submit: {actions: [{try: {actions: [*pause]}}, *last]}
-      - submit: {task: buggy, actions: [*pause, {throw: a typo}]}
-      - *suspended
-      - expect: {task: buggy, reason: suspended}
+      - submit: {as: workflow, actions: [*last, {note: began}, {block: end}, *guard]}
+      - expect: {notes: [last, began]}
       - worker: crash
-      - worker: {start: {is_workflow: true}}
-      - request: [POST, "/tasks/${main}/cancel", {}]
-      - request: [POST, "/tasks/${buggy}/signals/go", {}]
-      - expect: {state: completed, result: [[canceled], []], notes: [last]}
-      - expect: {task: buggy, parking: {contains: a typo}}
+      - open: end
+      - worker: start
+      - expect: {state: completed, notes: {contains: new, lacks: old}, flags: [step guard marker]}

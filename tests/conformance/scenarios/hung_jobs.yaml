@@ -1,6 +1,6 @@
 # A job that outlives its timeout or cancel delays other jobs only briefly, and repeats none of them.
-setup: {node: &node {tasks.cancel_grace_ms: 100, workers.grace_ms: 10000}, worker: {edition: 2028, slots: 1}}
-x-two-slots: &two_slots {node: *node, worker: {edition: 2028, slots: 2}}
+setup: {node: &node {tasks.cancel_grace_ms: 100, workers.grace_ms: 10000}, worker: {slots: 1}}
+x-two-slots: &two_slots {node: *node, worker: {slots: 2}}
 x-cancel: &cancel
   - expect: {notes: {contains: began}}
   - request: [POST, "/tasks/${main}/cancel", {is_immediate: true}]
@@ -34,15 +34,14 @@ scenarios:
   - name: a step that ignores the cancel of its workflow is given up long before the undo period ends
     needs: [hung_handlers]
     steps:
-      - submit: &cleaning
+      - submit:
           as: workflow
           actions:
             - try:
                 actions: [{step: {name: work, actions: *ignoring}}]
                 catch: [{shield: [{step: {name: clean, actions: [{note: cleaned}]}}]}]
-      - &cancel_gently
-        - expect: {notes: [began]}
-        - request: [POST, "/tasks/${main}/cancel", {grace_ms: 3600000}]
+      - expect: {notes: [began]}
+      - request: [POST, "/tasks/${main}/cancel", {grace_ms: 3600000}]
       - *next_runs
       - expect: {state: canceled, notes: [began, stopped, cleaned], hung: [main work], workers: [active]}
       - open: end
@@ -83,7 +82,7 @@ scenarios:
 
   - name: at the bound, the worker pauses until a running step has finished, and exits
     needs: [hung_handlers]
-    setup: {node: *node, worker: {edition: 2028, slots: 4}}
+    setup: {node: *node, worker: {slots: 4}}
     steps:
       - submit: {as: workflow, actions: [{step: {name: work, actions: [{note: innocent}, {wait: go}, {value: 1}]}}]}
       - expect: {notes: [innocent]}
@@ -106,7 +105,7 @@ scenarios:
 
   - name: a silent task that outlasts the drain lifts the pause and runs once, and then the worker exits
     needs: [hung_handlers]
-    setup: {node: *node, worker: {edition: 2028, slots: 4, drain_timeout_ms: 1}}
+    setup: {node: *node, worker: {slots: 4, drain_timeout_ms: 1}}
     steps:
       - submit: {actions: [{note: silent}, {wait: go}, {value: 1}]}
       - expect: {notes: [silent]}
@@ -201,26 +200,3 @@ scenarios:
       - expect: {exit_status: 75}
       - expect: {workers: []}
       - check: {notes: [began]}
-
-  - name: before edition 2028, a hung task is named, and keeps its slot
-    needs: [hung_handlers, older_editions]
-    setup: {node: *node, worker: {slots: 1}}
-    steps:
-      - submit: {actions: *ignoring}
-      - *cancel
-      - submit: {task: next, actions: []}
-      - expect: {hung: [main]}
-      - check: {task: next, state: queued}
-      - open: end
-      - expect: {task: next, state: completed, hung: []}
-
-  - name: before edition 2028, a step that ignores the cancel of its workflow is named, and the workflow waits for it
-    needs: [hung_handlers, older_editions]
-    setup: {node: *node, worker: {slots: 1}}
-    steps:
-      - submit: *cleaning
-      - *cancel_gently
-      - expect: {hung: [main work]}
-      - check: {state: running, notes: [began, stopped]}
-      - open: end
-      - expect: {state: completed, hung: []}

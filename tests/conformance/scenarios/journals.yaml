@@ -1,4 +1,4 @@
-# Durable functions. python/tests/conformance has the tests of their whole API, and of crashes at every point.
+# Workflows. python/tests/conformance has the tests of their whole API, and of crashes at every point.
 x-wake: &wake
   - expect: {reason: suspended}
   - request: [POST, "/tasks/${main}/signals/go", {value: woken}]

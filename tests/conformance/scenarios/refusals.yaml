@@ -3,25 +3,6 @@ setup: {node: {tasks.payload_bytes_max: 32768, http.body_bytes_max: 1048576}}
 x-works: &works
   - submit: {task: next, actions: [{value: 1}]}
   - expect: {task: next, state: completed, attempt: 1, result: [1]}
-x-large-result: &large_result
-  - submit: {actions: [{repeat: {text: x, times: 40000}}]}
-  - expect: {state: failed, attempt: 1, message: {contains: longer than 32768 bytes}}
-  - *works
-x-refused-output: &refused_output
-  - submit: {actions: [{write: {path: out, text: "${id}"}}], spec: {outputs: [{name: out, path: out}]}}
-  - expect: {state: scheduled, failures: 1, message: {contains: the node rejected the result}}
-  - link: restore
-  - request: [POST, "/tasks/${main}/move", {delay_ms: 0}]
-  - expect: {state: completed, attempt: 2, outputs: {out: "${id}"}}
-x-refused-delay: &refused_delay
-  - submit: {actions: [{fail: {message: throttled, is_retryable: true, retry_after_ms: 2000000000}}]}
-  - expect: {state: scheduled, message: throttled, retry_delay_ms: 86400000}
-  - submit: {task: next, actions: [{fail: {message: throttled, is_retryable: true, retry_after_ms: 3600000}}]}
-  - expect: {task: next, state: scheduled}
-  - check: {task: next, retry_delay_ms: 3600000}
-x-large-step: &large_step
-  - submit: {actions: [{step: {name: big, actions: [{note: ran}, {repeat: {text: x, times: 40000}}]}}]}
-  - expect: {state: failed, attempt: 1, journal: [step big failed], notes: [ran]}
 # The task ends while the link stalls, and the worker learns only from the refusal that the task is no longer its own.
 x-late-result: &late_result
   - submit: {actions: [{note: began}, {wait: go}, {note: ended}, {value: late}]}
@@ -46,7 +27,10 @@ x-all-slots-work: &all_slots_work
 
 scenarios:
   - name: a result that is too large fails the task for good
-    steps: *large_result
+    steps:
+      - submit: {actions: [{repeat: {text: x, times: 40000}}]}
+      - expect: {state: failed, attempt: 1, message: {contains: longer than 32768 bytes}}
+      - *works
 
   - name: a result that no request can hold fails the task for good
     steps:
@@ -61,7 +45,13 @@ scenarios:
       - expect: {state: scheduled, failures: 1, result: null}
 
   - name: a refused output fails the attempt, which is retried
-    steps: [{link: {alter_file: "${id}"}}, *refused_output]
+    steps:
+      - link: {alter_file: "${id}"}
+      - submit: {actions: [{write: {path: out, text: "${id}"}}], spec: {outputs: [{name: out, path: out}]}}
+      - expect: {state: scheduled, failures: 1, message: {contains: the node rejected the result}}
+      - link: restore
+      - request: [POST, "/tasks/${main}/move", {delay_ms: 0}]
+      - expect: {state: completed, attempt: 2, outputs: {out: "${id}"}}
 
   - name: a refused file in a result fails the attempt, which is retried
     steps:
@@ -82,7 +72,13 @@ scenarios:
 
   - name: a refused retry delay costs only that delay
     needs: [retry_hints]
-    steps: [{link: {alter_number: [2000000000, 3000000000]}}, *refused_delay]
+    steps:
+      - link: {alter_number: [2000000000, 3000000000]}
+      - submit: {actions: [{fail: {message: throttled, is_retryable: true, retry_after_ms: 2000000000}}]}
+      - expect: {state: scheduled, message: throttled, retry_delay_ms: 86400000}
+      - submit: {task: next, actions: [{fail: {message: throttled, is_retryable: true, retry_after_ms: 3600000}}]}
+      - expect: {task: next, state: scheduled}
+      - check: {task: next, retry_delay_ms: 3600000}
 
   - name: a refused hold costs only that hold
     needs: [retry_hints]
@@ -101,7 +97,9 @@ scenarios:
       - expect: {state: completed, attempt: 1, reports: [started, completed]}
 
   - name: a step whose value is too large is recorded as failed
-    steps: *large_step
+    steps:
+      - submit: {actions: [{step: {name: big, actions: [{note: ran}, {repeat: {text: x, times: 40000}}]}}]}
+      - expect: {state: failed, attempt: 1, journal: [step big failed], notes: [ran]}
 
   - name: a refused sleep fails the task for good
     steps:
@@ -132,7 +130,10 @@ scenarios:
 
   - name: a function stops when its step is refused as stale
     steps:
-      - submit: {actions: [{step: {name: one, actions: [{note: began}, {wait: go}, {note: ended}]}}, {note: went on}]}
+      - submit:
+          actions:
+            - step: {name: one, actions: [{note: began}, {wait: go}, {note: ended}]}
+            - step: {name: two, actions: [{note: went on}]}
       - expect: {state: running, notes: [began]}
       - link: {stall: both}
       - open: go
@@ -141,20 +142,3 @@ scenarios:
       - link: restore
       - *all_slots_work
       - check: {state: failed, journal: [], notes: [began, ended]}
-
-  # A node of release 1.1.0 gives no advice.
-  - name: without advice, a result that is too large fails the task for good
-    needs: [http]
-    steps: [{link: {hide_advice: true}}, *large_result]
-
-  - name: without advice, a refused output fails the attempt, which is retried
-    needs: [http]
-    steps: [{link: {hide_advice: true, alter_file: "${id}"}}, *refused_output]
-
-  - name: without advice, a refused retry delay costs only that delay
-    needs: [http, retry_hints]
-    steps: [{link: {hide_advice: true, alter_number: [2000000000, 3000000000]}}, *refused_delay]
-
-  - name: without advice, a step whose value is too large is recorded as failed
-    needs: [http]
-    steps: [{link: {hide_advice: true}}, *large_step]

@@ -13,6 +13,10 @@ x-dropped: &dropped
   - expect: {link: {contains: answered}}
   - open: more
   - expect: {state: completed, attempt: 1, log: []}
+# With one try, the step's end is not held. A worker may repeat a held end, and the link refuses a report only once.
+x-in-step: &in_step
+  - submit: {actions: [{step: {name: one, max_attempts: 1, actions: [{note: ran}, {wait: go}]}}]}
+  - expect: {state: running, notes: [ran]}
 # A scenario about an advice uses the status that would call for another action, to show that the advice decides.
 x-invalid: &invalid {code: invalid_argument, message: refused by the link}
 x-unavailable: &unavailable {code: unavailable, message: refused by the link}
@@ -124,26 +128,23 @@ scenarios:
   - name: the advice fail_step is followed
     needs: [http]
     steps:
-      - submit: {actions: [{step: {name: one, actions: [{note: ran}, {wait: go}]}}]}
-      - expect: {state: running, notes: [ran]}
+      - *in_step
       - link: {answer: {to: record, item: {status: *unavailable, advice: {action: fail_step, message: as advised}}}}
       - open: go
       - expect: {state: failed, message: {contains: as advised}, journal: [step one failed], notes: [ran]}
 
-  - name: without advice, a full journal fails the task for good
+  - name: without advice, a full journal parks the run
     needs: [http]
     steps:
-      - submit: {actions: [{step: {name: one, actions: [{note: ran}, {wait: go}]}}]}
-      - expect: {state: running, notes: [ran]}
+      - *in_step
       - link: {answer: {to: record, item: {status: {code: resource_exhausted, field: journal, message: it is full}}}}
       - open: go
-      - expect: {state: failed, attempt: 1, message: {contains: it is full}, journal: []}
+      - expect: {reason: parked, attempt: 1, parking: {contains: it is full}, journal: []}
 
-  - name: a full journal fails the task for good
+  - name: a full journal parks the run
     needs: [http]
     steps:
-      - submit: {actions: [{step: {name: one, actions: [{note: ran}, {wait: go}]}}]}
-      - expect: {state: running, notes: [ran]}
+      - *in_step
       - link:
           answer:
             to: record
@@ -151,4 +152,4 @@ scenarios:
               status: {code: resource_exhausted, field: journal, message: the journal is full}
               advice: {action: fail_attempt, message: the journal is full, is_retryable: false}
       - open: go
-      - expect: {state: failed, attempt: 1, message: {contains: the journal is full}, journal: []}
+      - expect: {reason: parked, attempt: 1, parking: {contains: the journal is full}, journal: []}

@@ -1,4 +1,4 @@
-# Journal level 21: bugs and parking, bad signals, kept limits, rehearsals and versions.
+# Bugs and parking, bad signals, kept limits, rehearsals and versions.
 x-suspended: &suspended {expect: {reason: suspended, open: {contains: signal go}}}
 x-go: &go {request: [POST, "/tasks/${main}/signals/go", {value: go}]}
 x-actions:
@@ -26,10 +26,9 @@ scenarios:
       - expect: {task: call, state: failed, message: {contains: no courier}}
       - expect: {task: withdrawal, state: failed, journal: {contains: sleep nap withdrawn}}
 
-  - name: an exception in a plain task uses the retry policy
-    needs: [durable_tasks]
+  - name: an exception in a task uses the retry policy
     steps:
-      - submit: {actions: [*first, {throw: a typo}]}
+      - submit: {actions: [{throw: a typo}]}
       - expect: {state: scheduled, failures: 1, parking: null, message: {contains: a typo}}
 
   - name: a bug that the worker detects runs no cleanup
@@ -130,13 +129,10 @@ scenarios:
       - *go
       - expect: {state: completed, result: [1, go, 3]}
 
-  - name: a workflow keeps its limit while it waits, and a plain task does not
-    needs: [durable_tasks]
+  - name: a workflow keeps its limit while it waits
     steps:
       - request: [POST, /limits, {name: "${id}", max_running: 1}]
-      - submit: {task: plain, actions: [{signal: never}], spec: &limited {limits: [{name: "${id}"}]}}
-      - expect: {task: plain, reason: suspended}
-      - submit: {as: workflow, actions: [*pause, *first], spec: *limited}
+      - submit: {as: workflow, actions: [*pause, *first], spec: &limited {limits: [{name: "${id}"}]}}
       - *suspended
       - submit: {task: next, actions: [{note: next}], spec: *limited}
       - expect: {task: next, state: queued, explanation: {contains: "${main}"}}
@@ -152,15 +148,15 @@ scenarios:
   - name: a rehearsal lists the runs that would break, and changes nothing
     steps:
       - submit: {as: workflow, actions: [*first, *pause]}
-      - submit: {task: plain, actions: [*first, *pause]}
+      - submit: {as: lenient, task: lenient, actions: [*first, *pause]}
       - submit: {as: workflow, task: fine, actions: [*first, *pause]}
       - *suspended
-      - expect: {task: plain, reason: suspended}
+      - expect: {task: lenient, reason: suspended}
       - expect: {task: fine, reason: suspended}
       - deploy: {actions: [*last, *first, *pause]}
-      - deploy: {task: plain, actions: [*last, *first, *pause]}
+      - deploy: {task: lenient, actions: [*last, *first, *pause]}
       - deploy: {task: fine, actions: [*first, *last, *pause]}
-      - rehearse: [main, plain]
+      - rehearse: [main, lenient]
       - check: {reason: suspended, parking: null, notes: [first, first, first]}
       - check: {task: fine, reason: suspended, journal: [step first completed]}
 

@@ -1,4 +1,4 @@
-# Journal level 21: timeouts, handles, cancels, shields, races and unfinished work.
+# Timeouts, handles, cancels, shields, races and unfinished work.
 x-cancel: &cancel {request: [POST, "/tasks/${main}/cancel", {}]}
 x-go: &go {request: [POST, "/tasks/${main}/signals/go", {value: go}]}
 x-actions:
@@ -19,18 +19,6 @@ scenarios:
       - expect: {journal: [step slow failed]}
       - open: end
       - expect: {state: completed, failures: 0, result: [[timed out], [1]], notes: [stopped, stopped]}
-
-  - name: a step that ignores its timeout is abandoned, and its result is dropped
-    needs: [older_editions]
-    steps:
-      - submit:
-          actions:
-            - try: {actions: [{step: {name: deaf, timeout_ms: 1500, max_attempts: 1, actions: [{linger: end}]}}]}
-            - *pause
-      - expect: {journal: [step deaf failed], warnings: {contains: deaf}}
-      - open: end
-      - *go
-      - expect: {state: completed, result: [[timed out], go], journal: [signal go completed, step deaf failed]}
 
   - name: a child gets a signal from its handle once
     steps:
@@ -95,7 +83,7 @@ scenarios:
       - request: [POST, "/tasks/${main}/signals/again", {value: 1}]
       - expect: {state: completed, result: [go, [canceled], 1], notes: [began, stopped]}
 
-  - name: a canceled step that still returns keeps its result
+  - name: the value of a step that has noticed its cancel does not count
     steps:
       - submit:
           as: workflow
@@ -106,7 +94,7 @@ scenarios:
             - try: {actions: [{await: pay}]}
       - expect: {notes: [began]}
       - *go
-      - expect: {state: completed, result: [go, [[[canceled]]]], journal: {contains: step pay completed}}
+      - expect: {state: completed, result: [go, [canceled]], journal: {contains: step pay withdrawn}}
 
   - name: a canceled branch continues only when its entry has closed
     steps:
@@ -119,11 +107,12 @@ scenarios:
                   - try:
                       actions:
                         - call:
-                            - try: {actions: [{signal: never}], catch: [{step: {name: undo, actions: [{wait: end}]}}]}
+                            - try:
+                                actions: [{signal: never}]
+                                catch: [{shield: [{step: {name: undo, actions: [{wait: end}]}}]}]
             - *pause
             - {cancel: branch}
             - await: branch
-            # In a step, because the Python package of 1.2.0 delivers a suspension as the cancel that is due.
             - step: {name: after, actions: [{note: continued}]}
       - expect: {reason: suspended, children: [blocked]}
       - *go
@@ -145,7 +134,7 @@ scenarios:
       - open: end
       - expect: {state: canceled, notes: [debit, credit], children: [completed]}
 
-  - name: a total timeout does not reach a shield in a plain task
+  - name: a total timeout does not reach a shield
     steps:
       - submit: {actions: [{shield: [*pause, *refund]}, {signal: never}], spec: {timeouts: {total_ms: 3000}}}
       - expect: {reason: suspended}
@@ -202,14 +191,6 @@ scenarios:
       - deploy: {actions: [{try: {actions: [*pause], catch: [{shield: [*refund]}]}}]}
       - expect: {state: canceled, notes: [refund]}
 
-  - name: a plain task meets a cancel once, and can complete
-    needs: [durable_tasks]
-    steps:
-      - submit: {actions: [{try: {actions: [*pause]}}, *last]}
-      - expect: {reason: suspended}
-      - *cancel
-      - expect: {state: completed, result: [[canceled], []], notes: [last]}
-
   - name: a signal that loses a race is not taken
     steps:
       - submit:
@@ -242,24 +223,20 @@ scenarios:
       - *go
       - expect: {state: completed, result: [fast, go, late, [1, []]]}
 
-  - name: a workflow's end cancels the step that lost a race, and names its unfinished child
+  - name: a workflow's return cancels the step that lost a race, and awaits its forgotten child
     steps:
       - submit:
           as: workflow
           actions:
-            - start: {as: kid, action: {child: {name: straggler, actions: [{signal: never}]}}}
+            - start: {as: kid, action: {child: {name: straggler, actions: [{wait: end}]}}}
             - start: {as: step, action: *endless}
             - start: {as: go, action: *pause}
             - first: [step, go]
       - expect: {notes: [began]}
       - *go
-      - expect:
-          state: completed
-          result: [go]
-          notes: [began, stopped]
-          journal: {contains: step endless withdrawn}
-          message: {contains: straggler}
-          children: [canceled]
+      - expect: {reason: suspended, open: [call straggler], journal: {contains: step endless withdrawn}}
+      - open: end
+      - expect: {state: completed, result: [go], notes: [began, stopped], children: [completed]}
 
   - name: a workflow's return awaits a forgotten step, with its retries and its failure
     steps:
@@ -308,50 +285,18 @@ scenarios:
       - expect: {state: canceled}
       - expect: {task: failing, state: failed, message: {contains: stuck}, notes: []}
 
-  - name: a plain task's restart skips the cleanup around it, and names the call
-    needs: [durable_tasks]
+  - name: an error in an unawaited branch parks a workflow
     steps:
-      - submit: {actions: [{try: {actions: [{restart: true}, *last], finally: [*refund]}}]}
-      - expect: {state: completed, notes: [last], warnings: {contains: refund}}
-
-  - name: a plain task's end waits for a running step
-    needs: [durable_tasks]
-    steps:
-      - submit:
-          actions:
-            - start: {as: step, action: {step: {name: slow, actions: [{note: began}, {wait: end}, {note: ended}]}}}
-            - start: {as: go, action: *pause}
-            - first: [step, go]
-            - note: returning
-      - expect: {notes: [began]}
-      - *go
-      - expect: {notes: [began, returning]}
-      - allow_ms: 200
-      - check: {state: running}
-      - open: end
-      - expect: {state: completed, notes: [began, returning, ended]}
-
-  - name: an error in an unawaited branch is logged, and parks a workflow
-    steps:
-      - submit: {actions: &stray [{branch: {as: stray, actions: [{throw: a stray error}]}}, *last]}
-      - submit: {task: flow, as: workflow, actions: *stray}
-      - expect: {state: completed, warnings: {contains: a stray error}}
-      - expect: {task: flow, parking: {contains: a stray error}}
+      - submit: {as: workflow, actions: [{branch: {as: stray, actions: [{throw: a stray error}]}}, *last]}
+      - expect: {parking: {contains: a stray error}}
       - check: {exit_status: null}
-
-  - name: a function is not suspended beside a branch that waits for a timer
-    steps:
-      - submit: {actions: [{branch: {as: busy, actions: [{timer: 1500}, *last]}}, *pause, {await: busy}]}
-      - expect: {reason: suspended, journal: [step last completed]}
-      - *go
-      - expect: {state: completed, notes: [last]}
 
   - name: a timer that is pending during a journal call parks a workflow
     steps:
       - submit: {as: workflow, actions: [*first, {branch: {as: busy, actions: [{timer: 3600000}]}}, *last]}
       - expect: {parking: {contains: timer}, notes: [first]}
 
-  - name: a workflow's cleanup waits for the step that its cancel has interrupted, which keeps its result
+  - name: a workflow's cleanup waits for the step that its cancel has interrupted
     steps:
       - submit:
           as: workflow
@@ -363,7 +308,14 @@ scenarios:
       - *cancel
       - expect: {notes: [began, stopped]}
       - open: end
-      - expect: {state: canceled, notes: [began, stopped, paid, refund], journal: {contains: step pay completed}}
+      # C++ keeps the value of a step that has noticed its stop, and the other SDKs drop it.
+      - expect:
+          state: canceled
+          notes: [began, stopped, paid, refund]
+          journal:
+            one_of:
+              - [step last canceled, step pay completed, step refund completed]
+              - [step pay canceled, step refund completed]
 
   - name: a step whose worker was lost does not run again after a cancel or withdrawal, but after a retry
     steps:
@@ -387,11 +339,12 @@ scenarios:
       - request: [POST, "/tasks/${retried}/retry", {}]
       - expect: {task: retried, state: completed, step_keys: ["SEED1/0/pay#1", "SEED1/0/pay#1"]}
 
-  - name: a function that makes no journal call for 10 s gets a warning
+  - name: a workflow that makes no journal call for a minute is parked
     long: true
     needs: [branches]
+    timeout_s: 120
     steps:
       - submit: {actions: [*first, {wait: end}]}
-      - expect: {state: running, warnings: {contains: lock}}
+      - expect: {parking: {contains: lock}}
       - open: end
-      - expect: {state: completed}
+      - expect: {state: completed, notes: {contains: first}}

@@ -1,4 +1,4 @@
-# Journal level 21: what a workflow's end does with unfinished branches and children.
+# What a workflow's end does with unfinished branches and children.
 x-go: &go {request: [POST, "/tasks/${main}/signals/go", {value: go}]}
 x-confirm: &confirm {request: [POST, "/tasks/${main}/signals/confirm", {value: 1}]}
 x-retry: &retry {request: [POST, "/tasks/${main}/retry", {}]}
@@ -112,14 +112,11 @@ scenarios:
       - *confirm
       - expect: {parking: {contains: last}, open: {contains: sleep nap}, notes: [debit, last]}
 
-  - name: a parked workflow and a plain task cancel no branch
+  - name: a parked workflow cancels no branch
     steps:
       - submit: {as: workflow, actions: [*saga, *pause, {throw: a typo}]}
-      - submit: {task: plain, actions: [{branch: {as: idle, actions: [*nap]}}, *pause]}
       - *debited
       - *go
-      - request: [POST, "/tasks/${plain}/signals/go", {value: go}]
-      - expect: {task: plain, state: completed, journal: {lacks: sleep nap withdrawn}}
       - expect: {parking: {contains: a typo}, open: {contains: sleep nap}, notes: [debit]}
 
   - name: a retry resumes a branch that a workflow's failure has canceled, if it had no cleanup
@@ -136,7 +133,6 @@ scenarios:
       - expect: {state: completed, notes: [debit, last]}
 
   - name: a failed workflow keeps its limit until its child has cleaned up
-    needs: [durable_tasks]
     steps:
       - request: [POST, /limits, {name: "${id}", max_running: 1}]
       - submit:
@@ -149,7 +145,8 @@ scenarios:
                   call:
                     - try:
                         actions: [*debit, *nap]
-                        catch: [{step: {name: undo, actions: [{note: undoing}, {wait: end}, {note: undone}]}}]
+                        catch:
+                          - shield: [{step: {name: undo, actions: [{note: undoing}, {wait: end}, {note: undone}]}}]
             - *pause
             - *declined
       - expect: {notes: [debit], children: [blocked]}
@@ -161,7 +158,6 @@ scenarios:
       - expect: {task: next, state: completed, notes: [debit, undoing, undone, next]}
 
   - name: a failed workflow keeps its serial key until its child has cleaned up
-    needs: [durable_tasks]
     steps:
       - submit:
           as: workflow

@@ -1,5 +1,4 @@
-# What edition 2028 adds to workflows: recorded undo blocks, and outages that park a run instead of failing it.
-setup: {worker: {edition: 2028}}
+# Recorded undo blocks, and outages that park a run instead of failing it.
 x-suspended: &suspended {expect: {reason: suspended, open: [signal go]}}
 x-go: &go {request: [POST, "/tasks/${main}/signals/go", {value: go}]}
 x-cancel: &cancel {request: [POST, "/tasks/${main}/cancel", {}]}
@@ -71,7 +70,6 @@ scenarios:
       - expect: {state: completed, notes: [charge]}
 
   - name: a step with other arguments fails its rehearsal, and parks the run
-    needs: [edition_2028]
     steps:
       - submit: {as: workflow, actions: [{step: {name: pay, argument: {to: ada}, actions: []}}, *pause]}
       - *suspended
@@ -81,7 +79,7 @@ scenarios:
       - expect: {parking: {contains: pay}, notes: []}
 
   - name: a rehearsal accepts a guard, and resolves the markers of a plan's step
-    needs: [edition_2028, functions]
+    needs: [functions]
     steps:
       - submit:
           as: workflow
@@ -116,7 +114,6 @@ scenarios:
       - expect: {state: failed, message: {contains: no courier}, notes: [charge, refund]}
 
   - name: a step with one try does not run again after a crash
-    needs: [edition_2028]
     steps:
       - submit: {as: workflow, actions: [{step: {name: wire, max_attempts: 1, actions: [{note: wire}, {wait: end}]}}]}
       - expect: {notes: [wire]}
@@ -166,7 +163,6 @@ scenarios:
       - expect: {state: completed, attempt: 1, notes: [charge, paid, ship]}
 
   - name: old code does not make a call that a guard has left out
-    needs: [edition_2028]
     steps:
       - submit: {as: workflow, actions: &waived [{changed: {name: waived, else: [*charge]}}, *pause, *ship]}
       - *suspended
@@ -192,7 +188,6 @@ scenarios:
       - expect: {state: canceled, notes: [charge, refund], warnings: ""}
 
   - name: a deleted guard does not stop the next try of a step
-    needs: [edition_2028]
     steps:
       - submit:
           as: workflow
@@ -203,7 +198,6 @@ scenarios:
       - expect: {state: completed, notes: [ship], warnings: {lacks: waived}}
 
   - name: a deleted guard does not stop the calls that follow an inserted one
-    needs: [edition_2028]
     steps:
       - submit: {as: workflow, actions: [{changed: {name: waived}}, *pause]}
       - *suspended
@@ -223,7 +217,6 @@ scenarios:
       - expect: {state: canceled, notes: [refund]}
 
   - name: a rehearsal finds a call that a guard has left out, also after the node's restart
-    needs: [edition_2028]
     steps:
       - submit: {as: workflow, actions: *waived}
       - *suspended
