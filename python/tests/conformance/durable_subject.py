@@ -1,6 +1,7 @@
-"""The durable functions of tests/integration/support/durable_handlers.cpp, in Python.
+"""The workflows of tests/integration/support/durable_handlers.cpp, in Python.
 
-Usage: durable_subject.py MODE NAME. With CRASH_AT=N, the worker stops itself at the N-th line of its record.
+Usage: durable_subject.py MODE NAME. With CRASH_AT=N, the worker stops itself at the N-th line of its record. With
+ACCEPT_CHANGES, `journaled` accepts changed arguments.
 """
 
 import asyncio
@@ -11,12 +12,14 @@ import time
 from pathlib import Path
 
 from durable_scene import as_async, as_plain
+from unprefixed import new_app
 
-from hive_orchestration import StepFailed, TaskError, TaskStoppedError, Worker
+from hive_orchestration import StepFailed, TaskError, TaskStoppedError
 
 mode, name = sys.argv[1:]
-worker_pid = os.getpid()
-worker = Worker(name, replay_always="replaying" in mode, **{"processes" if "processes" in mode else "slots": 1})
+app = new_app(
+    worker_name=name, replay_always="replaying" in mode, **{"processes" if "processes" in mode else "slots": 1}
+)
 style = as_async if "async" in mode else as_plain
 
 
@@ -25,7 +28,7 @@ def note(ctx, what, step, value=0):
     with record.open("a") as lines:
         lines.write(f"{what} {ctx.task_id} {ctx.attempt} {step} {value}\n")
     if os.environ.get("CRASH_AT") == str(len(record.read_text().splitlines())):
-        os.kill(worker_pid, signal.SIGSTOP)
+        os.kill(os.getpid(), signal.SIGSTOP)
     return value
 
 
@@ -41,12 +44,12 @@ def decline(ctx):
     return ctx.step("decline", body, max_attempts=2, backoff=0.005)
 
 
-@worker.task
+@app.task(prefix=False)
 def noop(payload):
     return payload
 
 
-@worker.task
+@app.workflow(prefix=False, on_change="fail" if "ACCEPT_CHANGES" in os.environ else "strict")
 @style
 def journaled(ctx, payload):
     yield from recorded_step(ctx, "reserve")
@@ -70,7 +73,7 @@ def journaled(ctx, payload):
     return [*children, go, winner, is_late, answer.timed_out, declined, is_new]
 
 
-@worker.task
+@app.workflow(prefix=False)
 @style
 def undoing(ctx, payload):
     def hang():
@@ -82,18 +85,19 @@ def undoing(ctx, payload):
         yield ctx.step("hang", hang)
     except TaskStoppedError, asyncio.CancelledError:
         note(ctx, "at", "canceled")
-        yield ctx.sleep("settle", 0.01)
-        yield from recorded_step(ctx, "release")
+        with ctx.shield():
+            yield ctx.sleep("settle", 0.01)
+            yield from recorded_step(ctx, "release")
         raise
 
 
-@worker.task
+@app.workflow(prefix=False)
 @style
 def unhandled(ctx, payload):
     yield decline(ctx)
 
 
-@worker.task
+@app.workflow(prefix=False)
 @style
 def restarting(ctx, payload):
     first = yield ctx.signal("n")
@@ -105,4 +109,5 @@ def restarting(ctx, payload):
     return [first, (yield ctx.signal("n")), answer.data, answer.message, answer.approved]
 
 
-worker.run()
+if __name__ == "__main__":
+    app.run()

@@ -1,15 +1,16 @@
-"""The Python worker of test_outages.py. Its argument is the edition.
+"""The Python worker of test_outages.py.
 
 Its service fails while the file ``down`` exists, and appends each try and each effect to the file ``effects``.
 """
 
 import asyncio
-import sys
 from pathlib import Path
 
-from hive_orchestration import Context, Hive, current_context
+from unprefixed import new_app
 
-app = Hive("shop", edition=int(sys.argv[1]), slots=16)  # or the older runs could keep the others from trying
+from hive_orchestration import Context, current_context
+
+app = new_app("shop", slots=16)  # or the older runs could keep the others from trying
 FAST = {"backoff": 0.05, "backoff_max": 0.05}
 
 
@@ -44,7 +45,6 @@ async def order(ctx: Context, form: str):
         "slow": lambda: ctx.step("mail", slow, step_timeout=0.02),
         "child": lambda: ctx.call(mail),
         "ask": lambda: ctx.ask(wallet.keyed("ada"), "balance"),
-        "wait": lambda: ctx.signal("go"),
     }[form]
     async with ctx.undo("refund", note, f"refund {form}"):
         await ctx.step("charge", note, f"charge {form}")

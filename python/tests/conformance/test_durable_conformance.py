@@ -1,4 +1,4 @@
-"""What every worker with durable functions must do, also when it or a node crashes.
+"""What every worker with workflows must do, also when it or a node crashes.
 
 By default a few crash points run. HIVE_CRASH_POINTS=all runs every point of every function.
 """
@@ -24,6 +24,11 @@ from hive_orchestration.testing import Server
 KINDS = ("cpp", "cpp-replaying", "plain", "async-replaying", "async-processes", "typescript", "typescript-replaying")
 SHORT_KINDS = ("cpp", "cpp-replaying", "plain", "typescript")
 JOURNALED = [1, 2, "now", 1, True, True, "decline", True]
+STEPS = {
+    "journaled": ["reserve", "charge", "ship"],
+    "chain": ["reserve", "charge", "ship"],
+    "undoing": ["reserve", "hang", "release"],
+}
 ENTRIES = {
     "step": ["reserve", "charge", "decline", "v2", "ship"],
     "sleep": ["cool", "race"],
@@ -79,7 +84,7 @@ class Play:
             self._has_acted = bool(self.client.approve_task(self.task_id, data={"tag": [1]}, message="fine"))
         return self.client.get_task(self.task_id).is_final
 
-    def check(self):
+    def check(self, *, has_crashed=False):
         eventually(self.has_ended, f"{self.function} has ended", START_SECONDS)
         task = self.client.get_task(self.task_id)
         assert (task.state, task.result) == {
@@ -87,32 +92,27 @@ class Play:
             "undoing": ("canceled", None),
             "restarting": ("completed", [2, 3, {"tag": [1]}, "fine", True]),
             "unhandled": ("failed", None),
-            "held.chain": ("completed", "shipped"),
+            "chain": ("completed", "shipped"),
         }[self.function], task.message
-        if self.function == "held.chain":
-            self._check_held_ends()
-            return task
-        returned = {}
-        for what, _, _, step, value in self.lines():
-            assert not (what == "ran" and step in returned), f"{step} ran again after it had returned"
-            assert what != "got" or returned.setdefault(step, value) == value, f"{step} returned two values"
-        steps = {"journaled": ["reserve", "charge", "ship"], "undoing": ["reserve", "release"]}
-        assert list(returned) == steps.get(self.function, [])
+        self._check_steps(has_crashed)
         return task
 
-    def _check_held_ends(self):
+    def _check_steps(self, has_crashed):
         """A crash can lose a held end, but not once the next step has run. That step has seen the stored values."""
-        steps = ["reserve", "charge", "ship"]
-        stored = {entry.name: str(entry.value) for entry in self.client.get_journal(self.task_id)}
+        steps = STEPS.get(self.function, [])
+        journal = self.client.get_journal(self.task_id)
+        stored = {one.name: str(one.value) for one in journal if one.name in steps and one.outcome == "completed"}
         ran, got = [], {}
         for what, _, _, step, value in self.lines():
             if what == "got":
+                assert has_crashed or value == stored[step], f"{step} returned two values"
                 got[step] = value
-                continue
-            ran.append(step)
-            assert all(got[earlier] == stored[earlier] for earlier in steps[: steps.index(step)])
+            elif what == "ran":
+                ran.append(step)
+                assert all(got.get(earlier) == stored.get(earlier) for earlier in steps[: steps.index(step)])
         assert ran == sorted(ran, key=steps.index)
-        assert got == {step: stored[step] for step in steps}
+        assert (list(dict.fromkeys(ran)) if has_crashed else ran) == steps
+        assert got == stored
 
 
 @pytest.mark.parametrize("kind", [kind if kind in SHORT_KINDS else long_case(kind) for kind in KINDS])
@@ -165,7 +165,7 @@ def test_another_language_continues_the_journal(first, second, tmp_path):
             worker.terminate()
             worker.wait(SECONDS)
         node.client.signal_task(task_id, "go", "now")
-        with running(second, [node]):
+        with running(second, [node], ACCEPT_CHANGES="1"):  # digests differ between languages
             assert node.client.get_task(task_id, wait=START_SECONDS).result == JOURNALED
     ran = [line.split()[3] for line in (tmp_path / "record").read_text().splitlines() if line.startswith("ran")]
     assert ran == ["reserve", "charge", "ship"]
@@ -201,7 +201,7 @@ def crash_at(point, function, victim, kind, folder):
             stack.enter_context(running(kind, nodes))
         else:
             worker.send_signal(signal.SIGCONT)
-        play.check()
+        play.check(has_crashed="worker" in victim)
         return True
 
 
@@ -213,18 +213,18 @@ SOME_POINTS = [
     long_case("journaled", "leader", "async", 2),
     long_case("journaled", "node", "typescript", 1),
     long_case("undoing", "worker", "typescript", 4),
-    ("held.chain", "worker", "typescript-2028", 4),
-    long_case("held.chain", "node and worker", "typescript-2028", 6),
-    long_case("held.chain", "leader", "typescript-2028", 2),
+    ("chain", "worker", "typescript", 4),
+    long_case("chain", "node and worker", "typescript", 6),
+    long_case("chain", "leader", "typescript", 2),
 ]
 ALL_POINTS = list(
     itertools.product(("journaled", "undoing", "restarting"), VICTIMS, ("plain", "async", "typescript"), ["all"])
-) + [("held.chain", victim, "typescript-2028", "all") for victim in VICTIMS]
+) + [("chain", victim, "typescript", "all") for victim in VICTIMS]
 
 
 @pytest.mark.parametrize(
     ("function", "victim", "kind", "point"), ALL_POINTS if os.environ.get("HIVE_CRASH_POINTS") == "all" else SOME_POINTS
 )
-def test_no_step_runs_again_after_it_has_returned(function, victim, kind, point, tmp_path):
+def test_no_step_runs_again_once_the_next_has_begun(function, victim, kind, point, tmp_path):
     points = itertools.count(1) if point == "all" else [point]
     assert list(itertools.takewhile(lambda one: crash_at(one, function, victim, kind, tmp_path), points))

@@ -7,9 +7,10 @@ from contextlib import ExitStack, contextmanager
 import pytest
 from cluster import Cluster
 from subjects import addresses_of, typescript_program
+from unprefixed import new_app, task, workflow
 from waiting_for import SECONDS, START_SECONDS, eventually
 
-from hive_orchestration import Client, Context, PlanBuilder, Worker, task
+from hive_orchestration import Client, Context, Worker
 
 VALUE = {"id": 2**63 + 1, "less": -(2**63), "half": 0.5, "text": "naïve 🐝\u2028", "__proto__": {"a": None}}
 
@@ -19,7 +20,7 @@ def python_echo(payload):
     return payload
 
 
-@task
+@workflow
 def python_flow(ctx: Context, payload):
     first = ctx.call("typescript_echo", payload)
     ctx.signal("go")
@@ -41,7 +42,7 @@ def both_workers(nodes):
         yield client
 
 
-def test_durable_functions_call_the_other_language_before_and_after_the_leader_is_killed():
+def test_workflows_call_the_other_language_before_and_after_the_leader_is_killed():
     with Cluster() as cluster, both_workers(cluster.nodes) as client:
         flows = [client.create_task(name, VALUE) for name in ("python_flow", "typescript_flow")]
         for flow in flows:
@@ -66,7 +67,7 @@ def test_a_typescript_step_reads_the_references_of_a_python_plan(hive_server, va
     @task("typescript_echo")
     def typescript_echo(payload): ...
 
-    plan = PlanBuilder("mixed")
+    plan = new_app().plan("mixed")
     first = plan.call(python_echo, {"list": [0, value]})
     each = plan.call(typescript_echo.with_options(items=first["list"]))
     plan.call(typescript_echo, {"last": each[-1], "whole": first})

@@ -1,4 +1,4 @@
-"""Open runs come through a change of the edition and a leader's failover, with workers in their own processes."""
+"""Parked runs come through a change of the worker and a leader's failover, with workers in their own processes."""
 
 import os
 import subprocess
@@ -30,11 +30,11 @@ class Shop:
         self.client.close()
 
     @contextmanager
-    def worker(self, edition):
+    def worker(self):
         is_python = self._language == "python"
         program = [sys.executable, Path(__file__).with_name("outage_subject.py")] if is_python else None
         others = {name: value for name, value in os.environ.items() if not name.startswith("HIVE_")}
-        command = [*(program or typescript_program("outage")), str(edition)]
+        command = program or typescript_program("outage")
         paths = os.pathsep.join(map(os.path.abspath, sys.path))
         variables = {**others, **addresses_of(self._nodes), "PYTHONPATH": paths}
         with subprocess.Popen(command, env=variables, cwd=self._effects.parent) as process, ExitStack() as stack:
@@ -63,14 +63,12 @@ class Shop:
         goals = {f"try {name}": len(self.effects(f"try {name}")) + more for name in names}
         eventually(lambda: all(len(self.effects(one)) >= goals[one] for one in goals), "they go on", START_SECONDS)
 
-    def wait_for(self, runs, what):
-        """Waits until each run is ``parked`` or ``suspended``."""
-
-        def is_there(task):
+    def wait_until_parked(self, runs):
+        def is_parked(task):
             assert not task.is_final, task.message
-            return task.parking if what == "parked" else task.reason == what
+            return task.parking
 
-        eventually(lambda: all(is_there(self.client.get_task(run)) for run in runs), f"all are {what}", START_SECONDS)
+        eventually(lambda: all(is_parked(self.client.get_task(run)) for run in runs), "all are parked", START_SECONDS)
 
     def try_again(self, run):
         """Ends the pause of the run's open entry, and waits for that try."""
@@ -90,10 +88,10 @@ class Shop:
 
 
 @pytest.mark.sampled
-def test_parked_work_goes_on_after_a_rollback_to_edition_2027(hive_server, tmp_path, language):
+def test_parked_work_goes_on_with_another_worker(hive_server, tmp_path, language):
     with ThreadPoolExecutor() as threads, closing(Shop([hive_server], language, tmp_path)) as shop:
         client = shop.client
-        with shop.worker(2028):
+        with shop.worker():
             assert shop.ends_of([shop.order("ask")]) == ["completed"]
             [interrupted] = [task.id for task in client.list_tasks(task_type="shop.wallet")]
             signaled, asked = shop.wallet(), shop.wallet()
@@ -104,8 +102,8 @@ def test_parked_work_goes_on_after_a_rollback_to_edition_2027(hive_server, tmp_p
             orders = [shop.order(form) for form in ("step", "child", "slow", "ask")]
             client.signal_task(signaled, "deposit", "signal")
             reply = threads.submit(shop.ask, asked, "deposit", "request")
-            shop.wait_for([*orders, signaled, asked], "parked")
-        with shop.worker(2027):
+            shop.wait_until_parked([*orders, signaled, asked])
+        with shop.worker():
             shop.wait_for_tries(["step", "child", "signal", "request"], 3)
             for run in orders[2:]:
                 shop.try_again(run)
@@ -121,39 +119,17 @@ def test_parked_work_goes_on_after_a_rollback_to_edition_2027(hive_server, tmp_p
     assert shop.effects("refund") == []
 
 
-@pytest.mark.sampled
-def test_open_runs_go_on_after_a_move_to_edition_2028(hive_server, tmp_path, language):
-    with closing(Shop([hive_server], language, tmp_path)) as shop:
-        client = shop.client
-        with shop.worker(2027):
-            finished, canceled, wallet = shop.order("wait"), shop.order("wait"), shop.wallet()
-            assert shop.ask(wallet, "deposit", "first") == 1
-            shop.down.touch()
-            client.signal_task(wallet, "deposit", "second")
-            shop.wait_for([wallet], "parked")
-            shop.wait_for([finished, canceled], "suspended")
-        with shop.worker(2028):
-            shop.wait_for_tries(["second"], 11)
-            shop.down.unlink()
-            client.signal_task(finished, "go", 1)
-            client.cancel_task(canceled)
-            assert shop.ends_of([finished, canceled]) == ["completed", "canceled"]
-            assert shop.ask(wallet, "deposit", "third") == 3
-    assert shop.effects("done") == ["done first", "done second", "done third"]
-    assert (shop.effects("charge"), shop.effects("refund")) == (["charge wait"] * 2, ["refund wait"])
-
-
 @pytest.mark.long
 def test_parked_steps_and_children_come_through_a_failover(tmp_path, language):
-    with Cluster() as cluster, closing(Shop(cluster.nodes, language, tmp_path)) as shop, shop.worker(2028):
+    with Cluster() as cluster, closing(Shop(cluster.nodes, language, tmp_path)) as shop, shop.worker():
         wallet = shop.wallet()
         shop.down.touch()
         orders = [shop.order(form) for form in ("step", "child", "slow")]
         shop.client.signal_task(wallet, "deposit", "signal")
-        shop.wait_for([*orders, wallet], "parked")
+        shop.wait_until_parked([*orders, wallet])
         cluster.kill_leader()
         shop.wait_for_tries(["step", "child", "signal"], 3)
-        shop.wait_for([*orders, wallet], "parked")
+        shop.wait_until_parked([*orders, wallet])
         assert len(shop.effects("try slow")) == 10
         shop.down.unlink()
         shop.try_again(orders[2])

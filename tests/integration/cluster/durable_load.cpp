@@ -33,8 +33,14 @@ bool durable_load::send_signal(std::size_t place) {
   return sent || sent.failure().code == errc::failed_precondition;
 }
 
+void durable_load::start_an_app() {
+  // The next call makes up for one that fails.
+  static_cast<void>(connection_->create_task(task_of("serve_workflows", function_attempts)));
+}
+
 void durable_load::run() {
   while (!is_over_) {
+    start_an_app();
     auto spec = task_of("journaled");
     spec.set_payload("\"" + folder_.file("record") + "\"");
     spec.set_idempotency_key("journaled-" + std::to_string(started_.size()));
@@ -49,6 +55,7 @@ void durable_load::run() {
 std::vector<std::string> durable_load::finish() {
   is_over_ = true;
   thread_.join();
+  start_an_app();
   const auto deadline = std::chrono::steady_clock::now() + function_patience;
   while (signaled_ < started_.size() && std::chrono::steady_clock::now() < deadline) {
     if (send_signal(signaled_)) ++signaled_;

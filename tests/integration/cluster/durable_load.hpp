@@ -27,6 +27,8 @@ class durable_load {
 
  private:
   void run();
+  /// Makes one of the test workers serve the workflows too. A worker that has been killed needs that again.
+  void start_an_app();
   /// Returns false unless the signal is acknowledged. Sending it again does no harm.
   bool send_signal(std::size_t place);
 

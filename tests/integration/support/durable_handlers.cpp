@@ -2,95 +2,124 @@
 
 #include <chrono>
 #include <condition_variable>
+#include <cstdlib>
 #include <fstream>
+#include <memory>
 #include <mutex>
-#include <string>
+#include <vector>
+
+#include "client/hive.hpp"
+#include "client/session/app_attempt.hpp"
 
 namespace hive::test {
 namespace {
 
 using namespace std::chrono_literals;
+using json_values = std::vector<raw_json>;
 
-void note(const task_context& task, const std::string& what, const std::string& step, const std::string& value) {
-  const std::string file = task.payload().substr(1, task.payload().size() - 2);
-  std::ofstream{file, std::ios::app} << what + " " + to_string(task.id()) + " " + std::to_string(task.attempt().value) +
-                                            " " + step + " " + value + "\n";
-}
+constexpr hive::task<int(int)> noop{"noop"};
+constexpr workflow<json_values(std::string)> journaled{"journaled"};
+constexpr workflow<void(std::string)> undoing{"undoing"};
+constexpr workflow<void(std::string)> unhandled{"unhandled"};
+constexpr workflow<json_values(std::string)> restarting{"restarting"};
 
-/// Each run of the step has another value, so the record shows which run the function got.
-void recorded_step(task_context& task, const std::string& name) {
-  const std::string value = task.step(name, [&] {
-    std::string made = std::to_string(std::chrono::steady_clock::now().time_since_epoch() / 1us);
-    note(task, "ran", name, made);
-    return made;
-  });
-  note(task, "got", name, value);
-}
-
-void decline(task_context& task) {
-  v1::RetryPolicy twice;
-  twice.set_max_attempts(2);
-  twice.set_backoff_initial_ms(5);
-  task.step(
-      "decline", []() -> std::string { throw task_error("no funds"); }, twice);
-}
-
-task_outcome journaled(task_context& task) {
-  recorded_step(task, "reserve");
-  task.sleep("cool", 10ms);
-  const auto children = task.all({task.start("noop", "1"), task.start("noop", "2")});
-  recorded_step(task, "charge");
-  const std::string go = task.signal("go").value_or("");
-  const std::size_t winner = task.first({task.start_signal("never"), task.start_sleep("race", 10ms)});
-  const bool is_late = !task.signal("late", 10ms);
-  const bool is_timed_out = task.approval("release", {"Release?", {}, 10ms}).is_timed_out;
-  std::string declined = "null";
-  try {
-    decline(task);
-  } catch (const durable::step_failed& failure) {
-    declined = "\"" + failure.entry() + "\"";
+/// Steps get this as a service. They then have no arguments, as in the other languages and in the recorded releases.
+struct step_record {
+  void note(const std::string& what, const std::string& step, std::int64_t value) const {
+    const auto [task, attempt] = running_attempt::here();
+    std::ofstream{file, std::ios::app} << what + " " + task + " " + std::to_string(attempt) + " " + step + " " +
+                                              std::to_string(value) + "\n";
   }
-  const bool is_new = task.changed("v2");
-  recorded_step(task, "ship");
-  const auto text = [](bool value) { return std::string{value ? "true" : "false"}; };
-  return "[" + children[0] + "," + children[1] + "," + go + "," + std::to_string(winner) + "," + text(is_late) + "," +
-         text(is_timed_out) + "," + declined + "," + text(is_new) + "]";
+
+  std::string file;
+};
+
+template <class... Value>
+json_values list_of(const Value&... values) {
+  return {raw_json{encode(values)}...};
 }
 
-task_outcome undoing(task_context& task) {
-  recorded_step(task, "reserve");
+/// Each run of the step has another value, so the record shows which run the workflow got.
+void recorded_step(context& ctx, const step_record& record, const std::string& name) {
+  const auto body = [](const step_record& to, const std::string& step) {
+    const std::int64_t made = std::chrono::steady_clock::now().time_since_epoch() / 1us;
+    to.note("ran", step, made);
+    return made;
+  };
+  record.note("got", name, ctx.step(name, body, std::ref(record), std::ref(name)));
+}
+
+void decline(context& ctx) {
+  ctx.step("decline", {.max_attempts = 2, .backoff = 5ms}, [] { throw retry_later{"no funds", {}}; });
+}
+
+json_values run_journaled(context& ctx, const std::string& file) {
+  if (std::getenv("ACCEPT_CHANGES") != nullptr) ctx.accept_changed_arguments();  // to continue another language's run
+  const step_record record{file};
+  recorded_step(ctx, record, "reserve");
+  ctx.sleep("cool", 10ms);
+  const std::vector<int> children = ctx.all(std::vector{ctx.start(noop, 1), ctx.start(noop, 2)});
+  recorded_step(ctx, record, "charge");
+  const auto go = ctx.signal<raw_json>("go");
+  const std::size_t winner = ctx.first(std::vector{ctx.start_signal("never"), ctx.start_sleep("race", 10ms)});
+  bool is_late = false;
   try {
-    task.step("hang", [&] {
-      note(task, "ran", "hang", "0");
-      std::mutex mutex;
-      std::unique_lock lock{mutex};
-      std::condition_variable_any{}.wait(lock, task.cancel_token(), [] { return false; });
+    ctx.signal("late", 10ms);
+  } catch (const signal_timeout&) {
+    is_late = true;
+  }
+  const bool is_timed_out = ctx.approval("release", {.prompt = "Release?", .timeout = 10ms}).is_timed_out;
+  std::string declined;
+  try {
+    decline(ctx);
+  } catch (const step_failed& failed) {
+    declined = failed.entry();
+  }
+  const bool is_new = ctx.changed("v2");
+  recorded_step(ctx, record, "ship");
+  return list_of(children[0], children[1], go, winner, is_late, is_timed_out, declined, is_new);
+}
+
+void run_undoing(context& ctx, const std::string& file) {
+  const step_record record{file};
+  const auto hang = [](const step_record& to) {
+    to.note("ran", "hang", 0);
+    std::mutex mutex;
+    std::unique_lock lock{mutex};
+    std::condition_variable_any{}.wait(lock, step_stop_token(), [] { return false; });
+  };
+  recorded_step(ctx, record, "reserve");
+  try {
+    ctx.step("hang", hang, std::ref(record));
+  } catch (const run_canceled&) {
+    ctx.shield([&] {
+      ctx.sleep("settle", 10ms);
+      recorded_step(ctx, record, "release");
     });
-  } catch (const durable::canceled&) {
-    task.sleep("settle", 10ms);
-    recorded_step(task, "release");
     throw;
   }
-  return "null";
 }
 
-task_outcome restarting(task_context& task) {
-  const std::string first = task.signal("n").value_or("");
-  if (first == "1") task.restart(task.payload());
-  const auto answer = task.approval("release");
-  return "[" + first + "," + task.signal("n").value_or("") + "," + answer.data + ",\"" + answer.message + "\"," +
-         (answer.is_approved ? "true" : "false") + "]";
+json_values run_restarting(context& ctx, const std::string& file) {
+  const int first = ctx.signal<int>("n");
+  if (first == 1) ctx.restart(restarting, file);
+  const approval_answer answer = ctx.approval("release");
+  return list_of(first, ctx.signal<int>("n"), raw_json{answer.data}, answer.message, answer.is_approved);
 }
 
 }  // namespace
 
-void add_durable_handlers(worker& to) {
+running_attempt running_attempt::here() {
+  const job running{std::make_shared<const app_attempt>(handler_scope::current_attempt())};
+  return {running.id(), running.attempt()};
+}
+
+void add_durable_handlers(app& to) {
   add_durable_api_handlers(to);
-  to.on("journaled", journaled).on("undoing", undoing).on("restarting", restarting);
-  to.on("unhandled", [](task_context& task) {
-    decline(task);
-    return "null";
-  });
+  to.on(journaled, run_journaled);
+  to.on(undoing, run_undoing);
+  to.on(restarting, run_restarting);
+  to.on(unhandled, [](context& ctx, const std::string& /*file*/) { decline(ctx); });
 }
 
 }  // namespace hive::test

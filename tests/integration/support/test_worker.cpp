@@ -15,7 +15,8 @@
 //   fail_large  fails for good, with a result of so many bytes
 //   sum    answers how many inputs it has and how many bytes of results
 //   entity see entity_handler.hpp
-// and those of durable_handlers.hpp. A worker named cpp-replaying suspends them after every entry.
+//   serve_workflows  starts a second worker, NAME-app, in this process: an app with the types of durable_handlers.hpp
+// A NAME that begins with cpp gives only that app, with the type noop. cpp-replaying suspends after every entry.
 // Usage: hive_test_worker NAME SLOTS [CAPABILITY | POOL=SIZE]...
 #include <unistd.h>
 
@@ -25,11 +26,13 @@
 #include <fstream>
 #include <iostream>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <sstream>
 #include <string>
 #include <thread>
 
+#include "client/hive.hpp"
 #include "client/worker.hpp"
 #include "tests/integration/support/durable_handlers.hpp"
 #include "tests/integration/support/entity_handler.hpp"
@@ -72,6 +75,14 @@ hive::task_outcome run_recorded(hive::task_context& task) {
   return "null";
 }
 
+int run_app(const hive::worker_options& given) {
+  hive::app app{
+      "test", 2028, {.worker_name = given.name, .slots = given.slots, .replay_always = given.name == "cpp-replaying"}};
+  hive::test::add_durable_handlers(app);
+  app.on(hive::task<hive::raw_json(hive::raw_json)>{"noop"}, [](hive::raw_json payload) { return payload; });
+  return app.work();
+}
+
 }  // namespace
 
 int main(int argument_count, char** arguments) {
@@ -96,10 +107,19 @@ int main(int argument_count, char** arguments) {
     }
   }
   options.connection = *settings;
-  options.replay_always = options.name == "cpp-replaying";
+  if (options.name.starts_with("cpp")) return run_app(options);
 
+  std::optional<hive::app> app;
+  std::once_flag app_start;
   hive::worker worker{options};
-  hive::test::add_durable_handlers(worker);
+  worker.on("serve_workflows", [&](hive::task_context&) {
+    std::call_once(app_start, [&] {
+      app.emplace("test", 2028, hive::app_options{.worker_name = options.name + "-app", .slots = options.slots});
+      hive::test::add_durable_handlers(*app);
+      app->start();
+    });
+    return "null";
+  });
   hive::test::add_entity_handler(worker, *settings);
   worker.on("noop", [](hive::task_context& task) { return hive::task_output{task.payload()}; });
   worker.on("nap", [](hive::task_context& task) -> hive::task_outcome {

@@ -1,12 +1,16 @@
-// The functions of python/tests/conformance/durable_subject.py. With CRASH_AT=N, the worker stops itself at the N-th
-// line of its record.
+// The workflows of python/tests/conformance/durable_subject.py. With CRASH_AT=N, the worker stops itself at the N-th
+// line of its record. With ACCEPT_CHANGES, they accept changed arguments.
 import { once } from "node:events";
 import { appendFileSync, readFileSync } from "node:fs";
-import { Hive, StepFailed, TaskError, TaskStoppedError, task, Worker } from "hive-orchestration";
+import { Hive, StepFailed, TaskError, TaskStoppedError } from "hive-orchestration";
 
-/** Defines a function whose payload is the path of its record. */
-function recording(type, run, define = task) {
-  return define(type, (record, ctx) => {
+const workerName = process.argv[2];
+const replayAlways = workerName.includes("replaying");
+const app = new Hive("subject", { edition: 2028, workerName, slots: 1, replayAlways });
+
+/** Declares a workflow whose payload is the path of its record. */
+function recording(type, run) {
+  app.workflow(type, { prefix: false, onChange: process.env.ACCEPT_CHANGES ? "fail" : "strict" }, (record, ctx) => {
     const note = (what, step, value = 0) => {
       appendFileSync(record, `${what} ${ctx.taskId} ${ctx.attempt} ${step} ${value}\n`);
       const count = readFileSync(record, "utf8").split("\n").length - 1;
@@ -19,23 +23,24 @@ function recording(type, run, define = task) {
       note("at", "decline");
       throw new TaskError("no funds");
     };
-    return run(ctx, { record, note, step, decline: () => ctx.step("decline", fail, { maxAttempts: 2, backoff: 5 }) });
+    const decline = () => ctx.step("decline", fail, { maxAttempts: 2, backoff: "5ms" });
+    return run(ctx, { record, note, step, decline });
   });
 }
 
-const noop = task("noop", (payload) => payload);
+const noop = app.task("noop", { prefix: false }, (payload) => payload);
 
-const journaled = recording("journaled", async (ctx, { note, step, decline }) => {
+recording("journaled", async (ctx, { note, step, decline }) => {
   await step("reserve");
-  await ctx.sleep("cool", 10);
+  await ctx.sleep("cool", "10ms");
   note("at", "cool");
   const children = await ctx.all([ctx.call(noop, 1), ctx.call(noop, 2)]);
   await step("charge");
   const go = await ctx.signal("go");
   note("at", "go");
-  const winner = await ctx.first([ctx.signal("never"), ctx.sleep("race", 10)]);
-  const isLate = (await ctx.signal("late", { timeout: 10 })) === undefined;
-  const answer = await ctx.approval("release", { prompt: "Release?", timeout: 10 });
+  const winner = await ctx.first([ctx.signal("never"), ctx.sleep("race", "10ms")]);
+  const isLate = await ctx.signal("late", { timeout: "10ms", default: true });
+  const answer = await ctx.approval("release", { prompt: "Release?", timeout: "10ms", allowRejection: true });
   note("at", "release");
   const declined = await decline().catch((error) => error instanceof StepFailed && error.step);
   const isNew = await ctx.changed("v2");
@@ -43,7 +48,7 @@ const journaled = recording("journaled", async (ctx, { note, step, decline }) =>
   return [...children, go, winner.index, isLate, answer.timedOut, declined, isNew];
 });
 
-const undoing = recording("undoing", async (ctx, { note, step }) => {
+recording("undoing", async (ctx, { note, step }) => {
   await step("reserve");
   try {
     await ctx.step("hang", async () => {
@@ -53,15 +58,17 @@ const undoing = recording("undoing", async (ctx, { note, step }) => {
   } catch (error) {
     if (!(error instanceof TaskStoppedError)) throw error;
     note("at", "canceled");
-    await ctx.sleep("settle", 10);
-    await step("release");
+    await ctx.shield(async () => {
+      await ctx.sleep("settle", "10ms");
+      await step("release");
+    });
     throw error;
   }
 });
 
-const unhandled = recording("unhandled", (_, { decline }) => decline());
+recording("unhandled", (_, { decline }) => decline());
 
-const restarting = recording("restarting", async (ctx, { record, note }) => {
+recording("restarting", async (ctx, { record, note }) => {
   const first = await ctx.signal("n");
   note("at", "n");
   if (first === 1) return ctx.restart(record);
@@ -70,19 +77,13 @@ const restarting = recording("restarting", async (ctx, { record, note }) => {
   return [first, await ctx.signal("n"), answer.data, answer.message, answer.approved];
 });
 
-const name = process.argv[2];
-const tasks = [noop, journaled, undoing, unhandled, restarting];
-if (name.includes("2028")) {
-  // Each "got" line falls between a held end and the next report.
-  const app = new Hive("held", { edition: 2028, workerName: name, slots: 1 });
-  const chain = async (ctx, { note, step }) => {
-    await ctx.undo("release", () => note("ran", "release"), async () => {
-      for (const link of ["reserve", "charge", "ship"]) await step(link);
-    });
-    return "shipped";
+// Each "got" line falls between a held end and the next report.
+recording("chain", async (ctx, { note, step }) => {
+  const links = async () => {
+    for (const link of ["reserve", "charge", "ship"]) await step(link);
   };
-  recording("chain", chain, (type, handler) => app.workflow(type, handler));
-  await app.run();
-} else {
-  await new Worker({ name, tasks, replayAlways: name.includes("replaying") }).run();
-}
+  await ctx.undo("release", () => note("ran", "release"), links);
+  return "shipped";
+});
+
+await app.run();

@@ -3,7 +3,7 @@ import { appendFileSync, existsSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Hive } from "hive-orchestration";
 
-const app = new Hive("shop", { edition: Number(process.argv[2]), slots: 16, logger: { warn() {} } });
+const app = new Hive("shop", { edition: 2028, slots: 16, logger: { warn() {} } });
 const FAST = { backoff: "50ms", backoffMax: "50ms" };
 const note = (text) => appendFileSync("effects", `${text}\n`);
 
@@ -25,7 +25,6 @@ app.workflow("order", FAST, ({ form }, ctx) => {
     slow: () => ctx.step("mail", slow, { timeout: "20ms" }),
     child: () => ctx.call(mail),
     ask: () => ctx.ask(wallet.keyed("ada", {}), "balance"),
-    wait: () => ctx.signal("go"),
   }[form];
   const block = async () => {
     await ctx.step("charge", () => note(`charge ${form}`));
