@@ -51,7 +51,7 @@ class VersionedWorker {
       version,
       slots: 100,
       task_types: [...healthy, ...Object.values(broken)],
-      journal_level: 21,
+      journal_level: 23,
       grace_ms: 600_000,
     };
     const { session_id } = await node.api<{ session_id: string }>("POST", "/sessions", spec);

@@ -5,7 +5,7 @@ import { membersOf } from "../src/api/json";
 import type { Task, TaskList } from "../src/api/types";
 import { launch, open } from "./browser";
 import { checkLooks } from "./looks";
-import { System, until } from "./node";
+import { planFlags, System, thrown, until, workflowOffer } from "./node";
 import { isShort } from "./run_length";
 
 let system: System;
@@ -67,12 +67,14 @@ async function submitRepeatedly() {
   await closed();
 }
 
+const WORKFLOWS = ["refund", "checkout", "payout"];
+
 /** Plays the worker of one attempt. */
 async function runAttempt(type: string, reports: object[]) {
   const { session_id } = await post<{ session_id: string }>("/sessions", {
     name: "functions",
     slots: 1,
-    task_types: [type],
+    ...(WORKFLOWS.includes(type) ? workflowOffer(type) : { task_types: [type] }),
   });
   const [{ task_id, attempt }] = (
     await post<{ tasks: { task_id: string; attempt: number }[] }>(`/sessions/${session_id}/claim?wait=20s`, {
@@ -120,7 +122,7 @@ test("a failed item is named, and the overview lists each failure once", async (
     { suspended: { awaited: [key] } },
   ]);
   await runAttempt("charge", [{ failed: { message: "declined" } }]);
-  await runAttempt("checkout", [{ failed: { message: "charge failed: declined" } }]);
+  await runAttempt("checkout", [thrown("charge failed: declined")]);
   const { plan_id } = await post<{ plan_id: string }>("/plans", {
     document: { name: "digest", steps: [{ name: "send", task: { ...once, type: "mail" } }] },
   });
@@ -200,7 +202,7 @@ test("a schedule is created and backfilled once, and its times follow the switch
 test("a definition's runs show their id and parameters, and a skipped step is grey", async () => {
   const steps = `[{name: download-all-the-orders-1, run: "true"}, {name: load, needs: download-all-the-orders-1, run: "true"}, {name: notify, if: "false", run: "true"}]`;
   await post("/definitions", {
-    file: { name: "sync.yaml", text: `name: sync\nparams: {account: 1}\nsteps: ${steps}` },
+    file: { name: "sync.yaml", text: `edition: 2028\nname: sync\nparams: {account: 1}\nsteps: ${steps}` },
   });
   const { plan_id } = JSON.parse(await rawText("/definitions/sync/runs", '{"arguments":{"account":9007199254740993}}'));
   await ends(plan_id);
@@ -241,7 +243,7 @@ test.each(
     ["bytes", `"task":{"type":"a","content_type":"application/octet-stream","payload":{"base64":"/wA="}}`],
     [
       "plan",
-      `"plan":{"name":"p","steps":[{"name":"a","task":{"type":"a","payload":${exact}}},{"name":"b","needs":["a"],"wait":{"is_approval":true}}]}`,
+      `"plan":{${JSON.stringify(planFlags).slice(1, -1)},"name":"p","steps":[{"name":"a","task":{"type":"a","payload":${exact}}},{"name":"b","needs":["a"],"wait":{"is_approval":true}}]}`,
     ],
     ["definition", `"definition":{"name":"sync","version":1,"arguments":{"account":9007199254740993}}`],
   ].filter(([name]) => !isShort || name === "task" || name === "definition"),

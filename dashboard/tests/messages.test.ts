@@ -4,7 +4,7 @@ import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { costMax } from "../src/messages/transcript";
 import { launch, open } from "./browser";
 import { checkLooks } from "./looks";
-import { System, until } from "./node";
+import { System, until, workflowOffer } from "./node";
 
 let system: System;
 let browser: Browser;
@@ -44,8 +44,7 @@ async function startAttempt(type: string) {
   const { session_id } = await post<{ session_id: string }>("/sessions", {
     name: type,
     slots: 1,
-    task_types: [type],
-    journal_level: 21,
+    ...workflowOffer(type),
   });
   const [{ task_id, attempt }] = (
     await post<{ tasks: { task_id: string; attempt: number }[] }>(`/sessions/${session_id}/claim?wait=20s`, {

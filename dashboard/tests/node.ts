@@ -24,6 +24,28 @@ const freePort = async () => (await reservePort()).port;
 // The long timeouts keep a busy machine from losing a worker or changing the leader. Most workers that tests play send no heartbeats.
 const settings = ["webhooks.allow_private_addresses=true", "workers.grace_ms=600000", "cluster.election_ms=2000"];
 
+export const planFlags = {
+  is_strict: true,
+  has_guarded_steps: true,
+  has_hermetic_cache: true,
+  has_guarded_inputs: true,
+};
+
+/** Gives the plan in a request the flags that an app sends. */
+function withPlanFlags(key: string, value: unknown): unknown {
+  return key === "document" || key === "plan" ? { ...planFlags, ...(value as object) } : value;
+}
+
+/** The part of a session's request with which a worker offers these types as workflows, as an app does. */
+export const workflowOffer = (...types: string[]) => ({
+  task_types: types,
+  journal_level: 23,
+  workflows: types.map((type) => ({ type, is_structured: true, is_guarded: true, keeps_limits: true })),
+});
+
+/** The report of a workflow whose code has thrown an error for good. Without the error, the node would park the run. */
+export const thrown = (message: string) => ({ failed: { message, is_retryable: false, error: { type: "TaskError" } } });
+
 export class Node {
   process!: ChildProcess;
   http = "";
@@ -54,7 +76,7 @@ export class Node {
   }
 
   async api<T = Record<string, never>>(method: string, path: string, body?: unknown): Promise<T> {
-    const response = await fetch(`${this.http}/api/v1${path}`, { method, body: body === undefined ? undefined : JSON.stringify(body) });
+    const response = await fetch(`${this.http}/api/v1${path}`, { method, body: body === undefined ? undefined : JSON.stringify(body, withPlanFlags) });
     const text = await response.text();
     if (!response.ok) throw new Error(`${method} ${path}: ${response.status} ${text}`);
     return (text ? JSON.parse(text) : {}) as T;

@@ -8,7 +8,8 @@ import { launch, visit } from "./browser";
 import { checkLooks } from "./looks";
 import { programs, System, until } from "./node";
 
-const nightly = `name: nightly-sales
+const nightly = `edition: 2028
+name: nightly-sales
 params:
   currency: {default: EURO, description: The currency of the report}
   days: {type: integer, default: 7}

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import type { Task, TaskList } from "../src/api/types";
 import { launch, visit } from "./browser";
 import { checkLooks } from "./looks";
-import { System } from "./node";
+import { System, workflowOffer } from "./node";
 
 let system: System;
 let browser: Browser;
@@ -105,7 +105,7 @@ test("a run in the backoff of a step is retrying, and can be run now", async () 
   const { session_id } = await api<{ session_id: string }>("POST", "/sessions", {
     name: "order",
     slots: 1,
-    task_types: ["order"],
+    ...workflowOffer("order"),
   });
   await api("POST", `/sessions/${session_id}/claim?wait=20s`, {});
   const key = { kind: "step", name: "charge", count: 1 };

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import type { Task } from "../src/api/types";
 import { launch, open, visit } from "./browser";
 import { checkLooks } from "./looks";
-import { System, until } from "./node";
+import { System, thrown, until, workflowOffer } from "./node";
 
 let system: System;
 let browser: Browser;
@@ -35,14 +35,12 @@ const bug = "KeyError: '<img src=x onerror=alert(1)>'";
 const park = { parked: { message: bug } };
 
 /** Registers a worker. The returned function plays one attempt of the next task of that type. */
-async function register(type: string, version?: string, spec: object = {}) {
+async function register(type: string, version?: string) {
   const { session_id } = await api<{ session_id: string }>("POST", "/sessions", {
     name: `${type}-${version ?? "any"}`,
     slots: 1,
-    task_types: [type],
-    journal_level: 21,
+    ...workflowOffer(type),
     version,
-    ...spec,
   });
   return async (...reports: object[]) => {
     const [{ task_id, attempt }] = (
@@ -120,10 +118,7 @@ test("parked runs need attention, and are filtered and retried", async () => {
 });
 
 test("a dropped signal and a run without attempts need attention", async () => {
-  const attempt = await register("account", undefined, {
-    journal_level: 22,
-    workflows: [{ type: "account", is_structured: true, is_guarded: true }],
-  });
+  const attempt = await register("account");
   const id = await create("account", "account 7");
   const dropped = "signal deposit: no funds";
   await attempt(
@@ -144,7 +139,7 @@ test("a dropped signal and a run without attempts need attention", async () => {
 });
 
 test("runs whose step keeps timing out are one error, wait for an operator, and are retried together", async () => {
-  const attempt = await register("mailing", undefined, { journal_level: 23 });
+  const attempt = await register("mailing");
   const ids = [];
   for (const user of [1, 2]) {
     ids.push(await create("mailing", `mailing ${user}`));
@@ -225,7 +220,7 @@ test("a version is drained, and its runs are listed and moved", async () => {
   const attempt = await register("ship", old);
   const ids = [];
   for (const title of ["ship 1", "ship 2"]) ids.push(await create("ship", title).then(() => attempt(awaitGo)));
-  const failed = await create("ship", "failed").then(() => attempt(charge, { failed: { message: "no" } }));
+  const failed = await create("ship", "failed").then(() => attempt(charge, thrown("no")));
   await register("ship", "v2");
 
   const { page, faults } = await show("/workers");

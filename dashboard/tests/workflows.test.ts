@@ -4,7 +4,7 @@ import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { launch, visit } from "./browser";
 import { checkLooks } from "./looks";
-import { System, until } from "./node";
+import { System, thrown, until, workflowOffer } from "./node";
 
 let system: System;
 let browser: Browser;
@@ -42,7 +42,7 @@ async function runAttempt(reports: object[], type = "ship") {
   const { session_id } = await api<{ session_id: string }>("POST", "/sessions", {
     name: "shipper",
     slots: 1,
-    task_types: [type],
+    ...workflowOffer(type),
   });
   const [{ task_id, attempt }] = (
     await api<{ tasks: { task_id: string; attempt: number }[] }>("POST", `/sessions/${session_id}/claim?wait=20s`, {
@@ -144,7 +144,7 @@ test("a failed step is resolved from the journal, which then says who did it", a
 test("a retry warns that it repeats a step whose only try has failed", async () => {
   const { task_id: id } = await api<{ task_id: string }>("POST", "/tasks", { type: "wire" });
   const record = { key: { kind: "step", name: "wire", count: 1 }, step: { outcome: "failed" } };
-  await runAttempt([{ record }, { failed: { message: "no response" }, journal: { failed_number: 1 } }], "wire");
+  await runAttempt([{ record }, { ...thrown("no response"), journal: { failed_number: 1 } }], "wire");
   const { page, faults } = await show("/tasks?type=wire");
   await press(page, "Retry all…");
   await page.getByRole("dialog").getByText("the retry repeats step wire").waitFor();
@@ -171,7 +171,8 @@ test("a plan's failed step is resolved from its page", async () => {
   expect(faults).toEqual([]);
 });
 
-const pipeline = `name: pipeline
+const pipeline = `edition: 2028
+name: pipeline
 params:
   word: hello
 steps:
@@ -184,7 +185,7 @@ test("a plan file is checked and submitted, its files are downloaded, and it is 
   await page.getByRole("link", { name: "Submit a plan" }).click();
   await page.getByLabel("Content").fill(pipeline.replace("needs: make", "needs: bake"));
   await press(page, "Check");
-  expect(await page.getByRole("alert").textContent()).toMatch(/plan\.yaml:6.*bake/);
+  expect(await page.getByRole("alert").textContent()).toMatch(/plan\.yaml:7.*bake/);
   await page.getByLabel("Plan file").setInputFiles({
     name: "saved.yaml",
     mimeType: "text/yaml",
@@ -222,7 +223,8 @@ test("a plan file is checked and submitted, its files are downloaded, and it is 
 });
 
 test("a definition is started from a form, and its step leads to its sub-plan and back", async () => {
-  const text = `name: nightly & more
+  const text = `edition: 2028
+name: nightly & more
 params:
   account: {type: integer, required: true}
   region: {default: eu, enum: [eu, us]}
@@ -258,7 +260,7 @@ const submit = async (text: string) =>
 
 test("items have their names, and a rerun says what comes from the cache", async () => {
   const plan = (genome: string) =>
-    `{params: {genome: {default: ${genome}}}, steps: [{name: align, foreach: [{id: "S[1]"}, {id: S2}], name_by: id, run: "echo \${{ params.genome }}", cache: true}]}`;
+    `{edition: 2028, params: {genome: {default: ${genome}}}, steps: [{name: align, foreach: [{id: "S[1]"}, {id: S2}], name_by: id, run: "echo \${{ params.genome }}", cache: true}]}`;
   const [earlier, id] = [await submit(plan("old")), await submit(plan("new"))];
   for (const one of [earlier, id]) await reaches(one, "completed");
   const { page, faults } = await show(`/plans/${id}?step=align`);
@@ -285,7 +287,7 @@ test("a large parameter opens on a click, and another run keeps it", async () =>
   await api("POST", "/definitions", {
     file: {
       name: "sheet.yaml",
-      text: `{name: sheet, params: {samples: {type: list, default: []}}, steps: [{name: a, run: "true"}]}`,
+      text: `{edition: 2028, name: sheet, params: {samples: {type: list, default: []}}, steps: [{name: a, run: "true"}]}`,
     },
   });
   const samples = Array.from({ length: 100 }, (_, at) => `sample-${at}-`.padEnd(700, "x"));
@@ -303,7 +305,7 @@ test("a large parameter opens on a click, and another run keeps it", async () =>
 
 test("a large folder is listed one part at a time", async () => {
   const id = await submit(
-    `steps: [{name: make, foreach: [a, b], run: "mkdir o; cd o; seq 5001 | xargs touch", outputs: {o: o}}]`,
+    `edition: 2028\nsteps: [{name: make, foreach: [a, b], run: "mkdir o; cd o; seq 5001 | xargs touch", outputs: {o: o}}]`,
   );
   await reaches(id, "completed");
   const { page, faults } = await show(`/plans/${id}?step=make`);
