@@ -70,7 +70,8 @@ def test_a_retry_of_a_failed_cleanup_stays_canceled_when_the_leader_is_killed(tm
             rig.ctl("task", "cancel", run)
             old.record(entry_key("step", "pack"), open={}, seen_number=1)
             old.record(refund, step={"outcome": "failed"}, seen_number=2, is_shielded=True)
-            old.report(failed={"message": "the bank is down"}, journal={"failed_number": 3})
+            failure = {"message": "the bank is down", "error": {"type": "StepFailed"}}  # a crash has no error
+            old.report(failed=failure, journal={"failed_number": 3})
             api.ask("CloseSession", session_id=old.id)
         rig.ctl("task", "retry", run)
 
