@@ -105,9 +105,11 @@ class Stage:
     def _play(self, scenario: Scenario, subjects: list[Subject], verdicts: dict[str, Verdict]) -> None:
         for subject in subjects:
             subject.begin()
-        playing = list(subjects)
+        playing, seconds = list(subjects), scenario.timeout_s
         for number, (name, argument) in enumerate([("expect", {"workers": ["active"]}), *scenario.steps]):
-            deadline = time.monotonic() + (scenario.timeout_s if number else _START_SECONDS)
+            if name == "worker" and "start" in argument:  # any later step may have to wait for that process
+                seconds = max(seconds, _START_SECONDS)
+            deadline = time.monotonic() + (seconds if number else _START_SECONDS)
             if name in steps.FOR_ALL:
                 steps.FOR_ALL[name](self._nodes, argument, deadline)
                 continue

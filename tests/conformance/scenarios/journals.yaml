@@ -47,10 +47,10 @@ scenarios:
       - *wake
       - expect: {state: completed, failures: 0, result: [[{file: "${id}"}], woken], notes: [ran]}
 
-  - name: a finished step does not run again after a crash
+  - name: a recorded step does not run again after a crash
     steps:
       - submit: {actions: [{step: {name: one, actions: [{note: ran}, {value: 1}]}}, {note: between}, {block: go}]}
-      - expect: {notes: [ran, between]}
+      - expect: {notes: [ran, between], journal: [step one completed]}
       - worker: crash
       - worker: start
       - open: go
