@@ -1,20 +1,20 @@
 """A start hook proves what a worker begins with. The workflow runtime must not replace or bypass that later."""
 
 import pytest
-from hive_orchestration import Context, Worker
+from hive_orchestration import Context, Hive
 
 from python_runtime import RUNTIME, observed_runtime
 
 
 @pytest.mark.parametrize("processes", [0, 1])
 def test_a_workflow_and_its_steps_run_under_the_runtime(hive_server, processes):
-    worker = Worker(url=hive_server.url, token="", processes=processes)
+    app = Hive("runtimes", edition=2028, url=hive_server.url, token="", processes=processes)
 
-    @worker.workflow
+    @app.workflow
     async def observe(ctx: Context) -> list[str]:
         return [await ctx.step("observe", observed_runtime), await observed_runtime()]
 
-    with worker:
+    with app:
         in_step, in_function = observe.with_options(client=hive_server.client).submit().result(60)
     assert in_step.startswith(RUNTIME)
     assert in_function.startswith(RUNTIME)

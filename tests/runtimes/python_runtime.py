@@ -8,6 +8,7 @@ import functools
 import os
 import platform
 import runpy
+import warnings
 from pathlib import Path
 from typing import Any
 
@@ -50,13 +51,15 @@ def _record(runtime: str) -> None:
 
 def install() -> None:
     if RUNTIME == "uvloop":
-        asyncio.set_event_loop_policy(uvloop.EventLoopPolicy())
+        with warnings.catch_warnings(action="ignore", category=DeprecationWarning):  # pytest would make it an error
+            asyncio.set_event_loop_policy(uvloop.EventLoopPolicy())
     elif RUNTIME == "sentry":
         sentry_sdk.init(dsn="", spotlight=False, auto_enabling_integrations=False)  # it sends nothing
     create = Worker.__init__
 
     @functools.wraps(create)
     def create_with_hook(worker: Worker, *args: Any, **kwargs: Any) -> None:
+        kwargs["start_method"] = "fork"  # a spawned child would not inherit the runtime
         create(worker, *args, **kwargs)
         worker.on_start(_on_start)
 

@@ -10,6 +10,7 @@ import time
 import tomllib
 from contextlib import ExitStack, contextmanager, suppress
 from datetime import UTC, datetime, timedelta
+from pathlib import Path
 
 import celery
 import django
@@ -358,7 +359,8 @@ def test_default_workers(start):
     new.plain.with_options(queue="mail").submit("no slot")
     old_worker, new_worker = start(CELERY), start(HIVE)
     await_notes("celery")
-    assert await_notes("hive.pid") == [str(new_worker.pid)]
+    (pid,) = await_notes("hive.pid")  # the command runs its worker in one child process
+    assert f"\nPPid:\t{new_worker.pid}\n" in Path(f"/proc/{pid}/status").read_text()
     began = time.monotonic()
     old_worker.terminate()
     new_worker.terminate()
@@ -415,7 +417,7 @@ def test_children_are_replaced(start, old_settings, new_settings):
 def test_only_beat_lets_runs_overlap(start):
     start(f"{CELERY} --concurrency 2")
     start("celery -A on_celery beat", beat_schedule={"a": {"task": old.plain.name, "schedule": 1, "args": ["hold"]}})
-    app = Hive("periodic", edition=2027, slots=2)
+    app = Hive("periodic", edition=2028, slots=2)
     app.task(every=1, schedule={"arguments": {"action": "hold"}})(new.job)
     with app:
         await_notes("hive")
