@@ -12,8 +12,7 @@ namespace hive::core {
 
 /// A machine with the newest rules, and a worker with slots for all.
 struct limit_fixture : machine_fixture {
-  explicit limit_fixture(std::uint32_t level = rules_level_max) {
-    REQUIRE(is_ok(raise_rules(level).status()));
+  explicit limit_fixture(std::uint32_t level = rules_level_max) : machine_fixture(level) {
     auto spec = worker_spec("w");
     spec.set_slots(1000);
     worker = register_worker(spec).worker();

@@ -88,7 +88,7 @@ TEST_CASE("units count, and more than there are is refused") {
 }
 
 TEST_CASE("before the rules know limits whatever a task says of them changes nothing") {
-  machine_fixture hive;
+  machine_fixture hive{rules_level_min};
   auto wanted = limit_fixture::asking({"gpu", "gpu"});
   wanted.mutable_limits(0)->set_units(0);
   wanted.set_queue(std::string(1000, 'x'));

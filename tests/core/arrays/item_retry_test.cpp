@@ -33,7 +33,7 @@ struct item_retry_fixture : current_plan_fixture {
   }
   void run_lossy_plan() {
     v1::PlanDocument made = lossy_plan({{"sum", {"load"}}, {"clean"}});
-    made.mutable_steps(2)->set_is_finally(true);
+    test::make_finally(*made.mutable_steps(2));
     made.set_result("size(steps.load.failed_items)");
     create(made);
     run_items("load");

@@ -1,6 +1,5 @@
 // Steps with items, where they meet the end of their plan. Found by step_rules_random_test.
 #include "core/scope/array_rows.hpp"
-#include "core/state/rules_level.hpp"
 #include "tests/core/plans/plan_fixture.hpp"
 
 using namespace hive;
@@ -11,11 +10,7 @@ namespace {
 using names = std::vector<std::string>;
 
 struct array_fixture : plan_fixture {
-  explicit array_fixture(core_limits limits = {}) : plan_fixture(limits) {
-    v1::Command command;
-    command.mutable_raise_rules()->set_level(rules_level_max);
-    applied(std::move(command));
-  }
+  using plan_fixture::plan_fixture;
 
   void exit_with(const std::string& name, int code) {
     auto said = report(name);
@@ -31,13 +26,14 @@ struct array_fixture : plan_fixture {
 /// Steps that need nothing, each with so many items (0: it is none).
 v1::PlanDocument document_of(const std::vector<std::pair<std::string, int>>& steps,
                              v1::FailurePolicy policy = v1::FAILURE_POLICY_FAIL_FAST) {
-  v1::PlanDocument made;
+  v1::PlanDocument made = test::new_plan();
   made.set_name("p");
   made.set_failure_policy(policy);
   for (const auto& [name, items] : steps) {
     v1::PlanStepSpec& step = *made.add_steps();
     step.set_name(name);
     step.mutable_task()->set_type("process");
+    step.mutable_task()->set_payload(R"({"argv": ["true"]})");
     step.mutable_task()->mutable_retry()->set_max_attempts(1);
     if (items == 0) continue;
     step.mutable_task()->mutable_fan_out()->set_range_first(1);
@@ -125,7 +121,7 @@ TEST_CASE("when an item ends the plan nothing else starts, although other items 
 TEST_CASE("an exit rule of a `finally` array stops no other items after another `finally` step has failed the plan") {
   array_fixture on;
   auto document = document_of({{"work", 0}, {"check", 0}, {"array", 2}});
-  for (const int last : {1, 2}) document.mutable_steps(last)->set_is_finally(true);
+  for (const int last : {1, 2}) test::make_finally(*document.mutable_steps(last));
   document.mutable_steps(1)->set_fails_plan(true);
   add_exit_rule(*document.mutable_steps(2), 5, v1::ExitRule::ACTION_COMPLETE);
   on.create(document);
@@ -144,7 +140,7 @@ TEST_CASE("an exit rule of a `finally` array stops no other items after another 
 TEST_CASE("a retry runs all items of a `finally` array again, and of others those that did not end well") {
   array_fixture on;
   auto document = document_of({{"array", 2}, {"last", 2}}, v1::FAILURE_POLICY_CONTINUE);
-  document.mutable_steps(1)->set_is_finally(true);
+  test::make_finally(*document.mutable_steps(1));
   on.create(document);
   for (const char* const name : {"array", "last"}) {
     REQUIRE(on.lease().size() == 2);

@@ -39,7 +39,6 @@ void expect_consistent(machine_fixture& hive) {
 class array_storm {
  public:
   explicit array_storm(std::uint64_t seed) : random_(seed), hive_(limits(random_)) {
-    REQUIRE(is_ok(hive_.raise_rules().status()));
     worker_ = hive_.registered();
   }
 
@@ -207,7 +206,6 @@ TEST_CASE("whatever is done to arrays, the tables stay consistent and they can b
 
 TEST_CASE("a million items cost no rows while they wait, and are purged in bounds") {
   machine_fixture hive;
-  hive.raise_rules();
   const std::uint64_t array = hive.created(array_of(1'000'000));
   CHECK(hive.status(array).state() == v1::TASK_STATE_RUNNING);
   std::uint64_t rows = 0;
@@ -236,7 +234,6 @@ TEST_CASE("a million items cost no rows while they wait, and are purged in bound
 
 TEST_CASE("combinations that would take more room than their values are refused") {
   machine_fixture hive;
-  hive.raise_rules();
   v1::TaskSpec spec = machine_fixture::spec();
   auto& text = *spec.mutable_fan_out()->add_axes();
   text.set_name("text");
@@ -252,10 +249,10 @@ TEST_CASE("combinations that would take more room than their values are refused"
 }
 
 TEST_CASE("before arrays came a task with items is one without them") {
-  machine_fixture hive;
+  machine_fixture hive{rules_level_min};
   const std::uint64_t task = hive.created(array_of(3));
   CHECK(hive.status(task).state() == v1::TASK_STATE_QUEUED);
-  hive.raise_rules();
+  hive.raise_rules(rules_level_max);
   CHECK(hive.leased(hive.registered(), 4) == std::vector{task});
   expect_consistent(hive);
 }
@@ -270,7 +267,6 @@ TEST_CASE("an older rules level does not know arrays, and their commands say so"
 
 TEST_CASE("an array that runs can be moved: what has not started, or comes back, starts elsewhere") {
   machine_fixture hive;
-  REQUIRE(is_ok(hive.raise_rules().status()));
   const auto worker = hive.registered();
   auto spec = array_of(5);
   spec.set_priority(5);

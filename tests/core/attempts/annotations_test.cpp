@@ -52,12 +52,6 @@ std::vector<std::uint64_t> listed_ids(const table_reader& tables, const v1::List
   return ids;
 }
 
-void raise_to_newest(plan_fixture& on) {
-  v1::Command raise;
-  raise.mutable_raise_rules()->set_level(rules_level_max);
-  on.applied(raise);
-}
-
 }  // namespace
 
 TEST_CASE("annotations are merged and removed in any state, and outlast attempts") {
@@ -135,7 +129,7 @@ TEST_CASE("the time of the last change follows every kind of change") {
 }
 
 TEST_CASE("a task of an earlier rules level shows its latest time as that of its last change") {
-  machine_fixture hive;
+  machine_fixture hive{rules_level_min};
   const auto id = hive.created();
   hive.now += 10;
   hive.cancel(id);
@@ -179,7 +173,6 @@ TEST_CASE("lists filter by stage and annotation, and carry payloads and results 
 
 TEST_CASE("a title filter finds steps and items by what lists show") {
   plan_fixture on;
-  raise_to_newest(on);
   auto document = plan_fixture::document({{"compile"}, {"check"}});
   document.mutable_steps(1)->mutable_task()->mutable_fan_out()->set_items(R"(["linux", "macos"])");
   on.create(document);
@@ -234,7 +227,6 @@ TEST_CASE("a forced update gets past neither a limit nor a step's dependencies")
   CHECK(hive.apply(forcing(second, v1::TASK_STATE_RUNNING)).status().code() == v1::ERROR_CODE_FAILED_PRECONDITION);
 
   plan_fixture on;
-  raise_to_newest(on);
   on.create(plan_fixture::document(plan_fixture::chain(2)));
   CHECK(on.apply(forcing(on.ids.at("s1"), v1::TASK_STATE_COMPLETED)).status().field() == "force");
   CHECK(on.apply(forcing(on.plan, v1::TASK_STATE_COMPLETED)).status().field() == "force");

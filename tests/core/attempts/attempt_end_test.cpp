@@ -13,8 +13,7 @@ namespace {
 
 /// A task that is leased to a worker of version v1.
 struct attempt_end_fixture : machine_fixture {
-  explicit attempt_end_fixture(std::uint32_t level = rules_level_max) {
-    REQUIRE(is_ok(raise_rules(level).status()));
+  explicit attempt_end_fixture(std::uint32_t level = rules_level_max) : machine_fixture(level) {
     worker = worker_of("v1");
     task = created();
     REQUIRE(leased(worker).size() == 1);
@@ -22,7 +21,7 @@ struct attempt_end_fixture : machine_fixture {
 
   v1::Worker worker_of(const std::string& version) {
     v1::WorkerSpec wanted = worker_spec("worker" + version);
-    wanted.set_journal_level(21);
+    wanted.set_journal_level(23);
     wanted.set_version(version);
     return register_worker(wanted).worker();
   }
@@ -100,7 +99,7 @@ TEST_CASE_METHOD(attempt_end_fixture, "each attempt keeps the version of its own
 }
 
 TEST_CASE("below their level, attempts record neither version nor outcome") {
-  attempt_end_fixture old{21};
+  attempt_end_fixture old{level_21};
   CHECK(old.out.events.back().task().worker_version().empty());
   old.run_for_70_ms();
   old.fail(old.worker, old.task, 1, true);

@@ -217,9 +217,6 @@ TEST_CASE("a unique task starts behind one that is being canceled or has run out
 
 TEST_CASE("a unique plan starts behind one that is being canceled") {
   plan_fixture on;
-  v1::Command raise;
-  raise.mutable_raise_rules()->set_level(rules_level_max);
-  on.applied(raise);
   auto command = plan_fixture::create_command(plan_fixture::document({{"a"}}));
   *command.mutable_create_plan()->mutable_begin()->mutable_parent_spec() = with_key(v1::Unique::RETURN);
   const auto old = on.adopt(on.applied(command));

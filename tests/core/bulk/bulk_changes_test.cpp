@@ -11,8 +11,6 @@ using namespace hive::core;
 namespace {
 
 struct bulk_fixture : limit_fixture {
-  using limit_fixture::limit_fixture;
-
   std::uint64_t created_with_key(v1::Unique::OnConflict on_conflict) {
     v1::TaskSpec keyed = spec();
     keyed.mutable_unique()->set_key("price");
@@ -271,12 +269,12 @@ TEST_CASE("a dry run that has tried many unique keys erases them in later ticks"
 TEST_CASE("a bulk retry does not revive a task that a newer one has replaced") {
   const auto on_conflict = GENERATE(v1::Unique::REPLACE, v1::Unique::RESTART);
   const bool had_failed = GENERATE(false, true);
-  const std::uint32_t level = GENERATE(21U, 22U);
-  bulk_fixture hive{level};
+  bulk_fixture hive;
   const auto older = had_failed ? hive.failed_with_key(on_conflict) : hive.created_with_key(v1::Unique::RETURN);
   const auto newest = hive.failed_with_key(on_conflict);
   CHECK(hive.run(bulk_fixture::change(v1::BulkChange::ACTION_RETRY)).changed() == 1);
-  CHECK(hive.status(level == 22 ? newest : older).state() == v1::TASK_STATE_QUEUED);
+  CHECK(hive.status(newest).state() == v1::TASK_STATE_QUEUED);
+  CHECK(hive.status(older).state() != v1::TASK_STATE_QUEUED);
   hive.check_tables();
 }
 

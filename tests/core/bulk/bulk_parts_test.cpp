@@ -98,8 +98,7 @@ TEST_CASE("a bulk cancel takes waiting tasks first, so that a freed slot starts 
 
 TEST_CASE("a bulk move without delay ends the backoff of a step or item") {
   const bool is_array = GENERATE(false, true);
-  const std::uint32_t level = GENERATE(21U, 22U);
-  current_plan_fixture on{level};
+  current_plan_fixture on;
   v1::PlanDocument plan = on.document({{"a"}});
   v1::TaskSpec& task = *plan.mutable_steps(0)->mutable_task();
   task.mutable_retry()->set_max_attempts(2);
@@ -112,7 +111,7 @@ TEST_CASE("a bulk move without delay ends the backoff of a step or item") {
   v1::BulkChange change = change_of_all(v1::BulkChange::ACTION_MOVE);
   change.set_delay_ms(0);
   on.run_bulk(change);
-  CHECK(on.lease() == (level == 22 ? leased : step_names{}));
+  CHECK(on.lease() == leased);
 }
 
 TEST_CASE("the dry run of a bulk retry refuses a plan that is still running") {

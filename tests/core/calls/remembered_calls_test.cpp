@@ -11,7 +11,7 @@ namespace hive::core {
 namespace {
 
 struct call_table_fixture : machine_fixture {
-  explicit call_table_fixture(std::uint32_t level = level_21) { REQUIRE(is_ok(raise_rules(level).status())); }
+  using machine_fixture::machine_fixture;
 
   v1::Outcome remember(const std::string& id, std::size_t answer_bytes = 0) {
     v1::Command command;

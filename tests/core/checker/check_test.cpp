@@ -3,6 +3,7 @@
 #include <catch2/catch.hpp>
 
 #include "core/queries/queries.hpp"
+#include "core/records/event_rows.hpp"
 #include "tests/core/machine/machine_fixture.hpp"
 #include "tests/core/plans/plan_scenario.hpp"
 
@@ -69,7 +70,7 @@ TEST_CASE("the checker counts what it has seen") {
   CHECK(found.tasks() == 7);
   CHECK(found.plans() == 1);
   CHECK(found.workers() == 1);
-  CHECK(found.events() == fixture.tables.size(table::event));
+  CHECK(found.events() == stored_events(fixture.tables).count());
 }
 
 TEST_CASE("the checker names the task whose rows do not fit together") {
@@ -147,8 +148,11 @@ TEST_CASE("the checker misses timers, leases and logs") {
     CHECK_THAT(fixture.violations(), Contains("table counter, key 7701: stores 5, but the actual count is 1"));
   }
   SECTION("an event") {
-    tables.erase(table::event, key{}.u64(2));
-    CHECK_THAT(fixture.violations(), Contains("events 2 to 2 are missing"));
+    const std::uint64_t seq = fixture.publish("large", std::string(64U << 10U, 'x')).event_seq();  // fills a row
+    fixture.publish("later");
+    fixture.rules.flush(tables);
+    REQUIRE(tables.erase(table::event, key{}.u64(seq)));
+    CHECK_THAT(fixture.violations(), Contains(std::to_string(seq) + " to " + std::to_string(seq) + " are missing"));
   }
   SECTION("an id beyond the next one") {
     tables.put(table::meta, "next_task", key{}.u64(1));

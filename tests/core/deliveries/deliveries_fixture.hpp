@@ -7,18 +7,11 @@
 
 namespace hive::core {
 
-/// A messages_fixture whose worker of version "v1" runs the types "function" and "t" (plan steps) as guarded workflows.
+/// A messages_fixture whose worker has the version "v1".
 struct deliveries_fixture : messages_fixture {
   deliveries_fixture() {
     v1::WorkerSpec spec = worker.spec();
-    spec.set_journal_level(22);
     spec.set_version("v1");
-    for (const char* const type : {"function", "t"}) {
-      v1::WorkflowType& workflow = *spec.add_workflows();
-      workflow.set_type(type);
-      workflow.set_is_structured(true);
-      workflow.set_is_guarded(true);
-    }
     worker = join(spec).worker();
   }
   v1::Outcome join(const v1::WorkerSpec& spec) {

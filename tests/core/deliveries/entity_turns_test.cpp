@@ -118,6 +118,9 @@ TEST_CASE_METHOD(turns_fixture, "a started workflow or handler continues before 
 }
 
 TEST_CASE_METHOD(turns_fixture, "an entity that waits for its turn can reserve units of a limit") {
+  v1::WorkerSpec code = worker.spec();
+  for (v1::WorkflowType& workflow : *code.mutable_workflows()) workflow.set_keeps_limits(false);  // or it needs none
+  replace_worker(code);
   v1::Command command;
   command.mutable_set_limit()->mutable_limit()->set_name("gpu");
   command.mutable_set_limit()->mutable_limit()->set_max_running(2);
@@ -140,6 +143,7 @@ TEST_CASE_METHOD(turns_fixture, "an entity that waits for its turn can reserve u
 }
 
 TEST_CASE_METHOD(messages_fixture, "an entity that is not guarded keeps the place of its creation") {
+  use_plain_runs();
   const auto id = run();
   sent(id, publishing({{"state", "[7]"}}, 0, suspension({signal_named("say", 1)})));
   create_task("function", of_type("function"));

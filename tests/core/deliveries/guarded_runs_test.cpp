@@ -8,7 +8,7 @@ namespace hive::core {
 
 TEST_CASE_METHOD(deliveries_fixture, "a guarded run keeps its option, and goes only to workers of journal level 22") {
   const auto id = run();
-  CHECK(out.assignments.at(0).message.journal_level() == 22);
+  CHECK(out.assignments.at(0).message.journal_level() == 23);
   suspend(id, {});
   v1::WorkerSpec spec = worker.spec();
   spec.set_journal_level(21);
@@ -29,7 +29,7 @@ TEST_CASE_METHOD(deliveries_fixture, "a guarded run that has used up its attempt
   const auto id = run(order);
   do_step(id, "charge");
   SECTION("by run timeouts") { pass(hour_ms); }
-  SECTION("by crashed processes") { give_up(id, 0, /*is_retryable=*/true); }
+  SECTION("by crashed processes") { fail_without_error(id, /*is_retryable=*/true); }
   SECTION("by lost workers") {
     for (std::uint32_t i = 0; i < core_limits{}.poison_workers_lost; ++i) {
       sent(id, open_report(id, "ship"));
@@ -53,7 +53,7 @@ TEST_CASE_METHOD(deliveries_fixture, "the total timeout wakes a run that waits f
   order.mutable_timeouts()->set_total_ms(hour_ms);
   const auto id = run(order);
   do_step(id, "charge");
-  give_up(id);
+  fail_without_error(id);
   pass(hour_ms);
   take();
   confirm(id);
@@ -170,6 +170,7 @@ TEST_CASE_METHOD(deliveries_fixture, "a reply does not count for an older reques
 }
 
 TEST_CASE_METHOD(messages_fixture, "an answered request wakes a run that is not guarded") {
+  use_plain_runs();
   const auto id = run();
   ask(id, "a");
   reply(id, 1, "7");

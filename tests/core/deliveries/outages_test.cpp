@@ -9,13 +9,6 @@ namespace hive::core {
 namespace {
 
 struct outage_fixture : deliveries_fixture {
-  outage_fixture() { declare_level(23); }
-  void declare_level(std::uint32_t level) {
-    v1::WorkerSpec spec = worker.spec();
-    spec.set_journal_level(level);
-    worker = join(spec).worker();
-  }
-
   v1::JournalEntry fail_mail(std::uint64_t id, bool has_timed_out) {
     const auto stored = read_entry(tables.inner, journal_of(id, task(id)), step_named("mail"));
     v1::TaskReport made = failed_try(id, "mail", stored ? stored->tries() + 1 : 1);
@@ -369,10 +362,8 @@ TEST_CASE_METHOD(outage_fixture, "an entry has the arguments of its latest try, 
   CHECK(get_journal(tables.inner, request, now)->journal().entries(0).arguments().empty());
 }
 
-TEST_CASE_METHOD(outage_fixture, "a retry repeats an inner undo that has failed, unless its worker was too old") {
+TEST_CASE_METHOD(outage_fixture, "a retry repeats an inner undo that has failed") {
   const bool is_canceled = GENERATE(false, true);
-  const std::uint32_t level = GENERATE(22U, 23U);
-  declare_level(level);
   const auto id = run();
   const auto undo = [&](const char* name, v1::JournalEntry::Outcome outcome) {
     v1::TaskReport made = shielded(step_report(id, step_named(name), "", outcome));
@@ -391,10 +382,6 @@ TEST_CASE_METHOD(outage_fixture, "a retry repeats an inner undo that has failed,
   uncaught.mutable_failed()->mutable_error()->set_type("StepFailed");
   uncaught.mutable_journal()->set_failed_number(failed);
   sent(id, uncaught);
-  if (level == 22) {
-    CHECK(code_of(retry_task(id)) == errc::failed_precondition);
-    return;
-  }
   CHECK_THAT(explanation(id), Catch::Contains("task retry repeats only that"));
   set_batch(1);
   REQUIRE(is_ok(retry_task(id).status()));
@@ -409,7 +396,7 @@ TEST_CASE_METHOD(outage_fixture, "a retry repeats an inner undo that has failed,
 }
 
 TEST_CASE("rules level 22 ignores the fields of persistent work and arguments") {
-  journal_fixture hive{22};
+  journal_fixture hive{level_22};
   const auto id = hive.run();
   v1::TaskReport made = hive.step_report(id, journal_fixture::step_named("mail"), "", v1::JournalEntry::OUTCOME_FAILED);
   made.mutable_record()->mutable_step()->set_has_timed_out(true);

@@ -32,7 +32,8 @@ TEST_CASE_METHOD(deliveries_fixture, "the id of a question never answers a later
 }
 
 TEST_CASE_METHOD(deliveries_fixture, "a run that is not guarded takes an ambiguous answer with a warning") {
-  const auto id = run(of_type("flow"));
+  use_plain_runs();
+  const auto id = run();
   const auto warning_for = [&](const v1::JournalKey& question, const std::string& name) {
     open_wait(id, question, 0);
     const v1::Outcome outcome = approve(id, name);

@@ -24,7 +24,6 @@ v1::Command resolve_command(std::uint64_t id, const std::string& step, const std
 struct resolution_fixture : deliveries_fixture {
   resolution_fixture() {
     v1::WorkerSpec spec = worker.spec();
-    spec.set_journal_level(23);
     spec.set_supports_files(true);
     for (const char* type : {"*", "process"}) spec.add_task_types(type);
     worker = join(spec).worker();
@@ -428,7 +427,7 @@ TEST_CASE_METHOD(resolution_fixture, "a resolution needs a step, and either a va
 }
 
 TEST_CASE("no step is resolved or offered below rules level 23") {
-  journal_fixture hive{22};
+  journal_fixture hive{level_22};
   const auto id = hive.run();
   hive.give_up(id, hive.fail_step(id, "pay").number());
   CHECK_THAT(hive.apply(resolve_command(id, "pay", "7")).status().message(), Contains("rules level 23"));

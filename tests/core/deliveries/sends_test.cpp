@@ -68,7 +68,7 @@ TEST_CASE_METHOD(deliveries_fixture, "a message with the wrong times is refused"
 }
 
 TEST_CASE("messages need rules level 22") {
-  journal_fixture hive{21};
+  journal_fixture hive{level_21};
   const auto id = hive.run();
   v1::TaskReport made = hive.record_of(id, journal_fixture::step_named("send"));
   made.mutable_record()->mutable_deliver()->set_task_id(id);

@@ -118,7 +118,8 @@ TEST_CASE_METHOD(undo_fixture, "a retry repeats the failed undo of a failed run"
 }
 
 TEST_CASE_METHOD(undo_fixture, "no retry or rerun reuses undone steps") {
-  charge(run(of_type(GENERATE("function", "flow", "other"))));
+  if (GENERATE(false, true)) use_plain_runs();
+  charge(run());
   do_step(id, "ship");
   refund();
   v1::TaskReport failed;

@@ -56,7 +56,7 @@ struct cache_fixture : current_plan_fixture {
 
 TEST_CASE("a plan keeps the cache key of the level at which it was submitted") {
   cache_fixture on{level_20};
-  const v1::PlanDocument made = cache_fixture::twins({{"a"}, {"b", {"a"}}});
+  const v1::PlanDocument made = test::without_edition(cache_fixture::twins({{"a"}, {"b", {"a"}}}));
   on.create(made);
   REQUIRE(on.run_all() == step_names{"a", "b"});
   v1::PlanDocument forced = made;
@@ -86,16 +86,15 @@ TEST_CASE_METHOD(cache_fixture, "a cached step does not wait for a twin that can
   CHECK(totals().cache_hits() == 1);
 }
 
-TEST_CASE("a cached step waits for a twin in a paused plan only at level 20") {
-  const std::uint32_t level = GENERATE(as<std::uint32_t>{}, level_20, rules_level_max);
-  cache_fixture on{level};
+TEST_CASE("a cached step does not wait for a twin in a paused plan") {
+  cache_fixture on;
   const std::uint64_t paused = on.create(cache_fixture::twins({{"held"}}));
   on.pause();
   on.create(cache_fixture::twins({{"free"}}));
-  CHECK(on.run_all() == (level == level_20 ? step_names{} : step_names{"free"}));
+  CHECK(on.run_all() == step_names{"free"});
   on.plan = paused;
   on.resume();
-  CHECK(on.plan_state() == (level == level_20 ? v1::PLAN_STATE_RUNNING : v1::PLAN_STATE_COMPLETED));
+  CHECK(on.plan_state() == v1::PLAN_STATE_COMPLETED);
 }
 
 TEST_CASE_METHOD(cache_fixture, "a cached step waits for a twin's attempt, but not for its backoff") {

@@ -244,8 +244,7 @@ TEST_CASE_METHOD(file_fixture, "a cache key depends on the work, not on names, l
     complete("need", result);
     return status("a").cache().key();
   };
-  CHECK(after_need("1") == after_need("1"));
-  CHECK(after_need("1") != after_need("2"));
+  CHECK(after_need("1") != after_need("1"));  // a need that hands over no file counts each time that it runs
 }
 
 TEST_CASE("plans with equal steps and items all end, and leave no file, whatever happens to them") {

@@ -16,7 +16,7 @@ namespace {
 
 /// A plan whose array "each" has the output "out". All files consist of the same piece.
 struct parts_fixture : current_plan_fixture {
-  explicit parts_fixture(std::uint32_t level = rules_level_max) : current_plan_fixture(level) {
+  parts_fixture() {
     register_file_worker();
     is_checking = false;
     v1::ChangeFiles what;
@@ -101,14 +101,12 @@ TEST_CASE_METHOD(parts_fixture, "a large folder is stored and removed one part a
   CHECK(tables.size(table::file_piece) == 0);
 }
 
-TEST_CASE("outputs of over 100 GiB together are gathered from level 21, and a lost piece counts for the folder") {
-  const bool is_current = GENERATE(false, true);
-  parts_fixture hive{is_current ? rules_level_max : level_20};
+TEST_CASE("outputs of over 100 GiB together are gathered, and a lost piece counts for the folder") {
+  parts_fixture hive;
   hive.start_items();
   for (int index = 0; index < 3; ++index) hive.complete_with(index, 1, tree_bytes_max / 2 / piece_bytes_max);
   hive.tick_all();
-  REQUIRE(hive.gathered().has_file() == is_current);
-  if (!is_current) return;
+  REQUIRE(hive.gathered().has_file());
   CHECK(hive.gathered().file().bytes() == 150ULL << 30U);
   for (const bool is_stored : {false, true}) {
     hive.set_piece_stored(is_stored);
@@ -151,6 +149,9 @@ TEST_CASE_METHOD(parts_fixture, "parts follow the order of the names, also if on
 }
 
 TEST_CASE_METHOD(parts_fixture, "a worker that knows no parts gets no step or item that reads a large folder") {
+  v1::WorkerSpec featureless = worker.spec();
+  featureless.clear_features();
+  replace_worker(featureless);
   v1::PlanStepSpec& join = *written.add_steps() = document({{"join", {"each"}}}).steps(0);
   join.set_has_templates(true);
   if (GENERATE(false, true)) fan_out(*join.mutable_task(), 1, 0);
@@ -176,9 +177,9 @@ TEST_CASE_METHOD(parts_fixture, "an output says so if a path is too long with it
 }
 
 TEST_CASE_METHOD(parts_fixture, "a plan with named items needs level 21") {
-  CHECK(level_of(create_command(written)) == level_20);
+  CHECK(level_of(create_command(test::without_edition(written))) == level_20);
   array().mutable_fan_out()->set_name_by("${{ item }}");
-  CHECK(level_of(create_command(written)) == level_21);
+  CHECK(level_of(create_command(test::without_edition(written))) == level_21);
 }
 
 }  // namespace hive::core

@@ -8,22 +8,14 @@
 
 namespace hive::core {
 
-/// A journal_fixture whose worker knows the records of rules level 21. It runs the type "flow" as a workflow.
+/// A journal_fixture with shields, withdrawals and signals to children. Its worker names its task types.
 struct handles_fixture : journal_fixture {
   static constexpr std::int64_t hour_ms = 3'600'000;
 
-  handles_fixture() { register_new_worker(); }
-
-  void register_new_worker() {
-    v1::Command command;
-    v1::WorkerSpec& spec = *command.mutable_register_worker()->mutable_spec();
-    spec.set_name("w");
-    spec.set_slots(4096);
-    spec.set_journal_level(21);
-    for (const char* type : {"child", "flow", "function", "other", "parent", "t"}) spec.add_task_types(type);
-    spec.add_workflows()->set_type("flow");
-    spec.mutable_workflows(0)->set_is_structured(true);
-    worker = applied(std::move(command)).worker();
+  handles_fixture() {
+    v1::WorkerSpec made = worker.spec();
+    for (const char* type : {"child", "function", "other", "parent", "t"}) made.add_task_types(type);
+    replace_worker(made);
   }
 
   static v1::TaskReport shielded(v1::TaskReport made) {

@@ -5,7 +5,8 @@
 
 namespace hive::core {
 
-TEST_CASE_METHOD(journal_fixture, "a cancel closes what a function waits for, and later entries work as usual") {
+TEST_CASE_METHOD(journal_fixture, "a cancel closes what a plain run waits for, and later entries work as usual") {
+  use_plain_runs();
   const auto id = run();
   open_wait(id, sleep_named("ignored"), 1'000'000);
   suspend(id, {signal_named("s")});
@@ -29,6 +30,8 @@ TEST_CASE_METHOD(journal_fixture, "a cancel closes what a function waits for, an
 }
 
 TEST_CASE_METHOD(journal_fixture, "a cancel of a running function becomes the outcome of its next entry") {
+  const bool is_plain = GENERATE(false, true);
+  if (is_plain) use_plain_runs();
   const auto id = run();
   const bool has_begun = GENERATE(false, true);
   CHECK(code_of(send(id, step_report(id, step_named("a"), "", v1::JournalEntry::OUTCOME_CANCELED))) ==
@@ -38,9 +41,10 @@ TEST_CASE_METHOD(journal_fixture, "a cancel of a running function becomes the ou
   CHECK(out.revocations.size() == 1);
   CHECK(sent(id, step_report(id, step_named("a"))).journal().is_cancel_pending());
   CHECK(call(id, of_type("child")).child_task_id() == 0);
-  CHECK(call(id, of_type("child"), 2).child_task_id() != 0);
+  CHECK((call(id, of_type("child"), 2).child_task_id() != 0) == is_plain);
   tick_all();
-  CHECK(texts(id) == entry_texts{"step a=1", "call child canceled", "call child#2 open"});
+  CHECK(texts(id) ==
+        entry_texts{"step a=1", "call child canceled", is_plain ? "call child#2 open" : "call child#2 canceled"});
   give_up(id, 0, /*is_retryable=*/true);
   CHECK(task(id).state() == v1::TASK_STATE_CANCELED);
 }
@@ -72,9 +76,9 @@ TEST_CASE_METHOD(journal_fixture, "undoing ends with its grace period, which a s
   suspend(id, {signal_named("s")});
   cancel_task(id);
   take();
-  pass(299'000);
+  pass(24 * 3'600'000 - 1000);
   CHECK(task(id).journal().has_stop());
-  SECTION("by default after five minutes") { pass(1000); }
+  SECTION("by default after a day") { pass(1000); }
   SECTION("sooner") {
     cancel_task(id, 10);
     pass(10);
@@ -103,6 +107,8 @@ TEST_CASE_METHOD(journal_fixture, "a total timeout counts through sleeps, and le
 }
 
 TEST_CASE_METHOD(journal_fixture, "a plan that ends lets its suspended steps and items undo their work") {
+  const bool is_plain = GENERATE(false, true);
+  if (is_plain) use_plain_runs();
   v1::PlanDocument made = document({{"a"}, {"b"}});
   made.set_deadline_ms(1000);
   const bool has_items = GENERATE(false, true);
@@ -125,6 +131,7 @@ TEST_CASE_METHOD(journal_fixture, "a plan that ends lets its suspended steps and
   confirm(id);
   CHECK(task(id).state() == v1::TASK_STATE_CANCELED);
   CHECK(plan_state() == v1::PLAN_STATE_FAILED);
+  if (!is_plain) return;
   retry();
   tick_all();
   CHECK(take().at(0).journal().generation() == 1);  // it has undone its work, so it starts over
@@ -144,7 +151,9 @@ TEST_CASE_METHOD(journal_fixture,
   CHECK(is_queued(newer));
 }
 
-TEST_CASE_METHOD(journal_fixture, "a retry keeps the journal but for the failures that ended the task") {
+TEST_CASE_METHOD(journal_fixture,
+                 "the retry of a plain run keeps the journal but for the failures that ended the task") {
+  use_plain_runs();
   const auto id = run();
   fail_step(id, "caught");
   do_step(id, "fallback");

@@ -19,8 +19,10 @@ enum class crash_kind : std::uint8_t { worker_before_report, worker_after_report
 struct function_world : handles_fixture {
   struct attempt_over {};
 
-  explicit function_world(bool has_new_worker = false) {
-    if (!has_new_worker) register_worker({});
+  function_world() {
+    v1::WorkerSpec made = worker.spec();
+    test::add_workflow(made, "child");
+    replace_worker(made);
   }
 
   /// Every report is a point at which the crash can happen.
@@ -101,8 +103,6 @@ struct function_world : handles_fixture {
 /// A workflow that is canceled while it waits. It then shields a child, signals it twice, withdraws a sleep, and runs a
 /// shielded step. The child returns the signals that it has received.
 struct cleanup_world : function_world {
-  cleanup_world() : function_world(/*has_new_worker=*/true) {}
-
   /// Every replay sends every record again, which must change nothing.
   void clean_up(const v1::TaskAssignment& given) {
     const std::uint64_t id = given.task_id();
@@ -124,7 +124,7 @@ struct cleanup_world : function_world {
   void execute_cleanup(const v1::TaskAssignment& given) {
     v1::TaskReport last;
     std::string& value = *last.mutable_completed()->mutable_result();
-    if (given.spec().type() == "flow") {
+    if (given.spec().type() == "function") {
       clean_up(given);
     } else {
       for (std::uint32_t count = 1; count <= 2; ++count) value += await(given, signal_named("go", count));
@@ -135,7 +135,7 @@ struct cleanup_world : function_world {
 
   /// Returns the workflow's journal.
   entry_texts run_cleanup() {
-    const auto id = create_task("flow", of_type("flow"));
+    const auto id = create_task("flow", of_type("function"));
     for (int round = 0; task(id).state() != v1::TASK_STATE_CANCELED; ++round) {
       REQUIRE(round < 50);
       if (is_suspended(id)) cancel_task(id);
@@ -156,8 +156,8 @@ struct cleanup_world : function_world {
 
 /// Sends random reports and commands, and compares with what a client could know.
 struct random_journals : handles_fixture {
-  random_journals(std::uint64_t seed, bool has_new_worker) : random(seed), has_handles(has_new_worker) {
-    if (!has_handles) register_worker({});
+  random_journals(std::uint64_t seed, bool is_plain) : random(seed) {
+    if (is_plain) use_plain_runs();
     v1::PlanDocument made = document({{"a"}, {"b"}, {"c"}, {"d", {"a"}}});
     made.set_max_parallel(static_cast<std::uint32_t>(random.below(3)));
     fan_out(*made.mutable_steps(2)->mutable_task(), 3, 1);
@@ -171,9 +171,8 @@ struct random_journals : handles_fixture {
       queue.mutable_set_queue()->mutable_queue()->mutable_rate()->set_per_ms(1000);
       applied(queue);
     }
-    if (has_handles) made.mutable_steps(0)->mutable_task()->set_type("flow");
     create(made);
-    create_task("one", of_type(has_handles ? "flow" : "function"));
+    create_task("one", of_type("function"));
   }
 
   v1::JournalKey any_key(v1::JournalKey::Kind kind) {
@@ -188,7 +187,7 @@ struct random_journals : handles_fixture {
     }
     v1::TaskReport made = suspension(asked.keys, asked.needs_all);
     for (const v1::JournalKey& one : asked.keys) {
-      if (has_handles && one.kind() == v1::JournalKey::KIND_SIGNAL && random.is_one_in(2))
+      if (one.kind() == v1::JournalKey::KIND_SIGNAL && random.is_one_in(2))
         *made.mutable_suspended()->add_shielded_signals() = one;
     }
     if (is_ok(send(id, made).status())) waits[id] = asked;
@@ -200,7 +199,7 @@ struct random_journals : handles_fixture {
     if (!made.has_record()) return;
     v1::JournalRecord& record = *made.mutable_record();
     record.set_is_shielded(random.is_one_in(3));
-    if (record.has_call() && random.is_one_in(3)) record.mutable_call()->mutable_task()->set_type("flow");
+    if (record.has_call() && random.is_one_in(3)) record.mutable_call()->mutable_task()->set_type("function");
     if (random.is_one_in(5)) {
       record.mutable_withdraw();
     } else if (record.has_step() && random.is_one_in(2)) {
@@ -241,13 +240,13 @@ struct random_journals : handles_fixture {
       made.mutable_completed();
     }
     if (random.is_one_in(4)) *made.mutable_journal()->add_taken_signals() = any_key(v1::JournalKey::KIND_SIGNAL);
-    if (has_handles) add_handles(made);
+    add_handles(made);
     expect_no_bug(send(id, made));
   }
 
   v1::Outcome act_as_client(std::uint64_t id) {
     const std::uint64_t choice = random.below(16);
-    if (choice < 2 && has_handles) return apply(signal_command(id, "n", "1", std::to_string(random.below(9))));
+    if (choice < 2) return apply(signal_command(id, "n", "1", std::to_string(random.below(9))));
     if (choice < 4) return signal(id, "n");
     if (choice < 6) return approve(id, "");
     if (choice < 9) return cancel_task(id, 0, choice == 8);
@@ -322,7 +321,6 @@ struct random_journals : handles_fixture {
     std::uint32_t attempt = 0;
   };
   test::random_source random;
-  bool has_handles;
   std::map<std::uint64_t, waiting> waits;
   std::map<std::string, std::string> completed;
 };
@@ -369,12 +367,12 @@ TEST_CASE("after a crash at any point a shielded cleanup ends, and its child get
 }
 
 TEST_CASE("random reports and commands keep journals consistent, and lose no waking") {
-  const bool has_new_worker = GENERATE(false, true);
+  const bool is_plain = GENERATE(false, true);
   const std::uint64_t first = journal_setting("HIVE_PROPERTY_SEED", 1);
   for (std::uint64_t seed = first; seed < first + journal_setting("HIVE_PROPERTY_SEQUENCES", 4); ++seed) {
-    random_journals world{seed, has_new_worker};
+    random_journals world{seed, is_plain};
     for (int action = 0; action < 200; ++action) {
-      CAPTURE(has_new_worker, seed, action);
+      CAPTURE(is_plain, seed, action);
       world.act();
       REQUIRE(world.tables.size(table::failed_timer) == 0);
     }

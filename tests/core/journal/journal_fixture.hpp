@@ -8,15 +8,31 @@
 #include "core/machine/limit_rules.hpp"
 #include "core/queries/journal_queries.hpp"
 #include "core/records/journal_reader.hpp"
+#include "tests/core/journal/app_worker.hpp"
 #include "tests/core/plans/current_plan_fixture.hpp"
 
 namespace hive::core {
 
 using entry_texts = std::vector<std::string>;
 
-/// Plays the worker of durable functions. The checker runs after every command.
+/// Plays the worker of an app, whose workflows have the types "function", "parent" and "t" (plan steps). The checker
+/// runs after every command.
 struct journal_fixture : current_plan_fixture {
-  using current_plan_fixture::current_plan_fixture;
+  /// Only tests of older data name a `level`. Their worker knows no workflows.
+  explicit journal_fixture(std::uint32_t level = rules_level_max) : current_plan_fixture(level) {
+    if (level < level_23) return;
+    v1::WorkerSpec made = worker.spec();
+    test::set_app_fields(made);
+    for (const char* const type : {"function", "parent", "t"}) test::add_workflow(made, type);
+    replace_worker(made);
+  }
+  /// Lets the worker begin its runs as plain tasks with a journal. Stored runs of that kind must continue.
+  void use_plain_runs() {
+    v1::WorkerSpec made = worker.spec();
+    made.clear_workflows();
+    made.mutable_features()->Assign(worker_features.begin(), worker_features.end());
+    replace_worker(made);
+  }
 
   static v1::JournalKey step_named(const std::string& name, std::uint32_t count = 1) {
     return make_journal_key(v1::JournalKey::KIND_STEP, name, count);
@@ -135,7 +151,14 @@ struct journal_fixture : current_plan_fixture {
     v1::TaskReport made;
     made.mutable_failed()->set_message("boom");
     made.mutable_failed()->set_is_retryable(is_retryable);
+    made.mutable_failed()->mutable_error()->set_type("ValueError");
     made.mutable_journal()->set_failed_number(number);
+    sent(id, made);
+  }
+  /// The attempt fails without an exception, as when its process dies.
+  void fail_without_error(std::uint64_t id, bool is_retryable = false) {
+    v1::TaskReport made;
+    made.mutable_failed()->set_is_retryable(is_retryable);
     sent(id, made);
   }
   void confirm(std::uint64_t id) {
@@ -148,10 +171,7 @@ struct journal_fixture : current_plan_fixture {
     command.mutable_end_worker()->set_worker_id(worker.id());
     command.mutable_end_worker()->set_is_lost(true);
     applied(std::move(command));
-    if (worker.spec().journal_level() == 0) return register_worker({});
-    v1::Command again;
-    *again.mutable_register_worker()->mutable_spec() = worker.spec();
-    worker = applied(std::move(again)).worker();
+    replace_worker(worker.spec());
   }
 
   // ---- clients and time ----

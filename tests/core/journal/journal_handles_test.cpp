@@ -60,17 +60,18 @@ TEST_CASE_METHOD(handles_fixture, "a record with a wrong new field is refused by
 }
 
 TEST_CASE("below rules level 21 the new records are refused") {
-  journal_fixture old{20};
+  journal_fixture old{level_20};
   const auto id = old.run();
   v1::TaskReport made = old.record_of(id, journal_fixture::step_named("a"));
   made.mutable_record()->mutable_open();
   CHECK(old.send(id, made).status().field() == "record.open");
   CHECK_FALSE(old.task(id).has_journal());
-  old.raise_to(21);
+  old.raise_to(level_21);
   CHECK(old.recorded(id, made).number() == 0);
 }
 
 TEST_CASE_METHOD(journal_fixture, "an older worker gets a journal until it holds something that it would misread") {
+  register_worker({});
   const auto id = run();
   do_step(id, "a");
   suspend(id, {});
@@ -213,7 +214,8 @@ TEST_CASE_METHOD(handles_fixture, "a signal that a child cannot take fails its s
 }
 
 TEST_CASE_METHOD(handles_fixture, "a retry that replaces a child forgets the steps about it") {
-  const auto id = run(of_type(GENERATE("function", "flow")));
+  if (GENERATE(false, true)) use_plain_runs();
+  const auto id = run();
   if (GENERATE(false, true)) set_batch(1);
   do_step(id, "first");
   const auto child = call(id, of_type("child")).child_task_id();
@@ -233,7 +235,8 @@ TEST_CASE_METHOD(handles_fixture, "a retry that replaces a child forgets the ste
 
 TEST_CASE_METHOD(handles_fixture, "a workflow that has built on a child's id is rerun instead of retried") {
   const bool is_workflow = GENERATE(false, true);
-  const auto id = run(of_type(is_workflow ? "flow" : "function"));
+  if (!is_workflow) use_plain_runs();
+  const auto id = run();
   call(id, of_type("child"));
   recorded(id, send_report(id, step_named("child.id")));
   do_step(id, "announce");
@@ -293,7 +296,7 @@ TEST_CASE_METHOD(handles_fixture, "a completed task's message names its unfinish
 }
 
 TEST_CASE("below rules level 21 a completed task's message names no children") {
-  journal_fixture old{20};
+  journal_fixture old{level_20};
   const auto id = old.run();
   old.call(id, journal_fixture::of_type("child"));
   old.finish(id);

@@ -7,7 +7,8 @@
 namespace hive::core {
 
 TEST_CASE_METHOD(handles_fixture, "a cancel waits for a shielded block, and reaches the next unshielded call") {
-  const auto id = run(of_type(GENERATE("function", "flow")));
+  if (GENERATE(false, true)) use_plain_runs();
+  const auto id = run();
   recorded(id, shielded(open_report(id, "refund")));
   cancel_task(id);
   CHECK(refusal_of(id, shielded(step_report(id, step_named("refund"), "", v1::JournalEntry::OUTCOME_CANCELED))) ==
@@ -51,7 +52,7 @@ TEST_CASE_METHOD(handles_fixture, "a cancel that an unshielded entry meets spare
 }
 
 TEST_CASE_METHOD(handles_fixture, "a rerun cannot begin in the cleanup of a cancel, and a dry run names repeats") {
-  const auto id = run(of_type("flow"));
+  const auto id = run();
   do_step(id, "charge");
   suspend(id, {signal_named("address")});
   cancel_task(id);
@@ -73,7 +74,7 @@ TEST_CASE_METHOD(handles_fixture, "a rerun cannot begin in the cleanup of a canc
 
 TEST_CASE_METHOD(handles_fixture, "a rerun warns if it keeps a step that the earlier task may have undone") {
   const bool has_compensated = GENERATE(true, false);
-  const auto id = run(of_type("flow"));
+  const auto id = run();
   do_step(id, "charge");
   const auto failed = fail_step(id, "ship");
   if (has_compensated) do_step(id, "refund");
@@ -87,7 +88,7 @@ TEST_CASE_METHOD(handles_fixture, "a rerun warns if it keeps a step that the ear
 
 TEST_CASE_METHOD(handles_fixture, "the rerun of a completed run warns only if it drops a shielded step") {
   const bool is_shielded = GENERATE(true, false);
-  const auto id = run(of_type("flow"));
+  const auto id = run();
   do_step(id, "charge");
   const v1::TaskReport last = step_report(id, step_named("last"), "", v1::JournalEntry::OUTCOME_COMPLETED);
   recorded(id, is_shielded ? shielded(last) : last);
@@ -96,7 +97,7 @@ TEST_CASE_METHOD(handles_fixture, "the rerun of a completed run warns only if it
 }
 
 TEST_CASE_METHOD(handles_fixture, "a dry run does not promise to repeat the work behind a signal that is not kept") {
-  const auto id = run(of_type("flow"));
+  const auto id = run();
   do_step(id, "charge");
   signal(id, "address");
   do_step(id, "ship");
@@ -183,10 +184,11 @@ TEST_CASE_METHOD(handles_fixture,
   detached.mutable_record()->mutable_call()->set_is_detached(true);
   sent(id, detached);
   const std::string stopped = "shielded work that was stopped: step refund, call child";
+  const std::string advice = "hivectl task retry repeats the cleanup";
   SECTION("--now, while a worker has it") {
     cancel_task(id, 0, /*is_immediate=*/true);
     confirm(id);
-    CHECK(task(id).reason_text() == stopped);
+    CHECK(task(id).reason_text() == stopped + "; " + advice);
   }
   SECTION("--now, with the user's reason") {
     suspend(id, {call_named("child")});
@@ -195,7 +197,7 @@ TEST_CASE_METHOD(handles_fixture,
     command.mutable_cancel_task()->set_is_immediate(true);
     command.mutable_cancel_task()->set_message("fraud");
     applied(command);
-    CHECK(task(id).reason_text() == stopped + "; fraud");
+    CHECK(task(id).reason_text() == advice + "; " + stopped + "; fraud");
   }
   SECTION("the grace period") {
     suspend_for_shielded_signal(id, signal_named("receipt"));
@@ -203,7 +205,8 @@ TEST_CASE_METHOD(handles_fixture,
     pass(1000);
     CHECK(task(id).reason_text() ==
           "the function did not end within the grace period; shielded work that was stopped: step refund, signal "
-          "receipt, call child");
+          "receipt, call child; " +
+              advice);
   }
   tick_all();
   CHECK(task(id).state() == v1::TASK_STATE_CANCELED);
@@ -226,6 +229,7 @@ TEST_CASE_METHOD(handles_fixture, "a shield does not protect the child of an ear
 }
 
 TEST_CASE_METHOD(handles_fixture, "a step that starts over after its cleanup is free for older workers again") {
+  use_plain_runs();
   create(document({{"a"}}));
   lease();
   const auto id = ids.at("a");
@@ -253,7 +257,7 @@ TEST_CASE_METHOD(handles_fixture, "a worker that polls during a shielded step is
 }
 
 TEST_CASE_METHOD(handles_fixture, "a structured function starts only shielded work once it has met its cancel") {
-  const auto id = run(of_type("flow"));
+  const auto id = run();
   call_shielded(id, of_type("child"));
   suspend(id, {signal_named("s")});
   cancel_task(id);
@@ -275,7 +279,8 @@ TEST_CASE_METHOD(handles_fixture, "a structured function starts only shielded wo
 TEST_CASE_METHOD(handles_fixture, "a structured function that has met its cancel ends as canceled") {
   const bool is_structured = GENERATE(false, true);
   const bool has_met_it = GENERATE(false, true);
-  const auto id = run(of_type(is_structured ? "flow" : "function"));
+  if (!is_structured) use_plain_runs();
+  const auto id = run();
   do_step(id, "a");
   cancel_task(id);
   if (has_met_it) recorded(id, open_report(id, "b"));
@@ -285,7 +290,7 @@ TEST_CASE_METHOD(handles_fixture, "a structured function that has met its cancel
 }
 
 TEST_CASE_METHOD(handles_fixture, "a structured function has a day to undo its work, from its lease on") {
-  v1::TaskSpec made = of_type("flow");
+  v1::TaskSpec made = of_type("function");
   made.mutable_timeouts()->set_total_ms(1000);
   const auto id = create_task("flow", made);
   CHECK(take().at(0).run_limit_ms() == 0);
@@ -308,7 +313,8 @@ TEST_CASE_METHOD(handles_fixture, "a structured function has a day to undo its w
 
 TEST_CASE_METHOD(handles_fixture, "a workflow whose worker was lost during its first step can still undo it") {
   const bool is_workflow = GENERATE(false, true);
-  const auto id = run(of_type(is_workflow ? "flow" : "function"));
+  if (!is_workflow) use_plain_runs();
+  const auto id = run();
   lose_worker();
   cancel_task(id);
   tick_all();
@@ -317,7 +323,7 @@ TEST_CASE_METHOD(handles_fixture, "a workflow whose worker was lost during its f
 }
 
 TEST_CASE_METHOD(handles_fixture, "a workflow that no worker has had is canceled at once") {
-  CHECK(cancel_task(create_task("flow", of_type("flow"))).state() == v1::TASK_STATE_CANCELED);
+  CHECK(cancel_task(create_task("flow", of_type("function"))).state() == v1::TASK_STATE_CANCELED);
 }
 
 }  // namespace hive::core

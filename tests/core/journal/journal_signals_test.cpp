@@ -14,6 +14,7 @@ struct signals_fixture : handles_fixture {
                bool is_retryable = false) {
     v1::TaskReport made;
     made.mutable_failed()->set_is_retryable(is_retryable);
+    made.mutable_failed()->mutable_error()->set_type("ValidationError");
     *made.mutable_journal()->mutable_rejected_signal() = rejected;
     made.mutable_journal()->mutable_taken_signals()->Assign(taken.begin(), taken.end());
     sent(id, made);
@@ -155,13 +156,13 @@ TEST_CASE_METHOD(signals_fixture, "a task that has too many keys forgets the old
 }
 
 TEST_CASE("a signal's key that was stored at rules level 20 keeps working") {
-  journal_fixture old{20};
+  journal_fixture old{level_20};
   const auto id = old.run();
   const v1::Command command = journal_fixture::signal_command(id, "pay", "1", "k");
   old.applied(command);
   CHECK(old.apply(journal_fixture::signal_command(id, "ship", "1", "k")).is_replay());
   CHECK(old.tables.size(table::signal_key) == 0);
-  old.raise_to(21);
+  old.raise_to(level_21);
   v1::TaskReport restart;
   restart.mutable_restarted();
   old.sent(id, restart);

@@ -50,6 +50,7 @@ TEST_CASE_METHOD(journal_fixture, "the child that loses a race against a cancel 
 }
 
 TEST_CASE_METHOD(journal_fixture, "a cancel that takes several batches spares the entries that undo things") {
+  use_plain_runs();
   set_batch(1);
   const auto id = run();
   for (const char* name : {"a", "b", "c", "d"}) open_wait(id, sleep_named(name), 1'000'000);
@@ -68,6 +69,8 @@ TEST_CASE_METHOD(journal_fixture, "a cancel that takes several batches spares th
 }
 
 TEST_CASE_METHOD(journal_fixture, "a retried function gets no worker until its failed entries are gone") {
+  const bool is_plain = GENERATE(false, true);
+  if (is_plain) use_plain_runs();
   set_batch(1);
   v1::TaskSpec made = of_type("function");
   const bool is_an_item = GENERATE(false, true);
@@ -79,7 +82,7 @@ TEST_CASE_METHOD(journal_fixture, "a retried function gets no worker until its f
   take();
   for (std::uint32_t count = 1; count <= 3; ++count) call(id, of_type("child"), count);
   give_up(id);
-  if (GENERATE(false, true)) tick_all();
+  if (GENERATE(false, true) || !is_plain) tick_all();  // a workflow's children must have ended
   REQUIRE(code_of(retry_task(head)) == errc::none);
   take();
   CHECK(is_queued(id));
@@ -168,11 +171,15 @@ TEST_CASE_METHOD(journal_fixture, "a cancel closes the entries that were asked f
   cancel_task(id);
   open_wait(id, sleep_named("first"), 1000);
   CHECK(recorded(id, sibling).child_task_id() == 0);
-  open_wait(id, sleep_named("undo"), 1000);
+  v1::TaskReport undo = record_of(id, sleep_named("undo"));
+  undo.mutable_record()->mutable_wait()->set_duration_ms(1000);
+  undo.mutable_record()->set_is_shielded(true);
+  sent(id, undo);
   CHECK(texts(id) == entry_texts{"step before=1", "sleep first canceled", "call child canceled", "sleep undo open"});
 }
 
-TEST_CASE_METHOD(journal_fixture, "a function that meets an early cancel late is still bound by its run timeout") {
+TEST_CASE_METHOD(journal_fixture, "a plain run that meets an early cancel late is still bound by its run timeout") {
+  use_plain_runs();
   v1::TaskSpec made = of_type("function");
   made.mutable_timeouts()->set_run_ms(100);
   made.mutable_timeouts()->set_total_ms(GENERATE(0, 150));

@@ -5,7 +5,8 @@
 
 namespace hive::core {
 
-TEST_CASE_METHOD(journal_fixture, "a suspended task gives up its slot and its limits, and keeps its unique key") {
+TEST_CASE_METHOD(journal_fixture, "a suspended plain run gives up its slot and its limits, and keeps its unique key") {
+  use_plain_runs();
   v1::Command limit;
   limit.mutable_set_limit()->mutable_limit()->set_name("db");
   limit.mutable_set_limit()->mutable_limit()->set_max_running(1);

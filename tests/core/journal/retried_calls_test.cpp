@@ -11,7 +11,7 @@ struct retried_calls_fixture : handles_fixture {
   std::uint64_t flow = 0;
 
   std::uint64_t begin_with_child(bool detaches = false) {
-    flow = run(of_type("flow"));
+    flow = run();
     const std::uint64_t child = call(flow, of_type("child"), 1, detaches).child_task_id();
     take();
     return child;
@@ -48,10 +48,13 @@ TEST_CASE_METHOD(retried_calls_fixture, "a workflow takes the result of a child 
   }
   SECTION("after it was canceled with its parent") {
     do_step(child, "pay");
-    cancel_task(flow, 0, true);
-    confirm(flow);
+    suspend(flow, {call_named("child")});
+    cancel_task(flow);
     pass(0);
     confirm(child);
+    pass(0);
+    take();
+    confirm(flow);
   }
   check_refused(flow, "retry " + to_string(task_id{child}) + " first");
   run_again(child);
@@ -86,7 +89,7 @@ TEST_CASE_METHOD(retried_calls_fixture, "a retried workflow keeps its detached c
 }
 
 TEST_CASE_METHOD(retried_calls_fixture, "a child that a workflow has replaced cannot be retried") {
-  flow = run(of_type("flow"));
+  flow = run();
   v1::TaskSpec made = of_type("child");
   const bool is_array = GENERATE(false, true);
   if (is_array) fan_out(made, 1, 0);
@@ -105,7 +108,7 @@ TEST_CASE_METHOD(retried_calls_fixture, "a child that a workflow has replaced ca
 
 TEST_CASE_METHOD(retried_calls_fixture,
                  "a workflow's retry does not replace a plan, or an array whose item has begun") {
-  flow = run(of_type("flow"));
+  flow = run();
   v1::TaskSpec many = of_type("child");
   fan_out(many, 1, 0);
   if (GENERATE(false, true)) {
@@ -139,7 +142,7 @@ TEST_CASE_METHOD(retried_calls_fixture, "a rerun or purge prevents the retry of 
 }
 
 TEST_CASE_METHOD(retried_calls_fixture, "a child that is retried between two batches stops its parent's retry") {
-  flow = run(of_type("flow"));
+  flow = run();
   std::vector<std::uint64_t> children;
   for (std::uint32_t count = 1; count <= 3; ++count)
     children.push_back(call(flow, of_type("child"), count).child_task_id());
@@ -159,7 +162,7 @@ TEST_CASE_METHOD(retried_calls_fixture, "a child that is retried between two bat
 TEST_CASE_METHOD(retried_calls_fixture, "the retry of a plan ends a workflow again until its child is repaired") {
   set_batch(GENERATE(1U, 100U));
   v1::PlanDocument made = document({{"a"}, {"b", {"a"}}});
-  made.mutable_steps(0)->mutable_task()->set_type("flow");
+  made.mutable_steps(0)->mutable_task()->set_type("function");
   if (GENERATE(false, true)) fan_out(*made.mutable_steps(0)->mutable_task(), 1, 0);
   create(made);
   pass(0);
@@ -187,6 +190,7 @@ TEST_CASE_METHOD(retried_calls_fixture, "the retry of a plan ends a workflow aga
 }
 
 TEST_CASE_METHOD(retried_calls_fixture, "the retry of a plain task starts a failed child over") {
+  use_plain_runs();
   const std::uint64_t parent = run();
   const std::uint64_t child = call(parent, of_type("child")).child_task_id();
   take();

@@ -76,7 +76,7 @@ struct workflow_retry_fixture : handles_fixture {
 }  // namespace
 
 TEST_CASE_METHOD(workflow_retry_fixture, "a workflow that went on after its failure cannot be retried") {
-  flow = run(of_type("flow"));
+  flow = run();
   if (GENERATE(false, true)) {
     cancel_task(flow);
     sent(flow, open_report(flow, "ship"));
@@ -91,7 +91,8 @@ TEST_CASE_METHOD(workflow_retry_fixture, "a workflow that went on after its fail
 
 TEST_CASE_METHOD(workflow_retry_fixture, "only a plain task can be retried after its rerun") {
   const bool is_plain = GENERATE(false, true);
-  flow = run(of_type(is_plain ? "function" : "flow"));
+  if (is_plain) use_plain_runs();
+  flow = run();
   give_up(flow, fail_step(flow, "pay").number());
   const std::string rerun = to_string(task_id{applied(rerun_command(flow, "pay")).id()});
   const v1::Outcome retried = retry_task(flow);
@@ -101,7 +102,8 @@ TEST_CASE_METHOD(workflow_retry_fixture, "only a plain task can be retried after
 
 TEST_CASE_METHOD(workflow_retry_fixture, "the queue timeout does not end a workflow that has begun") {
   const bool is_plain = GENERATE(false, true);
-  v1::TaskSpec limited = of_type(is_plain ? "function" : "flow");
+  if (is_plain) use_plain_runs();
+  v1::TaskSpec limited = of_type("function");
   limited.mutable_timeouts()->set_queue_ms(100);
   flow = run(limited);
   SECTION("at a waking") {
@@ -121,7 +123,7 @@ TEST_CASE_METHOD(workflow_retry_fixture, "the queue timeout does not end a workf
 TEST_CASE_METHOD(workflow_retry_fixture, "a retry repeats a failed cleanup, and the run ends as it did before") {
   set_batch(GENERATE(1U, 100U));
   const bool is_timed_out = GENERATE(false, true);
-  v1::TaskSpec limited = of_type("flow");
+  v1::TaskSpec limited = of_type("function");
   limited.mutable_timeouts()->set_total_ms(hour_ms);
   flow = run(limited);
   suspend(flow, {signal_named("go")});
@@ -150,7 +152,7 @@ TEST_CASE_METHOD(workflow_retry_fixture, "a retry repeats a failed cleanup, and 
 }
 
 TEST_CASE_METHOD(workflow_retry_fixture, "a cancel that a shield had held back is pending again after a retry") {
-  flow = run(of_type("flow"));
+  flow = run();
   sent(flow, shielded(open_report(flow, "refund")));
   cancel_task(flow, 10);
   pass(10);
@@ -161,7 +163,7 @@ TEST_CASE_METHOD(workflow_retry_fixture, "a cancel that a shield had held back i
 }
 
 TEST_CASE_METHOD(workflow_retry_fixture, "a retry continues a canceled workflow that has no cleanup") {
-  flow = run(of_type("flow"));
+  flow = run();
   suspend(flow, {signal_named("go")});
   cancel_task(flow);
   take();
@@ -173,7 +175,7 @@ TEST_CASE_METHOD(workflow_retry_fixture, "a retry continues a canceled workflow 
 }
 
 TEST_CASE_METHOD(workflow_retry_fixture, "a cancel leaves a running step to its worker") {
-  flow = run(of_type("flow"));
+  flow = run();
   sent(flow, open_report(flow, "charge"));
   cancel_task(flow);
   sent(flow, open_report(flow, "ship"));
@@ -182,7 +184,7 @@ TEST_CASE_METHOD(workflow_retry_fixture, "a cancel leaves a running step to its 
 }
 
 TEST_CASE_METHOD(workflow_retry_fixture, "opening a step does not forgive lost workers") {
-  flow = run(of_type("flow"));
+  flow = run();
   for (const char* name : {"a", "b"}) {
     sent(flow, open_report(flow, name));
     lose_worker();
@@ -197,7 +199,7 @@ TEST_CASE_METHOD(workflow_retry_fixture, "no sequence of cancels and retries los
   CAPTURE(seed);
   std::mt19937 random{seed};
   set_batch(seed % 2 == 0 ? 1 : 100);
-  flow = run(of_type("flow"));
+  flow = run();
   do_step(flow, "first");
   std::ptrdiff_t completed = 0;
   for (int i = 0; i < 80; ++i) {

@@ -9,8 +9,6 @@ using namespace hive::core;
 namespace {
 
 struct history_fixture : machine_fixture {
-  history_fixture() { REQUIRE(is_ok(raise_rules().status())); }
-
   /// Leases the task, runs it for a second, and has it fail.
   void fail_once(const v1::Worker& worker, std::uint64_t task, std::uint32_t attempt) {
     while (status(task).state() != v1::TASK_STATE_QUEUED) {
@@ -88,7 +86,7 @@ TEST_CASE("what completes at once has nothing to keep, and before its level noth
   hive.complete(worker, task);
   CHECK(hive.status(task).past_attempts().empty());
 
-  machine_fixture old;
+  machine_fixture old{rules_level_min};
   const auto failed = old.created();
   const auto own = old.registered();
   old.leased(own);

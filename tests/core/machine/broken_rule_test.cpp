@@ -104,9 +104,8 @@ TEST_CASE("a command whose rule throws is refused, and the machine goes on as if
 }
 
 TEST_CASE("a timer whose rule throws is set aside, and those behind it fire") {
-  machine_fixture hive;
   const bool is_told = GENERATE(false, true);
-  if (is_told) REQUIRE(is_ok(hive.raise_rules(level_19).status()));
+  machine_fixture hive{is_told ? level_19 : rules_level_min};
   auto later = hive.spec();
   later.set_not_before_unix_ms(hive.now + 1'000);
   const std::vector<std::uint64_t> tasks{hive.created(later), hive.created(later), hive.created(later)};
@@ -160,7 +159,7 @@ TEST_CASE("a timer whose rule throws is set aside, and those behind it fire") {
   }
 
   REQUIRE(hive.rules.load(hive.tables));
-  CHECK(is_ok(hive.raise_rules().status()));
+  CHECK(is_ok(hive.raise_rules(rules_level_max).status()));
   CHECK(is_ok(hive.rules.apply(tick, hive.tables, hive.out).status()));
   CHECK(hive.status(tasks[1]).state() == v1::TASK_STATE_QUEUED);
   hive.rules.flush(hive.tables);

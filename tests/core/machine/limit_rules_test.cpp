@@ -34,7 +34,7 @@ void expect_refused(v1::Command command, const std::string& field) {
   CHECK(to_error(outcome.status()).field == field);
   CHECK(hive.rules.limits() == before);
   CHECK_FALSE(hive.rules.are_limits_stored());
-  CHECK(hive.tables.size(table::meta) == 0);
+  CHECK(hive.tables == machine_fixture{}.tables);
 }
 
 }  // namespace

@@ -9,18 +9,25 @@
 #include "core/state/rules_level.hpp"
 #include "core/tables/keys.hpp"
 #include "core/tables/memory_tables.hpp"
+#include "tests/core/plans/edition.hpp"
 
 namespace hive::core {
 
-/// A machine over tables in memory, with a clock that the test turns by hand. Keeps the log.
+/// A machine over tables in memory, with a clock that the test turns by hand. Keeps the log. Its plans have edition
+/// 2028 if its rules level knows that.
 class machine_fixture {
  public:
-  explicit machine_fixture(core_limits limits = {}) : limits_(limits), rules(limits) {
+  explicit machine_fixture(core_limits limits = {}, std::uint32_t level = rules_level_max)
+      : limits_(limits), rules(limits) {
     REQUIRE(rules.load(tables).has_value());
+    if (level != rules_level_min) REQUIRE(is_ok(raise_rules(level).status()));
   }
+  /// Only for tests of older data.
+  explicit machine_fixture(std::uint32_t level) : machine_fixture({}, level) {}
 
   v1::Outcome apply(v1::Command command) {
     command.set_time_unix_ms(now);
+    test::set_edition(command, rules.rules_level() >= level_23);
     log.push_back(command);
     out.clear();
     return rules.apply(command, tables, out);
@@ -158,7 +165,7 @@ class machine_fixture {
     command.mutable_tick()->set_limit(limit);
     return apply(std::move(command));
   }
-  v1::Outcome raise_rules(std::uint32_t level = rules_level_max) {
+  v1::Outcome raise_rules(std::uint32_t level) {
     v1::Command command;
     command.mutable_raise_rules()->set_level(level);
     return apply(std::move(command));

@@ -212,11 +212,12 @@ TEST_CASE("a log is kept up to its limit, then marked") {
   CHECK(hive.status(task).log_truncated());
   CHECK(hive.status(task).log_bytes() == 10);
   REQUIRE(is_ok(hive.say(worker, said).status()));
-  CHECK(hive.tables.size(table::task_log) == 2);
+  CHECK(hive.status(task).log_bytes() == 10);
+  CHECK(hive.tables.size(table::task_log) == 1);
 }
 
 TEST_CASE("a log that comes in small pieces stands in few rows, and reads as it was said") {
-  machine_fixture hive;
+  machine_fixture hive{rules_level_min};
   const auto worker = hive.registered();
   const auto task = hive.created();
   const auto other = hive.created();
@@ -236,7 +237,7 @@ TEST_CASE("a log that comes in small pieces stands in few rows, and reads as it 
   };
   say(10);
   CHECK(hive.tables.size(table::task_log) == 20);
-  REQUIRE(is_ok(hive.raise_rules().status()));  // what is there stays as it is
+  REQUIRE(is_ok(hive.raise_rules(rules_level_max).status()));  // what is there stays as it is
   say(1'000);
   CHECK(hive.tables.size(table::task_log) < 40);
 
@@ -266,7 +267,6 @@ TEST_CASE("a log that comes in small pieces stands in few rows, and reads as it 
 
 TEST_CASE("log lines that are reported again are not kept twice") {
   machine_fixture hive;
-  if (GENERATE(false, true)) hive.raise_rules();
   const auto worker = hive.registered();
   const auto task = hive.created();
   hive.leased(worker);

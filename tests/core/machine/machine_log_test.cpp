@@ -1,5 +1,6 @@
 #include <random>
 
+#include "core/records/signature_charges.hpp"
 #include "tests/core/machine/machine_fixture.hpp"
 #include "tests/lengths/sized.hpp"
 
@@ -183,6 +184,7 @@ void check_indexes(machine_fixture& hive) {
   }
   std::map<std::string, std::int64_t> stored;
   hive.tables.scan(table::counter, {}, [&](std::string_view name, std::string_view value) {
+    if (name.starts_with(charged_owners_counter)) return true;  // they record who first used a signature
     stored[std::string{name}] = static_cast<std::int64_t>(read_u64(value, 0));
     return true;
   });

@@ -15,7 +15,8 @@ TEST_CASE("a task that had not started is not blamed for a lost worker") {
   REQUIRE(hive.leased(worker, 2).size() == 2);
   hive.start(worker, culprit);
   hive.end_worker(worker, true);
-  CHECK(hive.status(culprit).reason() == v1::REASON_POISON);
+  CHECK(hive.status(culprit).workers_lost() == 1);
+  hive.cancel(culprit);  // it would run alone next
   CHECK(hive.status(bystander).state() == v1::TASK_STATE_QUEUED);
   CHECK(hive.status(bystander).reason() == v1::REASON_WORKER_LOST);
   CHECK(hive.status(bystander).workers_lost() == 0);
@@ -30,7 +31,6 @@ TEST_CASE("an assignment's attempts left count failures, and neither lost worker
   core_limits limits;
   limits.retry_attempts = 2;
   machine_fixture hive{limits};
-  hive.raise_rules();
   const auto task = hive.created();
   auto worker = hive.registered();
   const auto attempts_left = [&] {
@@ -52,8 +52,7 @@ TEST_CASE("an assignment's attempts left count failures, and neither lost worker
 }
 
 TEST_CASE("below rules level 21 an assignment has no attempts left") {
-  machine_fixture hive;
-  hive.raise_rules(level_20);
+  machine_fixture hive{level_20};
   const auto task = hive.created();
   REQUIRE(hive.leased(hive.registered()) == ids{task});
   CHECK(hive.out.assignments[0].message.attempts_left() == 0);
@@ -91,15 +90,13 @@ TEST_CASE("a task that is given back again and again fails in the end") {
   give_back(5, false);
   CHECK(hive.status(task).state() == v1::TASK_STATE_FAILED);
   CHECK(hive.status(task).reason() == v1::REASON_RETURNED_TOO_OFTEN);
-  CHECK(hive.status(task).reason_text() == "it was given back 3 times in a row; the last time: no room");
+  CHECK(hive.status(task).reason_text() == "workers returned the task 3 times in a row; the last time: no room");
   REQUIRE(is_ok(hive.retry(task).status()));
   CHECK(hive.status(task).returns() == 0);
 }
 
 TEST_CASE("an attempt that has timed out before it started is not counted, but only three times in a row") {
   machine_fixture hive;
-  const std::uint32_t level = GENERATE(22U, 23U);
-  hive.raise_rules(level);
   const auto worker = hive.registered();
   v1::TaskSpec spec = hive.spec();
   spec.mutable_timeouts()->set_run_ms(1000);
@@ -117,7 +114,7 @@ TEST_CASE("an attempt that has timed out before it started is not counted, but o
     hive.now += 10'000;
     hive.tick();
   }
-  CHECK(attempts == (level == 23 && !has_started ? 4 : 1));
+  CHECK(attempts == (has_started ? 1 : 4));
   CHECK(hive.status(task).state() == v1::TASK_STATE_FAILED);
   CHECK(hive.status(task).reason() == v1::REASON_RUN_TIMEOUT);
 }

@@ -1,4 +1,5 @@
 #include "core/checker/check.hpp"
+#include "core/records/retention_rows.hpp"
 #include "core/state/machine_state.hpp"
 #include "core/state/task_state.hpp"
 #include "tests/core/machine/machine_fixture.hpp"
@@ -203,7 +204,7 @@ TEST_CASE("a purge removes every row of a task") {
     CHECK(hive.event_names() == names{"task.purged"});
   }
   SECTION("when its retention is over") {
-    hive.now += core_limits{}.retention_ms;
+    hive.now = grouped_retention_due(hive.now + core_limits{}.retention_ms);
     hive.tick();
   }
   CHECK_FALSE(hive.has_task(task));
@@ -224,7 +225,7 @@ TEST_CASE("retention counts from the last end of a task") {
   hive.now += 1;
   hive.tick();
   CHECK(hive.has_task(task));
-  hive.now += core_limits{}.retention_ms - 1;
+  hive.now = grouped_retention_due(hive.now + core_limits{}.retention_ms - 1);
   hive.tick();
   CHECK_FALSE(hive.has_task(task));
 }
@@ -305,7 +306,7 @@ TEST_CASE("an unknown task is not found") {
   for (const auto& outcome : {hive.cancel(9), hive.retry(9), hive.purge(9), hive.update(9, v1::TASK_STATE_RUNNING)}) {
     CHECK(outcome.status().code() == v1::ERROR_CODE_NOT_FOUND);
   }
-  CHECK(hive.tables == memory_tables{});
+  CHECK(hive.tables == machine_fixture{}.tables);
 }
 
 TEST_CASE("no state leads to itself, and from completed only a step comes back, to wait again") {

@@ -2,6 +2,7 @@
 
 #include "core/checker/check.hpp"
 #include "core/machine/limit_rules.hpp"
+#include "core/records/event_rows.hpp"
 #include "core/state/machine_state.hpp"
 #include "core/tasks/backoff.hpp"
 #include "tests/core/machine/machine_fixture.hpp"
@@ -55,16 +56,19 @@ TEST_CASE("an attempt that runs too long is a failure that may be retried, and i
   hive.start(worker, task);
   hive.now += 100;
   hive.tick();
-  CHECK(hive.event_names() == names{"task.retry_scheduled"});
+  CHECK(hive.event_names() == names{"task.timed_out"});
   REQUIRE(hive.out.revocations.size() == 1);
   CHECK(hive.out.revocations[0].reason == v1::REASON_RUN_TIMEOUT);
   CHECK(hive.out.revocations[0].attempt_number.value == 1);
+  hive.confirm_cancel(worker, task);
+  CHECK(hive.event_names() == names{"task.retry_scheduled"});
   CHECK(hive.out.freed_slots.size() == 1);
   hive.now += 10;
   hive.tick();
   REQUIRE(hive.leased(worker).size() == 1);
   hive.now += 100;
   hive.tick();
+  hive.confirm_cancel(worker, task, 2);
   CHECK(hive.event_names() == names{"task.failed"});
   CHECK(hive.status(task).reason() == v1::REASON_RUN_TIMEOUT);
 }
@@ -180,9 +184,10 @@ TEST_CASE("the total timeout ends a task in any state") {
   if (is_leased) hive.leased(worker);
   hive.now += 100;
   hive.tick();
+  CHECK(hive.out.revocations.size() == (is_leased ? 1 : 0));
+  if (is_leased) hive.confirm_cancel(worker, task);
   CHECK(hive.status(task).state() == v1::TASK_STATE_FAILED);
   CHECK(hive.status(task).reason() == v1::REASON_TOTAL_TIMEOUT);
-  CHECK(hive.out.revocations.size() == (is_leased ? 1 : 0));
 }
 
 TEST_CASE("a tick pops no more than its limit, in the order of due times") {
@@ -263,18 +268,20 @@ TEST_CASE("a client's event is numbered and marked") {
 
 TEST_CASE("old events are purged in bounded batches") {
   core_limits limits;
-  limits.purge_batch_max = 10;
+  limits.purge_batch_max = 1;  // which stands for ten events
   machine_fixture hive{limits};
   for (int i = 0; i < 25; ++i) hive.publish("x");
   CHECK(hive.tables.size(table::timer) == 1);
   const auto start = hive.now;
   hive.now = start + 3'600'000;
   hive.tick();
-  CHECK(hive.tables.size(table::event) == 25);
+  hive.rules.flush(hive.tables);
+  CHECK(stored_events(hive.tables).count() == 25);
   hive.now = start + limits.event_retention_ms;
   for (const std::uint64_t left : {15U, 5U, 0U}) {
     CHECK(hive.tick().count() == 1);
-    CHECK(hive.tables.size(table::event) == left);
+    hive.rules.flush(hive.tables);
+    CHECK(stored_events(hive.tables).count() == left);
   }
   CHECK(hive.tables.size(table::timer) == 0);
   hive.rules.flush(hive.tables);
@@ -287,11 +294,12 @@ TEST_CASE("old events are purged in bounded batches") {
 TEST_CASE("the number of events is limited") {
   core_limits limits;
   limits.events_max = 5'000;
-  limits.purge_batch_max = 2'000;
+  limits.purge_batch_max = 200;
   machine_fixture hive{limits};
   for (int i = 0; i < 10'000; ++i) hive.publish("x");
   for (int i = 0; i < 5; ++i) hive.tick();
-  CHECK(hive.tables.size(table::event) == 5'000);
+  hive.rules.flush(hive.tables);
+  CHECK(stored_events(hive.tables).count() == 5'000);
   CHECK(hive.tables.size(table::timer) == 1);
 }
 

@@ -56,7 +56,6 @@ class restored_machine : public machine_fixture {
 TEST_CASE("each restore of a backup starts its sequences beyond those of the one before") {
   const auto numbers_at = [](std::int64_t unix_ms) {
     restored_machine hive;
-    hive.raise_rules();
     hive.created();
     hive.restore(unix_ms);
     return std::vector<std::uint64_t>{hive.created(), hive.registered().id(), hive.publish("note").event_seq()};
@@ -78,7 +77,6 @@ TEST_CASE("each restore of a backup starts its sequences beyond those of the one
 
 TEST_CASE("readers continue across the event numbers that restores have skipped") {
   restored_machine hive;
-  hive.raise_rules();
   hive.publish("a");
   hive.restore();
   hive.restore(restore_unix_ms + 1);
@@ -100,7 +98,6 @@ TEST_CASE("event retention does not count skipped numbers") {
   core_limits limits;
   limits.events_max = 3;
   restored_machine hive{limits};
-  hive.raise_rules();
   for (const char* name : {"a", "b", "c"}) hive.publish(name);
   hive.restore();
   hive.publish("d");
@@ -120,13 +117,11 @@ TEST_CASE("event retention does not count skipped numbers") {
 }
 
 TEST_CASE("the events of an older backup stay consecutive until its rules level is raised") {
-  restored_machine hive;
-  if (const std::uint32_t level = GENERATE(rules_level_min, level_19, level_20); level != rules_level_min)
-    hive.raise_rules(level);
+  restored_machine hive{GENERATE(rules_level_min, level_19, level_20)};
   hive.publish("a");
   hive.restore();
   CHECK(hive.publish("b").event_seq() == 2);
-  hive.raise_rules();
+  hive.raise_rules(rules_level_max);
   CHECK(hive.publish("c").event_seq() > 10'000'000'000);
   CHECK(hive.names_after(0) == name_list{"a", "b", "c"});
   CHECK_FALSE(hive.tables.get(table::meta, pending_event_skip_key));

@@ -100,11 +100,11 @@ TEST_CASE("every command and every expression error has the effect that its rule
 }
 
 TEST_CASE("the level of the rules goes up only, stands in the tables, and is not left out by who does not know it") {
-  machine_fixture hive;
+  machine_fixture hive{rules_level_min};
   CHECK(hive.rules.rules_level() == rules_level_min);
   CHECK(hive.raise_rules(rules_level_min).status().code() == v1::ERROR_CODE_FAILED_PRECONDITION);
-  REQUIRE(is_ok(hive.raise_rules().status()));
-  CHECK(hive.raise_rules().status().code() == v1::ERROR_CODE_FAILED_PRECONDITION);
+  REQUIRE(is_ok(hive.raise_rules(rules_level_max).status()));
+  CHECK(hive.raise_rules(rules_level_max).status().code() == v1::ERROR_CODE_FAILED_PRECONDITION);
   hive.rules.flush(hive.tables);
   machine again;
   REQUIRE(again.load(hive.tables));

@@ -8,16 +8,8 @@
 using namespace hive;
 using namespace hive::core;
 
-namespace {
-
-struct digested_machine : machine_fixture {
-  digested_machine() { REQUIRE(is_ok(raise_rules().status())); }
-};
-
-}  // namespace
-
 TEST_CASE("the digest begins at level 19, and each raise resets it") {
-  machine_fixture hive;
+  machine_fixture hive{rules_level_min};
   hive.created();
   CHECK(hive.rules.digest() == 0);
   REQUIRE(is_ok(hive.raise_rules(level_19).status()));
@@ -34,7 +26,7 @@ TEST_CASE("the digest begins at level 19, and each raise resets it") {
 TEST_CASE("a folder or a log at a level that no release used is refused") {
   const std::uint32_t level = GENERATE(6U, 13U, 18U);
   const std::string says = "rules level " + std::to_string(level) + ", which only development builds wrote";
-  machine_fixture hive;
+  machine_fixture hive{rules_level_min};
   CHECK(usable_level(level) == rules_level_min);
   CHECK_THROWS_AS(hive.raise_rules(level), table_error);
   CHECK(hive.rules.rules_level() == rules_level_min);
@@ -46,15 +38,15 @@ TEST_CASE("a folder or a log at a level that no release used is refused") {
 }
 
 TEST_CASE("a refused command does not change the digest") {
-  digested_machine hive;
+  machine_fixture hive;
   const std::uint64_t before = hive.rules.digest();
   CHECK_FALSE(is_ok(hive.cancel(7).status()));
   CHECK(hive.rules.digest() == before);
 }
 
 TEST_CASE("the digest tells states apart once a row that differs is written or erased") {
-  digested_machine sound;
-  digested_machine damaged;
+  machine_fixture sound;
+  machine_fixture damaged;
   v1::TaskSpec spec = machine_fixture::spec();
   spec.set_idempotency_key("k");
   const std::uint64_t task = sound.created(spec);

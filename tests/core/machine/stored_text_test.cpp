@@ -21,7 +21,7 @@ stored_text worded_as(const std::string& wording, const std::string& code = {}) 
 }
 
 struct failure_fixture : machine_fixture {
-  explicit failure_fixture(std::uint32_t level = level_20) { REQUIRE(is_ok(raise_rules(level).status())); }
+  using machine_fixture::machine_fixture;
 
   /// A task that failed with a message of hive's.
   std::uint64_t timed_out() {

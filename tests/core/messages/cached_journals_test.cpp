@@ -76,7 +76,7 @@ TEST_CASE_METHOD(cache_fixture, "the later pages of a waking continue behind its
 TEST_CASE_METHOD(cache_fixture, "a waking carries the whole journal unless the cache is sure to fit") {
   const auto id = run_cached();
   signal(id, "say");
-  SECTION("the worker has a new session") { register_new_worker(); }
+  SECTION("the worker has a new session") { replace_worker(worker.spec()); }
   SECTION("another worker gets the task") {
     v1::Command command;
     *command.mutable_register_worker()->mutable_spec() = worker.spec();

@@ -70,7 +70,8 @@ TEST_CASE_METHOD(ended_entity_fixture, "a retry long after the retention continu
   expect_no_message_rows();
 }
 
-TEST_CASE_METHOD(ended_entity_fixture, "a failed task expires if its key loses no state from signals") {
+TEST_CASE_METHOD(ended_entity_fixture, "a failed plain run expires if its key loses no state from signals") {
+  use_plain_runs();
   const bool has_key = GENERATE(false, true);
   const auto id = run(has_key ? holder_spec() : of_type("function"));
   SECTION("it has had no signal") { fail_with_state(id); }
@@ -91,12 +92,14 @@ TEST_CASE_METHOD(ended_entity_fixture, "a rerun and its dry run name the message
   tell("3");
   do_step(id, "last");
   fail_with_state(id);
-  CHECK(rerun_warning(id, "last", /*is_dry_run=*/true).empty());
+  CHECK_THAT(rerun_warning(id, "last", /*is_dry_run=*/true), !Catch::Contains("signal"));
 
   const std::string lost =
       "the new task does not get these signals and requests: signal say#2, signal say#3 (never taken). Send them "
       "again with new idempotency keys if it needs them";
-  CHECK(rerun_warning(id, "first", /*is_dry_run=*/true) == lost + ", or use hivectl task retry, which keeps them");
+  CHECK_THAT(
+      rerun_warning(id, "first", /*is_dry_run=*/true),
+      Catch::StartsWith(lost + ", or use hivectl task retry, which keeps them. This completed work is not kept"));
   CHECK(rerun_warning(id, "first", /*is_dry_run=*/false) == lost);
   CHECK(texts(read_published(0)->task_id()) == entry_texts{"signal say=1"});
 }

@@ -62,6 +62,7 @@ TEST_CASE_METHOD(messages_fixture, "a start of another type than the holder's is
 }
 
 TEST_CASE_METHOD(messages_fixture, "a holder that is being stopped is unavailable, until the signal can start anew") {
+  use_plain_runs();
   v1::Command command = keyed("say");
   command.mutable_signal_task()->mutable_start()->mutable_timeouts()->set_total_ms(1000);
   const auto id = applied(command).id();
@@ -251,9 +252,10 @@ TEST_CASE_METHOD(messages_fixture, "a limit that was lowered after the signal do
 }
 
 TEST_CASE_METHOD(messages_fixture, "a failed or canceled task keeps its signals and their start for a retry") {
+  use_plain_runs();
   const auto id = tell("1", "k");
   applied(starting_with("[2]", keyed("say", "2")));
-  SECTION("failed") { give_up(id); }
+  SECTION("failed") { fail_without_error(id); }
   SECTION("canceled") {
     cancel_task(id, 0, /*is_immediate=*/true);
     confirm(id);
@@ -274,6 +276,7 @@ TEST_CASE_METHOD(messages_fixture, "a failed or canceled task keeps its signals 
 }
 
 TEST_CASE_METHOD(messages_fixture, "no signal starts afresh where an accident has ended a task with published state") {
+  use_plain_runs();
   v1::Command first = keyed("say", "1", "k");
   v1::TaskSpec& start = *first.mutable_signal_task()->mutable_start();
   start.mutable_retry()->set_max_attempts(1);
@@ -291,7 +294,7 @@ TEST_CASE_METHOD(messages_fixture, "no signal starts afresh where an accident ha
       take();
     }
   }
-  SECTION("a failure without an exception, as from a dead process") { give_up(id); }
+  SECTION("a failure without an exception, as from a dead process") { fail_without_error(id); }
   SECTION("a run timeout") {
     pass(1000);
     confirm(id);
@@ -312,6 +315,7 @@ TEST_CASE_METHOD(messages_fixture, "no signal starts afresh where an accident ha
 }
 
 TEST_CASE_METHOD(messages_fixture, "a signal starts afresh after an end that the code or a client has chosen") {
+  use_plain_runs();
   v1::Command first = keyed("say");
   first.mutable_signal_task()->mutable_start()->mutable_timeouts()->set_total_ms(1000);
   const auto id = applied(first).id();
@@ -330,6 +334,7 @@ TEST_CASE_METHOD(messages_fixture, "a signal starts afresh after an end that the
 }
 
 TEST_CASE_METHOD(messages_fixture, "an entity's own error keeps its key, but its total timeout does not") {
+  use_plain_runs();
   v1::Command first = keyed("say");
   first.mutable_signal_task()->mutable_start()->mutable_timeouts()->set_total_ms(1000);
   const auto id = applied(first).id();

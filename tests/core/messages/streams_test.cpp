@@ -55,11 +55,13 @@ TEST_CASE_METHOD(messages_fixture, "a failed try is discarded, and the next one 
 }
 
 TEST_CASE_METHOD(messages_fixture, "every command that ends a try without a result discards it") {
-  v1::TaskSpec made = of_type(GENERATE("function", "flow"));
+  const bool is_plain = GENERATE(false, true);
+  if (is_plain) use_plain_runs();
+  v1::TaskSpec made = of_type("function");
   made.mutable_timeouts()->set_run_ms(1000);
   const auto id = run(made);
   stream_step(id, "done", {"1"});
-  if (made.type() == "flow") sent(id, open_report(id, "talk"));
+  if (!is_plain) sent(id, open_report(id, "talk"));
   sent(id, emitting("talk", {"2"}));
   v1::TaskReport report;
   v1::Command command;
@@ -86,7 +88,7 @@ TEST_CASE_METHOD(messages_fixture, "every command that ends a try without a resu
     command.mutable_end_worker()->set_is_lost(true);
     applied(command);
   }
-  SECTION("a worker that registers without the task") { register_new_worker(); }
+  SECTION("a worker that registers without the task") { replace_worker(worker.spec()); }
   SECTION("the end of a cancel's grace period") {
     cancel_task(id, 500, GENERATE(false, true));
     pass(500);

@@ -200,7 +200,7 @@ v1::Command command_generator::next_with_messages() {
   v1::Command command = is_ordinary ? next_with_workflows() : next_of_messages();
   if (command.has_offer_slots() && std::ranges::none_of(model_.workers(), is_active))
     fill_register(*command.mutable_register_worker());
-  if (command.has_register_worker()) command.mutable_register_worker()->mutable_spec()->set_journal_level(21);
+  if (command.has_register_worker()) command.mutable_register_worker()->mutable_spec()->set_journal_level(23);
   const auto task = model_.tasks().find(command.report().task_id());
   if (task != model_.tasks().end()) add_message_fields(random_, task->second.journal, *command.mutable_report());
   return command;

@@ -18,10 +18,12 @@
 #include "tests/core/model/command_generator.hpp"
 #include "tests/core/model/message_checks.hpp"
 #include "tests/core/model/task_model.hpp"
+#include "tests/core/plans/edition.hpp"
 
 // Random command sequences against a simple model. After each command: the machine's answer, every task's state,
 // reason, attempt, holder and journal, every worker's and plan's state, and the invariants. After each sequence: the
-// same log once more, through a machine that is loaded anew now and then, gives the same bytes.
+// same log once more, through a machine that is loaded anew now and then, gives the same bytes. The model
+// knows only runs that are not structured. tests/core/journal and tests/mixed_plans send random commands to the others.
 //
 // HIVE_PROPERTY_SEQUENCES: sequences a test case (default 22,000; a sixth with journals, an 18th with messages).
 // HIVE_PROPERTY_SEED: the first seed; a failure names the seed that repeats it with HIVE_PROPERTY_SEQUENCES=1.
@@ -163,7 +165,6 @@ class sequence {
   sequence(std::uint64_t seed, subject about, case_counts& reached)
       : about_(about),
         has_journals_(about != subject::tasks),
-        has_newest_rules_(has_journals_ || seed % 2 == 1),
         random_(seed),
         is_chunked_(random_.is_one_in(4) && !has_journals_),
         limits_(limits_for(is_chunked_, seed)),
@@ -174,16 +175,17 @@ class sequence {
 
   /// Empty if all went well, else what went wrong, with the log.
   std::string run() {
-    command_generator generator{random_, model_, !is_chunked_, has_newest_rules_};
+    command_generator generator{random_, model_, !is_chunked_, /*has_limits=*/true};
     auto length = has_journals_ ? 40 + random_.below(41) : 10 + random_.below(31);
     if (about_ == subject::messages) length *= 2;
     if (!machine_.load(tables_)) return "empty tables cannot be loaded";
-    if (has_newest_rules_) raise_rules();
+    raise_rules();
     for (std::uint64_t i = 0; i < length && problem_.empty(); ++i) {
-      const auto command = about_ == subject::messages    ? generator.next_with_messages()
-                           : about_ == subject::workflows ? generator.next_with_workflows()
-                           : has_journals_                ? generator.next_with_journals()
-                                                          : generator.next();
+      auto command = about_ == subject::messages    ? generator.next_with_messages()
+                     : about_ == subject::workflows ? generator.next_with_workflows()
+                     : has_journals_                ? generator.next_with_journals()
+                                                    : generator.next();
+      set_edition(command);
       // In small steps the model, which does all at once, sees only the end of them.
       if (is_chunked_) drain(command.time_unix_ms());
       apply(command);
@@ -395,7 +397,6 @@ class sequence {
 
   subject about_;
   bool has_journals_;
-  bool has_newest_rules_;
   random_source random_;
   bool is_chunked_;
   core_limits limits_;

@@ -17,7 +17,7 @@ void command_generator::describe_code(v1::WorkerSpec& spec) {
   if (!has_versions_) return;
   spec.set_version(some_version(random_));
   if (random_.is_one_in(4)) return;
-  spec.set_journal_level(21);
+  spec.set_journal_level(23);
   if (random_.is_one_in(3)) spec.add_workflows()->set_type("a");
 }
 

@@ -9,15 +9,14 @@ v1::Command command_generator::next_with_workflows() {
   if (command.has_report()) make_persistent(command);
   if (!command.has_register_worker()) return command;
   v1::WorkerSpec& spec = *command.mutable_register_worker()->mutable_spec();
-  if (!has_versions_) spec.set_journal_level(21);
-  if (spec.journal_level() == 21 && !random_.is_one_in(4)) spec.set_journal_level(23);
+  if (!has_versions_) spec.set_journal_level(23);
   if (spec.journal_level() == 0 || random_.is_one_in(6)) return command;
   if (spec.workflows().empty()) spec.add_workflows()->set_type("a");
   spec.mutable_workflows(0)->set_keeps_limits(true);
   return command;
 }
 
-/// Makes most steps and calls of a worker of level 23 persistent, and lets the persistent children fail.
+/// Makes most steps and calls persistent, and lets the persistent children fail.
 void command_generator::make_persistent(v1::Command& command) {
   v1::TaskReport& report = *command.mutable_report();
   const auto worker = model_.workers().find(command.reporting_worker_id());

@@ -5,6 +5,7 @@
 #include <set>
 #include <string>
 
+#include "tests/core/plans/edition.hpp"
 #include "tests/core/plans/random_plan.hpp"
 
 using namespace hive;
@@ -22,13 +23,13 @@ std::string describe_validation(const result<validated_plan>& plan) {
 v1::PlanDocument any_document(test::random_source& random) {
   test::random_plan plan{random};
   plan.add_computed_rules(random);
-  plan.add_level_20_rules(random);
+  plan.add_edition(random);
   return plan.document();
 }
 
 /// Two steps with the same document in place, one with a named document, and a document that nothing runs.
 void add_any_sub_plans(v1::PlanDocument& document, test::random_source& random) {
-  v1::PlanDocument inner;
+  v1::PlanDocument inner = test::new_plan();
   inner.add_steps()->set_name("inner");
   for (const std::string name : {"used", "unused"}) {
     v1::NamedPlan& named = *document.add_sub_plans();
@@ -62,9 +63,8 @@ void change_any_step(v1::PlanDocument& document, test::random_source& random) {
   if (choice == 4) step.mutable_task()->set_idempotency_key("key");
   if (choice == 5) document.add_targets(other + (random.is_one_in(2) ? "x" : ""));
   if (choice == 6) document.set_arguments(R"({"missing": 1})");
-  if (choice == 7) document.set_is_strict(true);
+  if (choice == 7) step.set_trigger(v1::STEP_TRIGGER_FAILED);
   if (choice == 8) {
-    document.set_is_strict(true);
     v1::PlanStepSpec& script = *document.add_steps();
     script.set_name("script" + std::to_string(document.steps_size()));
     script.mutable_task()->set_type("process");

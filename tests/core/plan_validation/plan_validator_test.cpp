@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "core/plan_validation/expression_names.hpp"
+#include "tests/core/plans/edition.hpp"
 
 using namespace hive;
 using namespace hive::core;
@@ -23,7 +24,7 @@ void add_step(v1::PlanDocument& document, const std::string& name, const std::ve
 
 /// a, b needs a, c needs a, d needs b and c.
 v1::PlanDocument diamond() {
-  v1::PlanDocument document;
+  v1::PlanDocument document = test::new_plan();
   document.set_name("diamond");
   add_step(document, "a");
   add_step(document, "b", {"a"});
@@ -143,7 +144,7 @@ TEST_CASE("the limits of a plan are refused one beyond, accepted at the limit") 
 }
 
 TEST_CASE("steps are sorted topologically and keep the document's order where the graph allows it") {
-  v1::PlanDocument document;
+  v1::PlanDocument document = test::new_plan();
   add_step(document, "report", {"merge"});
   add_step(document, "first");
   add_step(document, "merge", {"right", "left"});
@@ -172,7 +173,7 @@ TEST_CASE("a document that is sorted already is left in its order") {
 
 TEST_CASE("a chain of 100,000 steps, written backwards, is sorted without recursion") {
   constexpr int count = 100'000;
-  v1::PlanDocument document;
+  v1::PlanDocument document = test::new_plan();
   for (int i = count - 1; i > 0; --i) add_step(document, std::to_string(i), {std::to_string(i - 1)});
   add_step(document, "0");
   const auto plan = validate_plan(std::move(document), {});
@@ -184,7 +185,7 @@ TEST_CASE("a chain of 100,000 steps, written backwards, is sorted without recurs
 
 TEST_CASE("a cycle of 100,000 steps is found without recursion and its message stays short") {
   constexpr int count = 100'000;
-  v1::PlanDocument document;
+  v1::PlanDocument document = test::new_plan();
   for (int i = 0; i < count; ++i) add_step(document, std::to_string(i), {std::to_string((i + 1) % count)});
   const error failure = failure_of(std::move(document));
   CHECK(failure.field == "steps[0].needs[0]");
@@ -193,7 +194,7 @@ TEST_CASE("a cycle of 100,000 steps is found without recursion and its message s
 }
 
 TEST_CASE("a cycle is named without the steps that lead to it or hang on it") {
-  v1::PlanDocument document;
+  v1::PlanDocument document = test::new_plan();
   add_step(document, "after", {"x"});
   add_step(document, "x", {"start", "y"});
   add_step(document, "y", {"z"});
@@ -206,7 +207,7 @@ TEST_CASE("a cycle is named without the steps that lead to it or hang on it") {
 
 TEST_CASE("a fork and join of 100,000 steps is checked in time that grows with its edges only") {
   constexpr int width = 100'000;
-  v1::PlanDocument document;
+  v1::PlanDocument document = test::new_plan();
   add_step(document, "fork");
   for (int i = 0; i < width; ++i) add_step(document, "s" + std::to_string(i), {"fork"});
   add_step(document, "join");
@@ -222,7 +223,7 @@ TEST_CASE("a fork and join of 100,000 steps is checked in time that grows with i
 }
 
 TEST_CASE("item_files is refused until all nodes know it") {
-  v1::PlanDocument document;
+  v1::PlanDocument document = test::new_plan();
   add_step(document, "a");
   v1::TaskSpec& task = *document.mutable_steps(0)->mutable_task();
   task.mutable_fan_out()->set_items("[1]");

@@ -13,23 +13,15 @@ namespace hive::core {
 
 using step_names = std::vector<std::string>;
 
-/// A plan_fixture at the newest rules level.
+/// A plan_fixture that also has plain tasks, files and bulk changes.
 struct current_plan_fixture : plan_fixture {
-  explicit current_plan_fixture(std::uint32_t level = rules_level_max) { raise_to(level); }
+  explicit current_plan_fixture(std::uint32_t level = rules_level_max) : plan_fixture({}, level) {}
 
-  void raise_to(std::uint32_t level) {
-    v1::Command command;
-    command.mutable_raise_rules()->set_level(level);
-    applied(std::move(command));
-  }
   /// Replaces the worker with one that supports files.
   void register_file_worker() {
-    v1::Command command;
-    v1::WorkerSpec& spec = *command.mutable_register_worker()->mutable_spec();
-    spec.set_name("w");
-    spec.set_slots(4096);
-    spec.set_supports_files(true);
-    worker = applied(std::move(command)).worker();
+    v1::WorkerSpec made = worker.spec();
+    made.set_supports_files(true);
+    replace_worker(made);
   }
 
   /// Makes the task an array of `count` items, of which `failures_max` may fail.

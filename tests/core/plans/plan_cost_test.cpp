@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "core/queries/queries.hpp"
-#include "core/state/rules_level.hpp"
 #include "tests/core/plans/plan_fixture.hpp"
 
 using namespace hive;
@@ -173,9 +172,6 @@ TEST_CASE("the status of a plan counts its steps without reading all that are bl
   const int width = GENERATE(3, 600);
   plan_fixture on;
   on.is_checking = false;
-  v1::Command raise;
-  raise.mutable_raise_rules()->set_level(rules_level_max);
-  on.applied(raise);
   on.create(plan_fixture::document({{"of another plan"}}));
   std::vector<plan_fixture::step> steps = plan_fixture::chain(length);
   for (int i = 0; i < width; ++i) steps.push_back({"free" + std::to_string(i)});

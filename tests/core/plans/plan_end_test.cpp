@@ -1,6 +1,5 @@
 // How the steps of a plan end that fails, or whose time is over; and what is told of its critical path.
 #include "core/queries/queries.hpp"
-#include "core/state/rules_level.hpp"
 #include "tests/core/plans/plan_fixture.hpp"
 
 using namespace hive;
@@ -112,10 +111,7 @@ TEST_CASE("a retry sets back what needs a step that is canceled in the middle of
   core_limits limits;
   limits.sweep_steps_max = 1;
   plan_fixture on(limits);
-  v1::Command raise;
-  raise.mutable_raise_rules()->set_level(level_19);
-  on.applied(raise);
-  v1::PlanDocument plan;
+  v1::PlanDocument plan = test::new_plan();
   plan.set_name("p");
   for (const char* name : {"work", "report"}) {
     v1::PlanStepSpec& step = *plan.add_steps();

@@ -7,11 +7,14 @@
 #include <utility>
 #include <vector>
 
+#include "base/worker_features.hpp"
 #include "core/checker/check.hpp"
 #include "core/machine/machine.hpp"
 #include "core/plan_validation/plan_validator.hpp"
+#include "core/state/rules_level.hpp"
 #include "core/tables/keys.hpp"
 #include "core/tables/memory_tables.hpp"
+#include "tests/core/plans/edition.hpp"
 
 namespace hive::core {
 
@@ -53,17 +56,30 @@ class counting_tables final : public table_transaction {
 /// their names. The tables are checked after every command unless is_checking is switched off.
 class plan_fixture {
  public:
-  explicit plan_fixture(core_limits limits = {}) : rules(limits) {
+  /// Only tests of older data name a `level`. Their worker has no features.
+  explicit plan_fixture(core_limits limits = {}, std::uint32_t level = rules_level_max) : rules(limits) {
     REQUIRE(rules.load(tables));
+    if (level != rules_level_min) raise_to(level);
+    if (level >= level_23) worker_features = known_worker_features();
     register_worker({});
+  }
+  void raise_to(std::uint32_t level) {
+    v1::Command command;
+    command.mutable_raise_rules()->set_level(level);
+    applied(std::move(command));
   }
   /// In the place of the one before. `capabilities` in the order of their bytes.
   void register_worker(const std::vector<std::string>& capabilities) {
+    v1::WorkerSpec made;
+    made.mutable_capabilities()->Assign(capabilities.begin(), capabilities.end());
+    made.mutable_features()->Assign(worker_features.begin(), worker_features.end());
+    made.set_name("w");
+    made.set_slots(4096);
+    replace_worker(made);
+  }
+  void replace_worker(const v1::WorkerSpec& made) {
     v1::Command command;
-    command.mutable_register_worker()->mutable_spec()->mutable_capabilities()->Assign(capabilities.begin(),
-                                                                                      capabilities.end());
-    command.mutable_register_worker()->mutable_spec()->set_name("w");
-    command.mutable_register_worker()->mutable_spec()->set_slots(4096);
+    *command.mutable_register_worker()->mutable_spec() = made;
     worker = applied(std::move(command)).worker();
   }
 
@@ -95,7 +111,7 @@ class plan_fixture {
   };
   static v1::PlanDocument document(const std::vector<step>& steps,
                                    v1::FailurePolicy policy = v1::FAILURE_POLICY_UNSPECIFIED) {
-    v1::PlanDocument made;
+    v1::PlanDocument made = test::new_plan();
     made.set_name("p");
     made.set_failure_policy(policy);
     for (const auto& [name, needs] : steps) {
@@ -145,6 +161,7 @@ class plan_fixture {
     return command;
   }
   std::uint64_t create(v1::PlanDocument made, std::uint64_t parent = 0, const std::string& key_name = {}) {
+    if (made.has_guarded_inputs() && rules.rules_level() < level_23) made = test::without_edition(std::move(made));
     return adopt(applied(create_command(std::move(made), parent, key_name)));
   }
   /// Further calls by step name mean the plan of this outcome.
@@ -347,6 +364,7 @@ class plan_fixture {
   machine rules;
   effects out;
   v1::Worker worker;
+  std::vector<std::string> worker_features;  // of the workers that register_worker() makes
   std::vector<v1::Event> events;
   std::uint64_t plan = 0;
   std::map<std::string, std::uint64_t> ids;               // step name -> task

@@ -1,6 +1,5 @@
 // Plans that wait before their first step: for limits, or for the end of another plan.
 #include "core/queries/queries.hpp"
-#include "core/state/rules_level.hpp"
 #include "tests/core/plans/plan_fixture.hpp"
 
 using namespace hive;
@@ -9,12 +8,7 @@ using namespace hive::core;
 namespace {
 
 struct line_fixture : plan_fixture {
-  line_fixture() {
-    v1::Command command;
-    command.mutable_raise_rules()->set_level(rules_level_max);
-    applied(std::move(command));
-    set_limit("deploy", 1);
-  }
+  line_fixture() { set_limit("deploy", 1); }
   void set_limit(const std::string& name, std::uint32_t max, std::uint32_t total = 0) {
     v1::Command command;
     command.mutable_set_limit()->mutable_limit()->set_name(name);

@@ -2,8 +2,8 @@
 #include <random>
 
 #include "core/records/record_reader.hpp"
-#include "core/state/rules_level.hpp"
 #include "tests/core/plans/plan_fixture.hpp"
+#include "tests/core/plans/random_plan.hpp"
 
 using namespace hive;
 using namespace hive::core;
@@ -20,10 +20,6 @@ class plan_storm {
     v1::Command second;
     second.mutable_register_worker()->mutable_spec()->set_name("other");
     on.applied(std::move(second));
-    if (!has_rules_) return;
-    v1::Command raise;
-    raise.mutable_raise_rules()->set_level(rules_level_max);
-    on.applied(std::move(raise));
   }
 
   void run(int commands) {
@@ -69,6 +65,7 @@ class plan_storm {
     }
     if (below(8) == 0) document.set_deadline_ms(static_cast<std::int64_t>(1 + below(20'000)));
     if (has_rules_) add_rules(document);
+    test::avoid_refused_triggers(document);
     on.create(std::move(document));
   }
 
@@ -95,7 +92,7 @@ class plan_storm {
     for (std::uint64_t i = 0; i < count; ++i) {
       auto& last = *document.add_steps();
       last.set_name("f" + std::to_string(i));
-      last.set_is_finally(true);
+      test::make_finally(last);
       last.mutable_task()->set_type("t");
       if (i > 0 && below(2) == 0) last.add_needs("f0");
     }

@@ -57,6 +57,8 @@ TEST_CASE("a plan committed in parts equals the same plan created at once, byte 
   plan_fixture in_parts;
   REQUIRE(is_ok(in_parts.commit(upload(in_parts, create, part)).status()));
   in_parts.rules.flush(in_parts.tables);
+  // The digest covers every write, also those that were undone later.
+  for (plan_fixture* const on : {&at_once, &in_parts}) on->tables.inner.erase(table::meta, "digest");
   CHECK(at_once.tables.inner == in_parts.tables.inner);
 }
 
@@ -225,12 +227,12 @@ TEST_CASE("plan commands that contradict themselves are refused without trace") 
        [](auto& c) { c.mutable_begin()->mutable_document()->set_name(std::string(129, 'x')); }},
       {bad, "document.deadline_ms", "is -1",
        [](auto& c) { c.mutable_begin()->mutable_document()->set_deadline_ms(-1); }},
-      {bad, "document.steps", "apart", [](auto& c) { c.mutable_begin()->mutable_document()->add_steps(); }},
+      {bad, "document.steps", "separately", [](auto& c) { c.mutable_begin()->mutable_document()->add_steps(); }},
       {bad, "idempotency_key", "at most",
        [](auto& c) { c.mutable_begin()->set_idempotency_key(std::string(129, 'x')); }},
-      {bad, "parent_spec.idempotency_key", "give the plan",
+      {bad, "parent_spec.idempotency_key", "on the plan",
        [](auto& c) { c.mutable_begin()->mutable_parent_spec()->set_idempotency_key("k"); }},
-      {bad, "parent_spec.not_before_unix_ms", "at once",
+      {bad, "parent_spec.not_before_unix_ms", "cannot be delayed",
        [](auto& c) { c.mutable_begin()->mutable_parent_spec()->set_not_before_unix_ms(5); }},
       {bad, "parent_spec.title", "at most",
        [](auto& c) { c.mutable_begin()->mutable_parent_spec()->set_title(std::string(257, 'x')); }},
@@ -245,7 +247,7 @@ TEST_CASE("plan commands that contradict themselves are refused without trace") 
       {bad, "steps[3].step.needs[1]", "ascend", [](auto& c) { c.mutable_steps(3)->mutable_step()->set_needs(1, 1); }},
       {bad, "steps[3].step.needs[1]", "ascend", [](auto& c) { c.mutable_steps(3)->mutable_step()->set_needs(1, 0); }},
       {bad, "steps[2].task.type", "", [](auto& c) { c.mutable_steps(2)->mutable_task()->clear_type(); }},
-      {bad, "steps[2].task.idempotency_key", "a step has none",
+      {bad, "steps[2].task.idempotency_key", "a step cannot have",
        [](auto& c) { c.mutable_steps(2)->mutable_task()->set_idempotency_key("k"); }},
   };
   plan_fixture on;
@@ -284,7 +286,7 @@ TEST_CASE("parts that do not fit what has arrived are refused without trace") {
   refuse(on.append(create, plan, 2, 0), "steps", "at least one");
   v1::Command twin = create;
   twin.mutable_create_plan()->mutable_steps(2)->mutable_step()->set_name("a");  // known from an earlier part
-  refuse(on.append(twin, plan, 2, 2), "steps[0].step.name", "duplicate step name \"a\"");
+  refuse(on.append(twin, plan, 2, 2), "steps[2].step.name", "duplicate step name \"a\"");
   refuse(on.append(create, 4711, 0, 1), "plan_id", "no plan");
   refuse(on.commit(plan), "", "2 of 4 steps");
   REQUIRE(is_ok(on.append(create, plan, 2, 2).status()));

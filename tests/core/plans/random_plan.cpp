@@ -1,5 +1,9 @@
 #include "tests/core/plans/random_plan.hpp"
 
+#include "core/plan_validation/gate_warnings.hpp"
+#include "core/plan_validation/plan_validator.hpp"
+#include "tests/core/plans/edition.hpp"
+
 namespace hive::test {
 namespace {
 
@@ -204,6 +208,23 @@ void write(const planned_step& from, v1::PlanStepSpec& to) {
 
 }  // namespace
 
+void avoid_refused_triggers(v1::PlanDocument& document) {
+  for (v1::PlanStepSpec& step : *document.mutable_steps()) {
+    if (step.trigger() == v1::STEP_TRIGGER_FAILED && step.needs().empty()) step.clear_trigger();
+    // The warnings come in the order of the steps, and those of the earlier steps are gone.
+    const std::vector<std::string> gates = core::find_gate_warnings(document);
+    if (!gates.empty() && gates.front().starts_with("step " + step.name() + ":"))
+      step.set_trigger(v1::STEP_TRIGGER_COMPLETED);
+  }
+  for (;;) {
+    const auto checked = core::validate_plan(v1::PlanDocument{document}, {});
+    if (checked || checked.failure().message.find("would also run if") == std::string::npos) return;
+    const int join = std::stoi(checked.failure().field.substr(std::string_view{"steps["}.size()));
+    if (document.steps(join).trigger() != v1::STEP_TRIGGER_UNSPECIFIED) return;
+    document.mutable_steps(join)->set_trigger(v1::STEP_TRIGGER_COMPLETED);
+  }
+}
+
 random_plan::random_plan(random_source& random)
     : policy(random.is_one_in(2) ? v1::FAILURE_POLICY_CONTINUE : v1::FAILURE_POLICY_FAIL_FAST) {
   const std::size_t count = 1 + random.below(12);
@@ -229,14 +250,19 @@ void random_plan::add_computed_rules(random_source& random) {
   }
 }
 
-void random_plan::add_level_20_rules(random_source& random) {
+void random_plan::add_edition(random_source& random) {
   for (planned_step& step : steps) {
     if (random.is_one_in(8)) step.trigger = v1::STEP_TRIGGER_ALL_COMPLETED;
   }
+  has_edition = true;
+  v1::PlanDocument written = document();
+  avoid_refused_triggers(written);
+  for (std::size_t i = 0; i < steps.size(); ++i) steps[i].trigger = written.steps(static_cast<int>(i)).trigger();
 }
 
 v1::PlanDocument random_plan::document() const {
   v1::PlanDocument made;
+  set_edition(made, has_edition);
   made.set_name("p");
   made.set_failure_policy(policy);
   made.set_max_parallel(max_parallel);
@@ -249,6 +275,8 @@ v1::PlanDocument random_plan::document() const {
     v1::PlanStepSpec& step = *made.add_steps();
     step.set_name(name(i));
     write(steps[i], step);
+    if (has_edition && step.task().type() == "process" && step.task().payload().empty())
+      step.mutable_task()->set_payload(R"({"argv": ["true"]})");
   }
   return made;
 }

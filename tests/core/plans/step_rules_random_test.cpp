@@ -27,7 +27,7 @@ TEST_CASE("random plans end as the documentation says, whatever happens to them"
     random_source random{static_cast<std::uint64_t>(seed)};
     random_plan plan{random};
     if (seed % 2 == 0) plan.add_computed_rules(random);
-    plan.add_level_20_rules(random);
+    plan.add_edition(random);
     const bool is_disturbed = random.is_one_in(2);
     plan_life life{random, plan, is_disturbed};
     for (int lives = 1; lives <= lives_max; ++lives) {

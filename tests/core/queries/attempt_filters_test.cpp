@@ -12,10 +12,7 @@ namespace {
 struct attempt_filter_fixture : machine_fixture {
   using found_ids = std::vector<std::uint64_t>;
 
-  explicit attempt_filter_fixture(std::uint32_t level = rules_level_max) {
-    REQUIRE(is_ok(raise_rules(level).status()));
-    deploy("v1");
-  }
+  explicit attempt_filter_fixture(std::uint32_t level = rules_level_max) : machine_fixture(level) { deploy("v1"); }
 
   void deploy(const std::string& version) {
     v1::WorkerSpec versioned = worker_spec(version);
@@ -149,7 +146,7 @@ TEST_CASE_METHOD(attempt_filter_fixture, "many newer tasks do not hide those tha
 }
 
 TEST_CASE("at level 21 an attempt records no error group, so retried tasks are grouped by message") {
-  attempt_filter_fixture node{21};
+  attempt_filter_fixture node{level_21};
   const auto id = node.created();
   node.throw_in(id, "refused");
   node.succeed(id);

@@ -127,7 +127,7 @@ TEST_CASE("a plan that failed with its step is no error of its own, unless plans
   CHECK(plans->error_groups(0).task_id() == on.plan);
 }
 
-TEST_CASE("a bulk change takes the tasks of an error group, once all nodes know what that is") {
+TEST_CASE("a bulk change takes the tasks of an error group") {
   machine_fixture hive;
   const auto worker = hive.registered();
   const auto bad = failed(hive, worker, "row 1 is bad");
@@ -142,7 +142,6 @@ TEST_CASE("a bulk change takes the tasks of an error group, once all nodes know 
     if (group.task_id() == bad) change.mutable_filter()->set_error_group(group.id());
   }
   CHECK(level_of(command) == level_19);
-  REQUIRE(is_ok(hive.raise_rules().status()));
   REQUIRE(is_ok(hive.apply(command).status()));
   REQUIRE(is_ok(hive.tick().status()));
   CHECK(hive.status(bad).state() == v1::TASK_STATE_QUEUED);
@@ -177,9 +176,7 @@ TEST_CASE("the middle of a long traceback is no part of an error's origin") {
 }
 
 TEST_CASE("equal messages from two origins are two error groups") {
-  const std::uint32_t level = GENERATE(21U, 22U);
   machine_fixture hive;
-  REQUIRE(is_ok(hive.raise_rules(level).status()));
   const auto worker = hive.registered();
   for (const std::string source : {"row['email']", "row['vat_id']", "row['email']"}) {
     auto said = machine_fixture::report(hive.created(), 1);
@@ -191,7 +188,7 @@ TEST_CASE("equal messages from two origins are two error groups") {
   v1::ListTasksRequest request;
   request.set_with_error_groups(true);
   const auto groups = listed(hive, request).error_groups();
-  REQUIRE(groups.size() == (level == 22 ? 2 : 1));
+  REQUIRE(groups.size() == 2);
   request.set_error_group(groups[0].id());
-  CHECK(listed(hive, request).tasks_size() == (level == 22 ? 2 : 3));
+  CHECK(listed(hive, request).tasks_size() == 2);
 }

@@ -22,9 +22,9 @@ v1::TaskSpec large_spec() {
 
 struct history_fixture : machine_fixture {
   using machine_fixture::machine_fixture;
-  /// Ends a millisecond after the last one.
-  void end(std::uint64_t task) {
-    ++now;
+  /// Ends `later_ms` after the last one. Tasks that end in the same second are found in the order of their ids.
+  void end(std::uint64_t task, std::int64_t later_ms = 1) {
+    now += later_ms;
     REQUIRE(is_ok(cancel(task).status()));
   }
   [[nodiscard]] ended_tasks find(std::int64_t before, std::string_view after = {},
@@ -44,12 +44,12 @@ v1::Command limits_command(const core_limits& limits) {
 TEST_CASE("tasks are found in the order of their ends, and what waits, runs or has just ended is not") {
   history_fixture hive;
   const ids made{hive.created(), hive.created(), hive.created(), hive.created(), hive.created()};
-  hive.end(made[3]);
-  hive.end(made[0]);
-  hive.end(made[4]);
+  hive.end(made[3], 1'000);
+  hive.end(made[0], 1'000);
+  hive.end(made[4], 1'000);
   const auto found = hive.find(hive.now);
   CHECK(found.ids == ids{made[3], made[0]});
-  CHECK(found.ended_unix_ms == hive.now - 2);
+  CHECK(found.ended_unix_ms == hive.now - 2'000);
   CHECK(found.looked_to.empty());
   CHECK(found.parents.empty());
   CHECK(hive.find(hive.now + 1).ids == ids{made[3], made[0], made[4]});
@@ -58,15 +58,15 @@ TEST_CASE("tasks are found in the order of their ends, and what waits, runs or h
 TEST_CASE("a task that was retried counts from its last end") {
   history_fixture hive;
   const ids made{hive.created(), hive.created()};
-  hive.end(made[0]);
+  hive.end(made[0], 1'000);
   REQUIRE(is_ok(hive.retry(made[0]).status()));
   CHECK(hive.find(hive.now + 1).ids.empty());
-  hive.end(made[1]);
-  hive.end(made[0]);
+  hive.end(made[1], 1'000);
+  hive.end(made[0], 1'000);
   CHECK(hive.find(hive.now).ids == ids{made[1]});
   const auto found = hive.find(hive.now + 1);
   CHECK(found.ids == ids{made[1], made[0]});
-  CHECK(found.ended_unix_ms == hive.now - 1);
+  CHECK(found.ended_unix_ms == hive.now - 1'000);
 }
 
 TEST_CASE("tasks that ended before the retention became longer are found, each once") {
@@ -128,7 +128,6 @@ TEST_CASE("a task counts with its result and its log") {
 
 TEST_CASE("an array counts with its items, and is named until it is erased") {
   history_fixture hive;
-  hive.raise_rules();
   const auto worker = hive.registered();
   auto spec = machine_fixture::spec();
   spec.mutable_fan_out()->set_range_first(1);
@@ -200,20 +199,17 @@ TEST_CASE("a plan whose bytes are in a few of its steps is measured") {
 
 TEST_CASE("a task that is purged by a command takes the timer of its retention with it") {
   history_fixture hive;
-  const bool is_new = GENERATE(true, false);
-  if (is_new) hive.raise_rules();
   const auto task = hive.created();
   const auto timers = hive.tables.size(table::timer);
   hive.end(task);
   CHECK(hive.tables.size(table::timer) == timers + 1);
   REQUIRE(is_ok(hive.purge(task).status()));
-  CHECK(hive.tables.size(table::timer) == timers + (is_new ? 0 : 1));
+  CHECK(hive.tables.size(table::timer) == timers);
 }
 
 TEST_CASE("events beyond a lower limit go at once, and the newest stay") {
   core_limits limits;
   history_fixture hive(limits);
-  hive.raise_rules();
   for (int i = 0; i < 3'000; ++i) {
     ++hive.now;
     hive.publish("x");

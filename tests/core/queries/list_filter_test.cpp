@@ -150,7 +150,6 @@ TEST_CASE("tasks are counted by state, with any filter") {
 
 TEST_CASE("items of arrays that a worker could take now are counted with the queued tasks") {
   machine_fixture fixture;
-  REQUIRE(is_ok(fixture.raise_rules().status()));
   const auto worker = fixture.registered();
   fixture.created();
   v1::TaskSpec spec = machine_fixture::spec();

@@ -2,6 +2,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "core/records/event_rows.hpp"
 #include "tests/core/machine/machine_fixture.hpp"
 #include "tests/core/plans/plan_scenario.hpp"
 
@@ -245,6 +246,7 @@ TEST_CASE("events are read behind a cursor that moves over what does not pass") 
   machine_fixture fixture;
   for (int i = 0; i < 5; ++i) fixture.created();
   fixture.publish("demo.happened");
+  fixture.rules.flush(fixture.tables);
   v1::ReadEventsRequest request;
   request.mutable_filter()->add_names("demo.*");
   const auto answer = read_events(fixture.tables, request);
@@ -255,7 +257,10 @@ TEST_CASE("events are read behind a cursor that moves over what does not pass") 
   request.clear_filter();
   request.set_limit(2);
   CHECK(read_events(fixture.tables, request)->cursor() == 2);
-  for (std::uint64_t seq = 1; seq < 4; ++seq) fixture.tables.erase(table::event, key{}.u64(seq));
+  v1::Command purge;
+  purge.mutable_purge_events()->set_before_seq(4);
+  REQUIRE(fixture.apply(purge).count() == 3);
+  fixture.rules.flush(fixture.tables);
   request.set_after_seq(1);
   const auto purged = read_events(fixture.tables, request);
   REQUIRE_FALSE(purged);
@@ -290,7 +295,7 @@ TEST_CASE("workers are found by id and name, and counted with tasks and plans") 
   CHECK(status.workers_draining() == 1);
   CHECK(status.plans_by_state(v1::PLAN_STATE_RUNNING) == 1);
   CHECK(status.event_seq_first() == 1);
-  CHECK(status.event_seq_last() == fixture.tables.size(table::event));
+  CHECK(status.event_seq_last() == stored_events(fixture.tables).count());
   for (const auto& counts : status.tasks()) {
     if (counts.type() != "analysis") continue;
     CHECK(counts.by_state(v1::TASK_STATE_LEASED) == 1);
@@ -300,7 +305,6 @@ TEST_CASE("workers are found by id and name, and counted with tasks and plans") 
 
 TEST_CASE("a plan names the step that failed it, even if other steps have similar names") {
   machine_fixture fixture;
-  fixture.raise_rules();
   const auto plan = create_plan(fixture, {{"a", {}}, {"a,b", {}}});
   const std::uint64_t first = plan.first_step_task_id + GENERATE(0U, 1U);
   const std::uint64_t second = 2 * plan.first_step_task_id + 1 - first;

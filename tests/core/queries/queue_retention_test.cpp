@@ -10,8 +10,6 @@ namespace {
 constexpr std::int64_t node_retention_ms = core_limits{}.retention_ms;
 
 struct retention_fixture : machine_fixture {
-  retention_fixture() { REQUIRE(is_ok(raise_rules().status())); }
-
   static v1::Command retention_command(const std::string& queue, std::int64_t ms) {
     v1::Command command;
     command.mutable_set_queue()->mutable_queue()->set_name(queue);

@@ -85,7 +85,7 @@ struct buggy_fixture : current_plan_fixture {
 TEST_CASE_METHOD(buggy_fixture, "a step whose timer throws fails, and its plan follows its failure policy") {
   v1::PlanDocument made = document({{"late"}, {"next", {"late"}}, {"cleanup"}});
   made.mutable_steps(0)->mutable_task()->set_not_before_unix_ms(now + 100);
-  made.mutable_steps(2)->set_is_finally(true);
+  test::make_finally(*made.mutable_steps(2));
   create(made);
   now += 100;
   bug = [&](table where, std::string_view at) { return where == table::ready && read_u64(at, 8) == ids["late"]; };
@@ -117,9 +117,7 @@ TEST_CASE("at level 20 a timer that throws is only set aside, explain says so, a
   CHECK_THAT(hive.explanation(hive.plan), Catch::Contains(to_string(task_id{hive.ids["late"]})));
   CHECK_THAT(hive.explanation(hive.ids["other"]), Catch::StartsWith("Scheduled to start"));
 
-  v1::Command raise;
-  raise.mutable_raise_rules()->set_level(level_21);
-  hive.applied(raise);
+  hive.raise_to(level_21);
   hive.tick_with_bug();
   CHECK(hive.has_failed_internally(hive.ids["late"]));
   CHECK(hive.plan_state() == v1::PLAN_STATE_FAILED);
@@ -171,7 +169,7 @@ TEST_CASE_METHOD(buggy_fixture, "a task that throws when its worker is lost does
 TEST_CASE_METHOD(buggy_fixture, "an array that was being canceled still fails in order, and its plan cleans up") {
   v1::PlanDocument made = document({{"each"}, {"cleanup"}});
   fan_out(*made.mutable_steps(0)->mutable_task(), 1, 0);
-  made.mutable_steps(1)->set_is_finally(true);
+  test::make_finally(*made.mutable_steps(1));
   create(made);
   lease();
   REQUIRE(is_ok(cancel_step("each").status()));
@@ -263,9 +261,7 @@ TEST_CASE("a matrix item that is too deep to be read back is refused, and fails 
   buggy_fixture hive{level_20};
   const std::uint64_t stored = hive.applied(matrix(64)).id();
   CHECK_THAT(hive.offer_with_bug().status().message(), Catch::Contains(to_string(task_id{stored})));
-  v1::Command raise;
-  raise.mutable_raise_rules()->set_level(level_21);
-  hive.applied(raise);
+  hive.raise_to(level_21);
   hive.offer_with_bug();
   hive.tick_with_bug();
   CHECK(hive.has_failed_internally(stored));

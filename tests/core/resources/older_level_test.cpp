@@ -4,17 +4,17 @@
 
 namespace hive::core {
 
-TEST_CASE_METHOD(machine_fixture, "pools that a leader of release 1.0.0 passes on have no effect at its rules level") {
-  REQUIRE(is_ok(raise_rules(level_19).status()));
+TEST_CASE("pools that a leader of release 1.0.0 passes on have no effect at its rules level") {
+  machine_fixture old{level_19};
   v1::WorkerSpec offered = resource_fixture::with_pools({{"cpus", "2"}});
   offered.set_grants_max(1'000'000);
-  const v1::Outcome first = register_worker(offered);
+  const v1::Outcome first = old.register_worker(offered);
   REQUIRE(is_ok(first.status()));
   CHECK(first.worker().spec().resources_size() == 1);
   // A newer leader removes them, and every member must then store the spec as it is.
   offered.clear_resources();
   offered.clear_grants_max();
-  CHECK(register_worker(offered).worker().spec().SerializeAsString() == offered.SerializeAsString());
+  CHECK(old.register_worker(offered).worker().spec().SerializeAsString() == offered.SerializeAsString());
 }
 
 }  // namespace hive::core

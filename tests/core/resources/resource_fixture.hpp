@@ -11,15 +11,13 @@
 
 namespace hive::core {
 
-/// A machine at the newest rules level, with workers that offer pools.
+/// A machine with workers that offer pools.
 class resource_fixture : public machine_fixture {
  public:
   using amounts = std::map<std::string, std::string>;
   using task_ids = std::vector<std::uint64_t>;
 
-  explicit resource_fixture(core_limits limits = {}) : machine_fixture(limits) {
-    REQUIRE(is_ok(raise_rules().status()));
-  }
+  using machine_fixture::machine_fixture;
 
   static void put_amounts(const amounts& from, label_pairs& to) {
     for (const auto& [name, amount] : from) {

@@ -44,7 +44,7 @@ class event_history : public machine_fixture {
 
   /// Half of the events have rows of their own, as a release stored them.
   void run_across_upgrade() {
-    raise_rules(level_19);
+    REQUIRE(rules.rules_level() == level_19);
     run_tasks(40);
     raise_rules(level_20);
     run_tasks(40);
@@ -85,7 +85,7 @@ class event_history : public machine_fixture {
 }  // namespace
 
 TEST_CASE("every cursor works where old and shared event rows stand side by side") {
-  event_history hive;
+  event_history hive{level_19};
   hive.run_across_upgrade();
   hive.check_events_from(1);
   CHECK(hive.tables.size(table::event) < hive.emitted.size() / 2 + 10);
@@ -98,7 +98,6 @@ TEST_CASE("every cursor works where old and shared event rows stand side by side
 
 TEST_CASE("only an event row with a single event exceeds the size limit") {
   event_history hive;
-  hive.raise_rules();
   hive.run_tasks(30, GENERATE(900U, 64U << 10U));
   hive.check_events_from(1);
   hive.tables.scan(table::event, {}, [](std::string_view at, std::string_view row) {
@@ -108,7 +107,7 @@ TEST_CASE("only an event row with a single event exceeds the size limit") {
 }
 
 TEST_CASE("a purge ends at the exact event, also inside a shared row") {
-  event_history hive;
+  event_history hive{level_19};
   hive.run_across_upgrade();
   const std::uint64_t last = hive.emitted.size();
   std::uint64_t first = 1;
@@ -126,7 +125,6 @@ TEST_CASE("a purge ends at the exact event, also inside a shared row") {
 TEST_CASE("event retention sees events that were not flushed, and can empty the table") {
   const core_limits limits;
   event_history hive{limits};
-  hive.raise_rules();
   hive.publish("old");
   ++hive.now;
   hive.publish("new");
@@ -144,7 +142,7 @@ TEST_CASE("event retention sees events that were not flushed, and can empty the 
 }
 
 TEST_CASE("event rows and the digest do not depend on flushes and restarts") {
-  event_history hive;
+  event_history hive{level_19};
   hive.run_across_upgrade();
   hive.purge_before(hive.emitted.size() - 30);
   hive.run_tasks(30, 300);
@@ -170,7 +168,6 @@ TEST_CASE("the events of a command whose rule throws are not stored") {
     }
   };
   machine_fixture hive;
-  hive.raise_rules();
   hive.created();
   refusing_tables refusing{hive.tables};
   CHECK(hive.rules.apply(hive.log.back(), refusing, hive.out).status().code() == v1::ERROR_CODE_INTERNAL);
@@ -188,7 +185,6 @@ TEST_CASE("the events of a command whose rule throws are not stored") {
 TEST_CASE("the digest includes events") {
   const auto digest_after = [](const std::string& data, std::int64_t later_ms) {
     machine_fixture hive;
-    hive.raise_rules();
     hive.publish("first");
     hive.now += later_ms;
     hive.publish("second", data);
@@ -200,14 +196,14 @@ TEST_CASE("the digest includes events") {
 }
 
 TEST_CASE("a standalone node keeps no digest, and members that start from its tables agree on a new one") {
-  machine_fixture hive;
+  machine_fixture hive{rules_level_min};
   hive.rules.skip_digest();
-  hive.raise_rules();
+  hive.raise_rules(rules_level_max);
   hive.created();
   hive.rules.flush(hive.tables);
   CHECK(hive.rules.digest() == 0);
   const auto digest_of_member = [&](const std::string& type) {
-    machine_fixture member;
+    machine_fixture member{rules_level_min};  // its tables are empty
     for (std::size_t i = 0; i < table_count; ++i) {
       hive.tables.scan(static_cast<table>(i), {}, [&](std::string_view at, std::string_view row) {
         member.tables.put(static_cast<table>(i), at, row);

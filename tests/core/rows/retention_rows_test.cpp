@@ -17,8 +17,7 @@ namespace {
 /// 200 tasks that ended at one time: every fourth at level 19, with a timer of its own, and the others at level 20.
 class retained_history : public machine_fixture {
  public:
-  retained_history() {
-    raise_rules(level_19);
+  retained_history() : machine_fixture(level_19) {
     for (int i = 0; i < 200; ++i) tasks.push_back(created());
     for (const std::uint64_t task : tasks) {
       if (task % 4 == 0) cancel(task);
@@ -73,10 +72,8 @@ TEST_CASE("tasks that end together share retention rows, and a tick purges no mo
   CHECK(hive.retention_rows() == 0);
 }
 
-TEST_CASE("from level 22, the tasks of one second are purged together, and none of them early") {
-  const auto [level, ticks_expected] = GENERATE(Catch::Generators::table<std::uint32_t, int>({{21U, 250}, {22U, 3}}));
+TEST_CASE("the tasks of one second are purged together, and none of them early") {
   machine_fixture hive;
-  hive.raise_rules(level);
   const std::int64_t first_end = hive.now = grouped_retention_due(hive.now) + 1;
   for (int i = 0; i < 250; ++i, ++hive.now) hive.cancel(hive.created());
   hive.now = first_end + core_limits{}.retention_ms - 1;
@@ -86,11 +83,11 @@ TEST_CASE("from level 22, the tasks of one second are purged together, and none 
     REQUIRE(hive.tables.size(table::task_status) == left);
     hive.now = std::max(hive.now, hive.rules.next_due_unix_ms(hive.tables));
     hive.tick(1'000);
-    left -= std::min<std::uint64_t>(left, level == level_22 ? 100 : 1);
+    left -= std::min<std::uint64_t>(left, 100);
   }
   CHECK(hive.tables.size(table::task_status) == 0);
-  CHECK(ticks == ticks_expected);
-  CHECK(hive.now == first_end + core_limits{}.retention_ms + (level == level_22 ? 999 : 249));
+  CHECK(ticks == 3);
+  CHECK(hive.now == first_end + core_limits{}.retention_ms + 999);
 }
 
 TEST_CASE("purges that are a second late are not paced") {

@@ -22,17 +22,19 @@ struct run_fixture : journal_fixture {
     made.set_slots(100);
     return made;
   }
-  static v1::WorkerSpec newer(const std::string& name, const std::string& version = {}) {
+  /// An app without workflows. If its functions use a journal, they make the plain runs that older data has.
+  static v1::WorkerSpec plain(const std::string& name, const std::string& version = {}) {
     v1::WorkerSpec made = older(name);
-    made.set_journal_level(workflow_journal_level);
+    test::set_app_fields(made);
     made.set_version(version);
     return made;
   }
-  static v1::WorkerSpec with_workflow(v1::WorkerSpec made, bool is_structured = true) {
-    v1::WorkflowType& type = *made.add_workflows();
-    type.set_type("function");
-    type.set_is_structured(is_structured);
+  static v1::WorkerSpec with_workflow(v1::WorkerSpec made) {
+    test::add_workflow(made, "function");
     return made;
+  }
+  static v1::WorkerSpec newer(const std::string& name, const std::string& version = {}) {
+    return with_workflow(plain(name, version));
   }
   v1::Outcome try_join(const v1::WorkerSpec& spec) {
     v1::Command command;

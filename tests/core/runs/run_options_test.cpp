@@ -11,10 +11,10 @@ TEST_CASE_METHOD(run_fixture, "a plain task gets new keys only if every worker f
   v1::WorkerSpec other = older("other");
   other.add_task_types("unrelated");
   join(other);
-  join(newer("new"));
+  join(plain("new"));
   submit();
   const v1::TaskAssignment first = take_one();
-  CHECK(first.journal_level() == 21);
+  CHECK(first.journal_level() == 23);
   CHECK_THAT(first.step_key_prefix(), Catch::Matchers::Matches("[0-9A-Za-z]{17}/0"));
   CHECK_FALSE(first.is_structured());
 
@@ -25,7 +25,7 @@ TEST_CASE_METHOD(run_fixture, "a plain task gets new keys only if every worker f
   act_as("new");
   submit();
   const v1::TaskAssignment second = take_one();
-  CHECK(second.journal_level() == 21);
+  CHECK(second.journal_level() == 23);
   CHECK(second.step_key_prefix().empty());
 
   act_as("rival");
@@ -40,7 +40,7 @@ TEST_CASE_METHOD(run_fixture, "a plain task gets new keys only if every worker f
 
 TEST_CASE_METHOD(run_fixture, "the first record fixes a workflow's options until it restarts") {
   join(older("old"));
-  join(with_workflow(newer("structured")));
+  join(newer("structured"));
   const std::uint64_t id = submit();
   const v1::TaskAssignment first = take_one();
   CHECK(first.is_structured());
@@ -48,7 +48,7 @@ TEST_CASE_METHOD(run_fixture, "the first record fixes a workflow's options until
 
   act_as("old");
   CHECK(take().empty());
-  join(newer("plain"));
+  join(plain("plain"));
   const v1::TaskAssignment second = take_one();
   CHECK(second.is_structured());
   CHECK(second.step_key_prefix() == first.step_key_prefix());
@@ -76,10 +76,10 @@ TEST_CASE("a journal that an older worker or release began keeps its kind, even 
   const std::uint64_t id = hive.suspended_run();
   if (is_upgraded) hive.raise_to(rules_level_max);
   hive.end_worker(/*is_lost=*/false);
-  hive.join(run_fixture::with_workflow(run_fixture::newer("new")));
+  hive.join(run_fixture::newer("new"));
   hive.signal(id, "go");
   const v1::TaskAssignment given = hive.take_one();
-  CHECK(given.journal_level() == 21);
+  CHECK(given.journal_level() == 23);
   CHECK(given.step_key_prefix().empty());
   CHECK_FALSE(given.is_structured());
   hive.do_step(id, "second");
@@ -89,13 +89,13 @@ TEST_CASE("a journal that an older worker or release began keeps its kind, even 
 }
 
 TEST_CASE_METHOD(run_fixture, "a signal that arrives before the first lease does not make the journal an old one") {
-  join(with_workflow(newer("new")));
+  join(newer("new"));
   signal(submit(), "go");
   CHECK(take_one().is_structured());
 }
 
 TEST_CASE_METHOD(run_fixture, "a task that has not used its journal is free for older workers after a report") {
-  join(newer("new"));
+  join(plain("new"));
   const std::uint64_t id = submit();
   CHECK_FALSE(take_one().step_key_prefix().empty());
   v1::TaskReport last;
@@ -126,7 +126,7 @@ TEST_CASE_METHOD(run_fixture, "an attempt that may have begun a step keeps its k
   }
   join(older("old"));
   CHECK(take().empty());
-  CHECK_THAT(explanation(id), Contains("'old'; it lacks journal level 21"));
+  CHECK_THAT(explanation(id), Contains("'old'; it lacks journal level 22"));
   join(newer("new"));
   CHECK(take_one().step_key_prefix() == prefix);
 }
@@ -136,7 +136,7 @@ TEST_CASE_METHOD(run_fixture, "keys that an older worker may have used stay the 
   const std::uint64_t id = submit();
   take();
   end_worker(/*is_lost=*/true);
-  join(with_workflow(newer("new")));
+  join(newer("new"));
   CHECK(take_one().step_key_prefix() == to_string(task_id{id}) + "/0");
 }
 
@@ -157,16 +157,16 @@ TEST_CASE_METHOD(run_fixture, "an assignment says where an attempt was last lost
 }
 
 TEST_CASE_METHOD(run_fixture, "an attempt that was lost before its first record leaves no number") {
-  join(GENERATE(false, true) ? with_workflow(newer("new")) : newer("new"));
+  join(GENERATE(false, true) ? newer("new") : plain("new"));
   submit();
   CHECK_FALSE(take_one().has_journal());
   end_worker(/*is_lost=*/true);
-  join(newer("new"));
+  join(plain("new"));
   CHECK_FALSE(take_one().journal().has_lost_after_number());
 }
 
 TEST_CASE_METHOD(run_fixture, "a rerun keeps the kind of the entries that it copies, but no version") {
-  join(newer("first", "v1"));
+  join(plain("first", "v1"));
   const std::uint64_t id = submit();
   const std::string prefix = take_one().step_key_prefix();
   do_step(id, "a");
@@ -175,7 +175,7 @@ TEST_CASE_METHOD(run_fixture, "a rerun keeps the kind of the entries that it cop
   const std::uint64_t again = applied(seeded(rerun_command(id, "b"))).id();
   join(older("old"));
   CHECK(take().empty());
-  join(with_workflow(newer("second", "v2")));
+  join(newer("second", "v2"));
   const v1::TaskAssignment given = take_one();
   CHECK(given.is_structured());
   CHECK_FALSE(given.step_key_prefix().empty());
@@ -191,21 +191,21 @@ TEST_CASE_METHOD(run_fixture, "a rerun keeps the kind of the entries that it cop
 TEST_CASE_METHOD(run_fixture, "a registration with a bad version or bad workflows names the field") {
   const auto field_of = [this](const v1::WorkerSpec& spec) { return try_join(spec).status().field(); };
   for (const std::string& version : {std::string(65, 'v'), std::string{"a/b"}, std::string{".."}, std::string{"a\n"}})
-    CHECK(field_of(newer("w", version)) == "spec.version");
+    CHECK(field_of(plain("w", version)) == "spec.version");
   CHECK(field_of(with_workflow(older("w"))) == "spec.journal_level");
-  CHECK(field_of(with_workflow(with_workflow(newer("w")))) == "spec.workflows[1].type");
-  v1::WorkerSpec other_types = with_workflow(newer("w"));
+  CHECK(field_of(with_workflow(newer("w"))) == "spec.workflows[1].type");
+  v1::WorkerSpec other_types = newer("w");
   other_types.add_task_types("other");
   CHECK(field_of(other_types) == "spec.workflows[0].type");
-  v1::WorkerSpec many = newer("w");
+  v1::WorkerSpec many = plain("w");
   for (int i = 0; i < 257; ++i) many.add_workflows()->set_type("type" + std::to_string(i));
   CHECK(field_of(many) == "spec.workflows");
-  CHECK(is_ok(try_join(with_workflow(newer("w", std::string(64, 'v')))).status()));
+  CHECK(is_ok(try_join(newer("w", std::string(64, 'v'))).status()));
 }
 
 TEST_CASE("below rules level 21, a worker's journal level has no effect") {
   run_fixture hive{level_20};
-  hive.join(run_fixture::newer("new"));
+  hive.join(run_fixture::plain("new"));
   const std::uint64_t id = hive.submit();
   const v1::TaskAssignment given = hive.take_one();
   CHECK(given.journal_level() == 0);

@@ -72,7 +72,7 @@ TEST_CASE("children and the steps of child plans repeat their keys after a resto
 TEST_CASE("the keys of a workflow's children do not depend on the order of their calls") {
   const auto keys_of = [](const std::vector<std::string>& digests) {
     run_fixture hive;
-    hive.join(run_fixture::with_workflow(run_fixture::newer("new")));
+    hive.join(run_fixture::newer("new"));
     const std::uint64_t id = hive.submit();
     REQUIRE(hive.take_one().is_structured());
     std::vector<std::string> keys;

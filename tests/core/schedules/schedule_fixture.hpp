@@ -11,9 +11,7 @@ namespace hive::core {
 
 /// A machine that knows schedules. The test says the next times, as the node that leads does.
 struct schedule_fixture : machine_fixture {
-  explicit schedule_fixture(core_limits limits = {}, std::uint32_t level = rules_level_max) : machine_fixture(limits) {
-    REQUIRE(is_ok(raise_rules(level).status()));
-  }
+  using machine_fixture::machine_fixture;
 
   static v1::ScheduleSpec task_schedule(const std::string& name, v1::OverlapPolicy overlap = v1::OVERLAP_POLICY_SKIP) {
     v1::ScheduleSpec spec;

@@ -133,9 +133,8 @@ TEST_CASE("what a schedule's task asks for itself goes before its queue's defaul
   CHECK(on.fired_spec(false).retry().max_attempts() == 9);
 }
 
-TEST_CASE("a second pause replaces the message from level 21 on, unless it has none") {
-  const std::uint32_t level = GENERATE(20U, 21U);
-  schedule_fixture on{{}, level};
+TEST_CASE("a second pause replaces the message, unless it has none") {
+  schedule_fixture on;
   on.made(on.task_schedule("s", v1::OVERLAP_POLICY_QUEUE_ONE), 2'000'000);
   REQUIRE(is_ok(on.pause("s", true).status()));
   v1::Command again;
@@ -144,22 +143,24 @@ TEST_CASE("a second pause replaces the message from level 21 on, unless it has n
   CHECK(on.apply(again).is_replay());
   CHECK(on.get().status().pause_text() == "why not");
   again.mutable_pause_schedule()->set_message("until Monday");
-  CHECK(on.apply(again).is_replay() == (level == 20));
-  CHECK(on.get().status().pause_text() == (level == 20 ? "why not" : "until Monday"));
+  CHECK_FALSE(on.apply(again).is_replay());
+  CHECK(on.get().status().pause_text() == "until Monday");
   on.check_tables();
 }
 
 TEST_CASE("a schedule that level 19 stored keeps its values, also when it is set again") {
   const bool is_plan = GENERATE(false, true);
   update_fixture on;
-  machine_fixture old;
-  REQUIRE(is_ok(old.raise_rules(level_19).status()));
+  machine_fixture old{level_19};
   REQUIRE(is_ok(old.apply(on.setting(is_plan, 9)).status()));
-  REQUIRE(is_ok(old.raise_rules().status()));
+  REQUIRE(is_ok(old.raise_rules(rules_level_max).status()));
   old.rules.flush(old.tables);
   on.tables = std::move(old.tables);
   REQUIRE(on.rules.load(on.tables));
-  CHECK(on.apply(on.setting(is_plan, 9)).is_replay());
+  v1::Command again = on.setting(is_plan, 9);
+  test::set_edition(again, false);
+  again.set_time_unix_ms(on.now);
+  CHECK(on.rules.apply(again, on.tables, on.out).is_replay());
   on.set_queue_defaults(1, 5'000);
   const v1::TaskSpec spec = on.fired_spec(is_plan);
   CHECK(spec.retry().max_attempts() == 9);
@@ -167,14 +168,13 @@ TEST_CASE("a schedule that level 19 stored keeps its values, also when it is set
 }
 
 TEST_CASE("a schedule takes its waiting run along to another queue") {
-  const std::uint32_t level = GENERATE(21U, 22U);
-  schedule_fixture hive{{}, level};
+  schedule_fixture hive;
   v1::ScheduleSpec spec = hive.task_schedule("s");
   const auto run = hive.fire(hive.made(spec, hive.now), hive.now, hive.now + 1'000).id();
   spec.mutable_task()->set_queue("night");
   REQUIRE(is_ok(hive.set(spec, hive.now + 1'000).status()));
   CHECK(hive.runs() == std::vector{run});
-  CHECK(get_task(hive.tables, task_id{run}, false, false)->spec().queue() == (level == 22 ? "night" : ""));
+  CHECK(get_task(hive.tables, task_id{run}, false, false)->spec().queue() == "night");
   hive.check_tables();
 }
 
@@ -269,15 +269,14 @@ TEST_CASE("an automatic pause or resume leaves another pause alone") {
   CHECK_FALSE(change(false, false).is_paused());
 }
 
-TEST_CASE("a schedule's runs get its fallback attempts from level 22 on") {
-  const std::uint32_t level = GENERATE(21U, 22U);
+TEST_CASE("a schedule's runs get its fallback attempts") {
   const std::uint32_t fallback = GENERATE(0U, 10U);
-  update_fixture on{{}, level};
+  update_fixture on;
   v1::Command command = on.setting(false, 3);
   command.mutable_set_schedule()->mutable_asked()->mutable_retry()->set_fallback_attempts(fallback);
   REQUIRE(is_ok(on.apply(command).status()));
   const auto run = on.fire_by_hand(on.get().id(), on.now).id();
   const v1::RetryPolicy retry = views::read_spec_without_payload(on.tables, run).value().retry();
-  CHECK(retry.max_attempts() == (level == 22 && fallback != 0 ? 10 : 3));
-  CHECK(retry.has_default_attempts() == (level == 22 && fallback == 0));
+  CHECK(retry.max_attempts() == (fallback != 0 ? 10 : 3));
+  CHECK(retry.has_default_attempts() == (fallback == 0));
 }

@@ -48,7 +48,7 @@ class reloaded_life {
   }
 
   void raise() {
-    hive_.raise_rules();
+    hive_.raise_rules(rules_level_max);
     replay();
   }
 

@@ -64,7 +64,7 @@ TEST_CASE("tenants share equally after an upgrade at which one of them was stuck
   hive.run(6'000);
   hive.create_many(hive.keyed(hive.job("b")), 300);
   const auto queued = hive.node_status().tasks(0).by_state(v1::TASK_STATE_QUEUED);
-  REQUIRE(is_ok(hive.raise_rules().status()));
+  REQUIRE(is_ok(hive.raise_rules(rules_level_max).status()));
   CHECK(hive.node_status().tasks(0).by_state(v1::TASK_STATE_QUEUED) == queued);
   check_equal_shares(hive, "a", "b");
   hive.check_tables();

@@ -206,9 +206,7 @@ TEST_CASE("a table that was filled at level 20 has room once the level is raised
   hive.submit_varied("a", 2 * budget);
   CHECK(budget_fixture::code_of(hive.try_create("new")) == errc::resource_exhausted);
   CHECK(hive.counter(charged_owners_counter) == 0);
-  v1::Command command;
-  command.mutable_raise_rules()->set_level(level_21);
-  hive.applied(std::move(command));
+  hive.raise_to(level_21);
   CHECK(budget_fixture::code_of(hive.try_create("new")) == errc::none);
   hive.submit_varied("b", budget - 5);
   CHECK(hive.plan_state() == v1::PLAN_STATE_RUNNING);

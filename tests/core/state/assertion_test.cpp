@@ -52,6 +52,7 @@ struct open_command {
     v1::Command command;
     v1::CreatePlan& plan = *command.mutable_create_plan();
     plan.mutable_begin()->mutable_document()->set_name("p");
+    test::set_edition(command);
     plan.mutable_begin()->set_step_count(1);
     v1::PlannedStep& step = *plan.add_steps();
     step.mutable_step()->set_name("a");
@@ -87,8 +88,7 @@ class as_in_a_release {
 
 /// Completes an item whose array has forgotten that it is under way.
 v1::Outcome complete_uncounted_item(std::uint32_t level) {
-  machine_fixture hive;
-  REQUIRE(is_ok(hive.raise_rules(level).status()));
+  machine_fixture hive{level};
   const std::uint64_t head = hive.created(array_of_two());
   const v1::Worker worker = hive.registered();
   const std::uint64_t item = hive.leased(worker).at(0);
@@ -115,7 +115,7 @@ TEST_CASE("a failed assertion undoes its command: in a release from level 21, an
   CHECK_THAT(complete_uncounted_item(level_20).status().message(), assertion_in("item_places.cpp"));
   const as_in_a_release release;
   CHECK(is_ok(complete_uncounted_item(level_20).status()));
-  const v1::Outcome outcome = complete_uncounted_item(level_21);
+  const v1::Outcome outcome = complete_uncounted_item(rules_level_max);
   CHECK(outcome.status().code() == v1::ERROR_CODE_INTERNAL);
   CHECK_THAT(outcome.status().message(), assertion_in("item_places.cpp"));
 }

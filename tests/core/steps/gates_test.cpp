@@ -34,7 +34,10 @@ step_names run_past_timeout(current_plan_fixture& on, const v1::PlanDocument& do
 TEST_CASE("an unanswered approval holds back every step behind it, whatever else they need") {
   current_plan_fixture on;
   v1::PlanDocument document = gated_plan();
-  if (GENERATE(false, true)) on.fan_out(*document.mutable_steps(1)->mutable_task(), 2, 0);
+  if (GENERATE(false, true)) {  // edition 2028 refuses this gate, but stored plans can have it
+    on.fan_out(*document.mutable_steps(1)->mutable_task(), 2, 0);
+    document = test::without_edition(document);
+  }
   CHECK(run_past_timeout(on, document) == step_names{"build"});
   CHECK(on.status("ship").reason() == v1::REASON_NOT_APPROVED);
   CHECK(on.status("tell").reason() == v1::REASON_NOT_APPROVED);
@@ -47,9 +50,7 @@ TEST_CASE("an approval that timed out before the upgrade holds back a step that 
   on.now += 1'000;
   on.tick_all();
   REQUIRE(on.status("ask").reason() == v1::REASON_NOT_APPROVED);
-  v1::Command raise;
-  raise.mutable_raise_rules()->set_level(level_20);
-  on.applied(raise);
+  on.raise_to(level_20);
   CHECK(on.run_all() == step_names{"build"});
   CHECK(on.status("ship").reason() == v1::REASON_NOT_APPROVED);
 }
@@ -70,7 +71,7 @@ TEST_CASE("all_completed runs a step only if no need was passed over, and needs 
   document.mutable_steps(2)->set_trigger(v1::STEP_TRIGGER_ALL_COMPLETED);
   CHECK(run_past_timeout(on, document) == (runs ? step_names{"a", "b", "c"} : step_names{"a"}));
 
-  const v1::Command create = on.create_command(document);
+  const v1::Command create = on.create_command(test::without_edition(document));
   v1::Command append;
   *append.mutable_append_steps()->mutable_steps() = create.create_plan().steps();
   v1::Command schedule;
@@ -108,17 +109,15 @@ TEST_CASE("a gate that would not hold a step back gets a warning") {
   CHECK(find_gate_warnings(document).empty());
 }
 
-TEST_CASE("a result that cannot be evaluated fails the plan, from level 20") {
-  const std::uint32_t level = GENERATE(level_19, level_20);
-  current_plan_fixture on{level};
+TEST_CASE("a result that cannot be evaluated fails the plan") {
+  current_plan_fixture on;
   v1::PlanDocument document = on.document({{"a"}});
   document.set_result("steps.a.json.total");
   on.create(document);
   on.lease();
   on.complete("a", "not json");
-  const bool fails = level == level_20;
-  CHECK(on.plan_state() == (fails ? v1::PLAN_STATE_FAILED : v1::PLAN_STATE_COMPLETED));
-  CHECK(on.task(on.plan).state() == (fails ? v1::TASK_STATE_FAILED : v1::TASK_STATE_COMPLETED));
+  CHECK(on.plan_state() == v1::PLAN_STATE_FAILED);
+  CHECK(on.task(on.plan).state() == v1::TASK_STATE_FAILED);
   CHECK(on.task(on.plan).reason() == v1::REASON_BAD_EXPRESSION);
-  CHECK(on.plan_events().back() == (fails ? "plan.failed" : "plan.completed"));
+  CHECK(on.plan_events().back() == "plan.failed");
 }

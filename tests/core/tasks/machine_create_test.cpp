@@ -146,7 +146,7 @@ TEST_CASE("a spec that is not normalized is refused with its field") {
   const auto outcome = hive.create(spec);
   CHECK(outcome.status().code() == v1::ERROR_CODE_INVALID_ARGUMENT);
   CHECK(outcome.status().field() == field);
-  CHECK(hive.tables == memory_tables{});
+  CHECK(hive.tables == machine_fixture{}.tables);
 }
 
 TEST_CASE("the number of signatures is limited") {

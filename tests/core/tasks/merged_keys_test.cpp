@@ -30,20 +30,17 @@ struct merged_keys_fixture : machine_fixture {
 }  // namespace
 
 TEST_CASE_METHOD(merged_keys_fixture, "a merged request that is repeated after its holder's end creates nothing") {
-  const std::uint32_t level = GENERATE(21U, 22U);
   const bool keeps_key = GENERATE(false, true);
-  REQUIRE(is_ok(raise_rules(level).status()));
   const auto holder = submit("first").id();
   now += 5;
   CHECK(submit("second", keeps_key).id() == holder);
   CHECK(violations() == 0);
   REQUIRE(is_ok(cancel(holder).status()));
-  CHECK((submit("second", keeps_key).id() == holder) == (level == 22 && keeps_key));
+  CHECK((submit("second", keeps_key).id() == holder) == keeps_key);
   CHECK(submit("second", keeps_key, 2).status().code() == v1::ERROR_CODE_ALREADY_EXISTS);
 }
 
 TEST_CASE_METHOD(merged_keys_fixture, "a task keeps its newest 1,000 merged keys, and its purge frees them") {
-  REQUIRE(is_ok(raise_rules().status()));
   const auto holder = submit("first").id();
   for (int row = 0; row <= 1'000; ++row) submit(std::to_string(row));
   CHECK(tables.size(table::merged_key) == 1'000);
@@ -59,7 +56,6 @@ TEST_CASE_METHOD(merged_keys_fixture, "a task keeps its newest 1,000 merged keys
 }
 
 TEST_CASE_METHOD(merged_keys_fixture, "the checker finds a merged key that lacks either of its rows") {
-  REQUIRE(is_ok(raise_rules().status()));
   const auto holder = submit("first").id();
   submit("second");
   SECTION("by key") { tables.erase(table::idempotency, task_idempotency_key("second")); }
@@ -69,14 +65,12 @@ TEST_CASE_METHOD(merged_keys_fixture, "the checker finds a merged key that lacks
 
 TEST_CASE_METHOD(merged_keys_fixture, "the checker finds rows about keys that belong to nothing") {
   const table where = GENERATE(table::replaced, table::newest_holder, table::tried_key, table::purged_stream);
-  REQUIRE(is_ok(raise_rules().status()));
   REQUIRE(violations() == 0);
   tables.put(where, key{}.u64(7), key{}.u64(7).u64(7).u64(7).u64(7));
   CHECK(violations() == 1);
 }
 
 TEST_CASE_METHOD(merged_keys_fixture, "a task with a merged key is among the last to be purged for room") {
-  REQUIRE(is_ok(raise_rules().status()));
   const bool keeps_key = GENERATE(false, true);
   const auto holder = submit("").id();
   submit("second", keeps_key);

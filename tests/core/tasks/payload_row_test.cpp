@@ -12,6 +12,8 @@ using namespace hive::core;
 namespace {
 
 struct payload_fixture : machine_fixture {
+  using machine_fixture::machine_fixture;
+
   std::uint64_t created_with(std::size_t payload_bytes) {
     v1::TaskSpec made = spec();
     made.set_title("behind the payload");
@@ -37,7 +39,6 @@ struct payload_fixture : machine_fixture {
 
 TEST_CASE_METHOD(payload_fixture, "a payload is the same for its worker and for a get, wherever it stands") {
   const std::size_t bytes = GENERATE(0U, 511U, 512U, 100'000U);
-  REQUIRE(is_ok(raise_rules().status()));
   const auto task = created_with(bytes);
   CHECK(tables.size(table::task_payload) == (bytes >= 512 ? 1 : 0));
   CHECK(tables.get(table::task_spec, key{}.u64(task))->size() < 600);
@@ -53,26 +54,25 @@ TEST_CASE_METHOD(payload_fixture, "a payload is the same for its worker and for 
   CHECK(tables.size(table::task_payload) == 0);
 }
 
-TEST_CASE_METHOD(payload_fixture, "a payload of an earlier level stays in its spec until that is written anew") {
-  const auto task = created_with(1'000);
-  REQUIRE(is_ok(raise_rules().status()));
-  CHECK(tables.size(table::task_payload) == 0);
-  CHECK(spec_of(task).payload().size() == 1'000);
-  move(task);
-  CHECK(tables.size(table::task_payload) == 1);
-  CHECK(spec_of(task).payload().size() == 1'000);
-  CHECK(violations() == 0);
+TEST_CASE("a payload of an earlier level stays in its spec until that is written anew") {
+  payload_fixture hive{rules_level_min};
+  const auto task = hive.created_with(1'000);
+  REQUIRE(is_ok(hive.raise_rules(rules_level_max).status()));
+  CHECK(hive.tables.size(table::task_payload) == 0);
+  CHECK(hive.spec_of(task).payload().size() == 1'000);
+  hive.move(task);
+  CHECK(hive.tables.size(table::task_payload) == 1);
+  CHECK(hive.spec_of(task).payload().size() == 1'000);
+  CHECK(hive.violations() == 0);
 }
 
 TEST_CASE_METHOD(payload_fixture, "the checker finds a payload without a task, and a second one") {
-  REQUIRE(is_ok(raise_rules().status()));
   const auto task = created_with(10);
   tables.put(table::task_payload, key{}.u64(task + GENERATE(0U, 1U)), "1");
   CHECK(violations() == 1);
 }
 
 TEST_CASE_METHOD(payload_fixture, "a payload that is lost is not taken for an empty one") {
-  REQUIRE(is_ok(raise_rules().status()));
   const auto task = created_with(1'000);
   tables.erase(table::task_payload, key{}.u64(task));
   CHECK(violations() == 1);

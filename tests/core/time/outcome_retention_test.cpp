@@ -16,9 +16,7 @@ Settings kept_for(Settings settings, std::int64_t completed_ms, std::int64_t fai
 }
 
 struct outcome_retention_fixture : machine_fixture {
-  explicit outcome_retention_fixture(std::uint32_t level = rules_level_max) {
-    REQUIRE(is_ok(raise_rules(level).status()));
-  }
+  using machine_fixture::machine_fixture;
 
   v1::Outcome set_default_queue(v1::Queue queue) {
     queue.set_name("default");
@@ -110,7 +108,7 @@ TEST_CASE_METHOD(outcome_retention_fixture, "a retention by outcome does not cut
 }
 
 TEST_CASE("the rules of level 21 ignore a retention by outcome") {
-  outcome_retention_fixture node{21};
+  outcome_retention_fixture node{level_21};
   node.set_default_queue(kept_for(v1::Queue{}, 1'000, 0));
   const auto id = node.created(kept_for(machine_fixture::spec(), 1'000, 0));
   node.end_as(id, v1::TASK_STATE_COMPLETED);

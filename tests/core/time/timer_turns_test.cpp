@@ -13,7 +13,7 @@ using namespace hive::core;
 namespace {
 
 struct busy_timers : current_plan_fixture {
-  explicit busy_timers(std::uint32_t level = rules_level_max) : current_plan_fixture(level) { is_checking = false; }
+  busy_timers() { is_checking = false; }
 
   std::uint64_t delay(const std::string& type, std::int64_t delay_ms) {
     v1::TaskSpec made;
@@ -49,9 +49,8 @@ class tables_that_refuse_a_task final : public forwarding_tables {
 }  // namespace
 
 TEST_CASE("a delay ends in the first tick, whether many other timers were due before it or just after it") {
-  const std::uint32_t level = GENERATE(level_20, level_21);
   const std::int64_t delay_ms = GENERATE(99, 101);
-  busy_timers hive{level};
+  busy_timers hive;
   const std::uint64_t oldest = hive.delay("early", 1);
   for (int i = 0; i < 1'500; ++i) hive.delay("many", 50);
   const std::uint64_t mine = hive.delay("mine", delay_ms);
@@ -59,7 +58,7 @@ TEST_CASE("a delay ends in the first tick, whether many other timers were due be
   hive.now += 101;
   hive.tick();
   CHECK(hive.is_queued(oldest));
-  CHECK(hive.is_queued(mine) == (level == level_21));
+  CHECK(hive.is_queued(mine));
   CHECK(hive.rules.rows_written() < command_budget_rows + 100);
   hive.expect_consistent();
 

@@ -73,7 +73,6 @@ TEST_CASE("what is no plan, and too long a page, is refused") {
 
 TEST_CASE("the items of an array are a digit each") {
   machine_fixture hive;
-  REQUIRE(is_ok(hive.raise_rules().status()));
   auto spec = machine_fixture::spec();
   spec.mutable_fan_out()->set_range_first(1);
   spec.mutable_fan_out()->set_range_last(5);
@@ -89,7 +88,6 @@ TEST_CASE("the items of an array are a digit each") {
 
 TEST_CASE("columns count the items of an array, and on request list those that workers took, up to a limit") {
   machine_fixture hive;
-  REQUIRE(is_ok(hive.raise_rules().status()));
   v1::Command command;
   auto& body = *command.mutable_create_plan();
   body.mutable_begin()->mutable_document()->set_name("demo");

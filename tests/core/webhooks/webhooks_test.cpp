@@ -14,8 +14,6 @@ using Catch::Contains;
 namespace {
 
 struct webhook_fixture : machine_fixture {
-  webhook_fixture() { REQUIRE(is_ok(raise_rules().status())); }
-
   v1::Outcome set(const std::string& url = "https://example.org/hook", const std::string& secret = "s") {
     v1::Command command;
     auto& webhook = *command.mutable_set_webhook()->mutable_webhook();

@@ -110,7 +110,8 @@ TEST_CASE_METHOD(keeping_fixture, "a workflow gives up its units when it restart
 
 TEST_CASE_METHOD(keeping_fixture, "a plain function, and a workflow that has not started, keep nothing") {
   const bool is_plain = GENERATE(false, true);
-  const auto id = run(limited(is_plain ? "function" : "flow"));
+  if (is_plain) use_plain_runs();
+  const auto id = run(limited("flow"));
   const auto rival = add_rival();
   v1::TaskReport returned;
   returned.mutable_returned()->set_is_untouched(true);
@@ -312,8 +313,8 @@ TEST_CASE_METHOD(keeping_fixture, "a child may use other keys and rates, and a d
   const auto id = run(limited("flow"));
   CHECK(call(id, limited("pay", use_of("account", "bob"))).child_task_id() != 0);
   CHECK(call(id, limited("pay"), 2, /*detaches=*/true).child_task_id() != 0);
-  const auto detached = call(id, of_type("function"), 1, /*detaches=*/true).child_task_id();
-  const auto plain = run(limited("function", use_of("account", "eve")));
+  const auto detached = call(id, of_type("plain"), 1, /*detaches=*/true).child_task_id();
+  const auto plain = run(limited("plain", use_of("account", "eve")));
   CHECK(call(detached, limited("pay")).child_task_id() != 0);
   CHECK(call(plain, limited("pay", use_of("account", "eve"))).child_task_id() != 0);
 

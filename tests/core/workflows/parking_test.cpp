@@ -322,13 +322,13 @@ TEST_CASE_METHOD(parking_fixture, "a parked report for an attempt that a client 
 }
 
 TEST_CASE("below rules level 21 a parked report is refused, and a function that began there can park later") {
-  journal_fixture hive{20};
+  journal_fixture hive{level_20};
   const auto id = hive.run();
   hive.call(id, hive.of_type("ship"));
   const v1::Outcome refused = hive.send(id, workflow_fixture::bug());
   CHECK(hive.code_of(refused) == errc::invalid_argument);
   CHECK(refused.status().field() == "parked");
-  hive.raise_to(21);
+  hive.raise_to(level_21);
   hive.sent(id, workflow_fixture::bug());
   CHECK(hive.task(id).reason() == v1::REASON_PARKED);
 

@@ -14,10 +14,10 @@ struct useless_call_fixture : workflow_fixture {
     v1::WorkerSpec& spec = *command.mutable_register_worker()->mutable_spec();
     spec.set_name(name);
     spec.set_slots(10);
-    spec.set_journal_level(21);
+    spec.set_journal_level(persistent_journal_level);
     spec.add_task_types("flow");
     spec.add_task_types("plain");
-    spec.add_workflows()->set_type("flow");
+    test::add_workflow(spec, "flow");
     spec.mutable_features()->Assign(features.begin(), features.end());
     worker = applied(std::move(command)).worker();
   }

@@ -9,20 +9,12 @@ namespace hive::core {
 
 using task_ids = std::vector<std::uint64_t>;
 
-/// A journal_fixture whose worker runs the types "flow" and "t" (plan steps) as workflows that keep their limits.
+/// A journal_fixture whose worker also runs the type "flow" as a workflow.
 struct workflow_fixture : journal_fixture {
   workflow_fixture() {
-    v1::Command command;
-    v1::WorkerSpec& spec = *command.mutable_register_worker()->mutable_spec();
-    spec.set_name("w");
-    spec.set_slots(4096);
-    spec.set_journal_level(21);
-    for (const char* const type : {"flow", "t"}) {
-      v1::WorkflowType& workflow = *spec.add_workflows();
-      workflow.set_type(type);
-      workflow.set_keeps_limits(true);
-    }
-    worker = applied(std::move(command)).worker();
+    v1::WorkerSpec made = worker.spec();
+    test::add_workflow(made, "flow");
+    replace_worker(made);
   }
   /// Fires the timers that are due, and leases all that can start.
   task_ids start_all() {
