@@ -13,9 +13,11 @@
 #include <google/protobuf/text_format.h>
 
 #include "core/machine/machine.hpp"
+#include "core/state/rules_level.hpp"
 #include "core/tables/keys.hpp"
 #include "core/tables/memory_tables.hpp"
 #include "hive/v1/plan.pb.h"
+#include "tests/core/plans/edition.hpp"
 
 namespace hive::core {
 namespace {
@@ -242,7 +244,10 @@ const Message& shown(const v1::Schedule& one) { return one.status(); }
 
 class player {
  public:
-  player() : machine_({}, shard) { static_cast<void>(machine_.load(tables_)); }
+  player() : machine_({}, shard) {
+    static_cast<void>(machine_.load(tables_));
+    apply("raise_rules { level: " + std::to_string(rules_level_max) + " }");
+  }
 
   void wait(std::int64_t ms) { now_ += ms; }
 
@@ -251,6 +256,7 @@ class player {
     if (!google::protobuf::TextFormat::ParseFromString(text, &command))
       throw std::runtime_error("this is not a command: " + text);
     complete_ids(command);
+    test::set_edition(command);
     command.set_time_unix_ms(now_);
     effects out;
     auto outcome = machine_.apply(command, tables_, out);
