@@ -3,6 +3,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "tests/core/plans/edition.hpp"
 #include "tests/integration/cluster/cluster_fixture.hpp"
 
 using namespace hive;
@@ -21,7 +22,7 @@ v1::PlanStepSpec& add_step(v1::PlanDocument& plan, const std::string& name,
 
 /// Waits, an approval, rounds, and forty steps of which every other one is not taken.
 v1::PlanDocument deciding_plan() {
-  v1::PlanDocument plan;
+  v1::PlanDocument plan = new_plan();
   plan.set_name("deciding");
   plan.set_max_parallel(3);
   auto& parameter = *plan.add_parameters();
@@ -42,10 +43,12 @@ v1::PlanDocument deciding_plan() {
     join.add_needs(step.name());
   }
   join.set_name("all");
+  join.set_trigger(v1::STEP_TRIGGER_COMPLETED);
   join.add_needs("poll");
   *plan.add_steps() = join;
   auto& last = add_step(plan, "last");
   last.set_is_finally(true);
+  last.set_fails_plan(true);
   last.mutable_task()->set_type("noop");
   return plan;
 }
@@ -67,7 +70,7 @@ TEST_CASE("an array loses no item when its nodes are killed while they start ite
   cluster members(3);
   const auto worker = members.start_worker("w1", 8);
   const auto connection = members.connect();
-  v1::PlanDocument document;
+  v1::PlanDocument document = new_plan();
   auto& many = add_step(document, "many");
   many.mutable_task()->set_type("noop");
   many.mutable_task()->mutable_fan_out()->set_range_first(1);

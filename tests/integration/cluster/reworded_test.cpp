@@ -5,6 +5,7 @@
 
 #include "core/state/rules_level.hpp"
 #include "replication/members/state_check.hpp"
+#include "tests/core/plans/edition.hpp"
 #include "tests/integration/cluster/cluster_fixture.hpp"
 
 using namespace hive;
@@ -51,13 +52,14 @@ TEST_CASE("members whose programs word an error differently agree") {
   cluster members(3);
   const std::size_t usual = members.wait_leader();
   const std::size_t reworded = (usual + 1) % 3;
-  REQUIRE(eventually(
-      [&] { return members.status(reworded).value_or(v1::ClusterStatusResponse{}).rules_level() >= core::level_20; }));
+  REQUIRE(eventually([&] {
+    return members.status(reworded).value_or(v1::ClusterStatusResponse{}).rules_level() == core::rules_level_max;
+  }));
   REQUIRE(members.stop(reworded) == 0);
   members.replace_program(reworded, write_reworded_hived(members.folder()), {});
   members.start(reworded);
 
-  v1::PlanDocument plan;
+  v1::PlanDocument plan = new_plan();
   plan.set_name("p");
   v1::PlanStepSpec& step = *plan.add_steps();
   step.set_name("a");

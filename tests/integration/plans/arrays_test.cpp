@@ -13,6 +13,7 @@
 #include "tests/http_connection.hpp"
 #include "tests/integration/support/ask_hivectl.hpp"
 #include "tests/lengths/sized.hpp"
+#include "tests/plan_files/edition.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -53,6 +54,10 @@ std::string file_with(const node& server, const std::string& name, const std::st
   const auto path = server.folder() / name;
   std::ofstream{path, std::ios::binary} << text;
   return path.string();
+}
+
+std::string saved_plan(const node& server, const std::string& text) {
+  return file_with(server, "plan.yaml", with_edition(text));
 }
 
 std::string submitted(const node& server, const std::string& file, std::vector<std::string> options = {}) {
@@ -137,9 +142,8 @@ TEST_CASE("no more items run at a time than may") {
   for (const std::string& count : outputs(server, array)) CHECK(std::stoi(count) <= 3);
 
   const std::string plan =
-      submitted(server, file_with(server, "plan.yaml",
-                                  "strict: false\nmax_parallel: 2\nsteps:\n- {name: a, array: 1-10, run: '" + script +
-                                      "'}\n- {name: b, array: 11-20, run: '" + script + "'}\n"));
+      submitted(server, saved_plan(server, "max_parallel: 2\nsteps:\n- {name: a, array: 1-10, run: '" + script +
+                                               "'}\n- {name: b, array: 11-20, run: '" + script + "'}\n"));
   CHECK(state_of(ended(server, plan)) == "completed");
   for (const char* const name : {"a", "b"}) {
     for (const std::string& count : outputs(server, step_of(server, plan, name).at("task_id")))
@@ -228,10 +232,9 @@ TEST_CASE("a plan that is paused in the middle of an array starts no item until 
     return std::multiset<int>{std::istream_iterator<int>{file}, {}};
   };
   // Whoever has begun by the 60th is under way when the plan is paused, and for as long as the gate is closed.
-  const std::string plan =
-      submitted(server, file_with(server, "plan.yaml",
-                                  "steps:\n- name: many\n  array: 1-200\n  run: |\n    echo $HIVE_ITEM >> " + begun +
-                                      "\n    while [ $HIVE_ITEM -ge 60 -a ! -e " + gate + " ]; do sleep 0.02; done\n"));
+  const std::string plan = submitted(
+      server, saved_plan(server, "steps:\n- name: many\n  array: 1-200\n  run: |\n    echo $HIVE_ITEM >> " + begun +
+                                     "\n    while [ $HIVE_ITEM -ge 60 -a ! -e " + gate + " ]; do sleep 0.02; done\n"));
   REQUIRE(eventually([&] { return numbers().count(60) == 1; }));
   CHECK(ask(server, {"plan", "pause", plan}).at("status").at("state") == "paused");
   const auto items = [&] { return step_of(server, plan, "many").at("items"); };
@@ -291,11 +294,10 @@ TEST_CASE("items get the results of the steps before them, also large ones") {
   const auto worker = server.start_process_worker("runner", 4);
   const std::string plan = submitted(
       server,
-      file_with(server, "plan.yaml",
-                "strict: false\n"
-                "steps:\n- {name: large, run: head -c 400000 /dev/zero | tr '\\0' x}\n- {name: small, run: echo 7}\n"
-                "- {name: use, needs: [large, small], array: 1-5, run: 'wc -c < $HIVE_INPUTS_DIR/large; cat "
-                "$HIVE_INPUTS_DIR/small'}\n"));
+      saved_plan(server,
+                 "steps:\n- {name: large, run: head -c 400000 /dev/zero | tr '\\0' x}\n- {name: small, run: echo 7}\n"
+                 "- {name: use, needs: [large, small], array: 1-5, run: 'wc -c < $HIVE_INPUTS_DIR/large; cat "
+                 "$HIVE_INPUTS_DIR/small'}\n"));
   CHECK(state_of(ended(server, plan)) == "completed");
   const auto printed = outputs(server, step_of(server, plan, "use").at("task_id"));
   CHECK(printed == std::vector<std::string>(5, "400000\n7"));
@@ -306,8 +308,8 @@ TEST_CASE("items whose expressions have no value fail without a worker, and the 
   const auto worker = server.start_process_worker("runner", 2);
   const std::string plan = submitted(
       server,
-      file_with(
-          server, "plan.yaml",
+      saved_plan(
+          server,
           "steps:\n- {name: a, array: 1-1000, max_failures: 999, argv: [echo, '${{ 1000 / (item / 1000) }}']}\n"));
   CHECK(state_of(ended(server, plan)) == "completed");
   const json items = step_of(server, plan, "a").at("items");
@@ -322,11 +324,11 @@ TEST_CASE("a step gets the results of all items, however many") {
   const std::string count = std::to_string(items);
   const std::string text(static_cast<std::size_t>(800'000 / items), 'x');
   const std::string plan = submitted(
-      server, file_with(server, "plan.yaml",
-                        "steps:\n- {name: many, array: 1-" + count + ", run: 'echo $HIVE_ITEM " + text + "'}\n" +
-                            "- {name: many.jsonl, run: echo other}\n- name: join\n  needs: [many, many.jsonl]\n"
-                            "  run: |\n    wc -l < $HIVE_INPUTS_DIR/many.jsonl; tail -1 $HIVE_INPUTS_DIR/many.jsonl; "
-                            "cat $HIVE_INPUTS_DIR/%input-1; cat $HIVE_INPUTS_INDEX\n"));
+      server,
+      saved_plan(server, "steps:\n- {name: many, array: 1-" + count + ", run: 'echo $HIVE_ITEM " + text + "'}\n" +
+                             "- {name: many.jsonl, run: echo other}\n- name: join\n  needs: [many, many.jsonl]\n"
+                             "  run: |\n    wc -l < $HIVE_INPUTS_DIR/many.jsonl; tail -1 $HIVE_INPUTS_DIR/many.jsonl; "
+                             "cat $HIVE_INPUTS_DIR/%input-1; cat $HIVE_INPUTS_INDEX\n"));
   CHECK(state_of(ended(server, plan)) == "completed");
   const std::string output =
       server.ctl({"task", "result", step_of(server, plan, "join").at("task_id"), "--stdout"}).output;
@@ -340,7 +342,7 @@ TEST_CASE("each item of a step can ask for a worker of its own") {
   const auto linux_worker = server.start_process_worker("on_linux", 2, {}, {"--capability", "linux"});
   const auto mac_worker =
       server.start_process_worker("on_mac", 2, {}, {"--capability", "mac", "--label", "zone=north"});
-  const std::string plan = submitted(server, file_with(server, "plan.yaml", R"(
+  const std::string plan = submitted(server, saved_plan(server, R"(
 params: {zone: north}
 steps:
 - {name: test, foreach: [arm, linux, mac, mac], requires: "${{ item }}", run: echo "$HIVE_ITEM"}

@@ -18,9 +18,7 @@ using nlohmann::json;
 namespace {
 
 std::string submitted_text(const node& server, const std::string& text, std::vector<std::string> options = {}) {
-  const auto path = server.folder() / "plan.yaml";
-  std::ofstream{path} << text;
-  options.push_back(path.string());
+  options.push_back(plan_file(server, text));
   return submitted(server, std::move(options));
 }
 
@@ -207,7 +205,7 @@ TEST_CASE("a plan tells what it waits for, and what its expressions give") {
   CHECK(text.find("steps[\"flip-coin\"].output = \"heads\"") != std::string::npos);
   CHECK(text.find("params.n = 3") != std::string::npos);
   CHECK(text.find("-> true") != std::string::npos);
-  CHECK(text.find("echo 6") != std::string::npos);
+  CHECK(text.find("echo '6'") != std::string::npos);
   CHECK(server.ctl({"plan", "explain", plan, "nobody"}).status == exit_status(errc::not_found));
   const json answer = ask(server, {"plan", "explain", plan, "tell"});
   CHECK(answer.at("expressions")[0].at("value") == "true");

@@ -174,7 +174,7 @@ steps:
 - {name: bad, run: exit 3, retry: {when: exit_code == 75}}
 - {name: again, run: exit 75, retry: {when: exit_code == 75}, allow_failure: true}
 - {name: off, if: "false", run: "true"}
-- {name: completed, needs: [again, off], run: "true"}
+- {name: completed, needs: [again, off], when: completed, run: "true"}
 - {name: none_failed, needs: off, when: none_failed, run: "true"}
 - {name: any_completed, needs: [bad, again], when: any_completed, run: "true"}
 - {name: failed, needs: bad, when: failed, run: "true"}
@@ -331,9 +331,9 @@ TEST_CASE("a plan is warned of, or refused for its types, before it is sent, and
     return server.ctl(
         {"plan", "submit", plan_file(server, "steps:\n- {name: a, run: a}\n- {name: b, needs: a, " + second + "}\n")});
   };
-  const auto warned = told("run: 'eval rm ${{ steps.a.output }}'");
+  const auto warned = told("run: '${{ steps.a.output }} x'");
   CHECK(warned.status == 0);
-  CHECK_THAT(warned.output, Catch::Contains("warning: step b: eval would run any code in steps.a.output"));
+  CHECK_THAT(warned.output, Catch::Contains("warning: step b: steps.a.output chooses the program that runs"));
   CHECK_THAT(server.ctl({"schedule", "create", "s", "--every", "1h", "--plan", server.folder() / "plan.yaml"}).output,
              Catch::Contains("warning: step b"));
   const auto refused = told("if: steps.a.exit_code == '0'");

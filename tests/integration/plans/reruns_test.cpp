@@ -17,12 +17,6 @@ using nlohmann::json;
 
 namespace {
 
-std::string written_plan(const node& server, const std::string& text) {
-  const auto path = server.folder() / "rerun.yaml";
-  std::ofstream{path} << text;
-  return path.string();
-}
-
 std::string trace_of(const node& server) {
   std::ostringstream text;
   text << std::ifstream{server.folder() / "trace"}.rdbuf();
@@ -42,12 +36,12 @@ TEST_CASE("every retry command runs just the failed item of an array that comple
   const node server;
   const auto worker = server.start_process_worker("runner", 1);
   const std::string folder = server.folder().string();
-  const std::string plan = submitted(
-      server, {written_plan(server,
-                            "steps:\n- {name: load, array: 1-3, max_failures: 1, retry: {max_attempts: 1}, run: "
-                            "'echo $HIVE_ITEM >>" +
-                                folder + "/trace; test $HIVE_ITEM != 2'}\n" +
-                                "- {name: sum, needs: load, run: echo sum >>" + folder + "/trace}\n")});
+  const std::string plan =
+      submitted(server, {plan_file(server,
+                                   "steps:\n- {name: load, array: 1-3, max_failures: 1, retry: {max_attempts: 1}, run: "
+                                   "'echo $HIVE_ITEM >>" +
+                                       folder + "/trace; test $HIVE_ITEM != 2'}\n" +
+                                       "- {name: sum, needs: load, run: echo sum >>" + folder + "/trace}\n")});
   REQUIRE(end_of(server, plan) == "completed");
   const std::string array = ask(server, {"plan", "status", "--steps", plan}).at("steps")[0].at("task_id");
   const std::string item = ask(server, {"task", "list", "--array", array, "--state", "failed"}).at("tasks")[0].at("id");
@@ -69,15 +63,15 @@ TEST_CASE("every retry command runs just the failed item of an array that comple
   CHECK(server.ctl({"debug", "check"}).status == 0);
 }
 
-TEST_CASE("HTTP clients can ask for all_completed, and are warned of a gate that would not hold") {
+TEST_CASE("HTTP clients can ask for all_completed, and a gate that would not hold is refused") {
   const node server;
   http_connection connection(server.http_port());
-  json request = json::parse(R"({"document": {"name": "p", "steps": [{"name": "build"},
+  json request = json::parse(with_plan_flags(R"({"document": {"name": "p", "steps": [{"name": "build"},
       {"name": "ask", "condition": "false", "wait": {"is_approval": true}},
-      {"name": "ship", "needs": ["build", "ask"]}]}})");
-  const json warned = posted(connection, "/plans", request);
-  REQUIRE(warned.at("warnings").size() == 1);
-  CHECK_THAT(warned.at("warnings")[0].get<std::string>(), Catch::Contains("when: all_completed"));
+      {"name": "ship", "needs": ["build", "ask"]}]}})"));
+  const auto refused = connection.ask("POST", "/api/v1/plans", request.dump());
+  CHECK(refused.status == 400);
+  CHECK_THAT(refused.body, Catch::Contains("all_completed"));
   request["document"]["steps"][2]["trigger"] = "all_completed";
   const json strict = posted(connection, "/plans", request);
   CHECK(strict.value("warnings", json::array()).empty());
@@ -120,7 +114,7 @@ TEST_CASE("many large plans are created by a backfill, and canceled by one list,
   std::string text = "steps:\n";
   for (int i = 0; i < 1'000; ++i) text += "- {name: s" + std::to_string(i) + ", type: nobody}\n";
   ask(server,
-      {"schedule", "create", "s", "--cron", "@yearly", "--overlap", "allow", "--plan", written_plan(server, text)});
+      {"schedule", "create", "s", "--cron", "@yearly", "--overlap", "allow", "--plan", plan_file(server, text)});
   const std::vector<std::string> plans =
       ask(server, {"schedule", "backfill", "s", "--from", "2016-01-01T00:00:00Z", "--to", "2024-01-01T00:00:00Z"})
           .at("task_ids");

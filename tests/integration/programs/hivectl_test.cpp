@@ -5,6 +5,7 @@
 #include <sstream>
 
 #include "tests/integration/support/node_fixture.hpp"
+#include "tests/plan_files/edition.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -37,7 +38,7 @@ std::string task_state(const node& server, const std::string& id) {
 
 std::string plan_file(const node& server, const std::string& text) {
   const auto path = server.folder() / "plan.yaml";
-  std::ofstream{path} << text;
+  std::ofstream{path} << with_edition(text);
   return path.string();
 }
 

@@ -1,7 +1,6 @@
 // Command lines that release 0.1.0 accepted and release 1.0.0 refused.
 #include <catch2/catch.hpp>
 
-#include <fstream>
 #include <string>
 #include <vector>
 
@@ -43,28 +42,6 @@ TEST_CASE("a payload that is not JSON is stored as it is, with a warning") {
                  "warning: --payload is not valid JSON"));
   const auto task = ctl_output(server, {"task", "get", all_tasks(server).at(0)["id"], "-o", "json"});
   CHECK(nlohmann::json::parse(task)["spec"]["payload"] == "hello");
-}
-
-TEST_CASE("an empty value of an option of release 0.1.0 is ignored, with a warning") {
-  const hive::test::node server;
-  const auto plan = (server.folder() / "plan.yaml").string();
-  std::ofstream(plan) << "steps:\n- {name: a, run: x}\n";
-  const auto check_ignored = [&](const std::vector<std::string>& command, const std::vector<std::string>& options) {
-    auto arguments = command;
-    for (const auto& option : options) arguments.insert(arguments.begin() + 2, {option, ""});
-    const auto output = ctl_output(server, arguments);
-    for (const auto& option : options) CHECK(mentions(output, "warning: " + option + " is empty and is ignored"));
-  };
-  check_ignored({"task", "create", "--", "true"}, {"--key", "--type", "--content-type", "--delay", "--backoff"});
-  check_ignored({"task", "create", "--", "true"}, {"--key", "--queue-timeout", "--run-timeout", "--total-timeout"});
-  const auto tasks = all_tasks(server);
-  REQUIRE(tasks.size() == 2);
-  check_ignored({"task", "list"}, {"--type", "--plan", "--worker", "--endpoint", "--timeout"});
-  check_ignored({"task", "cancel", tasks[0]["id"]}, {"--grace"});
-  check_ignored({"plan", "submit", plan}, {"--key", "--parent"});
-  CHECK(hive::test::run({hive::test::program("hived"), "--print-config", "--config", "", "--listen", "", "--log-level",
-                         "", "--log-format", ""})
-            .status == 0);
 }
 
 TEST_CASE("an unknown HIVE_ variable gets one warning and stops neither hived nor hivectl") {

@@ -8,6 +8,7 @@
 #include <catch2/catch.hpp>
 
 #include "tests/integration/support/ask_hivectl.hpp"
+#include "tests/plan_files/edition.hpp"
 
 /// Plan files on a real node, by hivectl.
 namespace hive::test {
@@ -57,7 +58,7 @@ inline std::string output_of(const node& server, const std::string& plan, const 
 
 inline std::string plan_file(const node& server, const std::string& text) {
   const auto path = server.folder() / "plan.yaml";
-  std::ofstream{path} << text;
+  std::ofstream{path} << with_edition(text);
   return path.string();
 }
 

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "tests/integration/support/ask_hivectl.hpp"
+#include "tests/plan_files/edition.hpp"
 
 using namespace hive;
 using namespace hive::test;
@@ -17,7 +18,7 @@ constexpr int refused = 14;
 
 std::string submitted(const node& server, std::vector<std::string> options, const std::string& text) {
   const auto file = server.folder() / "plan.yaml";
-  std::ofstream{file} << text;
+  std::ofstream{file} << with_edition(text);
   options.insert(options.begin(), {"plan", "submit"});
   options.push_back(file.string());
   return ask(server, std::move(options)).at("plan_id").get<std::string>();
