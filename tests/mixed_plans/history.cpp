@@ -3,7 +3,6 @@
 #include <exception>
 
 #include "core/records/interrupted_holder.hpp"
-#include "core/state/rules_level.hpp"
 #include "tests/mixed_plans/checks/canary.hpp"
 #include "tests/mixed_plans/checks/feature_count.hpp"
 #include "tests/mixed_plans/checks/file_checks.hpp"
@@ -24,20 +23,13 @@ class history {
   }
 
  private:
-  [[nodiscard]] bool has_old_level() const { return on_.node.rules().rules_level() < core::rules_level_max; }
-
   void act_at_random() {
     dice& random = on_.random;
     const int turns = random.one_of({30, 100, 250});
-    const int upgrade_turn = random.between(0, turns - 1);
     const auto calm = random.one_of<std::uint64_t>({4, 8, 24});
     operator_.submit();
     canary_.release();
     for (int turn = 0; turn < turns; ++turn) {
-      if (turn == upgrade_turn && has_old_level()) {
-        on_.node.raise_level(core::rules_level_max);
-        on_.log.count("upgrade");
-      }
       if (calm == 8 && turn % 13 == 5) on_.node.set_space_short(!on_.node.is_space_short());
       if (random.is_one_in(calm)) operator_.interfere();
       if (random.is_one_in(50)) operator_.submit();
@@ -61,8 +53,7 @@ class history {
     if (choice < 96) return canary_.release();
     if (choice < 97) return on_.store.remove_trash();
     if (choice < 99 && random.wants("crash", 2)) return workers_.crash_one();
-    // The hold of an upload must not end at level 20, where not every value holds its files.
-    if (choice == 99 && !has_old_level() && random.wants("long pause", 2)) pass_a_day();
+    if (choice == 99 && random.wants("long pause", 2)) pass_a_day();
   }
 
   void pass_a_day() {
@@ -125,10 +116,7 @@ history_result run_history(std::uint64_t seed) {
   history_result result;
   try {
     world on{seed, result.log};
-    const bool needs_level_22 = seed % 100 > 60;
-    on.materials.has_edition = needs_level_22 && seed % 4 != 0;
-    on.materials.has_external_inputs = needs_level_22 && seed % 2 == 0;
-    on.node.raise_level(seed % 4 == 0 && !needs_level_22 ? core::level_20 : core::rules_level_max);
+    on.materials.has_external_inputs = seed % 4 == 0;
     history{on}.run();
   } catch (const check_failure& failure) {
     result.failure = failure.what();

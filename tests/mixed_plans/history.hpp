@@ -13,7 +13,7 @@ struct history_result {
 };
 
 /// Generates plans from a seed, runs them to their end amid random actions, purges everything, and checks the node all
-/// along. One history in four starts at rules level 20, and is raised in the middle.
+/// along. One history in four has external inputs.
 history_result run_history(std::uint64_t seed);
 
 }  // namespace hive::test::mixed

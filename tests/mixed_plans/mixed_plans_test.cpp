@@ -51,9 +51,9 @@ void check_coverage(const coverage& seen) {
   };
   check_all({"array", "sub-plan", "array of sub-plans", "nested sub-plan", "definition", "definition as sub-plan",
              "input file", "output file", "outputs of an array", "outputs of a sub-plan", "resources", "limits",
-             "true condition", "finally", "repeat", "wait for a signal", "throttling", "strict plan"});
+             "true condition", "finally", "repeat", "wait for a signal", "throttling"});
   check_all({"name_by", "items_of", "glob", "output template"});
-  check_all({"edition", "withheld variable", "run of a need", "group_by", "fingerprints", "external input"});
+  check_all({"withheld variable", "run of a need", "group_by", "fingerprints", "external input"});
   check_all({"reason: cached", "reason: same_key_running", "reason: reused", "reason: condition_false",
              "reason: plan_limits", "reason: plan_deadline", "reason: plan_ended_early", "reason: run_timeout",
              "reason: total_timeout", "reason: bad_expression", "reason: parent_canceled"});
@@ -66,7 +66,7 @@ void check_coverage(const coverage& seen) {
              "rerun function",    "move task",   "update task",     "purge",
              "approve step",      "reject step", "answer function", "signal",
              "pause queue",       "hold",        "change in bulk",  "drop cache",
-             "delete definition", "worker lost", "upgrade"});
+             "delete definition", "worker lost"});
   check_all({"resolve step", "reason: resolved"});
   check_all({"canary on time", "wait named by explain", "file read by a worker", "file removed"});
 }

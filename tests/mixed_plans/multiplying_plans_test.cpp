@@ -55,13 +55,12 @@ std::string with_all_replaced(std::string text, std::string_view from, const std
 class multiplying_run {
  public:
   multiplying_run(std::uint64_t seed, const multiplier& kind) : random_(seed) {
-    node.raise_level(core::rules_level_max);
     start_worker();
     node.observers.emplace_back([this](const core::effects& out) {
       for (const core::assignment& made : out.assignments) held_.push_back(made.message);
       check_growth();
     });
-    std::string text = concat({"params: {text: x}\nsteps:\n", kind.steps, "\n"});
+    std::string text = concat({"edition: 2028\nparams: {text: x}\nsteps:\n", kind.steps, "\n"});
     for (int i = 0; i < count_; ++i) text += with_all_replaced(kind.each, "#", std::to_string(i)) + "\n";
     text = with_all_replaced(text, "TEXT", "'${{ params.text }}'");
     text = with_all_replaced(text, "ITEMS", "'${{ range(" + std::to_string(count_) + ") }}'");
@@ -121,6 +120,7 @@ class multiplying_run {
     v1::WorkerSpec& spec = *command.mutable_register_worker()->mutable_spec();
     spec.set_name("w");
     spec.set_slots(1'000);
+    spec.add_features("guarded_steps");  // or no result is cached
     spec.set_incarnation(worker_.spec().incarnation() + 1);
     worker_ = node.require(std::move(command), {}).worker();
   }

@@ -8,8 +8,6 @@ namespace {
 void count_completed_plan(const world& on, std::uint64_t id, const v1::TaskStatus& status) {
   const v1::PlanSpec plan = core::views::read_plan(on.node.tables(), id).value();
   on.log.count("plan");
-  if (plan.is_strict()) on.log.count("strict plan");
-  if (plan.has_hermetic_cache()) on.log.count("edition");
   if (plan.depth() > 1) on.log.count("nested sub-plan");
   if (!plan.definition().empty()) on.log.count(status.is_sub_plan() ? "definition as sub-plan" : "definition");
   if (status.is_sub_plan() && status.has_result_files()) on.log.count("outputs of a sub-plan");

@@ -7,7 +7,6 @@
 #include "core/queries/file_queries.hpp"
 #include "core/queries/queries.hpp"
 #include "core/records/file_rows.hpp"
-#include "core/state/rules_level.hpp"
 
 namespace hive::test::mixed {
 namespace {
@@ -73,7 +72,6 @@ std::vector<file_mention> stored_mentions(const simulated_node& node) {
 file_checks::file_checks(world& on) : on_(on) {
   on_.node.observers.emplace_back([this](const core::effects& out) {
     check_removals();
-    note_level_20_outputs();
     for (const core::assignment& made : out.assignments) check_assignment(made.message);
   });
 }
@@ -91,18 +89,7 @@ void file_checks::check_removals() {
   }
 }
 
-void file_checks::note_level_20_outputs() {
-  const std::uint32_t before = std::exchange(rules_level_, on_.node.rules().rules_level());
-  if (before != core::level_20 || rules_level_ == before) return;
-  for (const file_mention& mention : stored_mentions(on_.node)) {
-    if (mention.place.starts_with("the outputs of") && !trees_.contains(mention.tree))
-      missing_at_level_20_.emplace(mention.place, mention.tree);
-  }
-}
-
 void file_checks::check_assignment(const v1::TaskAssignment& assignment) const {
-  // At level 20, a task may read only the files that its client has listed.
-  if (on_.node.rules().rules_level() < core::level_21) return;
   mention_list list;
   const std::string owner = id_text(assignment.task_id());
   list.add_spec(assignment.spec(), owner);
@@ -122,7 +109,6 @@ void file_checks::check_assignment(const v1::TaskAssignment& assignment) const {
 void file_checks::check_readable() const {
   for (const file_mention& mention : stored_mentions(on_.node)) {
     if (!mention.is_declared && !trees_.contains(mention.tree)) continue;
-    if (missing_at_level_20_.contains({mention.place, mention.tree})) continue;
     if (const auto read = on_.store.read(mention.tree); !read)
       throw check_failure{"a file in " + mention.place + " cannot be read: " + excerpt(read.failure().message)};
   }

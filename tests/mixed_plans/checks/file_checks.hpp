@@ -1,9 +1,7 @@
 #pragma once
 
-#include <cstdint>
 #include <set>
 #include <string>
-#include <utility>
 
 #include "tests/mixed_plans/simulation/world.hpp"
 
@@ -21,14 +19,10 @@ class file_checks {
 
  private:
   void check_removals();
-  /// Level 20 completes a plan whose output names no stored file. Such a result stays as it is after the raise.
-  void note_level_20_outputs();
   void check_assignment(const v1::TaskAssignment& assignment) const;
 
   world& on_;
   std::set<std::string> trees_;  // after the last command
-  std::uint32_t rules_level_ = 0;
-  std::set<std::pair<std::string, std::string>> missing_at_level_20_;  // places and trees
 };
 
 }  // namespace hive::test::mixed

@@ -5,7 +5,6 @@
 
 #include "core/checker/check.hpp"
 #include "core/queries/queries.hpp"
-#include "core/state/rules_level.hpp"
 
 namespace hive::test::mixed {
 namespace {
@@ -20,8 +19,7 @@ void require_answer(const result<Response>& response, const std::string& query, 
 void check_tables(const simulated_node& node) {
   const v1::CheckResponse checked = core::check(node.tables());
   if (!checked.violations().empty()) throw check_failure{"the checker says: " + checked.violations(0)};
-  if (node.rules().rules_level() >= core::level_21 && node.tables().size(core::table::failed_timer) != 0)
-    throw check_failure{"a timer is set aside"};
+  if (node.tables().size(core::table::failed_timer) != 0) throw check_failure{"a timer is set aside"};
 }
 
 void check_queries(const simulated_node& node) {

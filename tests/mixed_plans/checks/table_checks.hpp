@@ -4,7 +4,7 @@
 
 namespace hive::test::mixed {
 
-/// The checker finds nothing, and from level 21 on no timer is set aside. Throws check_failure.
+/// The checker finds nothing, and no timer is set aside. Throws check_failure.
 void check_tables(const simulated_node& node);
 
 /// The queries about each task and plan answer without an error. Throws check_failure.

@@ -66,7 +66,7 @@ bool answer_approvals(const world& on, simulated_operator& person, std::uint64_t
   bool has_answered = false;
   for (const v1::JournalEntry& entry : journal.entries()) {
     if (entry.key().kind() != v1::JournalKey::KIND_APPROVAL || entry.number() != 0) continue;
-    has_answered = person.answer_function(task, "work#" + std::to_string(entry.key().count())) || has_answered;
+    has_answered = person.answer_function(task, entry.id()) || has_answered;
   }
   return has_answered;
 }
@@ -78,6 +78,7 @@ bool provide_answer(const world& on, simulated_operator& person, const explained
   if (task.says("hivectl task approve " + id_text(task.id))) return answer_approvals(on, person, task.id);
   if (task.says("hivectl task signal " + id_text(task.id) + " go")) return person.signal(task.id);
   if (task.says("hivectl task signal " + id_text(plan) + " go")) return person.signal(plan);
+  if (task.says("To continue it, run hivectl task retry " + id_text(task.id))) return person.retry_task(task.id);
   if (task.says("The plan is paused")) return person.control_plan(task.id, v1::ControlPlan::ACTION_RESUME);
   if (task.says("hivectl hold release")) return person.set_label_held(false);
   return task.says("hivectl queue resume") && person.set_queue_paused(false);

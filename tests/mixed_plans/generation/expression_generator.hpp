@@ -17,6 +17,7 @@ struct known_step {
   shape returns = shape::any;
   bool is_array = false;
   bool has_output = false;  // it declares the output "out"
+  bool is_gate = false;     // it is an approval or a poll, which can end without having been passed
 };
 
 /// The names that an expression can read, beside the parameters `n`, `list` and `file` that every plan has.

@@ -30,11 +30,11 @@ class plan_writer {
 
   json write(int steps_max) {
     json plan;
-    if (materials_.has_edition && depth_ == 0) plan["edition"] = 2027;
+    if (depth_ == 0) plan["edition"] = 2028;
     plan["params"] = {{"n", 1}, {"list", {1, 2}}, {"file", {{"type", "object"}}}};
     if (random_.wants("default file", 4)) plan["params"]["file"]["default"] = json::parse(materials_.file_value());
     if (materials_.has_external_inputs) plan["params"]["data"] = {{"type", "external"}, {"default", location()}};
-    if (materials_.has_edition && random_.is_one_in(3)) plan["defaults"]["cache"] = true;
+    if (random_.is_one_in(3)) plan["defaults"]["cache"] = true;
     add_policies(plan);
     std::vector<known_step> steps;
     for (int count = random_.between(1, steps_max); count > 0; --count) {
@@ -45,10 +45,6 @@ class plan_writer {
     if (random_.wants("finally", 4)) add_finally(plan, steps);
     if (random_.wants("result", 3)) plan["result"] = random_expression(random_, {steps}, shape::any);
     if (random_.wants("plan outputs", 3)) plan["outputs"]["out"] = random_expression(random_, {steps}, shape::file);
-    // A strict plan is refused if a step can run past an approval or a poll.
-    const std::string text = plan.dump();
-    const bool has_gate = text.find("approval") != std::string::npos || text.find("on_max") != std::string::npos;
-    if (!has_gate && steps.size() % 2 == 1) plan["strict"] = true;
     return plan;
   }
 
@@ -69,7 +65,7 @@ class plan_writer {
     std::vector<known_step> earlier;
     for (int count = random_.between(1, 2); count > 0; --count) {
       step_draft step = write_step("f" + std::to_string(earlier.size()), earlier, {steps, false, true});
-      if (random_.is_one_in(4)) step.fields["fails_plan"] = true;
+      if (random_.is_one_in(4)) step.fields["fails_plan"] = false;
       plan["finally"].push_back(std::move(step.fields));
       earlier.push_back(step.known);
     }
@@ -89,7 +85,7 @@ class plan_writer {
       return step;
     }
     add_item_sources(step);
-    if (!step.known.is_array && materials_.has_edition && random_.is_one_in(8)) add_groups(step);
+    if (!step.known.is_array && random_.is_one_in(8)) add_groups(step);
     if (!step.known.is_array && random_.wants("array", 4)) add_items(step);
     const int copies = copies_ * (step.known.is_array ? 3 : 1);
     if (depth_ < plan_depth_max && copies <= plan_copies_max && random_.wants("sub-plan", 5)) {
@@ -108,16 +104,19 @@ class plan_writer {
 
   void add_conditions(step_draft& step) {
     if (random_.wants("if", 7)) step.fields["if"] = random_condition(random_, step.scope);
-    if (step.fields.contains("needs") && random_.wants("when", 4)) {
-      step.fields["when"] =
-          random_.text({"completed", "all_completed", "none_failed", "any_completed", "failed", "ended", "always"});
-    } else if (materials_.has_edition && step.fields.contains("needs") && step.fields["needs"].size() > 1) {
-      step.fields["when"] = "completed";  // one of the needs may be skipped
+    if (!step.fields.contains("needs")) return;
+    // A plan is refused unless it says whether a step runs past a gate, or past a need that is skipped.
+    const bool has_gate = std::ranges::any_of(step.scope.steps, &known_step::is_gate);
+    if (random_.wants("when", 4)) {
+      step.fields["when"] = random_.text({"completed", has_gate ? "completed" : "all_completed", "none_failed",
+                                          "any_completed", "failed", "ended", "always"});
+    } else if (has_gate || step.fields["needs"].size() > 1) {
+      step.fields["when"] = "completed";
     }
   }
 
   void add_item_sources(step_draft& step) {
-    if (step.scope.is_finally || !materials_.has_level_21()) return;
+    if (step.scope.is_finally) return;
     for (known_step& need : step.scope.steps) {
       if (!need.is_array || !random_.wants("items_of", 2)) continue;
       step.fields["items_of"].push_back(need.name);
@@ -157,7 +156,7 @@ class plan_writer {
       default:
         fields["foreach"] = {1, 2, 1};
     }
-    if (materials_.has_level_21() && random_.wants("name_by", 2)) fields["name_by"] = "n${{ 9 - item_index }}";
+    if (random_.wants("name_by", 2)) fields["name_by"] = "n${{ 9 - item_index }}";
     if (random_.is_one_in(4)) fields["max_parallel"] = random_.between(1, 2);
     if (random_.is_one_in(4)) fields["max_failures"] = random_.between(0, 2);
     step.known.is_array = step.scope.has_item = true;
@@ -186,9 +185,10 @@ class plan_writer {
       wait = duration();
       return;
     }
-    if (materials_.has_edition || random_.is_one_in(2)) {  // the edition refuses a step that can run past an approval
+    if (random_.is_one_in(2)) {
       wait["signal"] = "go";
     } else {
+      step.known.is_gate = true;
       wait["approval"]["prompt"] = "Continue?";
       if (!step.known.is_array && random_.is_one_in(4)) wait["approval"]["early"] = true;
     }
@@ -219,7 +219,7 @@ class plan_writer {
       if (random_.wants("payload file", 8)) fields["payload"]["file"] = json::parse(materials_.file_value());
     }
     if (random_.wants("input file", 5)) fields["files"]["in"] = random_template(random_, step.scope, shape::file);
-    if (materials_.has_edition && !fields.contains("files") && random_.is_one_in(6))
+    if (!fields.contains("files") && random_.is_one_in(6))
       fields["files"].push_back(random_template(random_, step.scope, shape::file));
     if (random_.wants("output file", 4)) add_output(step);
     add_attempt_rules(step);
@@ -231,8 +231,8 @@ class plan_writer {
 
   void add_output(step_draft& step) {
     json& output = step.fields["outputs"]["out"];
-    const bool is_glob = materials_.has_level_21() && random_.wants("glob", 3);
-    const bool is_template = materials_.has_level_21() && random_.wants("output template", 3);
+    const bool is_glob = random_.wants("glob", 3);
+    const bool is_template = random_.wants("output template", 3);
     const char* const path_template = step.scope.has_item ? "out${{ item_index }}" : "out${{ 1 + 1 }}";
     output[is_glob ? "glob" : "path"] = is_template ? path_template : "out";
     if (random_.is_one_in(3)) output["optional"] = true;
@@ -249,7 +249,8 @@ class plan_writer {
                                                                               : random_.text({"queue", "run", "total"});
       fields["timeouts"][kind] = duration();
     }
-    if (!materials_.has_edition && random_.wants("repeat", 12)) {
+    if (random_.wants("repeat", 12)) {
+      step.known.is_gate = true;
       fields["repeat"] = {{"until", random_.text({"round == 1", "json == 1", "false"})},
                           {"every", "100ms"},
                           {"max", 2},

@@ -12,8 +12,6 @@ namespace hive::test::mixed {
 struct plan_materials {
   std::size_t definitions = 0;              // the definitions d0, d1, ... exist
   std::function<std::string()> file_value;  // returns {"$file": ...} for a stored file
-  std::function<bool()> has_level_21;       // whether the node accepts the keys of that level now
-  bool has_edition = false;
   bool has_external_inputs = false;
 };
 

@@ -20,7 +20,7 @@ class simulated_functions {
 
   /// The next report of a function that a worker holds. Nothing: the function returns or raises now.
   std::optional<function_move> next_move(std::uint64_t task);
-  /// Publishes a value, or emits one from the next step. Needs rules level 21.
+  /// Publishes a value, or emits one from the next step.
   function_move tell_readers(std::uint64_t task);
 
  private:

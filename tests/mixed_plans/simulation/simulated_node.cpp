@@ -25,6 +25,9 @@ simulated_node::simulated_node(dice& random, transcript& log, const core::core_l
     : random_(random), log_(log), now_(start_unix_ms), leader_(limits), follower_(limits) {
   load_rules(leader_, tables_);
   load_rules(follower_, follower_tables_);
+  v1::Command raise;
+  raise.mutable_raise_rules()->set_level(core::rules_level_max);
+  require(std::move(raise), {});
 }
 
 void simulated_node::note(const std::string& line) {
@@ -35,16 +38,9 @@ v1::Outcome simulated_node::apply_on_both(const v1::Command& command, core::effe
   v1::Outcome outcome = leader_.apply(command, tables_, out);
   leader_.flush(tables_);
   core::effects ignored;
-  if (const auto& timer = leader_.failed_at()) {
-    // The rules of level 20 have known faults, but none of them breaks an assertion.
-    const std::string& why = outcome.status().message();
-    if (leader_.rules_level() >= core::level_21 || why.find("assertion failed") != std::string::npos)
-      throw check_failure{"a rule threw: " + why};
-    follower_.skip(command, *timer, follower_tables_, ignored);
-    log_.count("rule failed at level 20");
-  } else if (follower_.apply(command, follower_tables_, ignored).status().code() != outcome.status().code()) {
+  if (leader_.failed_at()) throw check_failure{"a rule threw: " + outcome.status().message()};
+  if (follower_.apply(command, follower_tables_, ignored).status().code() != outcome.status().code())
     throw check_failure{"the follower's outcome differs from the leader's"};
-  }
   if (follower_.digest() != leader_.digest()) throw check_failure{"the follower wrote other rows than the leader"};
   return outcome;
 }
@@ -52,9 +48,8 @@ v1::Outcome simulated_node::apply_on_both(const v1::Command& command, core::effe
 v1::Outcome simulated_node::apply(v1::Command command, const std::string& action) {
   if (++commands_ > commands_max) throw check_failure{"the history does not come to an end"};
   command.set_time_unix_ms(now_);
-  command.set_has_small_budget(!command.has_tick() && leader_.rules_level() >= core::level_20 &&
-                               random_.wants("small budget", 6));
-  command.set_is_space_short(is_space_short_ && has_feature(leader_.rules_level(), core::feature::byte_budgets));
+  command.set_has_small_budget(!command.has_tick() && random_.wants("small budget", 6));
+  command.set_is_space_short(is_space_short_);
   const std::size_t lines = log_.lines.size();
   note(action);
   core::effects out;
@@ -76,12 +71,6 @@ v1::Outcome simulated_node::require(v1::Command command, const std::string& acti
         concat({"a valid command was refused: ", outcome.status().field(), ": ", outcome.status().message()})};
   }
   return outcome;
-}
-
-void simulated_node::raise_level(std::uint32_t level) {
-  v1::Command command;
-  command.mutable_raise_rules()->set_level(level);
-  require(std::move(command), "raise the rules level to " + std::to_string(level));
 }
 
 void simulated_node::set_space_short(bool is_short) {

@@ -22,16 +22,14 @@ class simulated_node {
   simulated_node(dice& random, transcript& log, const core::core_limits& limits);
 
   /// Applies a command on both members, and writes `action`, if any, and the outcome into the transcript. Throws
-  /// check_failure if a rule throws or the members disagree. Below level 21 a rule may fail, because released rules
-  /// cannot change.
+  /// check_failure if a rule throws or the members disagree.
   v1::Outcome apply(v1::Command command, const std::string& action);
   /// The same for a command that must be accepted.
   v1::Outcome require(v1::Command command, const std::string& action);
   /// Adds a line to the transcript.
   void note(const std::string& line);
 
-  void raise_level(std::uint32_t level);
-  /// What the leader says in each command, from level 23.
+  /// What the leader says in each command.
   void set_space_short(bool is_short);
   [[nodiscard]] bool is_space_short() const { return is_space_short_; }
   /// Drops the leader's caches, as a restart or a change of leader does. The follower keeps its own.

@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "core/records/record_reader.hpp"
-#include "core/state/rules_level.hpp"
 
 namespace hive::test::mixed {
 namespace {
@@ -17,11 +16,6 @@ bool has_ended_badly(const v1::TaskStatus& status) {
   return status.state() == v1::TASK_STATE_FAILED || status.state() == v1::TASK_STATE_CANCELED;
 }
 bool is_outermost_plan(const v1::TaskStatus& status) { return status.is_plan_parent() && !status.is_sub_plan(); }
-
-bool is_in_completed_sub_plan(const core::table_reader& tables, std::uint64_t task) {
-  const auto plan = core::views::read_status(tables, core::views::read_status(tables, task).value().plan_id());
-  return plan && plan->is_sub_plan() && plan->state() == v1::TASK_STATE_COMPLETED;
-}
 
 }  // namespace
 
@@ -100,6 +94,12 @@ bool simulated_operator::cancel_task(std::uint64_t task) {
   cancel.set_task_id(task);
   cancel.set_is_immediate(on_.random.is_one_in(4));
   return send("cancel task", command, id_text(task) + (cancel.is_immediate() ? " now" : ""));
+}
+
+bool simulated_operator::retry_task(std::uint64_t task) {
+  v1::Command command;
+  command.mutable_retry_task()->set_task_id(task);
+  return send("retry task", std::move(command), id_text(task));
 }
 
 bool simulated_operator::purge(std::uint64_t task) {
@@ -211,8 +211,7 @@ void simulated_operator::resolve(std::uint64_t task) {
   request.set_task_id(is_of_plan ? status.plan_id() : task);
   request.set_step(is_of_plan ? step->name() : "work");
   request.set_result(on_.random.text({"null", "[1, 2]", R"({"a": "b"})"}));
-  if (core::has_feature(on_.node.tables(), core::feature::resolved_steps))
-    send("resolve step", command, id_text(request.task_id()) + " " + request.step() + " as " + request.result());
+  send("resolve step", command, id_text(request.task_id()) + " " + request.step() + " as " + request.result());
 }
 
 void simulated_operator::change_in_bulk() {
@@ -293,15 +292,8 @@ void simulated_operator::interfere_with_task() {
                   --reruns_left_;
               });
   } else {
-    with_task(
-        [](const auto& one) { return has_ended_badly(one) && !one.is_plan_parent(); },
-        [&](std::uint64_t task) {
-          // Level 20 reopens a completed sub-plan without its step, and released rules cannot change.
-          if (on_.node.rules().rules_level() < core::level_21 && is_in_completed_sub_plan(on_.node.tables(), task))
-            return;
-          command.mutable_retry_task()->set_task_id(task);
-          send("retry task", command, id_text(task));
-        });
+    with_task([](const auto& one) { return has_ended_badly(one) && !one.is_plan_parent(); },
+              [this](std::uint64_t task) { retry_task(task); });
   }
 }
 

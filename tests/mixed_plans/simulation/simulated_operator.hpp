@@ -23,6 +23,7 @@ class simulated_operator {
 
   bool control_plan(std::uint64_t plan, v1::ControlPlan::Action action);
   bool cancel_task(std::uint64_t task);
+  bool retry_task(std::uint64_t task);
   bool purge(std::uint64_t task);
   bool signal(std::uint64_t task);
   bool answer_step(std::uint64_t step);

@@ -8,6 +8,7 @@
 #include "base/file_tree.hpp"
 #include "base/utf8.hpp"
 #include "core/records/file_rows.hpp"
+#include "tests/core/journal/app_worker.hpp"
 
 namespace hive::test::mixed {
 namespace {
@@ -30,10 +31,13 @@ v1::Worker new_worker(const std::string& name, const resource_pools& pools, std:
   spec.set_slots(3);
   spec.set_incarnation(1);
   spec.set_supports_files(!pools.empty());
-  for (const char* feature : {"background_wait", "guarded_steps", "external_inputs"}) spec.add_features(feature);
+  for (const char* feature : {"background_wait", "guarded_steps", "guarded_inputs", "external_inputs", "path_checks"})
+    spec.add_features(feature);
   if (!pools.empty()) spec.add_features("output_globs");
   spec.set_grants_max(grants_max);
   for (const char* type : {"process", "function", "number", "list", "file"}) spec.add_task_types(type);
+  set_app_fields(spec);
+  add_workflow(spec, "function");
   set_pools(spec, pools);
   return worker;
 }
@@ -76,16 +80,7 @@ simulated_workers::simulated_workers(world& on)
       workers_{new_worker("plain", {}, 0), new_worker("cpu", {{"cpus", "4"}, {"memory", "8GiB"}}, 0),
                new_worker("gpu", {{"cpus", "2"}, {"gpus", "[0-1]"}, {"memory", "4GiB"}}, 3)} {
   on_.node.observers.emplace_back([this](const core::effects& out) { take_effects(out); });
-  const bool runs_workflows = on_.random.is_one_in(2);
-  for (v1::Worker& worker : workers_) {
-    if (runs_workflows) {
-      worker.mutable_spec()->set_journal_level(21);
-      v1::WorkflowType& workflow = *worker.mutable_spec()->add_workflows();
-      workflow.set_type("function");
-      workflow.set_keeps_limits(true);
-    }
-    enroll(worker);
-  }
+  for (v1::Worker& worker : workers_) enroll(worker);
 }
 
 void simulated_workers::take_effects(const core::effects& out) {
@@ -157,6 +152,8 @@ function_move simulated_workers::outcome_of(const v1::TaskSpec& spec) {
     failed.set_message("failed on purpose");
     failed.set_is_retryable(random.is_one_in(2));
     failed.set_result(result);
+    // Without an exception, a workflow waits for an operator.
+    if (spec.type() == "function" && !random.is_one_in(3)) failed.mutable_error()->set_type("ValueError");
     if (random.is_one_in(8)) failed.set_hold_limits_ms(500);
     move.action = failed.is_retryable() ? "fails, with a retry, and leaves " : "fails, and leaves ";
   } else {
@@ -183,11 +180,11 @@ function_move simulated_workers::next_move(const held_attempt& held) {
   } else if (!held.has_started && random.wants("return", 20)) {
     move.report.mutable_returned()->set_is_untouched(random.is_one_in(2));
     move.action = "is given back";
-  } else if (spec.type() == "function" && held.assignment.journal_level() != 0 && random.wants("bug", 10)) {
+  } else if (spec.type() == "function" && random.wants("bug", 10)) {
     move.report.mutable_parked()->set_message("a bug on purpose");
     move.report.mutable_parked()->set_is_retryable(true);
     move.action = "meets a bug";
-  } else if (spec.type() == "function" && held.assignment.journal_level() != 0 && random.wants("readers", 4)) {
+  } else if (spec.type() == "function" && random.wants("readers", 4)) {
     move = functions_.tell_readers(held.assignment.task_id());
   } else {
     auto next = spec.type() == "function" ? functions_.next_move(held.assignment.task_id()) : std::nullopt;

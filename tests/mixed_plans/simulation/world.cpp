@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "core/records/family_rows.hpp"
-#include "core/state/rules_level.hpp"
 
 // In place of the real bound, which small plans would never reach.
 const std::uint64_t hive::core::family_pending_max = 3;
@@ -28,8 +27,7 @@ world::world(std::uint64_t seed, transcript& to)
       node(random, log, random_limits(random)),
       front(random, node),
       store(random, node, random.one_of({10 * minute_ms, day_ms})),
-      materials{0, [this] { return store.upload_value(); },
-                [this] { return node.rules().rules_level() >= core::level_21; }} {
+      materials{0, [this] { return store.upload_value(); }} {
   node.observers.emplace_back([this](const core::effects&) {
     if (node.tables().size(core::table::family_throttled) != 0) log.count("throttling");
     if (node.tables().size(core::table::kept_units) != 0) log.count("kept units");
