@@ -21,6 +21,7 @@ class any_scope final : public expr::scope {
   result<found> find(std::span<const std::string> path, expr::budget&) override {
     return found{value_of(path.front()), 1};
   }
+  [[nodiscard]] bool checks_comparisons() const override { return true; }
 };
 
 void expect(bool holds) {
