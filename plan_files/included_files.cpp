@@ -66,7 +66,13 @@ result<const v1::PlanDocument*> included_files::load(const std::string& path, co
   const auto text = read_(path);
   if (!text) return text.failure();
   open_.push_back(path);
-  v1::PlanDocument document = parse(*text, (std::filesystem::path{folder_} / path).string());
+  v1::PlanDocument document;
+  try {
+    document = parse(*text, (std::filesystem::path{folder_} / path).string());
+  } catch (...) {
+    open_.pop_back();  // the reader may load the file again, which is no cycle
+    throw;
+  }
   open_.pop_back();
   bytes_ += document.ByteSizeLong();
   if (auto wrong = core::check_document_bounds(static_cast<int>(documents_.size()) + 1, bytes_)) return *wrong;
