@@ -6,10 +6,12 @@
 #include <string>
 #include <utility>
 
+#include "apps/hive-bench/scenarios/plan_documents.hpp"
 #include "base/errc.hpp"
 #include "core/expr/expression.hpp"
 #include "core/machine/machine.hpp"
 #include "core/plan_validation/plan_validator.hpp"
+#include "core/state/rules_level.hpp"
 #include "core/tables/memory_tables.hpp"
 
 namespace hive::core {
@@ -23,6 +25,9 @@ class world {
  public:
   world() {
     if (!rules.load(tables)) throw std::runtime_error("the machine does not load");
+    v1::Command raising;
+    raising.mutable_raise_rules()->set_level(rules_level_max);
+    apply(std::move(raising));
     v1::Command command;
     command.mutable_register_worker()->mutable_spec()->set_name("w");
     command.mutable_register_worker()->mutable_spec()->set_slots(slots_max);
@@ -138,8 +143,7 @@ BENCHMARK(ready_index_offer)->Arg(1)->Arg(100)->Arg(1'000)->Iterations(1'000);
 void plan_counters_fan_in(benchmark::State& state) {
   world on;
   const auto width = static_cast<std::uint32_t>(state.range(0));
-  v1::PlanDocument document;
-  document.set_name("fan-in");
+  v1::PlanDocument document = bench::new_document("fan-in");
   for (std::uint32_t i = 0; i <= width; ++i) {
     auto& step = *document.add_steps();
     step.set_name(i < width ? "s" + std::to_string(i) : "join");
@@ -153,7 +157,7 @@ void plan_counters_fan_in(benchmark::State& state) {
   auto& create = *command.mutable_create_plan();
   create.mutable_begin()->set_step_count(static_cast<std::uint32_t>(checked->steps.size()));
   create.mutable_begin()->set_edge_count(checked->edge_count);
-  create.mutable_begin()->mutable_document()->set_name("fan-in");
+  *create.mutable_begin()->mutable_document() = bench::new_document("fan-in");
   for (auto& step : checked->steps) *create.add_steps() = std::move(step);
   on.apply(std::move(command));
   for ([[maybe_unused]] auto _ : state) {

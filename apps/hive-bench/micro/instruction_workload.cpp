@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "apps/hive-bench/scenarios/plan_documents.hpp"
 #include "base/errc.hpp"
 #include "base/hex_text.hpp"
 #include "core/machine/machine.hpp"
@@ -58,8 +59,7 @@ void add_tasks(std::uint32_t first, command_list& commands) {
 
 /// Layers of steps, each of which needs two steps of the layer before.
 void add_plan(command_list& commands) {
-  v1::PlanDocument document;
-  document.set_name("layers");
+  v1::PlanDocument document = bench::new_document("layers");
   for (std::uint32_t i = 0; i < tasks_per_entry; ++i) {
     v1::PlanStepSpec& step = *document.add_steps();
     step.set_name("s" + std::to_string(i));
@@ -73,7 +73,7 @@ void add_plan(command_list& commands) {
   v1::CreatePlan& create = *commands.emplace_back().mutable_create_plan();
   create.mutable_begin()->set_step_count(tasks_per_entry);
   create.mutable_begin()->set_edge_count(checked->edge_count);
-  create.mutable_begin()->mutable_document()->set_name("layers");
+  *create.mutable_begin()->mutable_document() = bench::new_document("layers");
   for (auto& step : checked->steps) *create.add_steps() = std::move(step);
 }
 
@@ -87,7 +87,7 @@ void add_array(command_list& commands) {
 /// A machine on a store, with one worker that completes each task in the entry after its lease.
 class counted_node {
  public:
-  counted_node(const std::string& folder, std::uint32_t level) {
+  explicit counted_node(const std::string& folder) {
     persistence::store_options options;
     options.folder = folder;
     options.checkpoint_interval = std::chrono::hours{1};
@@ -99,10 +99,10 @@ class counted_node {
     rules_.skip_digest();
     require(rules_.load(*store_->read()));
     command_list commands(2);
-    commands[0].mutable_raise_rules()->set_level(level);
+    commands[0].mutable_raise_rules()->set_level(core::rules_level_max);
     commands[1].mutable_register_worker()->mutable_spec()->set_name("worker");
     commands[1].mutable_register_worker()->mutable_spec()->set_slots(tasks_per_entry);
-    commands[1].mutable_register_worker()->mutable_spec()->set_journal_level(21);
+    commands[1].mutable_register_worker()->mutable_spec()->set_journal_level(23);
     worker_ = apply_counted_entry(commands).worker();
   }
 
@@ -164,9 +164,9 @@ class counted_node {
   std::uint32_t completed_ = 0;
 };
 
-void run_workload(const std::string& kind, const std::string& folder, std::uint32_t level) {
+void run_workload(const std::string& kind, const std::string& folder) {
   if (kind != "task" && kind != "step" && kind != "item") throw std::runtime_error("unknown workload " + kind);
-  counted_node node{folder, level};
+  counted_node node{folder};
   for (std::uint32_t submitted = 0; !node.is_done(); submitted += tasks_per_entry) {
     command_list commands;
     if (kind == "task" && submitted < task_count) add_tasks(submitted, commands);
@@ -182,13 +182,12 @@ void run_workload(const std::string& kind, const std::string& folder, std::uint3
 
 int main(int argc, char** argv) try {
   const std::vector<std::string> arguments(argv + 1, argv + argc);
-  if (arguments.size() != 2 && arguments.size() != 3) {
-    std::cerr << "usage: hive_instructions task|step|item EMPTY_FOLDER [RULES_LEVEL]\n"
+  if (arguments.size() != 2) {
+    std::cerr << "usage: hive_instructions task|step|item EMPTY_FOLDER\n"
                  "Prints the number of tasks and the stored bytes per task.\n";
     return 2;
   }
-  const auto level = arguments.size() == 3 ? std::stoul(arguments[2]) : hive::core::rules_level_max;
-  hive::run_workload(arguments[0], arguments[1], static_cast<std::uint32_t>(level));
+  hive::run_workload(arguments[0], arguments[1]);
   return 0;
 } catch (const std::exception& failure) {
   std::cerr << "hive_instructions: " << failure.what() << '\n';

@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "apps/hive-bench/load/load.hpp"
+#include "apps/hive-bench/scenarios/plan_documents.hpp"
 
 namespace hive::bench {
 namespace {
@@ -11,8 +12,7 @@ using namespace std::chrono_literals;
 using std::chrono::steady_clock;
 
 v1::PlanDocument array_document(const std::string& type, std::uint64_t items) {
-  v1::PlanDocument document;
-  document.set_name("array");
+  v1::PlanDocument document = new_document("array");
   v1::PlanStepSpec& step = *document.add_steps();
   step.set_name("items");
   step.mutable_task()->set_type(type);

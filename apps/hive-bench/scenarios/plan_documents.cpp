@@ -19,8 +19,7 @@ std::string step_name(std::uint64_t index) { return "step-" + std::to_string(ind
 }  // namespace
 
 v1::PlanDocument fork_join_document(std::uint64_t width) {
-  v1::PlanDocument document;
-  document.set_name("fork-join");
+  v1::PlanDocument document = new_document("fork-join");
   add_noop(document, "fork");
   for (std::uint64_t index = 0; index < width; ++index) add_noop(document, step_name(index))->add_needs("fork");
   auto* const join = add_noop(document, "join");
@@ -29,8 +28,7 @@ v1::PlanDocument fork_join_document(std::uint64_t width) {
 }
 
 v1::PlanDocument chain_document(std::uint64_t length) {
-  v1::PlanDocument document;
-  document.set_name("chain");
+  v1::PlanDocument document = new_document("chain");
   for (std::uint64_t index = 0; index < length; ++index) {
     auto* const step = add_noop(document, step_name(index));
     if (index > 0) step->add_needs(step_name(index - 1));
@@ -40,8 +38,7 @@ v1::PlanDocument chain_document(std::uint64_t length) {
 
 v1::PlanDocument random_document(std::uint64_t seed, std::uint64_t steps, std::uint64_t layers,
                                  std::uint64_t needs_max) {
-  v1::PlanDocument document;
-  document.set_name("random");
+  v1::PlanDocument document = new_document("random");
   // Plain remainders: the standard's distributions differ between libraries.
   std::mt19937_64 source{seed};
   layers = std::clamp<std::uint64_t>(layers, 1, std::max<std::uint64_t>(steps, 1));

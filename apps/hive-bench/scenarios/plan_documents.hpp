@@ -1,10 +1,22 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 
 #include "hive/v1/plan.pb.h"
 
 namespace hive::bench {
+
+/// A plan without steps, with the flags that an app's plan has.
+inline v1::PlanDocument new_document(const std::string& name) {
+  v1::PlanDocument document;
+  document.set_name(name);
+  document.set_is_strict(true);
+  document.set_has_guarded_steps(true);
+  document.set_has_hermetic_cache(true);
+  document.set_has_guarded_inputs(true);
+  return document;
+}
 
 /// A step, `width` steps that need it, and one that needs all of those.
 v1::PlanDocument fork_join_document(std::uint64_t width);

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "apps/hive-bench/load/load.hpp"
+#include "apps/hive-bench/scenarios/plan_documents.hpp"
 
 namespace hive::bench {
 namespace {
@@ -71,8 +72,7 @@ double hive_rate(client& connection, std::uint64_t count, const progress& tell) 
 
 /// From the end of the last of many processes until the one that gets all their outputs has ended.
 double join_seconds(client& connection, std::uint64_t width) {
-  v1::PlanDocument document;
-  document.set_name("join");
+  v1::PlanDocument document = new_document("join");
   const auto add = [&](const std::string& name) {
     auto* const step = document.add_steps();
     step->set_name(name);
