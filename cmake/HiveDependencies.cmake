@@ -16,6 +16,11 @@ function(hive_report_missing)
   endif()
 endfunction()
 
+include(HiveCheckCxxLibrary)
+if(hive_cxx_library_problem)
+  message(FATAL_ERROR ${hive_cxx_library_problem})
+endif()
+
 # The SDK needs these. hiveConfig.cmake.in, hive.pc.in and libhive-dev in deploy/debian/control name its libraries too.
 find_package(Threads REQUIRED)
 hive_find(libssl-dev OpenSSL 3.0)

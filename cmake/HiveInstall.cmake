@@ -1,6 +1,6 @@
 # What `cmake --install` puts where.
 #   component sdk:      libraries and headers of the client side, the package for find_package(hive), and the pkg-config files
-#   component programs: hived, hivectl, hive-worker, the sample configuration
+#   component programs: hived, hivectl, hive-worker, GCC's C++ library, the sample configuration
 #   component wheel:    the programs inside the Python package hive_orchestration_server; only when named
 # Headers lie under include/hive, and only those that users are to include (cmake/HivePublicHeaders.cmake). Inside of them
 # "client/types.hpp" becomes <hive/client/types.hpp>, so that a consumer's own headers cannot shadow them.
@@ -48,6 +48,7 @@ configure_package_config_file(${CMAKE_CURRENT_LIST_DIR}/hiveConfig.cmake.in ${PR
                               INSTALL_DESTINATION ${hive_package_folder})
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/hiveConfigVersion.cmake COMPATIBILITY AnyNewerVersion)
 install(FILES ${PROJECT_BINARY_DIR}/hiveConfig.cmake ${PROJECT_BINARY_DIR}/hiveConfigVersion.cmake cmake/FindCAF.cmake
+              cmake/HiveCheckCxxLibrary.cmake
         DESTINATION ${hive_package_folder} COMPONENT sdk)
 
 # The prefix is found from the file's own place, because `cmake --install --prefix` chooses it later.
@@ -62,11 +63,41 @@ configure_file(${CMAKE_CURRENT_LIST_DIR}/hive.pc.in hive-shared.pc @ONLY)
 install(FILES ${PROJECT_BINARY_DIR}/hive.pc ${PROJECT_BINARY_DIR}/hive-shared.pc
         DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT sdk)
 
-foreach(program IN ITEMS hived hivectl hive-worker hive-bench)
-  if(TARGET ${program})
-    install(TARGETS ${program} RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT programs)
-  endif()
-endforeach()
+# Debian's C++ library is older than the compiler's, so the programs bring their own. scripts/dev/packaging reads
+# HIVE_CXX_LIBRARY and HIVE_GCC_VERSION.
+block()
+  separate_arguments(flags UNIX_COMMAND "${CMAKE_CXX_FLAGS}")
+  execute_process(COMMAND ${CMAKE_CXX_COMPILER} ${flags} -print-file-name=libstdc++.so
+                  OUTPUT_VARIABLE library OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+  file(REAL_PATH ${library} library)
+  set(HIVE_CXX_LIBRARY ${library} CACHE INTERNAL "")
+  execute_process(COMMAND ${CMAKE_CXX_COMPILER} ${flags} -print-libgcc-file-name
+                  OUTPUT_VARIABLE libgcc COMMAND_ERROR_IS_FATAL ANY)
+  cmake_path(GET libgcc PARENT_PATH folder)
+  cmake_path(GET folder FILENAME version)
+  set(HIVE_GCC_VERSION ${version} CACHE INTERNAL "")
+endblock()
+
+# Each Debian package has a copy of the library, so that it can be installed and upgraded alone.
+function(hive_install_programs package)
+  set(folder ${CMAKE_INSTALL_LIBDIR}/${package})
+  cmake_path(RELATIVE_PATH folder BASE_DIRECTORY ${CMAKE_INSTALL_BINDIR} OUTPUT_VARIABLE from_programs)
+  # The build folder gets the same layout. Otherwise CMake pads its search path with colons, which mean the current folder.
+  set_target_properties(${ARGN} PROPERTIES INSTALL_RPATH $ORIGIN/${from_programs} INSTALL_RPATH_USE_LINK_PATH ON
+                                           BUILD_WITH_INSTALL_RPATH ON)
+  cmake_path(SET built NORMALIZE ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/${from_programs})
+  file(MAKE_DIRECTORY ${built})
+  file(CREATE_LINK ${HIVE_CXX_LIBRARY} ${built}/libstdc++.so.6 SYMBOLIC)
+  foreach(program IN LISTS ARGN)
+    # RPATH, unlike RUNPATH, comes before LD_LIBRARY_PATH, where a conda environment or a module may put an older library.
+    target_link_options(${program} PRIVATE LINKER:--disable-new-dtags)
+  endforeach()
+  install(TARGETS ${ARGN} RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT programs)
+  install(FILES ${HIVE_CXX_LIBRARY} RENAME libstdc++.so.6 DESTINATION ${folder} COMPONENT programs)
+endfunction()
+hive_install_programs(hive-server hived)
+hive_install_programs(hive-worker hive-worker)
+hive_install_programs(hive-client hivectl hive-bench)
 install(TARGETS hived hivectl hive-worker RUNTIME DESTINATION hive_orchestration_server/bin COMPONENT wheel EXCLUDE_FROM_ALL)
 install(FILES deploy/hive.toml deploy/hived.service deploy/hive-worker@.service deploy/hive-worker-devices.service
   deploy/hive-backup.service deploy/hive-backup.timer DESTINATION ${CMAKE_INSTALL_DATADIR}/hive COMPONENT programs)

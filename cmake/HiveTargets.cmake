@@ -18,7 +18,7 @@ function(hive_warnings target)
   if(HIVE_WERROR)
     target_compile_options(${target} PRIVATE -Werror)
     if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-      # The optimiser's guesses about sizes: GCC 12 makes wrong ones about std::string, for some lengths of the source folder's path.
+      # The optimiser's guesses about sizes: GCC makes wrong ones about std::string, for some lengths of the source folder's path.
       target_compile_options(${target} PRIVATE -Wno-error=array-bounds -Wno-error=restrict -Wno-error=stringop-overflow
                                                -Wno-error=stringop-overread)
       if(HIVE_SANITIZE)  # sees Boost.Optional unset where it is not read

@@ -25,5 +25,5 @@ if(NOT HIVE_SANITIZE AND NOT HIVE_SANITIZE_THREADS)
 
   hive_script_test(NAME install_wheels
                    COMMAND ${hive_test_python} -m pytest -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/wheels_test.py)
-  set_tests_properties(install_wheels PROPERTIES LABELS packaging TIMEOUT 2400)
+  set_tests_properties(install_wheels PROPERTIES LABELS packaging TIMEOUT 2400 ENVIRONMENT HIVE_BUILD=${PROJECT_BINARY_DIR})
 endif()

@@ -1,8 +1,7 @@
 """Installs the Python distributions outside the checkout, as a user would, and runs a task with them.
 
-HIVE_BUILD names the folder of the programs to package. Without it, they are built with Debian's C++ library, as
-released ones are. With HIVE_TEST_SOURCE_INSTALLS=1, the server is also compiled from its sdist and from a git URL;
-scripts/dev/packaging/test-wheels does that.
+HIVE_BUILD names the folder of the programs to package. With HIVE_TEST_SOURCE_INSTALLS=1, the server is also compiled
+from its sdist and from a git URL; scripts/dev/packaging/test-wheels does that.
 """
 
 import hashlib
@@ -56,10 +55,7 @@ def first_result(programs):
 
 @pytest.fixture(scope="module")
 def build():
-    if "HIVE_BUILD" in os.environ:
-        return os.environ["HIVE_BUILD"]
-    run(ROOT / "scripts/build", "--quick", "--debian", "hived", "hivectl", "hive-worker")
-    return ROOT / "build-quick-debian"
+    return os.environ["HIVE_BUILD"]
 
 
 @pytest.fixture(scope="module")
@@ -115,7 +111,15 @@ def test_the_bills_and_licenses_cover_shared_static_header_only_and_javascript_c
     found = inside(json.loads(files["hive.spdx.json"]), "hive-orchestration-server")
     audited = json.loads(files["auditwheel.cdx.json"])["components"]
     assert found >= {one["name"] for one in audited if one["purl"].startswith("pkg:deb/")}
-    assert found >= {"libraft-dev", "libcli11-dev", "nlohmann-json3-dev", "liblmdb++-dev", "preact", "regexparam"}
+    assert found >= {
+        "libraft-dev",
+        "libcli11-dev",
+        "nlohmann-json3-dev",
+        "liblmdb++-dev",
+        "gcc",
+        "preact",
+        "regexparam",
+    }
     assert not found & {"vite", "catch2", "linux-libc-dev", "libc6"}
     for name in found:
         assert f"{name}.txt" in files or f"\n{name} " in "\n" + files["dashboard.txt"]
@@ -151,7 +155,28 @@ def test_the_tarball_runs_from_any_folder_with_its_own_libraries(packages, tmp_p
     assert "hived " in run(tmp_path / "bin/hived", "--version")
     libraries = [line.split() for line in run("ldd", tmp_path / "bin/hived").splitlines() if " => " in line]
     from_system = {name.split(".")[0] for name, _, path, *_ in libraries if not path.startswith(str(tmp_path))}
-    assert from_system <= {"libc", "libdl", "libm", "libpthread", "libresolv", "libstdc++", "libgcc_s", "libz"}
+    assert from_system <= {"libc", "libdl", "libm", "libpthread", "libresolv", "libgcc_s", "libz"}
+
+
+@pytest.mark.parametrize("kind", ["wheel", "cmake"])
+def test_the_programs_load_their_own_cxx_library_despite_an_older_one(kind, build, server_wheel, tmp_path):
+    if kind == "wheel":
+        install(tmp_path, server_wheel)
+        programs = tmp_path.glob("venv/lib/*/site-packages/hive_orchestration_server/bin/*")
+    else:
+        run("cmake", "--install", build, "--component", "programs", "--prefix", tmp_path)
+        programs = tmp_path.glob("bin/*")
+    debian = f"LD_LIBRARY_PATH=/usr/lib/{os.uname().machine}-linux-gnu"
+    loaded = {program.name: run("env", debian, "ldd", program) for program in programs}
+    assert loaded.keys() >= {"hived", "hivectl", "hive-worker"}
+    for libraries in loaded.values():
+        assert f"libstdc++.so.6 => {tmp_path}/" in libraries
+        assert "not found" not in libraries
+
+
+def test_the_built_programs_load_no_library_from_the_current_folder(build, tmp_path):
+    (tmp_path / "libm.so.6").write_text("not a library")
+    assert "hived " in run(Path(build).resolve() / "bin/hived", "--version", folder=tmp_path)
 
 
 @pytest.mark.parametrize("kind", SOURCES)

@@ -12,8 +12,10 @@ from pathlib import Path
 
 from .debian import THIS_MACHINE, DebianPackage, MaterialsError, owners, run
 
-# The headers of the kernel and of the compiler only declare what those provide.
-WITHOUT_CODE = ("linux-libc-dev", "libclang-common-")
+# The kernel's headers only declare what it provides.
+WITHOUT_CODE = "linux-libc-dev"
+# The headers of the compiler and its C++ library, which no Debian package needs to own.
+COMPILER_FILE = re.compile(r"/(include/c\+\+|lib/gcc|lib/clang)/")
 IMPORT = re.compile(r"""\b(?:from|import)\s*\(?["']((?:@[\w.-]+/)?\w[\w.-]*)""")
 
 
@@ -32,6 +34,8 @@ class Contents:
     compiled: list[DebianPackage]  # static libraries, and templates and inline functions from headers
     scripts: list[NpmPackage]  # in the dashboard
     bundled: list[DebianPackage]  # shared libraries beside the programs
+    gcc_version: str  # code from the headers of its C++ library is compiled in
+    has_cxx_library: bool  # whether that library is also beside the programs
 
 
 class Build:
@@ -40,14 +44,17 @@ class Build:
         if not (self.folder / "build.ninja").exists():
             raise MaterialsError(f"{folder} has no build.ninja; build with scripts/build")
         cache = (self.folder / "CMakeCache.txt").read_text(encoding="utf-8")
-        (source,) = re.findall(r"^CMAKE_HOME_DIRECTORY:INTERNAL=(.*)", cache, re.MULTILINE)
-        self._own = (f"{self.folder}/", f"{os.path.realpath(source)}/")
-        # A cross build takes its libraries from a root folder, and only the compiler's own from this machine.
-        sysroot = re.search(r"^CMAKE_SYSROOT:\w+=(.+)", cache, re.MULTILINE)
-        self.root = Path(sysroot[1]) if sysroot else THIS_MACHINE
+        settings = dict(re.findall(r"^(\w+):\w+=(.*)", cache, re.MULTILINE))
+        self._own = (f"{self.folder}/", f"{os.path.realpath(settings['CMAKE_HOME_DIRECTORY'])}/")
+        self._gcc_version = settings["HIVE_GCC_VERSION"]
+        self.cxx_library = Path(settings["HIVE_CXX_LIBRARY"])
+        self.strip = settings["CMAKE_STRIP"]
+        # A cross build takes its libraries from a root folder.
+        sysroot = settings.get("CMAKE_SYSROOT")
+        self.root = Path(sysroot) if sysroot else THIS_MACHINE
         self.machine = "aarch64" if sysroot else platform.machine()
 
-    def contents(self, targets: Iterable[str], libraries: Iterable[str] = ()) -> Contents:
+    def contents(self, targets: Iterable[str], libraries: Iterable[str] = (), *, has_cxx_library: bool) -> Contents:
         """Describes CMake targets, and the shared libraries with these file names that are shipped with them."""
         inputs = set(shlex.split(self._ninja("inputs", *targets)))
         files = {name for name in inputs if name.endswith(".a")}
@@ -57,13 +64,13 @@ class Build:
             files.update(self._headers.get(name, ()))
         # Only the project's own files have relative paths.
         paths = {os.path.realpath(name) for name in files if name.startswith("/")}
-        paths = {path for path in paths if not path.startswith(self._own)}
-        in_root = {path for path in paths if Path(path).is_relative_to(self.root)}
-        used = sorted(owners(in_root, self.root) + owners(paths - in_root))
+        paths = {path for path in paths if not path.startswith(self._own) and not COMPILER_FILE.search(path)}
         return Contents(
-            compiled=[package for package in used if not package.name.startswith(WITHOUT_CODE)],
+            compiled=[package for package in owners(paths, self.root) if package.name != WITHOUT_CODE],
             scripts=self._npm_packages() if "dashboard/libhive_dashboard.a" in inputs else [],
             bundled=owners((f"*/{name}" for name in libraries), self.root),
+            gcc_version=self._gcc_version,
+            has_cxx_library=has_cxx_library,
         )
 
     def _ninja(self, *tool: str) -> str:

@@ -83,6 +83,8 @@ def owners(patterns: Iterable[str], root: Path = THIS_MACHINE) -> list[DebianPac
     try:
         lines = run(*_query(root), "--search", *wanted).splitlines()
     except MaterialsError as error:
-        raise MaterialsError(f"{error}Use only Debian's compiler and libraries: scripts/build --debian.") from None
+        raise MaterialsError(
+            f"{error}Build with Debian's libraries only, as scripts/bootstrap installs them."
+        ) from None
     names = (line.partition(": ")[0] for line in lines if not re.match("(local )?diversion ", line))
     return installed({name for several in names for name in several.split(", ")}, root)

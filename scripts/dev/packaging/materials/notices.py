@@ -8,6 +8,7 @@ from .build import Contents, NpmPackage
 from .debian import DebianPackage
 
 COMMON_LICENSES = Path("/usr/share/common-licenses")
+GCC_EXCEPTION = Path(__file__).parents[4] / "deploy/licenses/GCC-exception-3.1.txt"
 INTRODUCTION = """\
 hive is licensed under Apache-2.0, and uses libraries that have licenses of their own. Some of them, and their use, are
 covered by the GNU Lesser General Public License (LGPL). You may modify or replace those libraries, and reverse engineer
@@ -21,8 +22,14 @@ Bundled as shared libraries. auditwheel has changed only their names and the nam
 replace one, keep its file name:
 """
 NOT_BUNDLED = """
-Shared libraries come from separate Debian packages, whose licenses are in /usr/share/doc/PACKAGE/copyright and
+Other shared libraries come from separate Debian packages, whose licenses are in /usr/share/doc/PACKAGE/copyright and
 /usr/share/common-licenses.
+"""
+GCC = """\
+libstdc++, the C++ library of GCC {version}, is copyright Free Software Foundation, Inc. It is licensed under version 3
+or later of the GNU General Public License (see GPL-3), with the exception below.
+https://ftp.gnu.org/gnu/gcc/ has its source code.
+
 """
 
 
@@ -54,6 +61,10 @@ def write_notices(folder: Path, contents: Contents) -> None:
         for name in _common_licenses(text):
             shutil.copyfile(COMMON_LICENSES / name, folder / name)
     readme = f"{INTRODUCTION}\nCompiled in, from static libraries or headers:\n{_lines(contents.compiled)}"
+    gcc = GCC.format(version=contents.gcc_version) + GCC_EXCEPTION.read_text(encoding="utf-8")
+    (folder / "gcc.txt").write_text(gcc, encoding="utf-8")
+    shutil.copyfile(COMMON_LICENSES / "GPL-3", folder / "GPL-3")
+    readme += "\ngcc.txt has the license of GCC's C++ library.\n"
     readme += BUNDLED + _lines(contents.bundled) if contents.bundled else NOT_BUNDLED
     if contents.scripts:
         (folder / "dashboard.txt").write_text("".join(map(_npm_notice, contents.scripts)), encoding="utf-8")

@@ -14,6 +14,7 @@ from .debian import DebianPackage
 
 DOCUMENT = "SPDXRef-DOCUMENT"
 SOURCE_INFO = "built package from: "
+GCC_LICENSE = "GPL-3.0-or-later WITH GCC-exception-3.1"
 
 
 class Bill:
@@ -69,6 +70,9 @@ class Bill:
             self.relate(key, "STATIC_LINK", self.add_debian(package))
         for package in contents.bundled:
             self.relate(key, "CONTAINS", self.add_debian(package))
+        purl = f"pkg:generic/gcc@{contents.gcc_version}"
+        gcc = self.add("gcc", "gcc", contents.gcc_version, purl, licenseDeclared=GCC_LICENSE)
+        self.relate(key, "CONTAINS" if contents.has_cxx_library else "STATIC_LINK", gcc)
         for script in contents.scripts:
             purl = f"pkg:npm/{quote(script.name)}@{script.version}"
             self.relate(
@@ -86,6 +90,9 @@ class Bill:
             else:
                 self.relate(one["spdxElementId"], one["relationshipType"], one["relatedSpdxElement"])
         return described
+
+    def versions_of(self, name: str) -> list[str]:
+        return sorted(one["versionInfo"] for one in self.packages.values() if one["name"] == name)
 
     def shipped_sources(self) -> set[str]:
         """Debian's source packages, as NAME=VERSION, of the code that is inside something and not just needed by it."""

@@ -19,7 +19,6 @@ RUNTIMES = (
     "libdl.so.2",
     "librt.so.1",
     "libgcc_s.so.1",
-    "libstdc++.so.6",
     "libz.so.1",
     "libresolv.so.2",
 )
@@ -81,7 +80,8 @@ def check_packages(packages: Path) -> None:
             subprocess.run(["dpkg-deb", "--extract", only(packages, f"{package}_*_arm64.deb"), debs], check=True)
         shutil.unpack_archive(only(packages, "hive-*-linux-aarch64.tar.gz"), tarball)
         # pip refuses a wheel whose tag does not fit the platform.
-        install = ["pip", "install", "--quiet", "--no-index", "--no-deps", "--platform", "manylinux_2_35_aarch64"]
+        install = ["pip", "install", "--quiet", "--no-index", "--no-deps"]
+        install += [f"--platform=manylinux_2_{glibc}_aarch64" for glibc in (34, 35)]
         server = only(packages, "hive_orchestration_server-*_aarch64.whl")
         subprocess.run([ROOT / "scripts/dev/setup/tool", *install, "--target", wheel, server], check=True)
         for folder in (debs, tarball, wheel):
