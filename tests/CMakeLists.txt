@@ -11,7 +11,7 @@ target_compile_options(hive_test_main PRIVATE -O0)
 # Tests start in this order. The last ones should be short, or one core idles while they end.
 foreach(folder IN ITEMS power_cut base core/expr core/cron wire/http wire/schema core persistence replication metrics config wire/gate
                         wire/messages actors client typed plan_files mixed_plans http_api apps layering site scripts install releases
-                        releases/recorded conformance integration lengths)
+                        releases/recorded conformance integration smoke lengths)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     add_subdirectory(${folder})
   endif()

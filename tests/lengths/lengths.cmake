@@ -51,6 +51,7 @@ sized(core_tests "a refused command and a replay leave" "a follower that restart
       "the rules of each level do what")
 sized(persistence_tests "readers on other threads see whole" "the store behaves as ordered maps"
       "a table with sorted runs behaves as")
+sized(smoke_tests "readers on other threads see whole")
 sized(gateway_tests "whose link goes down while they register")
 sized(plans_integration "a step gets the results of all items" "a long chain of steps")
 sized(cluster_integration "kill -9 of the leader under load")
@@ -83,7 +84,7 @@ set_matching(core_tests "the rules of each level do what" LABELS compatibility)
 long_in_ci(core_tests "level 20 leases the same tasks as rules")
 long_in_ci(sub_plan_tests "a tree that has grown at level 20")
 long_in_ci(replication_tests "converted members agree")
-long_in_ci(recorded_tests "at different points of the log")
+long_in_ci(recorded_tests "at different points of the log" "whichever member leads" "killed cluster of release")
 long_in_ci(cluster_integration "a node can go back until the rules are raised" "word an error differently")
 
 # One scenario, repeated for every point of failure or seed.

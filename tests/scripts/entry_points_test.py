@@ -9,7 +9,7 @@ import unittest
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "scripts/dev/suites"))
-from runner.suites import LONG_SUITES
+from runner.suites import LONG_SUITES, SMOKE_SUITES
 
 ROOT = Path(__file__).resolve().parents[2]
 
@@ -24,7 +24,7 @@ class EntryPoints(unittest.TestCase):
 
     def test_the_list_names_every_suite_and_no_missing_script(self):
         listed = set(re.findall(r"^[a-z.]\S+", run(ROOT / "scripts/test", "--list").stdout, re.MULTILINE))
-        assert {name for name in listed if "/" not in name} == {suite.name for suite in LONG_SUITES}
+        assert {name for name in listed if "/" not in name} == {suite.name for suite in SMOKE_SUITES + LONG_SUITES}
         folder = ROOT / "scripts/dev"
         scripts = {str(path.relative_to(folder)) for path in folder.glob("*/test-*") if path.parent.name != "suites"}
         assert scripts - listed == set(), scripts - listed

@@ -3,11 +3,11 @@
 import argparse
 import re
 
-from .suites import LONG_SUITES, SHORT_SUITES, Ctest, Suite
+from .suites import LONG_SUITES, SHORT_SUITES, SMOKE_SUITES, Ctest, Suite
 
 NOTES = """\
 Options after -- go to the runner of one suite: ctest, pytest or Vitest.
-Without a SUITE all run, but -k, -- and --sanitize select cpp.
+Without a SUITE or an option, it runs the smoke tests: every layer once. -k, -- and --sanitize alone select cpp.
 HIVE_TEST_DATA names a folder that contains wfinstances/; the tests that read it are skipped without it.
 HIVED names an existing hived for all but the C++ tests, in place of the one that this script builds.
 
@@ -21,7 +21,7 @@ examples:
 def _suite(name: str) -> Suite:
     if name.endswith(("_tests", "_integration")):
         return Ctest(name)
-    for suite in LONG_SUITES:
+    for suite in (*SMOKE_SUITES, *LONG_SUITES):
         if suite.name == name:
             return suite
     raise argparse.ArgumentTypeError(f"there is no suite '{name}': name one from --list, or a C++ test program")
@@ -43,7 +43,7 @@ def _share(text: str) -> str:
 def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(
         prog="scripts/test",
-        description="Installs what is missing, builds, and tests every feature and client, with a summary.",
+        description="Installs what is missing, builds, and runs tests, with a summary.",
         epilog=NOTES,
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
@@ -55,12 +55,20 @@ def _parser() -> argparse.ArgumentParser:
     add("--disturb", type=_positive, metavar="SEED", help="beside a busy loop, and with random pauses of processes")
     add("--share", type=_share, metavar="I/N", help="only one of N shares of the suites cpp and python")
     add = parser.add_mutually_exclusive_group().add_argument
+    add("--all", action="store_true", help="the short run, which tests every feature and client")
     add("--short", action="store_true", help="keep to the short run and its sizes, even with -k or --")
     add("--long", action="store_true", help="what the short run leaves out; build-quick/ then keeps optimized rules")
     add = parser.add_mutually_exclusive_group().add_argument
     add("--sanitize", action="store_true", help="with AddressSanitizer and UndefinedBehaviorSanitizer, in build-asan/")
     add("--optimized", action="store_true", help="optimized, in build/; the default is unoptimized, in build-quick/")
+    add("--gcc", action="store_true", help="unoptimized, but compiled with GCC instead of clang, in build-quick-gcc/")
     return parser
+
+
+def _default_suites(options: argparse.Namespace) -> list[Suite]:
+    if options.is_selection or options.sanitize:
+        return [Ctest("cpp")]
+    return LONG_SUITES if options.long else SHORT_SUITES if options.all else SMOKE_SUITES
 
 
 def parse_options(arguments: list[str]) -> argparse.Namespace:
@@ -71,9 +79,7 @@ def parse_options(arguments: list[str]) -> argparse.Namespace:
     options.for_runner = arguments[end + 1 :]
     options.is_selection = bool(options.pattern or options.for_runner)
     options.length = "" if options.is_selection and not options.short else "long" if options.long else "short"
-    every_suite = LONG_SUITES if options.long else SHORT_SUITES
-    default: list[Suite] = [Ctest("cpp")] if options.is_selection or options.sanitize else every_suite
-    options.suites = list(dict.fromkeys(options.suites or default))
+    options.suites = list(dict.fromkeys(options.suites or _default_suites(options)))
     if options.is_selection and len(options.suites) > 1:
         parser.error("-k and -- apply to one suite only")
     if options.share and not {suite.name for suite in options.suites} <= {"cpp", "python"}:

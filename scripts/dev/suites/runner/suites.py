@@ -58,11 +58,11 @@ class Pytest:
     name: str
     script: str
     folder: str  # where the script starts pytest
-    parallel: str = ""  # the options for a run of the whole suite
+    whole: str = ""  # the arguments for a run of the whole suite
 
     def command(self, selection: Selection, report: Path) -> list[str]:
         chosen = (["-k", selection.pattern] if selection.pattern else []) + selection.options
-        return [*f"{SCRIPTS}/{self.script}".split(), f"--junitxml={report}", *(chosen or self.parallel.split())]
+        return [*f"{SCRIPTS}/{self.script}".split(), f"--junitxml={report}", *(chosen or self.whole.split())]
 
     def selector(self, group: str, name: str) -> list[str]:
         """`group` is the dotted name of a module and its classes. A module that does not load is in `name` instead."""
@@ -77,12 +77,14 @@ class Pytest:
 @dataclass(frozen=True)
 class Vitest:
     name: str
+    script: str
     has_independent_tests: bool  # or else the tests of a file build on each other
+    whole: str = ""  # the arguments for a run of the whole suite
 
     def command(self, selection: Selection, report: Path) -> list[str]:
         reporters = ["--reporter=default", "--reporter=junit", f"--outputFile.junit={report}"]
         chosen = (["-t", selection.pattern] if selection.pattern else []) + selection.options
-        return [f"{SCRIPTS}/test-{self.name}", *reporters, *chosen]
+        return [f"{SCRIPTS}/{self.script}", *reporters, *(chosen or self.whole.split())]
 
     def selector(self, file: str, name: str) -> list[str]:
         if name == file or not self.has_independent_tests:
@@ -93,12 +95,19 @@ class Vitest:
 
 Suite = Ctest | Pytest | Vitest
 
+# Every layer once. The suites below contain all of these tests.
+SMOKE_SUITES: list[Suite] = [
+    Ctest("smoke_tests"),
+    Pytest("conformance", "test-python", "python", "tests/conformance/test_conformance.py::test_scenario"),
+    Vitest("browser", "test-dashboard", has_independent_tests=False, whole="tests/sub_path.test.ts"),
+    Pytest("readme", "test-docs", ".", "tests/docs/test_examples.py::test_the_examples_run[README.md]"),
+]
 # They start in this order. The last ones are short, so that no core idles at the end.
 SHORT_SUITES: list[Suite] = [
     Ctest("cpp"),
     Pytest("python", "test-python", "python", f"-n {PARALLEL_TESTS} --dist loadfile --no-loadscope-reorder"),
-    Vitest("dashboard", has_independent_tests=False),
-    Vitest("typescript", has_independent_tests=True),
+    Vitest("dashboard", "test-dashboard", has_independent_tests=False),
+    Vitest("typescript", "test-typescript", has_independent_tests=True),
     Pytest("agents", "test-agents", "python"),
     Pytest("docs", "test-docs", "."),
 ]
