@@ -73,3 +73,20 @@ def test_a_task_parks_a_run_whose_journal_is_empty_after_a_restart(scene):
 
     deploy(scene, "workflow", order)
     assert run.result(SECONDS) == "charged"
+
+
+@only_plain
+def test_a_task_that_got_a_signal_still_fails_when_its_plan_repeats_it(scene):
+    def order():
+        scene.note("called")
+        if len(scene.notes()) > 1:
+            raise ValueError("no stock")
+
+    repeat = {"until": "false", "every_ms": 1, "max_rounds": 3}
+    step = {"name": "order", "task_type": "order", "max_attempts": 1, "repeat": repeat}
+    plan = scene.client.create_task("shop")
+    run = Handle(scene.client.create_planned_subtasks_from_plan(plan, [step]).first_step_task_id, scene.client)
+    run.signal("unused")
+    deploy(scene, "task", order)
+    assert scene.ended(run).state == "failed"
+    assert scene.notes() == ["called", "called"]

@@ -68,3 +68,19 @@ test("a task parks a run whose journal is empty after a restart", async () => {
   await asWorkflow("restarted", code).app.start();
   expect(await run.result()).toBe("charged");
 });
+
+test("a task that got a signal still fails when its plan repeats it", async () => {
+  let calls = 0;
+  const app = newApp({}, "repeated");
+  const order = app.task("order", () => {
+    if (++calls > 1) throw new TypeError("no stock");
+  });
+  const repeat = { until: "false", every_ms: 1, max_rounds: 3 };
+  const steps = [{ name: "order", task: { type: order.type, retry: { max_attempts: 1 } }, repeat }];
+  const plan = await client.request<{ first_step_task_id: string }>("POST", "/plans", { body: { document: { steps } } });
+  const run = client.handle(plan.first_step_task_id);
+  await run.signal("unused");
+  await app.start();
+  const { status } = await run.ended();
+  expect([status.state, status.journal?.generation]).toEqual(["failed", 1]);
+});

@@ -12,7 +12,7 @@ import threading
 import time
 from collections.abc import Coroutine
 from contextlib import AbstractContextManager, AsyncExitStack, ExitStack, nullcontext, suppress
-from typing import TYPE_CHECKING, Any, Callable, Dict, List, Mapping, Optional, Tuple
+from typing import TYPE_CHECKING, Any, Callable, Dict, List, Mapping, Optional, Tuple, cast
 
 from ..base.interpreter import unhandled_error_of
 from ..client.nested_waits import Waits
@@ -433,7 +433,7 @@ class Run(CountingContext):
         if "journal" in self._assignment:
             self._complete_journal()
             if has_history(self._assignment):
-                self._hive_calls().replayer.check_declaration()
+                cast("ContextCalls", self._hive_calls()).replayer.check_declaration()
         if function.may_use_journal:
             self._watch_for_stalls()
         if function.is_async and (function.may_use_journal or not is_standard_loop()):  # any task may turn out durable

@@ -15,7 +15,7 @@ const ERRORS_MAX = 20;
 const RACE_ADVICE = "unless the code has handled that, use ctx.first, because Promise.race discards its losers' errors";
 
 function parks({ policy, task }: Link, error: unknown): boolean {
-  return policy.parks && isBug(error, task.config.retryIf);
+  return policy.parks && policy.allowsCalls && isBug(error, task.config.retryIf);
 }
 
 function isFinal(link: Link, machine: Machine, error: unknown): boolean {

@@ -62,5 +62,5 @@ def is_bug(failure: BaseException, foreseen: Foreseen) -> bool:
 
 
 def parks_run(failure: BaseException, policy: Policy, foreseen: Foreseen) -> bool:
-    """Whether an uncaught exception parks the run instead of failing it."""
-    return policy.parks and is_bug(failure, foreseen)
+    """Whether an uncaught exception parks the run instead of failing it. A task's own exception never does."""
+    return policy.parks and policy.allows_calls and is_bug(failure, foreseen)
