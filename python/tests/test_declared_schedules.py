@@ -260,7 +260,7 @@ def test_an_app_does_not_start_if_its_token_would_strand_a_schedule(client, monk
     assert client.get_schedule("shop.clean").spec["task"]["queue"] == "new"
 
 
-def test_a_app_with_a_scope_pauses_and_resumes_too(client, logged, monkeypatch):
+def test_an_app_with_a_scope_pauses_and_resumes_too(client, logged, monkeypatch):
     monkeypatch.setenv("HIVE_SUBMITTER_TOKEN", client.create_token("scoped", "submitter", task_types=["clean"]).secret)
     with ExitStack() as later:
         with app_with(cron=OLD) as old:
@@ -382,7 +382,7 @@ def test_a_worker_token_runs_tasks_and_a_submitter_token_stores_schedules(client
     assert client.get_schedule("shop.clean").cron == [OLD]
 
 
-def test_a_app_without_declarations_starts_despite_an_unusable_submitter_token(client, monkeypatch):
+def test_an_app_without_declarations_starts_despite_an_unusable_submitter_token(client, monkeypatch):
     monkeypatch.setenv("HIVE_SUBMITTER_TOKEN", "two\nlines")
     clean = declare()
     with app_of(clean):
@@ -391,7 +391,7 @@ def test_a_app_without_declarations_starts_despite_an_unusable_submitter_token(c
         app_with(cron=OLD).start()
 
 
-def test_a_app_without_declarations_runs_tasks_while_its_check_hangs_or_fails(client, monkeypatch, caplog):
+def test_an_app_without_declarations_runs_tasks_while_its_check_hangs_or_fails(client, monkeypatch, caplog):
     has_run = threading.Event()
 
     def hang_and_fail(_reconciler, _operation):
@@ -405,6 +405,20 @@ def test_a_app_without_declarations_runs_tasks_while_its_check_hangs_or_fails(cl
         has_run.set()
         checked(worker)
     assert warnings_in(caplog) == []
+
+
+def test_a_stopped_worker_leaves_no_request_of_its_check_behind(client, monkeypatch):
+    unserved, has_begun = client.create_task("unserved"), threading.Event()
+
+    def wait_for_long(self, _operation):
+        has_begun.set()
+        self._client.get_task(unserved, wait=10 * SECONDS)
+
+    monkeypatch.setattr(reconciler.Reconciler, "may", wait_for_long)
+    with app_of(declare()) as worker:
+        assert has_begun.wait(SECONDS)
+        thread = worker._engine._schedules._thread
+    eventually(lambda: not thread.is_alive(), "the check has ended")
 
 
 def test_a_refused_schedule_holds_up_no_other(client, caplog):

@@ -86,10 +86,11 @@ class ScheduleKeeper:
         self._thread.start()
 
     def stop(self) -> None:
-        """Waits up to a second for a request that is under way."""
+        """Waits up to a second for a request that is under way, and then aborts it."""
         self._stopped.set()
         if self._thread.is_alive():
             self._thread.join(_STOP_SECONDS)
+            self._client.blocking.abort()
         else:
             self._client.close()
 
