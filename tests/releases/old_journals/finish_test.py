@@ -1,7 +1,7 @@
 """Today's apps finish the journals that plain tasks left with the packages of release 1.1.0.
 
 journals.tar.gz has a 1.4.0 node's folder `data`, the task of each language and case in `tasks.json`, and in
-`keys/TASK` the key of each try of a step that has begun.
+`keys/TASK` the key of each try of a step that has begun. Its cancels have a grace period of ten years.
 """
 
 import json
