@@ -105,6 +105,7 @@ TEST_CASE("while a response with a task is being written, its worker is not sile
 
 TEST_CASE("a leader of release 1.1.0 gets no report whose published values it would ignore") {
   test::fake_node node;
+  node.script().log_unix_ms = 0;  // that release has none in its hello
   const auto calls = channel::open(node.client_settings());
   REQUIRE(calls.has_value());
   v1::RegisterWorkerRequest registration;

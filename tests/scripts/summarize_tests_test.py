@@ -37,7 +37,7 @@ class Summary(unittest.TestCase):
 
     def suite(self, name, status, cases):
         (self.folder / name).write_text(f"<testsuites><testsuite>{cases}</testsuite></testsuites>")
-        return Vitest(name, has_independent_tests=True), status, self.folder / name
+        return Vitest(name, "test-typescript", has_independent_tests=True), status, self.folder / name
 
     def ctest(self, *names, program=OUTCOMES, options=()):
         tests = (

@@ -302,7 +302,7 @@ TEST_CASE("a step waits for what it leaves in the background") {
 }
 
 TEST_CASE("processes that left the group are found and ended") {
-  const auto outcome = run(shell("{ setsid sh -c 'setsid sleep 300 & echo $$; sleep 300' & } | head -n 1"));
+  const auto outcome = run_command(shell("{ setsid sh -c 'setsid sleep 300 & echo $$; sleep 300' & } | head -n 1"));
   CHECK(is_success(outcome));
   const auto pids = printed_pids(outcome.stdout_text);
   REQUIRE(pids.size() == 1);

@@ -136,8 +136,9 @@ def check_mixed_cluster(cluster: Cluster) -> None:
     (cluster.folder / "store").mkdir()
     found_on_arm(cluster)
     cluster.start_worker(cluster.old, "x86-worker")
-    start_python_worker(cluster, "old-python", ROOT)  # rolling.finish() stops this one
-    start_python_worker(cluster, "new-python", ROOT)
+    cluster.edition_clients |= {cluster.old, cluster.new}
+    start_python_worker(cluster, "old-python", ROOT, "functions.py", "app")  # rolling.finish() stops this one
+    start_python_worker(cluster, "new-python", ROOT, "functions.py", "app")
     rolling.start_schedule(cluster)
     load = Load(cluster, [cluster.old, cluster.new], has_all_features=True)
     load.suspended = SuspendedWork(cluster)
