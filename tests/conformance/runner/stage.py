@@ -105,11 +105,11 @@ class Stage:
     def _play(self, scenario: Scenario, subjects: list[Subject], verdicts: dict[str, Verdict]) -> None:
         for subject in subjects:
             subject.begin()
-        playing, seconds = list(subjects), scenario.timeout_s
+        playing, is_starting = list(subjects), True
         for number, (name, argument) in enumerate([("expect", {"workers": ["active"]}), *scenario.steps]):
-            if name == "worker" and "start" in argument:  # any later step may have to wait for that process
-                seconds = max(seconds, _START_SECONDS)
-            deadline = time.monotonic() + (seconds if number else _START_SECONDS)
+            deadline = time.monotonic() + max(scenario.timeout_s, _START_SECONDS if is_starting else 0)
+            # The first expectation after the start of a worker may have to wait for its imports.
+            is_starting = (name == "worker" and "start" in argument) or (is_starting and name != "expect")
             if name in steps.FOR_ALL:
                 steps.FOR_ALL[name](self._nodes, argument, deadline)
                 continue
