@@ -27,9 +27,11 @@ class CheckTidy(unittest.TestCase):
         return {"file": str(path), "flags": (f"-I{self.folder}",), "shown": None}
 
     def test_a_finding_in_a_header_of_any_folder_fails_alone_and_in_a_batch(self):
-        self.add("new_folder/sub_folder/number.hpp", "#pragma once\ntypedef int number;\n")
+        header = self.add("new_folder/sub_folder/number.hpp", "#pragma once\ntypedef int number;\n")
         user = self.add("user.cpp", '#include "new_folder/sub_folder/number.hpp"\n')
-        for batch in ([user], [user, self.add("other.cpp")]):
+        only_new = user | {"shown": f"^({header['file']})$"}  # as with --new
+        other = self.add("other.cpp")
+        for batch in ([user], [user, other], [only_new], [only_new, other]):
             (output,) = (output for _, status, output, _ in self.check["tidy"](batch) if status != 0)
             assert "number.hpp:2:1: error:" in output, output
 
@@ -44,6 +46,8 @@ class CheckTidy(unittest.TestCase):
 
         self.add("3.cpp", "int changed;\n")
         assert ["".join(due("HEAD", f"{index}/3")) for index in (1, 2, 3)] == ["013", "23", "3456"]
+        entries.append(self.add("untracked.cpp"))
+        assert "untracked" in due("HEAD", "1/3")
         assert len(due("no-such-commit", "1/3")) == len(entries)
         self.add(".clang-tidy", "Checks: '*'\n")
         assert len(due("HEAD", "1/3")) == len(entries)
