@@ -1,4 +1,4 @@
-"""A pytest plugin that divides the tests between ``scripts/test`` and ``scripts/test --long``.
+"""A pytest plugin that divides the tests between ``scripts/test --all`` and ``scripts/test --long``.
 
 HIVE_TEST_LENGTH is ``short`` or ``long``. Without it, every test runs at its full size.
 HIVE_TEST_SHARE, such as ``3/8``, keeps only that share of the tests.

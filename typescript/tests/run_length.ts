@@ -1,4 +1,4 @@
-// Divides the tests between `scripts/test` and `scripts/test --long`. Without HIVE_TEST_LENGTH, all of them run.
+// Divides the tests between `scripts/test --all` and `--long`. Without HIVE_TEST_LENGTH, all of them run.
 // The long run loads the files that import this module, so those must take `test` from here too.
 import { test as always } from "vitest";
 

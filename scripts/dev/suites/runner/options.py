@@ -55,8 +55,7 @@ def _parser() -> argparse.ArgumentParser:
     add("--disturb", type=_positive, metavar="SEED", help="beside a busy loop, and with random pauses of processes")
     add("--share", type=_share, metavar="I/N", help="only one of N shares of the suites cpp and python")
     add = parser.add_mutually_exclusive_group().add_argument
-    add("--all", action="store_true", help="the short run, which tests every feature and client")
-    add("--short", action="store_true", help="keep to the short run and its sizes, even with -k or --")
+    add("--all", action="store_true", help="the short run, which tests every feature; -k and -- then keep to it")
     add("--long", action="store_true", help="what the short run leaves out; build-quick/ then keeps optimized rules")
     add = parser.add_mutually_exclusive_group().add_argument
     add("--sanitize", action="store_true", help="with AddressSanitizer and UndefinedBehaviorSanitizer, in build-asan/")
@@ -78,7 +77,7 @@ def parse_options(arguments: list[str]) -> argparse.Namespace:
     options = parser.parse_intermixed_args(arguments[:end])
     options.for_runner = arguments[end + 1 :]
     options.is_selection = bool(options.pattern or options.for_runner)
-    options.length = "" if options.is_selection and not options.short else "long" if options.long else "short"
+    options.length = "" if options.is_selection and not options.all else "long" if options.long else "short"
     options.suites = list(dict.fromkeys(options.suites or _default_suites(options)))
     if options.is_selection and len(options.suites) > 1:
         parser.error("-k and -- apply to one suite only")
