@@ -38,9 +38,7 @@ void expect_consistent(machine_fixture& hive) {
 /// Does anything at all to arrays, their items and their workers, with short sweeps. The same seed does the same.
 class array_storm {
  public:
-  explicit array_storm(std::uint64_t seed) : random_(seed), hive_(limits(random_)) {
-    worker_ = hive_.registered();
-  }
+  explicit array_storm(std::uint64_t seed) : random_(seed), hive_(limits(random_)) { worker_ = hive_.registered(); }
 
   void run(int commands) {
     for (int i = 0; i < commands; ++i) {
