@@ -453,8 +453,12 @@ TEST_CASE("random commands about parking and kept limits do what the model says"
   CHECK(reached["failing child"] > 0);
 }
 TEST_CASE("random commands about messages and streams do what the model says") {
-  const case_counts reached = run_sequences(6, subject::messages);
-  for (const auto& [name, count] : reached) UNSCOPED_INFO(name << ": " << count);
+  case_counts reached = run_sequences(6, subject::messages);
   const bool is_default_run = setting("HIVE_PROPERTY_SEQUENCES", 0) == 0 && setting("HIVE_PROPERTY_SEED", 0) == 0;
+  // The rarest cases occur about once in a part, so further parts run until all have occurred.
+  for (std::uint64_t part = 7; part < 10 && is_default_run && !missing_cases(reached).empty(); ++part) {
+    for (const auto& [name, count] : run_sequences(part, subject::messages)) reached[name] += count;
+  }
+  for (const auto& [name, count] : reached) UNSCOPED_INFO(name << ": " << count);
   CHECK((is_default_run ? missing_cases(reached) : std::vector<std::string>{}) == std::vector<std::string>{});
 }
