@@ -57,7 +57,7 @@ json_values run_journaled(context& ctx, const std::string& file) {
   if (std::getenv("ACCEPT_CHANGES") != nullptr) ctx.accept_changed_arguments();  // to continue another language's run
   const step_record record{file};
   recorded_step(ctx, record, "reserve");
-  ctx.sleep("cool", 10ms);
+  ctx.sleep("cool", 10ms);  // sleep-allowed: an entry of the journal
   const std::vector<int> children = ctx.all(std::vector{ctx.start(noop, 1), ctx.start(noop, 2)});
   recorded_step(ctx, record, "charge");
   const auto go = ctx.signal<raw_json>("go");
@@ -93,7 +93,7 @@ void run_undoing(context& ctx, const std::string& file) {
     ctx.step("hang", hang, std::ref(record));
   } catch (const run_canceled&) {
     ctx.shield([&] {
-      ctx.sleep("settle", 10ms);
+      ctx.sleep("settle", 10ms);  // sleep-allowed: an entry of the journal
       recorded_step(ctx, record, "release");
     });
     throw;

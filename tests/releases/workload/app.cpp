@@ -58,7 +58,7 @@ std::string declined_step(hive::context& ctx) {
 decltype(journaled)::output run_journaled(hive::context& ctx, const std::string& file) {
   const step_record record{file, ctx.id()};
   recorded_step(ctx, record, "reserve");
-  ctx.sleep("cool", 10ms);
+  ctx.sleep("cool", 10ms);  // sleep-allowed: an entry of the journal
   const auto first_child = ctx.start(noop, 1);
   const auto second_child = ctx.start(noop, 2);
   const auto [first, second] = ctx.all(first_child, second_child);
