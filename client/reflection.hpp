@@ -201,6 +201,6 @@ struct self_test {
   char second_one;
 };
 static_assert(member_names<self_test>[0] == "first" && member_names<self_test>[1] == "second_one",
-              "this compiler does not tell hive the names of members: use GCC 12, clang 14 or later");
+              "this compiler does not tell hive the names of members: use GCC 16 or clang 22");
 
 }  // namespace hive::detail
