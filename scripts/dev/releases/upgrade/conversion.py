@@ -50,8 +50,10 @@ def leave_data(cluster: Cluster) -> tuple[dict[str, str], str]:
     cluster.ask("task", "wait", ran)
     cluster.kill(other)
     cluster.attempt("--timeout", "500ms", "task", "create", "--", "true", at=leader)
-    left = cluster.ask("cluster", "status", at=leader)
-    check("its leader has an entry that is not committed", left["log_last"] > left["commit_index"])
+    cluster.wait_until(
+        "its leader has an entry that is not committed",
+        lambda: (left := cluster.ask("cluster", "status", at=leader))["log_last"] > left["commit_index"],
+    )
     cluster.kill()
     return tasks, plan
 
