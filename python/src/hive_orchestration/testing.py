@@ -146,8 +146,10 @@ class Server:
             except socket.timeout:
                 if self._process.poll() is not None:
                     break
+        status = self._process.poll()
         self.kill()
-        raise UnavailableError(f"{self._program} did not start: {self._log_tail()}")
+        why = f"it was not ready after {_READY_SECONDS:g} seconds" if status is None else f"its exit status is {status}"
+        raise UnavailableError(f"{self._program} did not start: {why}. {self._log_tail()}")
 
     def _log_tail(self) -> str:
         return self.log()[-_LOG_TOLD:].strip()
