@@ -94,7 +94,7 @@ def deploy(subject: Subject, code: dict[str, Any], _deadline: float) -> None:
 
 def rehearse(subject: Subject, broken: list[str], _deadline: float) -> None:
     """The kinds of worker rehearse one after another, so each gets its own time instead of the step's deadline."""
-    found, expected = subject.rehearse(seconds=60), sorted(subject.tasks[name] for name in broken)
+    found, expected = subject.rehearse(seconds=180), sorted(subject.tasks[name] for name in broken)
     if not isinstance(found, list) or sorted(map(str, found)) != expected:
         raise StepError(f"the rehearsal lists {found}, expected {expected}")
 

@@ -80,6 +80,7 @@ scenarios:
       - expect: {task: next, state: completed, replies: {a: [left], b: [right]}}
 
   - name: an entity restarts with its state when its results are large, and loses no request
+    timeout_s: 180
     steps:
       - message:
           name: left

@@ -54,4 +54,5 @@ scenarios:
       - worker: crash
       - worker: start
       - open: go
-      - expect: {state: completed, attempt: 2, result: [[1]], notes: [ran, between, between]}
+      # A worker that starts slowly may return the task unstarted, which counts as an attempt.
+      - expect: {state: completed, attempt: {above: 1}, failures: 0, result: [[1]], notes: [ran, between, between]}

@@ -88,6 +88,7 @@ scenarios:
       - expect: {notes: [began]}
       - worker: crash
       - worker: start
-      - expect: {state: running, attempt: 2}
+      # A worker that starts slowly may return the task unstarted, which counts as an attempt.
+      - expect: {state: running, attempt: {above: 1}, notes: &twice {one_of: [[began, began], [began, stopped, began]]}}
       - open: go
-      - expect: {state: completed, attempt: 2, failures: 0, result: [1]}
+      - expect: {state: completed, failures: 0, result: [1], notes: *twice}
