@@ -1,6 +1,7 @@
 #include "plan_files/argo/scope.hpp"
 
 #include <algorithm>
+#include <format>
 #include <functional>
 
 #include "base/nearest_name.hpp"
@@ -25,12 +26,12 @@ std::string rest_of(const std::vector<std::string>& path, std::size_t first) {
 
 template <class Value>
 const Value& find_named(const std::map<std::string, Value>& in, const std::string& name,
-                        const std::vector<std::string>& path, const std::string& what) {
+                        const std::vector<std::string>& path, const char* what) {
   const auto found = in.find(name);
   if (found != in.end()) return found->second;
   std::vector<std::string> names;
   for (const auto& [known, value] : in) names.push_back(known);
-  refuse_tag(path, "there is no " + what + " '" + name + "'" + did_you_mean(name, names));
+  refuse_tag(path, std::format("there is no {} '{}'{}", what, name, did_you_mean(name, names)));
 }
 
 argo_text of_json(const json& value) { return literal(plain_text(value)); }
