@@ -384,7 +384,11 @@ task_outcome worker_session::call_handler(const running_task_ptr& task) {
       if (auto outcome = resolve_markers(*task, context, *calls_)) return *std::move(outcome);
     }
     const bool has_journal = durable::has_history(task->assignment.journal()) || task->assignment.is_structured();
-    if (has_journal && !is_app_workflow(*task)) journal_of(task).check_supported();
+    if (has_journal && !is_app_workflow(*task)) {
+      // An app's task cannot read the journal, so it would repeat the run's effects.
+      if (app_) journal_of(task).park("the run has a journal, but its function is a task; declare it as a workflow");
+      journal_of(task).check_supported();
+    }
     return handler(context);
   } catch (const durable::suspended&) {
     return task_canceled{};  // the replayer decides what is reported

@@ -1,3 +1,4 @@
+#include <atomic>
 #include <condition_variable>
 #include <deque>
 #include <mutex>
@@ -247,6 +248,36 @@ TEST_CASE("a handle signals, approves, rejects and resolves") {
   await("task.suspended", given_up.id());
   given_up.resolve_as_failed("wire", "paid by hand");
   CHECK_THAT(failure_of([&] { given_up.result(); }).what(), Catch::Contains("paid by hand"));
+}
+
+TEST_CASE("an app's task parks a run that has a journal, instead of repeating its effects") {
+  site here;
+  auto events = here.client->subscribe({}).value();
+  const auto await_suspension = [&] {
+    while (events.next(100s).value().task().name() != "task.suspended") continue;
+  };
+  std::atomic<int> charges = 0;
+  hive::worker_options options;
+  options.name = "untyped";
+  options.connection = here.settings();
+  options.replay_always = true;
+  here.worker.emplace(options);
+  here.worker->on(echo.type, [&](hive::task_context& task) -> hive::task_outcome {
+    task.step("charge", [&] { ++charges; });
+    task.signal("go");
+    return task.payload();
+  });
+  REQUIRE(here.worker->start());
+  const auto run = here.app->submit(echo, {1});
+  await_suspension();
+  here.worker.reset();
+
+  hive::app server{"server", 2028, here.node.options()};
+  server.on(echo, [&](number input) { return ++charges, input; });
+  server.start();
+  run.signal("go");
+  CHECK_THROWS_WITH(run.result(100s), Catch::Contains("is parked") && Catch::Contains("declare it as a workflow"));
+  CHECK(charges == 1);
 }
 
 TEST_CASE("a handle changes no task that has got its id after a loss of data") {
