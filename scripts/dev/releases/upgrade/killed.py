@@ -17,18 +17,20 @@ TRIES = 10
 # and its sub-plan start after the upgrade.
 HELD_PLAN = """name: held
 params: {word: kept}
+finally:
+  - {name: report, run: "echo ${{ plan.state }}"}
 steps:
   - {name: before, run: "echo '[1, 2]'"}
   - {name: gate, needs: [before], requires: [later], run: echo open}
   - {name: each, needs: [before, gate], foreach: "${{ steps.before.json }}", run: "test ${{ item }} -gt 0"}
-  - name: inner
+"""
+SUB_PLAN_LEVEL = 20
+SUB_PLAN_STEP = """  - name: inner
     needs: [each]
     params: {word: "${{ params.word }}"}
     plan:
       params: {word: ""}
       steps: [{name: check, run: "test ${{ params.word }} = kept"}]
-finally:
-  - {name: report, run: "echo ${{ plan.state }}"}
 """
 # Its items keep the log busy between the clients' requests.
 BUSY_PLAN = """name: busy
@@ -69,7 +71,8 @@ def kill_under_load(cluster: Cluster, release: Release) -> list[Work]:
     cluster.start(cluster.old, *NODES)
     cluster.start_worker(cluster.old, "worker")
     cluster.wait_until("the cluster is up", lambda: status(cluster).get("rules_level") == release.rules_level)
-    held = submit(cluster, "held", HELD_PLAN)
+    held_plan = HELD_PLAN + (SUB_PLAN_STEP if release.rules_level >= SUB_PLAN_LEVEL else "")
+    held = submit(cluster, "held", held_plan)
     cluster.wait_until(
         "a plan is half done",
         lambda: cluster.ask("plan", "status", held.task_id, "--steps")["steps"][0]["state"] == "completed",
@@ -80,7 +83,7 @@ def kill_under_load(cluster: Cluster, release: Release) -> list[Work]:
         cluster.wait_until("clients are served", lambda: load.failure or len(load.acknowledged) >= ACKNOWLEDGED_MIN)
         load.check()
         leader = status(cluster)["leader_id"]
-        last = [submit(cluster, "busy", BUSY_PLAN), submit(cluster, "held", HELD_PLAN)]
+        last = [submit(cluster, "busy", BUSY_PLAN), submit(cluster, "held", held_plan)]
         load.cancel()
         cluster.kill(*(node for node in NODES if node != leader))
         leave_uncommitted_requests(cluster, leader)
