@@ -55,6 +55,9 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   add_compile_options($<$<COMPILE_LANG_AND_ID:CXX,GNU>:--param=inline-unit-growth=80>)
 endif()
 
+# Links the compiler's arithmetic helpers statically. Debian 12's libgcc_s lacks some, such as one that std::format uses.
+string(APPEND CMAKE_CXX_STANDARD_LIBRARIES " -lgcc")
+
 if(HIVE_SANITIZE)
   # -O2 costs half as much again to compile instrumented code, and hides no less.
   set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O1 -g1")
