@@ -15,16 +15,11 @@ function(hive_warnings target)
   if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 22)
     target_compile_options(${target} PRIVATE -Wno-c2y-extensions)  # Catch2's macros use __COUNTER__
   endif()
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")  # its optimizer reports the unused members of unions, as in hive::result
+    target_compile_options(${target} PRIVATE -Wno-maybe-uninitialized)
+  endif()
   if(HIVE_WERROR)
     target_compile_options(${target} PRIVATE -Werror)
-    if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-      # The optimiser's guesses about sizes: GCC makes wrong ones about std::string, for some lengths of the source folder's path.
-      target_compile_options(${target} PRIVATE -Wno-error=array-bounds -Wno-error=restrict -Wno-error=stringop-overflow
-                                               -Wno-error=stringop-overread)
-      if(HIVE_SANITIZE)  # sees Boost.Optional unset where it is not read
-        target_compile_options(${target} PRIVATE -Wno-error=maybe-uninitialized)
-      endif()
-    endif()
   endif()
 endfunction()
 
