@@ -99,13 +99,6 @@ std::set<std::string> finish_work(cluster& members, const std::string& worker_na
   return lines;
 }
 
-/// Every release from 1.3.0 must have the archive.
-bool has_killed_cluster(const recording& recorded) {
-  constexpr std::uint32_t first_level_with_archive = 22;
-  return recorded.level >= first_level_with_archive ||
-         std::filesystem::exists(HIVE_SOURCE_FOLDER "/tests/releases/recorded/" + recorded.release + "-killed.tar.gz");
-}
-
 void check_killed_cluster(const std::string& release, bool starts_old_leader_late) {
   CAPTURE(release, starts_old_leader_late);
   cluster members(3, longest_retention());
@@ -139,7 +132,7 @@ TEST_CASE("a killed cluster of the newest release finishes all acknowledged work
 }
 
 TEST_CASE("a killed cluster of each release finishes all acknowledged work, whichever member leads") {
-  const recording recorded = GENERATE(filter(has_killed_cluster, from_range(listed_releases())));
+  const recording recorded = GENERATE(from_range(listed_releases()));
   check_killed_cluster(recorded.release, GENERATE(false, true));
 }
 
