@@ -15,6 +15,7 @@ namespace hive {
 
 /// What all clients and workers of a process share: one CAF system (its actors are only ports: nothing of the
 /// SDK waits for CAF's scheduler) and one timer thread.
+/// Keep a runtime until the process ends. Its own threads can hold its last user, and would then join themselves.
 class runtime {
  public:
   /// A node that calls its own actors.

@@ -121,7 +121,8 @@ struct relayed_site {
     hive::config::client_config settings;
     settings.endpoint = endpoint;
     // With the process's runtime, the app would use the client's connection.
-    client.emplace(hive::channel::open(settings, std::make_shared<hive::runtime>()).value());
+    static const auto* const second = new std::shared_ptr<hive::runtime>(std::make_shared<hive::runtime>());
+    client.emplace(hive::channel::open(settings, *second).value());
   }
 
   hive::task_id create() {
