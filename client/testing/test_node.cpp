@@ -9,6 +9,7 @@
 
 #include <cstdlib>
 #include <filesystem>
+#include <format>
 #include <future>
 #include <sstream>
 #include <system_error>
@@ -104,6 +105,13 @@ bool await_ready(int socket) {
   return false;
 }
 
+std::string why_not_ready(pid_t node) {
+  siginfo_t ending{};
+  ::waitid(P_PID, static_cast<id_t>(node), &ending, WEXITED | WNOHANG | WNOWAIT);
+  if (ending.si_pid == 0) return std::format("it was not ready after {} seconds", ready_timeout_ms / 1000);
+  return std::format("{} {}", ending.si_code == CLD_EXITED ? "its exit status is" : "it got signal", ending.si_status);
+}
+
 }  // namespace
 
 struct test_node::state {
@@ -156,7 +164,8 @@ test_node::test_node(const test_node_options& chosen) : state_(std::make_unique<
   if (!await_ready(state_->notifications.get())) {
     std::string tail = log();
     tail.erase(0, tail.size() - std::min(tail.size(), shown_log_bytes));
-    throw_call_error({errc::unavailable, command.front() + " did not start: " + tail, {}});
+    const std::string why = why_not_ready(state_->node);
+    throw_call_error({errc::unavailable, std::format("{} did not start: {}. {}", command.front(), why, tail), {}});
   }
   ::shutdown(state_->notifications.get(), SHUT_RD);  // Later notices would fill the socket, and delay the node.
   const auto ports = decode<node_ports>(read_whole_file(folder + "/data/ports.json"), "ports.json");

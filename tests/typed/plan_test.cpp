@@ -110,7 +110,8 @@ TEST_CASE_METHOD(calculator, "a task cannot wait for a plan that needs its slot"
 }
 
 TEST_CASE("a test node that cannot start says why") {
-  CHECK_THROWS_WITH(hive::test_node({.arguments = {"--set", "no.such=1"}}), Contains("no.such"));
+  CHECK_THROWS_WITH(hive::test_node({.arguments = {"--set", "no.such=1"}}),
+                    Contains("its exit status is") && Contains("no.such"));
 }
 
 }  // namespace

@@ -23,7 +23,7 @@ import { DryRun } from "./worker/dry_run.js";
 export { type DrillOptions, type DrillRun, drill } from "./worker/drill.js";
 export type { SavedJournal };
 
-const READY_MS = 20_000;
+const READY_MS = 60_000;
 const END_MS = 10_000;
 
 /** How {@link Server.start} runs its node. The options also apply after each `restart`. */
@@ -159,8 +159,11 @@ export class Server implements AsyncDisposable {
         // The node writes the file when it listens.
       }
     }
+    const why = isRunning(child)
+      ? `it was not ready after ${READY_MS / 1000} seconds`
+      : `its exit status is ${child.exitCode ?? child.signalCode}`;
     await this.kill();
-    throw new HiveError("unavailable", `${child.spawnfile} did not start: ${this.log().slice(-2000).trim()}`);
+    throw new HiveError("unavailable", `${child.spawnfile} did not start: ${why}. ${this.log().slice(-2000).trim()}`);
   }
 
   async #end(signal: NodeJS.Signals): Promise<void> {

@@ -116,7 +116,7 @@ test("a client gives up on a node that stays down, and says where it tried", asy
 
 test("the test helper says why a node did not start", async () => {
   await expect(Server.start({ program: join(temporaryFolder(), "hived") })).rejects.toThrow("set HIVED");
-  await expect(Server.start({ args: ["--no-such-option"] })).rejects.toThrow(/did not start.*no-such-option/s);
+  await expect(Server.start({ args: ["--no-such-option"] })).rejects.toThrow(/exit status is 2.*no-such-option/s);
 });
 
 test("the client, its event stream and a blocked worker all follow a failover", async () => {

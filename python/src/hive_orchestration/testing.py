@@ -38,7 +38,7 @@ from .worker.eager import eager
 
 __all__ = ["DrillRun", "Replay", "Server", "drill", "eager", "find_program", "replay"]
 
-_READY_SECONDS = 20.0
+_READY_SECONDS = 60.0  # a restart replays the journal first, perhaps on a busy machine
 _END_SECONDS = 10.0
 _LOG_TOLD = 2000
 _FREE_PORTS = {"HIVE_NODE_LISTEN": "127.0.0.1:0", "HIVE_NODE_METRICS_LISTEN": "127.0.0.1:0"}
