@@ -276,7 +276,8 @@ TEST_CASE("an app's task parks a run that has a journal, instead of repeating it
   hive::app server{"server", 2028, here.node.options()};
   server.on(echo, [&](number input) { return ++charges, input; });
   server.start();
-  run.signal("go");
+  SECTION("after a signal") { run.signal("go"); }
+  SECTION("after a cancel") { run.cancel(); }
   CHECK_THROWS_WITH(run.result(100s), Catch::Contains("is parked") && Catch::Contains("declare it as a workflow"));
   CHECK(charges == 1);
 }
