@@ -27,6 +27,8 @@ using core::table;
 using replication::member_row;
 /// Row of log_meta: v1::LogFolder.
 constexpr std::string_view folder_row = "folder";
+/// Row of log_meta, up to release 1.4.0: the term whose leader had this converted state, or 2^64-1.
+constexpr std::string_view origin_term_row = "origin_term";
 /// Row of log_meta: entry | lineage of the log in which the others have another state behind it.
 constexpr std::string_view wrong_state_row = "wrong_state";
 /// Row of log_meta, without a value: see store_standing. Later members get it with their snapshot.
@@ -88,11 +90,20 @@ void put_folder(core::table_transaction& tables, const v1::LogFolder& folder) {
   tables.put(table::log_meta, folder_row, folder.SerializeAsString());
 }
 
+/// Whether a release up to 1.4.0 has converted the member from storage format 1, and has not yet applied an entry of
+/// the leader that shared its state.
+bool was_left_provisional(const core::table_reader& tables) {
+  const auto row = tables.get(table::log_meta, origin_term_row);
+  return row && replication::read_applied(tables).term < core::read_u64(*row, 0);
+}
+
 /// A member's store without a folder number was last used by a release with storage format 1. Call before
 /// count_start(), in the same transaction.
 void note_conversion(core::table_transaction& tables) {
-  if (folder_of(tables).folder() != 0 || !is_founded(tables)) return;
-  replication::table_log_store{tables}.save_origin_term(replication::no_origin_term);
+  if (!is_founded(tables) || (folder_of(tables).folder() != 0 && !was_left_provisional(tables))) return;
+  tables.erase(table::log_meta, origin_term_row);
+  replication::table_log_store log{tables};
+  replication::mark_converted(log, {.id = system_random() | 1U});
   config::logger("node")->info(
       "this member was converted from storage format 1: unless it is elected first, it will fetch the leader's state");
 }

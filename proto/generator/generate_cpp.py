@@ -193,13 +193,14 @@ def header_text(schema: Schema) -> str:
     events = re.findall(r"^// - (\w+\.\w+):", (PROTO / "hive/v1/event.proto").read_text("utf-8"), re.MULTILINE)
     texts = ", ".join(f'"{name}"' for name in events)
     value_levels = [level for values in schema.value_levels.values() for level in values.values()]
+    field_levels = [field.since for field in schema.fields() if field.message != "PeerMessage"]
     return f"""{NOTICE}#pragma once
 #include <array>
 #include <cstdint>
 #include <string_view>
 namespace hive {{
-/// The highest `since` of any field or enum value.
-inline constexpr std::uint32_t newest_field_level = {max(*value_levels, *(field.since for field in schema.fields()))};
+/// The highest `since` of any field or enum value that a client can send or get.
+inline constexpr std::uint32_t newest_field_level = {max(*value_levels, *field_levels)};
 /// Whether the field of TaskSpec that has this number is a hint.
 constexpr bool is_task_hint(int number) {{ return {hints}; }}
 /// The events that event.proto describes.

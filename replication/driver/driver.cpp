@@ -128,7 +128,9 @@ time_ms driver::cycle_gap_ms_max() const {
 result<void> driver::start() {
   open_library();
   if (failure_) return *failure_;
-  return load();
+  if (auto loaded = load(); !loaded) return loaded;
+  stand_last_with_tail();
+  return {};
 }
 
 result<void> driver::load() {
@@ -139,7 +141,7 @@ result<void> driver::load() {
   applied_ = found.applied;
   is_applied_dirty_ = false;
   memories_ = found.memories;
-  origin_term_ = found.origin_term;
+  origin_ = found.origin;
   cache_.clear();
   sizes_.reset(first_);
   if (found.first > found.snapshot.index + 1 || found.snapshot.index > found.last) {
@@ -274,7 +276,7 @@ void driver::apply() {
     }
     cursor_ = index;
     if (index > applied_.index) {
-      if (entry->type == entry_type::command) machine_->apply(index, *entry);
+      if (entry->type == entry_type::command && index > origin_.converted_through) machine_->apply(index, *entry);
       applied_.index = index;
       applied_.term = entry->term;
       is_applied_dirty_ = true;

@@ -262,7 +262,7 @@ class driver {
     bool is_staged = false;
     time_ms asked_ms = 0;
     time_ms progress_ms = 0;
-    term_number log_of_term = 0;  // not 0: a converted member fetches the store of this term's leader
+    term_number log_of_term = 0;  // not 0: it fetches the store of this term's leader, which has another origin
   };
   struct follower_query {
     std::vector<ticket> requests;
@@ -346,10 +346,12 @@ class driver {
   void watch_install();
   void give_up_install();
 
-  // driver_conversion.cpp: members that were converted from storage format 1
-  [[nodiscard]] bool is_state_provisional() const;
+  // driver_conversion.cpp: members whose state was converted from older rules
+  [[nodiscard]] bool has_unconfirmed_tail() const;
+  void stand_last_with_tail();
+  [[nodiscard]] bool is_fetching() const;
   [[nodiscard]] bool needs_state_of(term_number leader_term) const;
-  void claim_state();
+  void drop_fetch();
   void follow_without_log(node_id leader, term_number term);
   void reject_as_empty(node_id leader, const append_entries& message);
   void begin_fetch(node_id leader, const install_snapshot& message);
@@ -403,7 +405,7 @@ class driver {
   state_point snapshot_;
   state_point applied_;
   bool is_applied_dirty_ = false;
-  term_number origin_term_ = 0;
+  state_origin origin_;
   log_index cursor_ = 0;  // what the library's commits were followed to; behind applied_ after a restart
 
   entry_cache cache_;
@@ -419,8 +421,9 @@ class driver {
   std::uint64_t uncommitted_bytes_ = 0;
   std::uint64_t entry_bytes_estimate_ = 256;
   time_ms leader_heard_ms_ = 0;
-  term_number suspected_term_ = 0;  // whose leader was taken for dead
-  bool is_timer_short_ = false;     // since then
+  term_number suspected_term_ = 0;   // whose leader was taken for dead
+  bool is_timer_short_ = false;      // since then
+  std::uint64_t sender_origin_ = 0;  // of the message that is being received
   node_id install_from_;
   snapshot_id install_id_;
 

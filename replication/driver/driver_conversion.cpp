@@ -1,37 +1,41 @@
-// Members that were converted from storage format 1 agree on one state.
+// Members whose state was converted from older rules agree on one state.
 //
-// Each of them has applied the log up to its own point under the old rules, and would apply the rest under the new
-// ones, with different results. So a converted state is provisional: it belongs to the leader of one term (origin_term)
-// or to no leader yet. Invariant: a member with a provisional state accepts entries only from the leader of its origin
-// term. For any other leader it acts as an empty member, and fetches that leader's store. Once an entry of the origin
-// term is committed, a majority has the same state, and so has every later leader.
+// Each member converts at its own point of the log, so the converted states can differ. A conversion therefore draws an
+// origin, which travels with every copy of the state. Invariant: a member accepts entries only from a leader with its
+// own origin. For any other leader it acts as an empty member, and fetches that leader's store, including the log.
 //
-// The fetch replaces the log together with the state. The leader's log has every committed entry, so the member's
-// votes still protect the entries that it acknowledged before the conversion.
+// No committed entry is lost: a conversion keeps the log, and a leader's log has every committed entry. A majority that
+// commits an entry has that leader's origin. So every later leader has it too, unless it has converted that state.
+//
+// A conversion may apply the log's tail, which can be uncommitted. Every log with that origin has the same tail, so the
+// driver skips those entries when they commit. Until then, the state answers no read.
 #include "replication/driver/driver.hpp"
 #include "replication/raft/raft_library.hpp"
 
 namespace hive::replication {
 
-bool driver::is_state_provisional() const { return applied_.term < origin_term_; }
+bool driver::has_unconfirmed_tail() const { return applied_.index < origin_.converted_through; }
 
-bool driver::needs_state_of(term_number leader_term) const {
-  const bool is_current = leader_term >= raft_current_term(raft_.get());
-  const bool is_fetching = install_ && install_->log_of_term != 0;
-  return is_current && is_state_provisional() && (leader_term != origin_term_ || is_fetching);
+/// A member without a tail should win the election, because its state is exactly what the clients were told.
+void driver::stand_last_with_tail() {
+  if (!has_unconfirmed_tail() || raft_->state != RAFT_FOLLOWER) return;
+  end_election_timer(raft_timeout(raft_.get()) - now_ + 2ULL * options_.election_ms);
 }
 
-void driver::claim_state() {
-  if (!is_state_provisional()) return;
-  if (install_) {
-    install_.reset();
-    effects_.write.reset();
-    effects_.swap.reset();
-    effects_.discards_staged = true;
-  }
-  origin_term_ = raft_current_term(raft_.get());
-  log_->save_origin_term(origin_term_);
-  has_changes_ = true;
+bool driver::is_fetching() const { return install_ && install_->log_of_term != 0; }
+
+/// A member without a log takes an ordinary snapshot, which brings the origin.
+bool driver::needs_state_of(term_number leader_term) const {
+  if (leader_term < raft_current_term(raft_.get()) || last_ == 0) return false;
+  return sender_origin_ != origin_.id || is_fetching();
+}
+
+void driver::drop_fetch() {
+  if (!is_fetching()) return;
+  install_.reset();
+  effects_.write.reset();
+  effects_.swap.reset();
+  effects_.discards_staged = true;
 }
 
 /// The library learns of the leader and its term from a heartbeat that it must reject. Its answer is dropped.
@@ -50,6 +54,7 @@ void driver::reject_as_empty(node_id leader, const append_entries& message) {
 void driver::begin_fetch(node_id leader, const install_snapshot& message) {
   follow_without_log(leader, message.term);
   if (install_ || failure_) return;
+  offers_.close_all();  // or a copy of the fetched state would pass for one of this state
   install_operation fetch;
   fetch.from = leader;
   fetch.snapshot = message.snapshot;

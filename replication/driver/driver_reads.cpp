@@ -52,6 +52,7 @@ void driver::send_pings() {
 }
 
 void driver::release_reads() {
+  if (has_unconfirmed_tail()) return;
   std::erase_if(confirmed_, [this](const read_tracker::confirmed_reads& group) {
     if (group.index > applied_.index) return false;
     for (const read_tracker::waiter& one : group.waiters) complete(ticket{one.id}, applied_.index);

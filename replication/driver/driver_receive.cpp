@@ -26,6 +26,7 @@ result<void> driver::receive(node_id from, peer_message message) {
     ++counters_.messages_discarded;
     return {};
   }
+  sender_origin_ = message.origin;
   auto good = check_message(message);
   if (good && !std::holds_alternative<peer_news>(message.body)) {
     if (!takes_part()) return {};

@@ -120,7 +120,7 @@ void driver::snapshot_written(std::uint64_t staged_bytes) {
 
 result<void> driver::snapshot_installed() {
   if (!install_ || !install_->is_staged) return error{errc::failed_precondition, "no snapshot is being installed", {}};
-  if (install_->log_of_term != 0) return finish_fetch();
+  if (is_fetching()) return finish_fetch();
   const stored_state found = log_->load();
   if (found.snapshot.index != install_->point.index || found.applied.index < found.snapshot.index ||
       found.last + 1 != found.first) {
@@ -131,7 +131,7 @@ result<void> driver::snapshot_installed() {
   last_ = found.last;
   snapshot_ = found.snapshot;
   applied_ = found.applied;
-  origin_term_ = found.origin_term;
+  origin_ = found.origin;
   is_applied_dirty_ = false;
   cursor_ = snapshot_.index;
   cache_.clear();

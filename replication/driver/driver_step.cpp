@@ -184,7 +184,7 @@ void driver::enqueue_entries(node_id to, const raft_append_entries& request) {
 }
 
 void driver::send(node_id to, message_body body) {
-  outgoing_message out{to, {0, 0, std::move(body)}};
+  outgoing_message out{to, {0, 0, std::move(body), origin_.id}};
   if (links_.stamp(to, out.message)) effects_.messages.push_back(std::move(out));
 }
 
@@ -224,7 +224,7 @@ void driver::on_state_change(bool was_leader, bool has_new_entries) {
     }
     refuse_reads();
   }
-  if (raft_->state == RAFT_LEADER) claim_state();
+  if (raft_->state == RAFT_LEADER) drop_fetch();
   if (raft_->state == RAFT_LEADER) end_transfer(error{errc::unavailable, "the voter was not elected", {}});
   if (raft_->state == RAFT_LEADER && !has_new_entries && options_.quirks.commits_own_term) {
     submit_entries({std::make_shared<const log_entry>(

@@ -42,6 +42,10 @@ void snapshot_offers::close(snapshot_id id) {
   if (const auto found = offers_.find(id); found != offers_.end()) erase(found);
 }
 
+void snapshot_offers::close_all() {
+  while (!offers_.empty()) erase(offers_.begin());
+}
+
 void snapshot_offers::note_unlinked(node_id peer) {
   for (auto& [id, one] : offers_) {
     if (one.peer == peer && one.at == phase::sent) one.at = phase::pulled;

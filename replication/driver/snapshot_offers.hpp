@@ -38,6 +38,7 @@ class snapshot_offers {
   const offer* touch(snapshot_id id, node_id peer, time_ms now);
   [[nodiscard]] const offer* find(snapshot_id id) const;
   void close(snapshot_id id);
+  void close_all();
   void note_sent(snapshot_id id) { offers_.at(id).at = std::max(offers_.at(id).at, phase::sent); }
   /// The peer may have died, so its offers expire as if it were not installing.
   void note_unlinked(node_id peer);

@@ -20,6 +20,12 @@ result<void> found_cluster(log_store& log, const configuration& members) {
   return {};
 }
 
+void mark_converted(log_store& log, const state_origin& origin) {
+  log.save_origin(origin);
+  // The next term deposes the member's leader, which would never send a snapshot for entries that were acknowledged.
+  log.save_vote(log.load().term + 1, node_id{});
+}
+
 result<void> force_configuration(log_store& log, node_id self, const configuration& members) {
   if (auto good = check_configuration(members); !good) return good;
   if (!members.is_voter(self) || members.voter_count() != 1) {

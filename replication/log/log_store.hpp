@@ -1,13 +1,18 @@
 #pragma once
 
 #include <functional>
-#include <limits>
 
 #include "base/result.hpp"
 #include "replication/members/member_memory.hpp"
 #include "replication/members/types.hpp"
 
 namespace hive::replication {
+
+/// The conversion that a state descends from. See replication/driver/driver_conversion.cpp.
+struct state_origin {
+  std::uint64_t id = 0;             // random; 0: the state was never converted
+  log_index converted_through = 0;  // the conversion has applied the commands up to here, committed or not
+};
 
 /// What a node knows again after a restart.
 struct stored_state {
@@ -18,13 +23,8 @@ struct stored_state {
   state_point snapshot;  // up to where the log was last compacted or replaced; index 0: never
   state_point applied;   // up to where the state machine has come; never behind `snapshot`
   member_memories memories;
-  /// Not 0 if the state was converted from storage format 1: the term whose leader had this state, or no_origin_term.
-  /// See replication/driver/driver_conversion.cpp.
-  term_number origin_term = 0;
+  state_origin origin;
 };
-
-/// The origin term of a converted state that no leader has had yet.
-constexpr term_number no_origin_term = std::numeric_limits<term_number>::max();
 
 /// The log and what belongs to it, inside one open write transaction that the owner commits: everything that a cycle
 /// does becomes durable at once, together with the effects of the commands that it applied, or not at all. Methods
@@ -56,7 +56,7 @@ class log_store {
   virtual void save_snapshot(const state_point& point) = 0;
   virtual void save_applied(const state_point& point) = 0;
   virtual void save_memories(const member_memories& memories) = 0;
-  virtual void save_origin_term(term_number term) = 0;
+  virtual void save_origin(const state_origin& origin) = 0;
 };
 
 /// Where every log begins, see found_cluster.
@@ -67,6 +67,9 @@ constexpr log_index founding_index = 2;
 /// log begins after a snapshot point 1, so whoever joins later gets that state. failed_precondition: there is a log
 /// already. invalid_argument: members.
 result<void> found_cluster(log_store& log, const configuration& members);
+
+/// Records that a member's state was converted. Call it before the driver starts, in the conversion's transaction.
+void mark_converted(log_store& log, const state_origin& origin);
 
 /// Last resort when a majority is lost for ever: makes `members` the configuration by force, at the end of this node's
 /// log. Entries that only the lost nodes had are gone. Every other surviving node must be emptied and added anew.

@@ -22,7 +22,7 @@ void memory_log_store::abort() {
 
 stored_state memory_log_store::load() const {
   return {now_.term,     now_.voted_for, now_.first,    now_.first + entries_.size() - 1,
-          now_.snapshot, now_.applied,   now_.memories, now_.origin_term};
+          now_.snapshot, now_.applied,   now_.memories, now_.origin};
 }
 
 void memory_log_store::scan(log_index from, log_index through,
@@ -89,9 +89,9 @@ void memory_log_store::save_memories(const member_memories& memories) {
   now_.memories = memories;
 }
 
-void memory_log_store::save_origin_term(term_number term) {
+void memory_log_store::save_origin(const state_origin& origin) {
   note();
-  now_.origin_term = term;
+  now_.origin = origin;
 }
 
 std::unique_ptr<memory_log_store> memory_log_store::copy() const {

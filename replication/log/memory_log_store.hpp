@@ -24,7 +24,7 @@ class memory_log_store final : public log_store {
   void save_snapshot(const state_point& point) override;
   void save_applied(const state_point& point) override;
   void save_memories(const member_memories& memories) override;
-  void save_origin_term(term_number term) override;
+  void save_origin(const state_origin& origin) override;
   /// As of the last commit().
   [[nodiscard]] std::unique_ptr<memory_log_store> copy() const;
 
@@ -42,7 +42,7 @@ class memory_log_store final : public log_store {
     state_point snapshot;
     state_point applied;
     member_memories memories;
-    term_number origin_term = 0;
+    state_origin origin;
   };
   /// How to take one change back: the fixed part as it was, entries to drop or to put back at either end.
   struct undo_step {

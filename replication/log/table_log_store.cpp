@@ -15,7 +15,7 @@ constexpr std::string_view snapshot_row = "snapshot";
 constexpr std::string_view applied_row = "applied";
 constexpr std::string_view first_row = "first";
 constexpr std::string_view memories_row = "memories";
-constexpr std::string_view origin_term_row = "origin_term";
+constexpr std::string_view origin_row = "origin";
 constexpr std::size_t entry_head_bytes = 9;  // term, type
 
 [[noreturn]] void raise_damage(const std::string& what) {
@@ -70,9 +70,9 @@ stored_state table_log_store::load() const {
     if (value->size() != 8) raise_damage("row first of log_meta");
     found.first = core::read_u64(*value, 0);
   }
-  if (const auto value = tables_.get(table::log_meta, origin_term_row)) {
-    if (value->size() != 8) raise_damage("row origin_term of log_meta");
-    found.origin_term = core::read_u64(*value, 0);
+  if (const auto value = tables_.get(table::log_meta, origin_row)) {
+    if (value->size() != 16) raise_damage("row origin of log_meta");
+    found.origin = {core::read_u64(*value, 0), core::read_u64(*value, 8)};
   }
   found.last = found.first - 1;
   tables_.scan_back(table::log, "", [&found](std::string_view key, std::string_view) {
@@ -156,8 +156,8 @@ void table_log_store::save_memories(const member_memories& memories) {
   tables_.put(table::log_meta, memories_row, encode_memories(memories));
 }
 
-void table_log_store::save_origin_term(term_number term) {
-  tables_.put(table::log_meta, origin_term_row, core::key{}.u64(term));
+void table_log_store::save_origin(const state_origin& origin) {
+  tables_.put(table::log_meta, origin_row, core::key{}.u64(origin.id).u64(origin.converted_through));
 }
 
 }  // namespace hive::replication

@@ -26,7 +26,7 @@ class table_log_store final : public log_store {
   void save_snapshot(const state_point& point) override;
   void save_applied(const state_point& point) override;
   void save_memories(const member_memories& memories) override;
-  void save_origin_term(term_number term) override;
+  void save_origin(const state_origin& origin) override;
 
  private:
   void save_point(std::string_view row, const state_point& point);

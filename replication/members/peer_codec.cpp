@@ -343,6 +343,7 @@ v1::PeerMessage to_wire(const peer_message& message) {
   v1::PeerMessage packed;
   packed.set_session(message.session);
   packed.set_sequence(message.sequence);
+  packed.set_origin(message.origin);
   std::visit([&packed](const auto& body) { write(body, packed); }, message.body);
   return packed;
 }
@@ -361,7 +362,7 @@ result<peer_message> decode(std::string_view bytes) {
 result<peer_message> from_wire(v1::PeerMessage&& packed) {
   auto body = read_body(packed);
   if (!body) return body.failure();
-  peer_message message{packed.session(), packed.sequence(), std::move(*body)};
+  peer_message message{packed.session(), packed.sequence(), std::move(*body), packed.origin()};
   if (auto good = check_message(message); !good) return good.failure();
   return message;
 }

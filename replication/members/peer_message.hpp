@@ -101,6 +101,7 @@ struct peer_message {
   std::uint64_t session = 0;
   std::uint64_t sequence = 0;
   message_body body;
+  std::uint64_t origin = 0;  // of the sender's state
 };
 
 }  // namespace hive::replication

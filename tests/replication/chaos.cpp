@@ -14,6 +14,8 @@ simulation_knobs random_knobs(random_source& random, chaos_profile profile, cons
   knobs.nodes = profile == chaos_profile::three_nodes ? 3 : 5;
   knobs.founders = profile == chaos_profile::five_nodes ? 5 : 3;
   if (profile == chaos_profile::lost_disks) knobs.nodes = knobs.founders = random.one_in(2) ? 3 : 5;
+  knobs.copies_logs = profile == chaos_profile::conversions;
+  if (profile == chaos_profile::conversions && random.one_in(3)) knobs.founders = 5;
   knobs.options = small_options();
   knobs.options.quirks = quirks;
   knobs.options.inflight_entries_max = static_cast<std::uint32_t>(4 + random.below(60));
@@ -55,11 +57,38 @@ class chaos {
     result_.elections = cluster_.elections();
     result_.snapshots = cluster_.snapshots();
     result_.cycles = cluster_.cycles();
+    result_.converted = cluster_.prevailing_tail() ? 1 : 0;
+    result_.converted_tail = cluster_.prevailing_tail().value_or(0) > 0 ? 1 : 0;
     return result_;
   }
 
  private:
   std::uint32_t any() { return static_cast<std::uint32_t>(1 + random_.below(cluster_.size())); }
+
+  [[nodiscard]] bool changes_members() const {
+    return profile_ == chaos_profile::changing_members || profile_ == chaos_profile::conversions;
+  }
+
+  /// One member or all, while writes and a change of the members are under way.
+  void convert() {
+    clients();
+    if (random_.one_in(2)) change_members();
+    cluster_.run_until(cluster_.now() + random_.below(20));
+    const bool is_total = random_.one_in(3);
+    const std::uint32_t one = random_.one_in(3) && cluster_.leader() != 0 ? cluster_.leader() : any();
+    for (std::uint32_t i = 1; i <= cluster_.size(); ++i) {
+      if (is_total || i == one) cluster_.convert(i);
+    }
+    for (std::uint32_t i = 1; i <= cluster_.size(); ++i) {
+      if (!random_.one_in(5)) cluster_.restart(i);
+    }
+    // The first leader may die while the others fetch its state.
+    const auto is_fetched = [this] { return cluster_.status(any()).is_installing && cluster_.leader() != 0; };
+    if (!random_.one_in(2) || !cluster_.run_for(2000, is_fetched) || cluster_.leader() == 0) return;
+    clients();
+    cluster_.run_until(cluster_.now() + random_.below(40));
+    if (const std::uint32_t leading = cluster_.leader(); leading != 0) cluster_.crash(leading);
+  }
 
   /// Rightly or wrongly, by one or by all.
   void suspect_leader() {
@@ -76,6 +105,7 @@ class chaos {
       if (random_.one_in(4)) cluster_.take_image(any());
       if (random_.one_in(8) && cluster_.lost() == 0) return lose_disk();
     }
+    if (profile_ == chaos_profile::conversions && random_.one_in(12)) return convert();
     switch (random_.below(14)) {
       case 0:
       case 1:
@@ -94,9 +124,9 @@ class chaos {
       case 8:
         return disturb_network();
       case 9:
-        return profile_ == chaos_profile::changing_members ? change_members() : clients();
+        return changes_members() ? change_members() : clients();
       case 10:
-        return profile_ == chaos_profile::changing_members && random_.one_in(2) ? change_members() : transfer();
+        return changes_members() && random_.one_in(2) ? change_members() : transfer();
       case 11:
         return stall();
       default:
@@ -265,7 +295,7 @@ class chaos {
 
   /// Any majority must do.
   void lose_minority() {
-    if (profile_ == chaos_profile::changing_members || cluster_.lost() != 0 || random_.one_in(2)) return;
+    if (changes_members() || cluster_.lost() != 0 || random_.one_in(2)) return;
     for (std::uint32_t i = 0; i < cluster_.size() / 2; ++i) cluster_.crash_for_good(any());
   }
 

@@ -12,6 +12,7 @@ enum class chaos_profile : std::uint8_t {
   five_nodes,
   changing_members,  // three founders, two that come and go
   lost_disks,        // three or five nodes; once in a while one comes back emptied, or with an old copy of its disk
+  conversions,       // as changing_members; some or all members convert their state, each at its own point of the log
 };
 
 struct chaos_result {
@@ -25,7 +26,9 @@ struct chaos_result {
   std::uint64_t cycles = 0;
   std::uint64_t wiped = 0;
   std::uint64_t rolled_back = 0;
-  std::uint64_t replaced = 0;  // because the others had found it out
+  std::uint64_t replaced = 0;        // because the others had found it out
+  std::uint64_t converted = 0;       // 1 if a conversion has prevailed
+  std::uint64_t converted_tail = 0;  // 1 if that one had applied commands
 };
 
 /// A random life of a cluster: clients write and read, nodes crash and come back, links break, membership and

@@ -1,4 +1,4 @@
-// Members that were converted from storage format 1 have different states, and must end with one.
+// Converted members have different states, and must end with one. chaos_profile::conversions has the general case.
 #include <catch2/catch.hpp>
 
 #include "tests/replication/chaos.hpp"
@@ -11,12 +11,10 @@ constexpr std::uint64_t old_commands = 20;
 /// Gives each member a log and a state as an older release leaves them. A majority has all the commands. Each member
 /// has applied a different part of them, under rules that give another state than today's.
 void convert_members(simulated_cluster& cluster) {
-  const auto copied_logs = std::make_shared<std::deque<memory_log_store>>();
   const std::uint64_t first_complete = cluster.random().below(cluster.size());
   for (std::uint32_t number = 1; number <= cluster.size(); ++number) {
     cluster.crash(number);
     simulated_disk& disk = cluster.node(number).disk;
-    disk.copied_logs = copied_logs;
     const bool is_complete = (number + first_complete) % cluster.size() <= cluster.size() / 2;
     const std::uint64_t stored = is_complete ? old_commands : cluster.random().below(old_commands);
     const std::uint64_t applied = cluster.random().below(stored + 1);
@@ -32,7 +30,8 @@ void convert_members(simulated_cluster& cluster) {
     }
     disk.log->save_vote(2, node_id{});
     disk.log->save_applied(point);
-    disk.log->save_origin_term(no_origin_term);
+    disk.state.origin = number;
+    mark_converted(*disk.log, {.id = number});
     disk.commit();
   }
 }
@@ -64,6 +63,7 @@ TEST_CASE("converted members agree on one state and keep every committed entry, 
     knobs.nodes = knobs.founders = seed % 2 == 0 ? 3 : 5;
     knobs.options = small_options();
     knobs.knows_folders = false;
+    knobs.copies_logs = true;
     knobs.delay_ms_max = seed % 3 == 0 ? 80 : 10;
     knobs.disk_ms_max = 5;
     knobs.drop = 30;
@@ -84,6 +84,26 @@ TEST_CASE("converted members agree on one state and keep every committed entry, 
   }
   CHECK(copies > 3 * seeds);
   CHECK(elections > 2 * seeds);
+}
+
+TEST_CASE("of converted members with the same log, the one that had applied all of it is elected") {
+  for (std::uint64_t seed = 1; seed <= 50; ++seed) {
+    simulated_cluster cluster{seed, {.copies_logs = true, .options = small_options(), .faults = {}}};
+    REQUIRE(cluster.run_for(30'000, [&] { return cluster.is_converged(); }));
+    const std::uint32_t exact = cluster.leader();
+    cluster.write(exact, 1);
+    const auto has_entry = [&](std::uint32_t number) {
+      return cluster.status(number).last == cluster.status(exact).last;
+    };
+    REQUIRE(cluster.run_for(
+        1000, [&] { return cluster.acknowledged() == 1 && has_entry(1) && has_entry(2) && has_entry(3); }));
+    cluster.take_image(exact);  // makes what it has applied durable
+    for (std::uint32_t number = 1; number <= 3; ++number) cluster.convert(number);
+    cluster.heal();
+    REQUIRE(cluster.run_for(30'000, [&] { return cluster.is_converged(); }));
+    INFO("seed " << seed << cluster.describe());
+    CHECK(cluster.leader() == exact);
+  }
 }
 
 }  // namespace hive::replication::testing

@@ -36,6 +36,8 @@ void check_same(const log_store& one, const log_store& other) {
   CHECK(a.voted_for == b.voted_for);
   CHECK(a.first == b.first);
   CHECK(a.last == b.last);
+  CHECK(a.origin.id == b.origin.id);
+  CHECK(a.origin.converted_through == b.origin.converted_through);
   check_same(a.snapshot, b.snapshot);
   check_same(a.applied, b.applied);
   log_index next = a.first;
@@ -79,6 +81,7 @@ void change_both(random_source& random, log_store& a, log_store& b) {
       return both([&](log_store& one) {
         one.save_applied(point);
         one.save_snapshot(point);
+        one.save_origin({at.term + 7, at.last});
       });
     default: {
       const auto entry = lone_node::entry(1 + random.below(5), static_cast<entry_type>(1 + random.below(3)),

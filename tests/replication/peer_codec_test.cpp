@@ -52,9 +52,10 @@ TEST_CASE("every peer message survives its encoding") {
   CHECK(one_of_each().size() == std::variant_size_v<message_body>);
   for (const message_body& body : one_of_each()) {
     INFO("body " << body.index());
-    const std::string bytes = encode({41, 42, body});
+    const std::string bytes = encode({41, 42, body, 43});
     const auto decoded = decode(bytes);
     REQUIRE(decoded);
+    CHECK(decoded->origin == 43);
     CHECK(decoded->session == 41);
     CHECK(decoded->sequence == 42);
     CHECK(decoded->body.index() == body.index());

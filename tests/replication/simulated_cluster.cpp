@@ -29,7 +29,9 @@ simulated_cluster::simulated_cluster(std::uint64_t seed, simulation_knobs knobs)
       blocked_(knobs_.nodes + 1, std::vector<bool>(knobs_.nodes + 1, false)),
       last_delivery_(knobs_.nodes + 1, std::vector<time_ms>(knobs_.nodes + 1, 0)) {
   configuration members;
+  const auto copied_logs = knobs_.copies_logs ? std::make_shared<std::deque<memory_log_store>>() : nullptr;
   for (std::uint32_t i = 1; i <= knobs_.nodes; ++i) {
+    nodes_[i].disk.copied_logs = copied_logs;
     nodes_[i].disk.folder = ++last_folder_;
     if (i > knobs_.founders) continue;
     members.members.push_back(
@@ -226,15 +228,31 @@ void simulated_cluster::commit(std::uint32_t number) {
 void simulated_cluster::note_applied(std::uint32_t number) {
   simulated_node& one = nodes_[number];
   last_applied_ = std::max(last_applied_, {one.engine->applied().index, one.engine->applied().term});
-  for (applied_command& done : one.disk.applied) {
-    const auto [found, is_new] = applied_.try_emplace(done.index, truth{done.payload, done.hash_after});
-    if (is_new) {
-      applied_commands_.insert(std::move(done.payload));
-    } else if (found->second.payload != done.payload || found->second.hash_after != done.hash_after) {
-      fail("node " + std::to_string(number) + " applied something else at " + std::to_string(done.index));
+  for (const applied_command& done : one.disk.applied) {
+    if (done.origin != 0 && prevailing_origin_ == 0) {
+      prevailing_origin_ = done.origin;
+      prevails_from_ = done.index;
+      for (const applied_command& early : tails_[done.origin]) compare(number, early);
     }
+    if (done.origin != prevailing_origin_ && (done.origin != 0 || done.index >= prevails_from_))
+      fail("node " + std::to_string(number) + " applied " + std::to_string(done.index) + " to another conversion");
+    compare(number, done);
   }
   one.disk.applied.clear();
+}
+
+void simulated_cluster::compare(std::uint32_t number, const applied_command& done) {
+  const auto [found, is_new] = applied_.try_emplace(done.index, done.payload, done.hash_after);
+  if (is_new) {
+    applied_commands_.insert(done.payload);
+  } else if (found->second.payload != done.payload || found->second.hash_after != done.hash_after) {
+    fail("node " + std::to_string(number) + " applied something else at " + std::to_string(done.index));
+  }
+}
+
+std::optional<std::size_t> simulated_cluster::prevailing_tail() const {
+  if (prevailing_origin_ == 0) return std::nullopt;
+  return tails_.at(prevailing_origin_).size();
 }
 
 void simulated_cluster::release(std::uint32_t number) {
@@ -284,7 +302,10 @@ void simulated_cluster::install(std::uint32_t number, const snapshot_swap& swap)
   if (!one.disk.swap_in(swap)) return fail("node " + std::to_string(number) + " staged something that is no snapshot");
   const stored_state installed = one.disk.log->load();
   const log_index index = installed.applied.index;
-  const bool is_provisional = installed.applied.term < installed.origin_term;  // a later leader may replace it
+  // A later leader may replace such a state, or it is ahead of its index.
+  const std::uint64_t origin = one.disk.state.origin;
+  const bool is_provisional =
+      (origin != 0 && origin != prevailing_origin_) || index < installed.origin.converted_through;
   if (const auto found = applied_.find(index);
       !is_provisional && found != applied_.end() && found->second.hash_after != one.disk.state.hash) {
     return fail("node " + std::to_string(number) + " installed another state of " + std::to_string(index));

@@ -31,6 +31,7 @@ struct simulation_knobs {
   std::uint32_t crash = 0;          // in a cycle, at one of its points
   bool goes_through_bytes = false;  // messages are encoded and decoded
   bool knows_folders = true;        // false: the founding configuration is one of a version that knew none
+  bool copies_logs = false;         // a copy of a disk has its log too, as members that are converted need it
   driver_options options;           // all but self, address and seed
   simulated_faults faults;
 };
@@ -50,6 +51,7 @@ constexpr std::size_t crash_point_count = 6;
 /// happens is a function of the seed and the calls. It watches all the time that
 ///   - a term has at most one leader;
 ///   - what was applied durably at an index is the same command, giving the same state, on every node, for ever;
+///   - commands are applied to the state of only one conversion, which has applied what is committed before them;
 ///   - the library never fails.
 /// The first violation stops everything.
 class simulated_cluster {
@@ -71,6 +73,8 @@ class simulated_cluster {
   // ---- faults
   void crash(std::uint32_t number);
   void restart(std::uint32_t number);
+  /// Crashes a member, and converts its state if that is still the old one. The conversion applies the whole log.
+  void convert(std::uint32_t number);
   /// Forgets everything, as a replaced disk. The node is down then.
   void wipe(std::uint32_t number);
   /// For roll_back: what is on the disk of a node now.
@@ -124,6 +128,8 @@ class simulated_cluster {
   void check_end();
   [[nodiscard]] std::string describe() const;
   [[nodiscard]] std::uint64_t elections() const { return leaders_.size(); }
+  /// How many commands the conversion that has prevailed had applied; nothing: none has prevailed.
+  [[nodiscard]] std::optional<std::size_t> prevailing_tail() const;
   [[nodiscard]] std::uint64_t snapshots() const { return snapshots_; }
 
  private:
@@ -166,6 +172,7 @@ class simulated_cluster {
   bool crashes_at(crash_point point);
   void crash_for_a_while(std::uint32_t number);
   void note_applied(std::uint32_t number);
+  void compare(std::uint32_t number, const applied_command& done);
 
   simulation_knobs knobs_;
   std::uint64_t seed_;
@@ -198,6 +205,9 @@ class simulated_cluster {
     std::uint64_t hash_after = 0;
   };
   std::unordered_map<log_index, truth> applied_;
+  std::map<std::uint64_t, std::vector<applied_command>> tails_;  // what each conversion applied, by its origin
+  std::uint64_t prevailing_origin_ = 0;
+  log_index prevails_from_ = 0;
   std::pair<log_index, term_number> last_applied_;  // by any node, also an entry without a command
   std::string violation_;
   std::map<std::uint32_t, simulated_disk> images_;

@@ -53,6 +53,20 @@ void simulated_cluster::stall(std::uint32_t number, time_ms span_ms) {
   if (one.engine != nullptr) one.stalled_until_ms = std::max(one.stalled_until_ms, now_ + span_ms);
 }
 
+void simulated_cluster::convert(std::uint32_t number) {
+  crash(number);
+  simulated_disk& disk = nodes_[number].disk;
+  const stored_state found = disk.log->load();
+  if (found.last == 0 || disk.state.origin != 0) return;
+  disk.state.origin = tails_.size() + 1;
+  disk.log->scan(found.applied.index + 1, found.last, [&disk](log_index index, const entry_ptr& entry) {
+    if (entry->type == entry_type::command) disk.apply(index, *entry);
+  });
+  tails_[disk.state.origin] = std::exchange(disk.applied, {});
+  mark_converted(*disk.log, {disk.state.origin, found.last});
+  disk.commit();
+}
+
 void simulated_cluster::wipe(std::uint32_t number) {
   crash(number);
   simulated_disk& disk = nodes_[number].disk;

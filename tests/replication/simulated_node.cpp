@@ -17,7 +17,7 @@ void copy_log(const log_store& from, log_store& to) {
   to.save_vote(stored.term, stored.voted_for);
   to.save_snapshot(stored.snapshot);
   to.save_applied(stored.applied);
-  to.save_origin_term(stored.origin_term);
+  to.save_origin(stored.origin);
 }
 
 }  // namespace
@@ -34,7 +34,7 @@ std::string write_command(std::uint64_t key, std::uint64_t value) {
 
 void simulated_disk::apply(log_index index, const log_entry& command) {
   state.apply(command.payload);
-  applied.push_back({index, command.payload, state.hash});
+  applied.push_back({index, command.payload, state.hash, state.origin});
 }
 
 void simulated_disk::commit() {
@@ -69,7 +69,7 @@ std::string simulated_disk::copy() const {
   bytes.append(core::key{}.u64(state.hash).u64(state.commands).view());
   for (const std::uint64_t one : state.registers) bytes.append(core::key{}.u64(one).view());
   if (copied_logs == nullptr) return bytes + encode_configuration(at.members);
-  bytes.append(core::key{}.u64(copied_logs->size()).view());
+  bytes.append(core::key{}.u64(copied_logs->size()).u64(state.origin).view());
   copy_log(*log, copied_logs->emplace_back());
   return bytes;
 }
@@ -91,6 +91,7 @@ bool simulated_disk::swap_in(const snapshot_swap& swap) {
   state.hash = core::read_u64(staged, 24);
   state.commands = core::read_u64(staged, 32);
   for (std::size_t i = 0; i < register_count; ++i) state.registers[i] = core::read_u64(staged, 40 + 8 * i);
+  if (copied_logs != nullptr) state.origin = core::read_u64(staged, head_bytes + 8);
   state_before = state;
   staged.clear();
   return true;

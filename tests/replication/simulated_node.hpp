@@ -20,6 +20,7 @@ struct register_state {
   std::array<std::uint64_t, register_count> registers{};
   std::uint64_t hash = 14695981039346656037ULL;  // FNV-1a
   std::uint64_t commands = 0;
+  std::uint64_t origin = 0;  // stands for all that a conversion changes
 
   void apply(std::string_view command);
   friend bool operator==(const register_state&, const register_state&) = default;
@@ -32,6 +33,7 @@ struct applied_command {
   log_index index = 0;
   std::string payload;
   std::uint64_t hash_after = 0;
+  std::uint64_t origin = 0;
 };
 
 /// What a node that starts says of its disk.

@@ -1,6 +1,6 @@
 // Random lives of whole clusters; see chaos.hpp for what happens in one and simulated_cluster.hpp for what is checked.
 //
-// 30,000 lives (10,000 in the quick build), about a minute of one core, in parts that ctest runs in parallel:
+// 37,500 lives (12,500 in the quick build), about a minute of one core, in parts that ctest runs in parallel:
 //   build/tests/replication_simulation
 // The long suite:
 //   HIVE_SIMULATION_SEEDS=1000000 ctest --test-dir build -j 2 -R "replication_simulation:.*life"
@@ -19,10 +19,10 @@ using namespace hive::replication::testing;  // NOLINT(google-build-using-namesp
 namespace {
 
 #ifndef HIVE_SIMULATION_SEEDS_DEFAULT
-#define HIVE_SIMULATION_SEEDS_DEFAULT 30000
+#define HIVE_SIMULATION_SEEDS_DEFAULT 37500
 #endif
 
-constexpr std::uint64_t part_count = 8;
+constexpr std::uint64_t part_count = 10;
 constexpr std::uint64_t part_distance = 10'000'000;
 
 std::uint64_t number_from(const char* name, std::uint64_t otherwise) {
@@ -50,11 +50,14 @@ void run_part(chaos_profile profile, std::uint64_t part, const std::string& name
     sum.wiped += one.wiped;
     sum.rolled_back += one.rolled_back;
     sum.replaced += one.replaced;
+    sum.converted += one.converted;
+    sum.converted_tail += one.converted_tail;
   }
   WARN(count << " lives from seed " << first << ": " << sum.acknowledged << " writes, " << sum.reads << " reads, "
              << sum.elections << " elections, " << sum.snapshots << " snapshots, " << sum.changes << " changes, "
              << sum.transfers << " transfers, " << sum.wiped << " disks emptied, " << sum.rolled_back << " put back, "
-             << sum.replaced << " replaced");
+             << sum.replaced << " replaced, " << sum.converted << " converted, " << sum.converted_tail
+             << " with a tail");
   // The lives must be eventful, or they prove nothing.
   CHECK(sum.acknowledged > 20 * count);
   CHECK(sum.reads > 3 * count);
@@ -63,6 +66,8 @@ void run_part(chaos_profile profile, std::uint64_t part, const std::string& name
   CHECK(sum.snapshots > count / 4);
   CHECK(sum.transfers > count / 10);
   if (profile == chaos_profile::changing_members) CHECK(sum.changes > count / 2);
+  if (profile == chaos_profile::conversions) CHECK(sum.converted > count / 2);
+  if (profile == chaos_profile::conversions) CHECK(sum.converted_tail > count / 10);
   if (profile != chaos_profile::lost_disks) return;
   CHECK(sum.wiped > count / 10);
   CHECK(sum.rolled_back > count / 10);
@@ -79,6 +84,8 @@ TEST_CASE("life: changing members 1") { run_part(chaos_profile::changing_members
 TEST_CASE("life: changing members 2") { run_part(chaos_profile::changing_members, 5, "life: changing members 2"); }
 TEST_CASE("life: lost disks 1") { run_part(chaos_profile::lost_disks, 6, "life: lost disks 1"); }
 TEST_CASE("life: lost disks 2") { run_part(chaos_profile::lost_disks, 7, "life: lost disks 2"); }
+TEST_CASE("life: conversions 1") { run_part(chaos_profile::conversions, 8, "life: conversions 1"); }
+TEST_CASE("life: conversions 2") { run_part(chaos_profile::conversions, 9, "life: conversions 2"); }
 
 TEST_CASE("the same seed gives the same life") {
   for (const auto profile : {chaos_profile::three_nodes, chaos_profile::five_nodes, chaos_profile::changing_members}) {
