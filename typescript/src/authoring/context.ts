@@ -103,10 +103,7 @@ export class Context<Time extends Duration = Duration, TimedOut = undefined> ext
     return this.#attempt.assignment.attempt;
   }
 
-  /**
-   * Whether a failure of this attempt is final, because the task has no retry left. Until all nodes run release 1.2.0
-   * or later, this is an estimate from `attempt`.
-   */
+  /** Whether a failure of this attempt is final, because the task has no retry left. */
   get isLastAttempt(): boolean {
     return this.#attempt.isLast;
   }

@@ -234,6 +234,11 @@ export function hasCode(error: unknown, ...codes: ErrorCode[]): error is HiveErr
   return error instanceof HiveError && codes.includes(error.code);
 }
 
+/** Whether the node does not know a field of the request. Only its words tell that from an invalid value. */
+export function isUnknownField(error: unknown): error is HiveError {
+  return hasCode(error, "invalid_argument") && error.message.includes("unknown field");
+}
+
 /** The answer had no error code of hive's, so something in front of the node has given it. */
 export class ProxyError extends HiveError {}
 

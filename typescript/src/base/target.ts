@@ -81,7 +81,7 @@ export interface TaskRef<Input = never, Result = unknown> {
 /** A task function, or the name of a type. */
 export type Target<Input, Result> = TaskRef<Input, Result> | string;
 
-/** Whether a task function has an option that older nodes and workers do not know. */
+/** Whether a task function has any option of a workflow. */
 export function isWorkflow({ config }: TaskRef): boolean {
   return config.onChange === "strict" || config.onBug === "park" || Boolean(config.structured || config.keepLimits);
 }

@@ -95,8 +95,7 @@ export class Runtime {
     how: { isRejection: boolean; isQuiet: boolean; droppedMessage?: string },
   ): Promise<void> {
     const fingerprint = how.isRejection ? "rejection" : "state";
-    const dropped_message = this.machine.policy.hasUndo ? how.droppedMessage : undefined;
-    const body = { step: { outcome: "completed" as const, value, dropped_message } };
+    const body = { step: { outcome: "completed" as const, value, dropped_message: how.droppedMessage } };
     const call = this.#replayer.call({ kind: "step", name, body, fingerprint, isAnswer: true, isQuiet: how.isQuiet });
     return Pending.of(this.#replayer, call, () => undefined);
   }

@@ -1,6 +1,5 @@
 // Chooses the policy and the retries of one attempt, from its run and from the options that its function declares.
 import { atLeastZero, type Duration, milliseconds } from "../base/duration.js";
-import { HiveError } from "../base/errors.js";
 import { limitUse, splitRetry } from "../base/options.js";
 import { hasEdition, isWorkflow, type TaskRef } from "../base/target.js";
 import type * as Api from "../generated/api.js";
@@ -8,22 +7,8 @@ import { hasHistory } from "./entries.js";
 import type { Link } from "./links/link.js";
 import { type Policy, policyOf } from "./machine/policy.js";
 
-/** The journal protocol that this package implements. */
+/** The journal protocol that this package implements, and the rules level that it needs of a cluster. */
 export const JOURNAL_LEVEL = 23;
-const UNDO_LEVEL = 22;
-const WORKFLOW_LEVEL = 21;
-
-/** Throws for a call that older nodes do not know. */
-export function requireLevel(policy: Policy, what: string): void {
-  if (policy.hasLevel) return;
-  throw new HiveError("failed_precondition", `${what} needs release 1.2.0 or later on all nodes`);
-}
-
-/** Throws if the cluster is too old for undos, and for messages between runs. */
-export function requireUndoLevel(policy: Policy, what: string): void {
-  if (policy.hasUndo) return;
-  throw new HiveError("failed_precondition", `${what} needs a cluster in which all members run release 1.3.0 or later`);
-}
 
 /** The length of a journal wait. An app takes a negative one as 0, because it may come from a past deadline. */
 export function waitMs(policy: Policy, duration: Duration | undefined, field: string, least = 0): number | undefined {
@@ -56,9 +41,6 @@ export function policyFor(task: TaskRef, assignment: Api.TaskAssignment, mode: M
     replay_always: mode === "replay_always",
     unguarded: !assignment.is_guarded,
     old_journal: !assignment.step_key_prefix,
-    level_22: (assignment.journal_level ?? 0) < JOURNAL_LEVEL,
-    level_21: (assignment.journal_level ?? 0) < UNDO_LEVEL,
-    old_node: (assignment.journal_level ?? 0) < WORKFLOW_LEVEL,
     local: mode === "local",
     dry: mode === "dry",
   });
@@ -80,12 +62,12 @@ function inheritedTries(link: Link): number {
 export function keepsTrying({ policy, task, assignment }: Link, own: Api.RetryPolicy | undefined): boolean {
   const { retry: sent } = assignment.spec;
   const isDefault = sent?.has_default_attempts || !sent?.max_attempts || sent.max_attempts === sent.fallback_attempts;
-  return policy.hasEdition && policy.hasUndo && isDefault && !own?.max_attempts && !task.options.maxAttempts;
+  return policy.hasEdition && isDefault && !own?.max_attempts && !task.options.maxAttempts;
 }
 
 /** True if children and asks outlast an outage, and the node counts the tries that have timed out. */
 export function hasPersistentCalls(policy: Policy): true | undefined {
-  return (policy.hasEdition2028 && policy.hasLevel23) || undefined;
+  return policy.hasEdition2028 || undefined;
 }
 
 /** The retry policy to send with a step's failures. The node takes the missing fields from the task. */

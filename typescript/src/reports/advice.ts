@@ -31,7 +31,7 @@ export function withoutKey(text: string, key = ""): string {
   return stringify({ ...report, failed: { ...report.failed, [key]: undefined } }, "report");
 }
 
-/** The node's own table, for a node of release 1.1.0 and for a request that was refused as a whole. */
+/** The node's own table, for a request that was refused as a whole, and for advice that this release cannot follow. */
 function fallbackAdvice(report: Api.TaskReport, { code, field = "", message }: Partial<Api.Status>): Advice {
   const isBusy = code === "resource_exhausted" && field !== "journal";
   if (isBusy || code === "unavailable" || code === "not_leader" || code === "deadline_exceeded") {

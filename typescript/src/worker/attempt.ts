@@ -44,7 +44,6 @@ const CANCEL_CHECK_MS = 250;
 const LEASE_CHECK_MS = 20;
 /** A handler that has made no journal call for so long is no longer followed, unless its type is known to make them. */
 const PROBE_MS = 1000;
-const NEWER_REPORTS_LEVEL = 22;
 const NO_PAYLOAD: RunInput = { stored: undefined, parsed: undefined, schema: undefined };
 
 /** One call of a handler. The attempts of a kept entity share it. */
@@ -88,7 +87,7 @@ export class Attempt implements Link, Listed {
   #folder: Folder | undefined;
   #inputs: Record<string, unknown> | undefined;
   #context: Context | undefined;
-  /** How many attempts may still fail, with this one. Older nodes do not say. */
+  /** How many attempts may still fail, with this one. A direct call and a dry run do not know. */
   #attemptsLeft: number | undefined;
   /** What has failed the attempt, if something was thrown. */
   protected thrown: { error: unknown } | undefined;
@@ -150,11 +149,6 @@ export class Attempt implements Link, Listed {
     this.#abort ??= new AbortController();
     if (this.#isInterrupted) this.interrupt();
     return this.#abort.signal;
-  }
-
-  /** An older node refuses a report with `ran_ms` or `cache_warning`. */
-  get takesNewerReports(): boolean {
-    return (this.assignment.journal_level ?? 0) >= NEWER_REPORTS_LEVEL;
   }
 
   get stepTry(): StepTry | undefined {
@@ -363,8 +357,7 @@ export class Attempt implements Link, Listed {
   }
 
   #close(outcome: Body): Body {
-    if (outcome.completed && this.#cacheWarning && this.takesNewerReports)
-      outcome.completed.cache_warning = this.#cacheWarning;
+    if (outcome.completed && this.#cacheWarning) outcome.completed.cache_warning = this.#cacheWarning;
     const report = this.#replayer ? this.#replayer.close(outcome) : outcome;
     const isFinal = report.failed && !this.stopReason && (!report.failed.is_retryable || this.#attemptsLeft === 1);
     if (isFinal && !this.#machine?.isCanceledForGood) this.#logFinalFailure(report);

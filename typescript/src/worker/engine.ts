@@ -3,12 +3,13 @@
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { HiveError } from "../base/errors.js";
 import { jsonBytes, Raw } from "../base/json.js";
+import { warnOnce } from "../base/logger.js";
 import { Queue } from "../base/queue.js";
 import type { TaskRef } from "../base/target.js";
 import { IDLE_MS, warnIfHookIsMissing } from "../durable/drivers/places.js";
 import { tolerateJournalErrors } from "../durable/event_loop/rejections.js";
 import type { TryWatch } from "../durable/links/link.js";
-import type { Mode } from "../durable/rules.js";
+import { JOURNAL_LEVEL, type Mode } from "../durable/rules.js";
 import type * as Api from "../generated/api.js";
 import type { Connection } from "../http/connection.js";
 import type { Answer } from "../reports/advice.js";
@@ -28,6 +29,7 @@ import { JournalCache } from "./journal_cache.js";
 import { estimateBytes, KeptEntities } from "./kept_entities.js";
 import { Registration, type Session } from "./registration.js";
 import type { Around, Services } from "./services.js";
+import { UPGRADE_WARNING } from "./session_protocol.js";
 import { HELD_ENDS_BYTES_MAX, RUNNING_MAX, Shared } from "./shared_memory.js";
 import { Slots } from "./slots.js";
 import { reportOfStop } from "./stops.js";
@@ -112,6 +114,8 @@ export class Engine implements Services {
   #startTimer: NodeJS.Timeout | NodeJS.Immediate | undefined;
   /** Set once the worker takes no new tasks: when those that still run are stopped. */
   #stopsAt: number | undefined;
+  /** Whether this session's cluster is too old for the worker. */
+  #isOutdated = false;
   #failure: { error: unknown } | undefined;
   /** The held ends that the session thread sends if the event loop does not. */
   readonly #watchedEnds = new Set<Report>();
@@ -160,7 +164,7 @@ export class Engine implements Services {
         onCancel: (attempts) => this.#heedCancels(attempts.map(nameOf)),
         onHung: (names) => {
           for (const attempt of names.map((name) => this.#held.get(name)))
-            if (attempt?.phase === "running") this.#hung.addAttempt(attempt, this.#shared.nodeTakesNews);
+            if (attempt?.phase === "running") this.#hung.addAttempt(attempt);
         },
         onTaken: (names) => this.#onTaken(names),
         onFailure: (error) => this.#fail(error),
@@ -175,7 +179,7 @@ export class Engine implements Services {
   }
 
   get #takesTasks(): boolean {
-    return this.#stopsAt === undefined && !this.#hung.isPaused;
+    return this.#stopsAt === undefined && !this.#hung.isPaused && !this.#isOutdated;
   }
 
   get isMemoryShort(): boolean {
@@ -281,7 +285,7 @@ export class Engine implements Services {
     if (this.#held.size > this.#hung.givenUp) this.#busyAt = now;
     if (now - this.#busyAt > IDLE_MS && !this.hasRunningHandlers) this.blockers.owners.turnOff();
     if (this.#stopsAt === undefined)
-      this.hungError = this.#hung.checkBound(this.#held.values(), now, this.#shared.nodeTakesNews);
+      this.hungError = this.#hung.checkBound(this.#held.values(), now);
     const isIdle = idleExitMs > 0 && now - this.#busyAt >= Math.max(idleExitMs, session ? 0 : IDLE_WITHOUT_SESSION_MS);
     if (isIdle || this.hungError || (lifetimeMs > 0 && now - this.#startedAt >= lifetimeMs)) {
       // Running tasks may finish. The timeout then only limits the wait for a node that does not answer. Nobody has
@@ -291,7 +295,9 @@ export class Engine implements Services {
       const ms = isBusy ? Number.POSITIVE_INFINITY : drainTimeoutMs;
       this.#stopsAt = Math.min(now + ms, this.#stopsAt ?? Number.POSITIVE_INFINITY);
     }
-    if (this.#stopsAt !== undefined) session?.drain();
+    if (this.#stopsAt !== undefined || this.#isOutdated) session?.drain();
+    if (this.#isOutdated && session?.isDrained && this.#held.size === 0)
+      this.#registration.wakeThread({ outdatedSession: session.number });
     for (const attempt of this.#slots.takeWaiting(this.#takesTasks ? "late" : "all")) this.#giveBack(attempt);
     this.#slots.resume();
     for (const attempt of this.#held.values()) {
@@ -315,6 +321,7 @@ export class Engine implements Services {
       attempt.stop("canceled");
     }
     this.#heedCancels(unfinished.map(({ name }) => name));
+    this.#isOutdated = false;
     this.#busyAt = performance.now();
     this.#heldList.makeDue();
     this.#opened.ring();
@@ -351,6 +358,7 @@ export class Engine implements Services {
 
   #accept(session: Session, assignments: Api.TaskAssignment[]): void {
     if (session !== this.#registration.session) return; // the node has taken these back
+    this.#checkLevel(session, assignments[0]);
     const attempts = [];
     for (const assignment of assignments) {
       const name = nameOf(assignment);
@@ -373,6 +381,17 @@ export class Engine implements Services {
       else if (attempt.assignment.must_confirm_start) this.#confirm(attempt);
       else this.#slots.add(attempt);
     }
+  }
+
+  /**
+   * Makes the worker give its tasks back and leave the session, if the cluster is too old. Only an assignment shows the
+   * rules level to a worker, because its role may not read the cluster's status.
+   */
+  #checkLevel(session: Session, assignment: Api.TaskAssignment | undefined): void {
+    if (!assignment || (assignment.journal_level ?? 0) >= JOURNAL_LEVEL) return;
+    this.#isOutdated = true;
+    session.drain();
+    warnOnce(this.connection.logger, `${UPGRADE_WARNING}: the cluster's rules level is below ${JOURNAL_LEVEL}`);
   }
 
   /** The task's last worker was lost. If it crashes this one too, the node must know that it ran here. */
@@ -422,7 +441,7 @@ export class Engine implements Services {
     this.#hung.delete(attempt);
     if (attempt.isDurable) warnIfHookIsMissing(this.connection.logger);
     if (attempt.hasFalseResult) report = attempt.replayReport();
-    else if (report.suspended && attempt.policy.hasLevel) {
+    else if (report.suspended) {
       const { machine, callCount } = attempt.replayer;
       const cached_number = this.journalCache.keep(attempt.assignment, machine);
       if (cached_number && machine.isPaused) {
@@ -453,8 +472,7 @@ export class Engine implements Services {
     const body: Body = this.#abandoned.has(attempt) ? LOST : outcome;
     attempt.end();
     if (body.failed) attempt.warnOfFailure(body);
-    const hasRunTime = attempt.beganAt > 0 && attempt.takesNewerReports;
-    const timed = hasRunTime ? { ran_ms: Math.ceil(performance.now() - attempt.beganAt), ...body } : body;
+    const timed = attempt.beganAt > 0 ? { ran_ms: Math.ceil(performance.now() - attempt.beganAt), ...body } : body;
     const { text } = attempt.reporter.put("end", timed, ({ advice, state }) => {
       const hasLostResult = this.#lostAfterEnd.has(attempt) && attempt.beganAt > 0;
       if (hasLostResult && advice?.action === "stop_attempt") this.#lostResults++;

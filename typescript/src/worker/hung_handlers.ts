@@ -72,11 +72,10 @@ export class HungHandlers {
     return this.#attemptsWith((one) => one.isGivenUp() && one.step !== undefined).size > 0;
   }
 
-  /** `canFreeSlot`: the node can stop counting the attempt, or else it would send no task for that slot. */
-  addAttempt(attempt: Attempt, canFreeSlot: boolean): void {
+  addAttempt(attempt: Attempt): void {
     if (this.#all.has(attempt)) return;
     for (const [key, { link, keepsSlot }] of this.#all) if (link === attempt && keepsSlot) this.#all.delete(key);
-    const keepsSlot = !this.worker.abandonsHung || !canFreeSlot || this.count >= this.#bound;
+    const keepsSlot = !this.worker.abandonsHung || this.count >= this.#bound;
     if (!keepsSlot) this.slots.vacate(attempt);
     this.#add(attempt, { link: attempt, isGivenUp: () => true, keepsSlot });
   }
@@ -137,16 +136,16 @@ export class HungHandlers {
 
   /**
    * Logs and returns the reason if the worker must now drain and end. A drain cannot be undone, so beside other
-   * attempts the worker only pauses, if the node allows that. Beside one that has run for longer than the drain
-   * timeout, it works on, or one long job would leave all slots idle.
+   * attempts the worker only pauses. Beside one that has run for longer than the drain timeout, it works on, or one
+   * long job would leave all slots idle.
    */
-  checkBound(held: Iterable<Attempt>, now: number, canPause: boolean): HiveError | undefined {
+  checkBound(held: Iterable<Attempt>, now: number): HiveError | undefined {
     if (!this.worker.abandonsHung) return undefined;
     const reason = this.#reasonToGo(now);
     if (!reason) return this.#setPaused();
     const others = this.#othersOf(held);
     if (others.some((one) => this.#isLong(one, now))) return this.#setPaused();
-    this.#setPaused(canPause && others.length > 0 ? reason : undefined);
+    this.#setPaused(others.length > 0 ? reason : undefined);
     if (this.isPaused) return undefined;
     this.#warn("drains", reason);
     const nextStep = "restart the process, and pass ctx.abortSignal to the calls that its tasks await";

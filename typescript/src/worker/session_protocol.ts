@@ -7,6 +7,8 @@ import type { Memory } from "./shared_memory.js";
 /** The status of a process that has ended to get rid of hung handlers. It is EX_TEMPFAIL of sysexits.h. */
 export const HUNG_EXIT_STATUS = 75;
 
+export const UPGRADE_WARNING = "the worker takes no tasks until all nodes run release 1.4.0 or later";
+
 /** Nanoseconds of this thread's monotonic clock. Shared times are those of the worker's thread. */
 export const clockNs = (): bigint => process.hrtime.bigint();
 
@@ -86,6 +88,8 @@ export interface WorkerMessage {
   watchesHeldEnds?: boolean;
   /** The number of a session that a node did not have when the worker asked. */
   unknownSession?: number;
+  /** The number of a drained session whose cluster is too old. The thread ends it, and opens another after a pause. */
+  outdatedSession?: number;
   /** All hung handlers, and whether the worker takes no tasks because of them. */
   health?: { hung: Api.HungHandler[]; isBlocked: boolean };
 }

@@ -4,14 +4,20 @@
 import { randomInt } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type MessagePort, parentPort, workerData } from "node:worker_threads";
-import { type HiveError, hasCode } from "../base/errors.js";
+import { type HiveError, hasCode, isUnknownField } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
 import { backoffMs, Connection, NotReachedError } from "../http/connection.js";
 import { senderFor } from "../http/senders.js";
 import { Raw } from "../base/json.js";
-import { Offer } from "./offer.js";
+import { warnOnce } from "../base/logger.js";
 import { Routing } from "./routing.js";
-import { clockOfParent, type ThreadData, type ThreadMessage, type WorkerMessage } from "./session_protocol.js";
+import {
+  clockOfParent,
+  type ThreadData,
+  type ThreadMessage,
+  UPGRADE_WARNING,
+  type WorkerMessage,
+} from "./session_protocol.js";
 import { Shared } from "./shared_memory.js";
 import { Watch } from "./watch.js";
 
@@ -29,7 +35,6 @@ const connection = new Connection(
   { warn: (text) => tell({ kind: "warning", text }) },
   senderFor(settings),
 );
-const offer = new Offer(spec, (text) => connection.logger.warn(text));
 const routing = new Routing((text) => connection.logger.warn(text));
 const canMove = settings.urls.length > 1;
 
@@ -39,12 +44,14 @@ let { incarnation } = spec;
 let endPause = () => {};
 /** The number of the last session that a node did not have when the worker asked. */
 let unknownSession: number | undefined;
+let outdatedSession: number | undefined;
 
 const watch = new Watch(workerData as ThreadData, shared, { connection, tell, beatNow: () => endPause() });
 
 worker.on("message", (message: WorkerMessage) => {
   if (message.watchesHeldEnds) return void watch.watchHeldEnds();
   unknownSession = message.unknownSession ?? unknownSession;
+  outdatedSession = message.outdatedSession ?? outdatedSession;
   watch.health = message.health ?? watch.health;
   if (message.hasEnded) watch.isEndingProcess = true;
   if (message.leaves) void watch.leave();
@@ -54,6 +61,12 @@ worker.on("message", (message: WorkerMessage) => {
 /** A live worker of another token has the name. After a crash and a new token, that ends with its grace. */
 function isNameInUse(error: unknown): error is HiveError {
   return hasCode(error, "permission_denied") && (error.field === "name" || error.field === "spec.name");
+}
+
+/** Whether the node is too old to know a field that every worker sends. Logs that once. */
+function isOlderNode(error: unknown): boolean {
+  if (isUnknownField(error)) warnOnce(connection.logger, `${UPGRADE_WARNING}: ${error.message}`);
+  return isUnknownField(error);
 }
 
 function isRefusedForGood(error: unknown): error is HiveError {
@@ -73,10 +86,10 @@ async function probe(url: string, timeoutMs: number): Promise<number> {
   return performance.now() - began;
 }
 
-async function openAt(url: string, probeTimeoutMs: number, offered: Api.OpenSessionRequest): Promise<Api.Session> {
+async function openAt(url: string, probeTimeoutMs: number): Promise<Api.Session> {
   const probeMs = canMove ? await probe(url, probeTimeoutMs) : 0;
   const body = {
-    ...offered,
+    ...spec,
     incarnation,
     lifetime_ms: retiresAt && Math.max(retiresAt - Date.now(), 1),
     running: new Raw(shared.held),
@@ -97,11 +110,13 @@ async function open(): Promise<Api.Session> {
     const rounds = Math.floor(failures / settings.urls.length);
     try {
       const timeoutMs = Math.min(patienceMs * (rounds + 1), ANSWER_MS);
-      return await offer.register((offered) => openAt(connection.url, timeoutMs, offered));
+      return await openAt(connection.url, timeoutMs);
     } catch (error) {
       if (isNameInUse(error)) {
         if (!isNameWarned) connection.logger.warn(`the worker waits until its name is free: ${error.message}`);
         isNameWarned = true;
+      } else if (isOlderNode(error)) {
+        warnsAt = Number.POSITIVE_INFINITY;
       } else if (isRefusedForGood(error)) {
         throw error;
       } else if (performance.now() > warnsAt) {
@@ -133,21 +148,23 @@ async function openChecked(): Promise<Api.Session> {
  *
  * The leader last heard of the worker up to a quarter of the grace before a node froze. The pause takes an eighth and
  * the timeout a quarter, which leaves more than a third to register elsewhere.
- *
- * Returns the session that replaces this one, if the cluster has been upgraded and now takes the worker's workflows.
  */
-async function keep(url: string, path: string, graceMs: number): Promise<Api.Session | undefined> {
+async function keep(url: string, path: string, graceMs: number): Promise<void> {
   const openedAt = performance.now();
-  let upgradesAt = openedAt + UPGRADE_CHECK_MS;
   for (let answeredAt = performance.now(); ; ) {
     await new Promise<void>((resolve) => {
       const timer = setTimeout(resolve, watch.hasNews ? 0 : Math.min(graceMs / 8, 1000));
       endPause = () => resolve(clearTimeout(timer));
     });
+    if (outdatedSession === shared.session) {
+      await connection.once(url, { method: "DELETE", path }, ANSWER_MS).catch(() => {});
+      incarnation = randomInt(1, 2 ** 48); // if the request has failed, the old one is still draining
+      return;
+    }
     // Behind a load balancer, heartbeats can reach the session although the worker's requests do not.
     if (unknownSession === shared.session) {
       routing.noteLeft(url, performance.now() - openedAt, true);
-      return undefined;
+      return;
     }
     try {
       const request = { method: "POST", path: `${path}/heartbeat`, body: watch.takeNews() };
@@ -158,14 +175,11 @@ async function keep(url: string, path: string, graceMs: number): Promise<Api.Ses
       if (answer.cancel.length > 0) tell({ kind: "cancel", attempts: answer.cancel });
       watch.noteAnswer(answer);
       if (answer.should_move && canMove) break;
-      if (!offer.isReduced || answeredAt < upgradesAt) continue;
-      upgradesAt = answeredAt + UPGRADE_CHECK_MS;
-      const upgraded = await offer.upgrade((offered) => openAt(url, patienceMs, offered));
-      if (upgraded) return upgraded;
     } catch (error) {
+      if (isOlderNode(error)) outdatedSession = shared.session;
       if (hasCode(error, "not_found")) {
         routing.noteLeft(url, performance.now() - openedAt, error.field === "session_id");
-        return undefined;
+        return;
       }
       const isNodeGone = canMove ? hasCode(error, "unavailable") : error instanceof NotReachedError;
       if (isNodeGone || performance.now() - answeredAt > graceMs) break;
@@ -173,22 +187,23 @@ async function keep(url: string, path: string, graceMs: number): Promise<Api.Ses
   }
   routing.noteLeft(url, performance.now() - openedAt, false);
   connection.leave(url);
-  return undefined;
 }
 
 async function keepRegistered(): Promise<void> {
-  let next: Api.Session | undefined;
   for (let number = 1; !watch.isEndingProcess; number++) {
-    const session = next ?? (await openChecked());
+    const session = await openChecked();
+    for (const text of number === 1 ? (session.warnings ?? []) : [])
+      connection.logger.warn(`the worker may not get the tasks that it is meant for: ${text}`);
     const { url } = connection;
     const path = `/sessions/${session.session_id}`;
     shared.session = number;
     tell({ kind: "opened", number, url, path, graceMs: session.grace_ms, kept: session.kept });
     watch.enter({ url, path });
-    next = await keep(url, path, session.grace_ms);
+    await keep(url, path, session.grace_ms);
     watch.enter(undefined);
     shared.session = 0;
     tell({ kind: "left" });
+    if (outdatedSession === number) await sleep(UPGRADE_CHECK_MS);
   }
 }
 

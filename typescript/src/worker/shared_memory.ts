@@ -7,8 +7,8 @@ export const RUNNING_MAX = 4096;
 /** The marks of held attempts. That of a running one is positive: its time to the run timeout at its start, in ms. */
 export const [WAITING, ENDED, NO_TIMEOUT] = [0, -1, 2 ** 31 - 1];
 
-const [SESSION, TURN, SEIZURES, HELD_COUNT, IS_HELD_CUT, CALL_PLACE, CALL_TYPE, TAKES_NEWS] = [0, 1, 2, 3, 4, 5, 6, 7];
-const [RESUMED, LEAVE, LOOKS, FIRST_MARK] = [8, 9, 10, 11];
+const [SESSION, TURN, SEIZURES, HELD_COUNT, IS_HELD_CUT, CALL_PLACE, CALL_TYPE] = [0, 1, 2, 3, 4, 5, 6];
+const [RESUMED, LEAVE, LOOKS, FIRST_MARK] = [7, 8, 9, 10];
 const [NOBODY, CERTAIN, PRESUMED] = [0, 1, 2];
 const [STAYING, LEAVING, LEFT] = [0, 1, 2];
 const [VERSION, LENGTH] = [0, 1];
@@ -110,15 +110,6 @@ export class Shared {
 
   set session(number: number) {
     Atomics.store(this.#numbers, SESSION, number);
-  }
-
-  /** Whether the last node that has answered a heartbeat knows of hung handlers and blocked workers. */
-  get nodeTakesNews(): boolean {
-    return Atomics.load(this.#numbers, TAKES_NEWS) === 1;
-  }
-
-  set nodeTakesNews(takesNews: boolean) {
-    Atomics.store(this.#numbers, TAKES_NEWS, Number(takesNews));
   }
 
   /** When the session thread sent its last request that the node has answered, by `clockNs`. */

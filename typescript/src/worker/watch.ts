@@ -20,6 +20,7 @@ import { ENDED, type Held, RUNNING_MAX, type Shared, WAITING } from "./shared_me
 import { reportOfStop } from "./stops.js";
 import { BLOCKED_MS, LOOK_MS, Watchdog } from "./watchdog.js";
 
+const NO_NEWS = '{"hung":[]}';
 const LOOKS_PER_JUDGEMENT = 5;
 const ANSWER_MS = 5000;
 const BATCH_MAX = 1000;
@@ -52,7 +53,6 @@ class Block {
   readonly taken = new Set<string>();
   /** The reports that the node has answered. */
   readonly sent = new Set<string>();
-  isRelieved = false;
   isLogged = false;
   /** Set once the code that blocks is known to be a hung handler's. */
   hung: { blocker: Blocker | undefined; subject: string } | undefined;
@@ -88,9 +88,7 @@ export class Watch {
   readonly #watchdog = new Watchdog();
   readonly #logsAfterMs = new Map<string | undefined, number>();
   #session: SessionPlace | undefined;
-  /** Whether this session takes `hung` and `is_blocked`. Undefined before its first heartbeat. */
-  #takesNews: boolean | undefined;
-  #sentNews = "{}";
+  #sentNews = NO_NEWS;
   #hasSentBlock = false;
   #lastBlock: Block | undefined;
   #isRelieving = false;
@@ -112,8 +110,7 @@ export class Watch {
   /** Call when a session has begun or ended. */
   enter(session: SessionPlace | undefined): void {
     this.#session = session;
-    this.#takesNews = undefined;
-    this.#sentNews = "{}";
+    this.#sentNews = NO_NEWS;
   }
 
   /** Whether the next heartbeat would differ from the last. */
@@ -130,13 +127,11 @@ export class Watch {
   }
 
   noteAnswer({ ended }: Api.SessionHeartbeatResult): void {
-    this.#takesNews = this.shared.nodeTakesNews = ended !== undefined;
     if (ended) this.#watchdog.noteEnded(ended);
     const block = this.#block;
     if (this.isEndingProcess) return;
     if (block?.hung && this.data.endsProcess) return void this.#endProcess(block);
-    // An older node fills the free slots again, so returning more than once would only pass tasks to and fro.
-    if (!block || this.#isRelieving || !(ended ? this.#hasSentBlock : !block.isRelieved)) return;
+    if (!block || this.#isRelieving || !this.#hasSentBlock) return;
     this.#isRelieving = true;
     this.#relieve(block)
       .catch(() => {}) // the next heartbeat tries again
@@ -169,8 +164,7 @@ export class Watch {
     return this.#lastBlock;
   }
 
-  #news(): { hung?: Api.HungHandler[]; is_blocked?: boolean } {
-    if (!this.#takesNews) return {};
+  #news(): { hung: Api.HungHandler[]; is_blocked?: boolean } {
     const block = this.#block;
     const { task_id, attempt, step } = block?.hung?.blocker ?? {};
     const { hung: listed, isBlocked } = this.health;
@@ -253,7 +247,6 @@ export class Watch {
     }
     const returns = Array.from(block.taken, (name) => reportOf(name, reportOfStop("taken")));
     await this.#report(block, [...this.shared.readEnds(), ...returns]);
-    block.isRelieved = true;
   }
 
   async #endProcess(block: Block): Promise<void> {
@@ -285,7 +278,7 @@ export class Watch {
       await this.#ask("POST", "/drain", {});
       await this.#report(block, reports);
       // The node then runs the blocker's retries alone, or each would end the same other tasks again.
-      const known = this.#takesNews && !blocker?.isPresumed ? blocker : undefined;
+      const known = blocker?.isPresumed ? undefined : blocker;
       await this.#ask("DELETE", "", undefined, { blocker: known?.task_id });
     };
     await Promise.race([unregister().catch(() => {}), sleep(ANSWER_MS)]);

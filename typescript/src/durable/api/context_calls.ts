@@ -3,14 +3,10 @@ import { checkMethods, EDITION, type OptionsAt, optionsOf, type Parameter, STRIC
 import { type Duration, requireUnit, type WithUnits } from "../../base/duration.js";
 import { ApprovalRejectedError, HiveError, invalid, SignalTimeoutError, TaskStoppedError } from "../../base/errors.js";
 import { Raw, stringify } from "../../base/json.js";
-import { consoleLogger } from "../../base/logger.js";
-import { fitToLevel } from "../../base/older_nodes.js";
 import * as options from "../../base/options.js";
-import { IGNORED_SOURCE } from "../../base/source_hashes.js";
 import { runSubmitHooks } from "../../base/submit_hooks.js";
 import type { Target } from "../../base/target.js";
 import { encode, encodeJson, JSON_TYPE, type Schema, type Stored } from "../../base/values.js";
-import { withoutSourceHashes } from "../../client/cache.js";
 import { fingerprintOf, MARKER_FINGERPRINT } from "../digests.js";
 import { type Activity, backdate, currentScope, type StepTry, unscoped } from "../drivers/places.js";
 import type { Replayer } from "../drivers/replayer.js";
@@ -30,7 +26,7 @@ import {
   type Thrown,
   throwFor,
 } from "../results/values.js";
-import { hasPersistentCalls, requireLevel, waitMs } from "../rules.js";
+import { hasPersistentCalls, waitMs } from "../rules.js";
 import {
   type ArrayCounts,
   type ChildArguments,
@@ -378,7 +374,6 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
   ): Promise<IncomingRequest<Value> | undefined>;
   request(name: string, { schema, timeout }: { schema?: Schema; timeout?: Duration } = {}): Promise<unknown> {
     const replayer = this.#replayer;
-    requireLevel(this.#source.policy, "ctx.request");
     const call = this.#waitForSignal(name, timeout);
     // A value that the schema rejects still needs the timeout.
     const closeTimeout = (request: unknown) => {
@@ -399,7 +394,6 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
    */
   publish(name: string, value: unknown): void {
     const { replayer, policy, stepTry } = this.#source;
-    requireLevel(policy, "ctx.publish");
     if (stepTry?.isRunning) {
       const message = `the step ${stepTry.name} calls ctx.publish, which a replay would skip`;
       throw new HiveError("failed_precondition", message, { nextStep: "publish its result after it, or use ctx.emit" });
@@ -429,7 +423,6 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
       const nextStep = `call it inside the function of ctx.step, or use ctx.publish; ${BIND_ADVICE}`;
       throw new HiveError("failed_precondition", "ctx.emit is called outside a step", { nextStep });
     }
-    requireLevel(this.#source.policy, "ctx.emit");
     stepTry.emit(value);
   }
 
@@ -657,12 +650,10 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
     const { link, seen, machine } = this.#replayer;
     const call = { ...child.call, is_persistent: child.call.is_detached ? undefined : hasPersistentCalls(link.policy) };
     if (task?.handler) link.noteChild?.(task);
-    const sent = call.plan && !link.policy.hasLevel ? { ...call, plan: this.#forOldNode(call.plan) } : call;
-    let body = snapshotOf({ call: sent }); // only arguments that can be stored have a fingerprint
+    let body = snapshotOf({ call }); // only arguments that can be stored have a fingerprint
     const fingerprint = link.policy.hasDigests ? fingerprintOf(args) : undefined;
     if (call.task && task?.app?.submitHooks.length && !machine.isRecorded({ kind: "call", name, fingerprint }))
       body = snapshotOf({ call: { ...call, task: runSubmitHooks(task.app, call.task, child.payload) } });
-    if (!link.policy.hasUndo) body = { call: fitToLevel(body.call, link.policy.hasLevel ? 21 : 20, consoleLogger) };
     const spec: CallSpec = { kind: "call", name, body, fingerprint, isDetached: call.is_detached, isQuiet: true };
     return Pending.of(this.#replayer, this.#replayer.call(spec), (entry) => {
       const result = outcome(entry);
@@ -677,15 +668,6 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
   #giveUp(entry: Entry, error: Error): never {
     if (this.#source.policy.predatesEdition) throw error;
     return throwFor(entry, error);
-  }
-
-  #forOldNode<Plan>(plan: Plan): Plan {
-    let hadHash = false;
-    const stripped = withoutSourceHashes(plan, () => {
-      hadHash = true;
-    });
-    if (hadHash) this.#replayer.link.warn(IGNORED_SOURCE);
-    return stripped;
   }
 
   #waitForSignal(name: string, timeout: Duration | undefined): Call {

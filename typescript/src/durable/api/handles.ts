@@ -66,7 +66,7 @@ export class Started<Value = unknown> {
       throw invalid("handle", `does not stand for a child, so it has no ${what}`);
     }
     const { replayer } = pending;
-    replayer.scopeForNew(what);
+    replayer.scopeFor(what);
     const name = cutName(`${child.key.name}.${suffix}`);
     const fingerprint = fingerprintOf(message);
     const call = replayer.call({ kind: "step", name, body: { send: message }, fingerprint, child, isQuiet: true });

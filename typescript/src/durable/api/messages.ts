@@ -12,7 +12,7 @@ import { checkName, cutName } from "../entries.js";
 import { Pending } from "../event_loop/pending.js";
 import type { Call, CallSpec, RecordBody } from "../machine/calls.js";
 import { stepOutcome } from "../results/values.js";
-import { hasPersistentCalls, requireUndoLevel, waitMs } from "../rules.js";
+import { hasPersistentCalls, waitMs } from "../rules.js";
 import { checkInput } from "./inputs.js";
 
 /** Where a message goes: a task's id or handle, or a keyed handle, which starts its run or entity if there is none. */
@@ -37,8 +37,7 @@ function receiverOf(target: MessageTarget): Omit<Delivery, "start"> & Pick<Keyed
 }
 
 function deliver(replayer: Replayer, verb: "send" | "ask", { target, name, value }: Message, times: Delivery): Call {
-  const { policy, assignment } = replayer.link;
-  requireUndoLevel(policy, `ctx.${verb}`);
+  const { assignment } = replayer.link;
   checkName(name);
   const receiver = receiverOf(target);
   const isToItself = receiver.task_id === assignment.task_id; // a rerun has another id, and a saved journal none

@@ -12,7 +12,7 @@ import { Pending } from "../event_loop/pending.js";
 import { RUN } from "../machine/calls.js";
 import { classesByName, type ErrorClass, typedOutcome } from "../results/typed_errors.js";
 import { stepOutcome } from "../results/values.js";
-import { keepsTrying, requireLevel, stepRetry } from "../rules.js";
+import { keepsTrying, stepRetry } from "../rules.js";
 import { shownArguments } from "./shown_arguments.js";
 
 /** The options of `ctx.step`. The retry options default to those of the task. */
@@ -72,9 +72,8 @@ export function prepareStep(replayer: Replayer, name: string, code: StepFunction
   encodeJson(own, "retry"); // throws here, and not when a try has failed
   const raises = listed === undefined ? undefined : classesByName(listed);
   const timeoutMs = milliseconds(timeout, "timeout") ?? 0;
-  if (raises?.size) requireLevel(link.policy, "the step option raises");
   const { run, fingerprint, kept } = withArguments(code, args);
-  const shown = link.policy.hasEdition2028 && link.policy.hasLevel23 ? () => shownArguments(inner, kept) : undefined;
+  const shown = link.policy.hasEdition2028 ? () => shownArguments(inner, kept) : undefined;
   return (): Promise<unknown> => {
     const { branches } = link.activity.scope;
     const isUndoable = branches.some(({ traits }) => traits.isUndoable);

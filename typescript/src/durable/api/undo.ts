@@ -12,7 +12,6 @@ import { checkName } from "../entries.js";
 import { Pending } from "../event_loop/pending.js";
 import { Branch, type Call, Group, reaches } from "../machine/calls.js";
 import { stepOutcome, withdrawal } from "../results/values.js";
-import { requireUndoLevel } from "../rules.js";
 import { shownArguments } from "./shown_arguments.js";
 import { type GivenStepOptions, prepareStep, type StepFunction } from "./step_calls.js";
 
@@ -88,7 +87,6 @@ export class Undos {
   enter(name: string, undo: StepFunction | UndoCalls, code: () => unknown, how: GivenStepOptions): Promise<unknown> {
     const { replayer } = this;
     const outer = replayer.scopeFor("ctx.undo");
-    requireUndoLevel(replayer.link.policy, "ctx.undo");
     checkName(name);
     if (typeof code !== "function") throw invalid("block", "must be a function", USAGE);
     const block = new Block(name, outer, undo, how.args);

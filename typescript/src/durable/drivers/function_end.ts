@@ -34,7 +34,7 @@ function resolveAdvice(machine: Machine | undefined): string {
 
 /** The last report of a function that has thrown `error`. Only one that has used its journal has a machine. */
 export function failureReport(link: Link, machine: Machine | undefined, error: unknown, failed: Failure): Body {
-  const signal = link.policy.hasLevel ? misfitSignal(error) : undefined;
+  const signal = misfitSignal(error);
   const note = signal && { rejected_signal: signal.toJSON() };
   if (parks(link, error)) {
     return { parked: { ...failed, message: failed.message + resolveAdvice(machine) }, journal: note };

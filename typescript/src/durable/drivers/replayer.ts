@@ -17,7 +17,6 @@ import { findingOf } from "../machine/policy.js";
 import { type Action, type End, type Exit, type Host, type Idle, Phase, type Send } from "../machine/protocol.js";
 import { SeenValues } from "../results/seen_values.js";
 import type { Thrown } from "../results/values.js";
-import { requireLevel } from "../rules.js";
 import { FunctionEnd } from "./function_end.js";
 import { promiseClock, type Scope, unscoped } from "./places.js";
 import { Restart } from "./restarts.js";
@@ -118,12 +117,6 @@ export class Replayer {
     return this.refuse(`the step ${scope.step.name} calls ${what}, but a step cannot use the journal${advice}`);
   }
 
-  /** Like {@link scopeFor}, but also throws if the nodes are too old for this call. */
-  scopeForNew(what: string): Scope {
-    requireLevel(this.link.policy, what);
-    return this.scopeFor(what);
-  }
-
   /** See {@link Host.doomed}. */
   doomed(): Call[] {
     return [...this.groups].flatMap((group) => group.doomed(this));
@@ -163,7 +156,7 @@ export class Replayer {
   }
 
   cancel(target: Wait | Branch): void {
-    const { shields } = this.scopeForNew("cancel()");
+    const { shields } = this.scopeFor("cancel()");
     this.races.noteAction();
     this.tell((machine) => machine.cancel(target, shields));
   }

@@ -17,7 +17,7 @@ function isThenable(value: unknown): boolean {
  */
 export function runShielded<Value>(replayer: Replayer, run: () => Value): Value {
   const { machine, functionEnd } = replayer;
-  const outer = replayer.scopeForNew("ctx.shield");
+  const outer = replayer.scopeFor("ctx.shield");
   const shield = new Scope(outer.activity, outer, { isShield: true });
   const rethrow = (error: unknown): never => {
     functionEnd.noteShieldError(error);

@@ -111,7 +111,7 @@ class Step implements StepTry {
     const { retry, isPersistent, keepsTrying } = this.body;
     const { policy } = this.steps.link;
     const goesOn = this.number >= (retry?.max_attempts ?? 0) && !isExpected && keepsTrying();
-    const has_timed_out = (hasTimedOut && policy.hasLevel23 && (policy.hasEdition2028 || goesOn)) || undefined;
+    const has_timed_out = (hasTimedOut && (policy.hasEdition2028 || goesOn)) || undefined;
     if (goesOn) return { retry: { ...retry, max_attempts: undefined }, is_persistent: true, has_timed_out };
     return { retry, is_persistent: isPersistent || undefined, has_timed_out };
   }
@@ -377,7 +377,7 @@ export class Steps {
     link.log(`a try of the step ${call.key} failed\n${details ?? ""}`);
     // An entity must tell a step's own refusal from used-up tries, also in a replay.
     const isChosen = !reason && !failure.is_retryable && (thrown instanceof TaskError || retryIf);
-    const mayBeMarked = isPersistent || (link.policy.hasEdition2028 && link.policy.hasUndo);
+    const mayBeMarked = isPersistent || link.policy.hasEdition2028;
     const mark = mayBeMarked && isChosen ? { is_final: true } : undefined;
     const fields = (raises && !reason && errorFields(thrown, raises, (message) => link.warn(message), mark)) || mark;
     const isExpected = Boolean(raises && !reason && isListed(thrown, raises));

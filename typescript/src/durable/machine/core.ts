@@ -562,7 +562,7 @@ export class Machine extends MachineState {
     this.#judgeBlocks();
     if (!this.#blocks.hasUnsent || this.ending || !this.policy.hasNode) return;
     if (this.changes.isInserted(this.progress.position + 1, false)) return;
-    for (const record of this.#blocks.takeRecords(this.policy.hasLevel23)) {
+    for (const record of this.#blocks.takeRecords()) {
       if (awaitsAnswers) this.records.send(record, undefined, true, { hasNote: false });
       else this.records.tell({ ...record, is_quiet: true });
     }
@@ -681,7 +681,7 @@ export class Machine extends MachineState {
   #suspensionAt({ wait, reply }: PausePoint): Suspension | undefined {
     const { policy, journal } = this;
     if (!reply) return this.work.isBusy ? undefined : Suspension.of(this.waits, journal, [wait], []);
-    const nodeIgnoresAnswered = policy.hasUndo && !policy.predatesEdition;
+    const nodeIgnoresAnswered = !policy.predatesEdition;
     if (!nodeIgnoresAnswered || !this.#isResumed || !this.records.hasOnlyAnswers) return undefined;
     const next = reply.names.map((name) => this.signals.next(name));
     return next.some((key) => journal.hasClosed(key)) ? undefined : new Suspension([...next, reply.request]);

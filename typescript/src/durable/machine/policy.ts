@@ -44,12 +44,6 @@ const PLAIN = {
   hasNode: true,
   /** Work really runs, but without a node, so a function that only waits stays in memory. */
   isLocal: false,
-  /** The node takes shields, withdrawals, sends and parking. */
-  hasLevel: true,
-  /** The node takes undos, and messages between runs. */
-  hasUndo: true,
-  /** The node takes the arguments of steps, persistent calls, and the mark of a try that has timed out. */
-  hasLevel23: true,
   /** A function that only waits may keep its slot for a moment. */
   lingers: true,
   /** An entity that is suspended between two messages stays in memory, and the next attempt continues it. */
@@ -94,16 +88,6 @@ const ROWS = {
   replay_always: { keepsEntities: false, lingers: false, replaysAlways: true },
   unguarded: { predatesEdition: true },
   old_journal: { hasDigests: false, keepsValues: false },
-  level_22: { hasLevel23: false },
-  level_21: { hasUndo: false },
-  old_node: {
-    hasLevel: false,
-    hasUndo: false,
-    keepsEntities: false,
-    keepsValues: false,
-    opensSteps: false,
-    parks: false,
-  },
   local: { hasNode: false, isLocal: true, keepsEntities: false, lingers: false },
   dry: { hasNode: false, keepsEntities: false, lingers: false, startsWork: false },
 } satisfies Record<string, Partial<Policy>>;

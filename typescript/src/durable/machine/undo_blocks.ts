@@ -103,8 +103,8 @@ export class UndoBlocks {
     return this.#unsent.size > 0;
   }
 
-  /** The memos that bring the journal up to date. `hasArguments`: the node takes that field. */
-  *takeRecords(hasArguments: boolean): Generator<Api.JournalRecord> {
+  /** The memos that bring the journal up to date. */
+  *takeRecords(): Generator<Api.JournalRecord> {
     for (const blocks of this.#unsent) {
       const { name, digest, open, recorded } = blocks;
       blocks.recorded = open;
@@ -113,7 +113,7 @@ export class UndoBlocks {
       const count = (this.#ordinals.get(name) ?? 0) + 1;
       this.#ordinals.set(name, count);
       const step = { outcome: "completed" as const, value: { open, gaps: this.#gaps || undefined } };
-      const shown = open > 0 && hasArguments ? blocks.arguments : undefined;
+      const shown = open > 0 ? blocks.arguments : undefined;
       yield { key: { kind: "step", name, count }, step, digest, is_marker: true, is_memo: true, arguments: shown };
     }
   }
