@@ -4,7 +4,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { newApp, sharedNode } from "./scene.js";
+import { collect, newApp, sharedNode } from "./scene.js";
 
 const { client, server } = await sharedNode();
 const WAITS = "the worker takes no tasks until all nodes run release 1.4.0 or later";
@@ -59,4 +59,11 @@ test.each(["is_guarded", "hung"])("a worker waits while a node does not know the
   cluster.isOld = false;
   await started;
   expect(await order.run()).toBe("paid");
+});
+
+test("a submit that a node does not understand names the upgrade, and creates no weaker task", async () => {
+  const cluster = await oldCluster("fallback_attempts");
+  const mail = newApp({ url: cluster.url, token: "" }).task("mail");
+  await expect(mail.submit()).rejects.toThrow("all nodes run release 1.4.0 or later");
+  expect(await collect(client.listTasks({ type: mail.type }))).toEqual([]);
 });

@@ -1,5 +1,4 @@
 import type * as Api from "../generated/api.js";
-import { FIELD_LEVELS } from "../generated/newer_fields.js";
 
 /** The API's error codes, and those of failed work. */
 export type ErrorCode =
@@ -265,34 +264,13 @@ export interface Refusal {
   next?: string;
 }
 
-/** The release that introduced a rules level. Each release has one. */
-export function releaseOfLevel(level: number): string {
-  return `1.${level - 19}.0`;
-}
-
-/** The rules level of the field that a refusal names; 0 unless it is a newer field. */
-function levelOfField(path: string): number {
-  const [name = "", holder = ""] = path.replace(/\[\d+\]/g, "[]").split(".").reverse();
-  const level = FIELD_LEVELS[holder]?.[name];
-  return typeof level === "number" ? level : 0; // the path may name a member of every object
-}
-
-/** Whether an older node has refused a field of a later release. Only its words tell that from an invalid value. */
-export function isNewerField({ field = "", message }: { field?: string; message: string }): boolean {
-  return message.includes("unknown field") && levelOfField(field) !== 0;
-}
-
-function neededRelease(field: string, message: string): string | undefined {
-  if (!isNewerField({ field, message })) return undefined;
-  const subject = field.endsWith("unique.is_type_checked") ? "in an app, a unique key without a prefix" : "this option";
-  return `${subject} needs release ${releaseOfLevel(levelOfField(field))} or later on all nodes`;
-}
-
 /** The node's text often has no subject, as in "must be an integer", or only the last part of the field. */
 function withField(message: string, field: string): string {
   const subject = [`${field}: `, `${field.split(".").pop()}: `].find((one) => message.startsWith(one)) ?? "";
   return `${field}: ${message.slice(subject.length)}`;
 }
+
+const UNKNOWN_FIELD_ADVICE = "check the name, and that all nodes run release 1.4.0 or later";
 
 /** The error that a refusal stands for. */
 export function errorOf(refusal: Refusal, status = 0, retryAfter = 0): HiveError {
@@ -306,7 +284,7 @@ export function errorOf(refusal: Refusal, status = 0, retryAfter = 0): HiveError
   const field = refusal.field?.replace(/^(\[0\]\.|spec\.)/, "");
   return new HiveError(code, field && code === "invalid_argument" ? withField(message, field) : message, {
     field,
-    nextStep: neededRelease(field ?? "", message) ?? refusal.next,
+    nextStep: refusal.next ?? (message === "unknown field" ? UNKNOWN_FIELD_ADVICE : undefined),
     retryAfter,
   });
 }

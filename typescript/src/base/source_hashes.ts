@@ -11,4 +11,3 @@ export const READ_INPUTS = "inputs";
 export const WITH_CLOSURE = "closure:";
 
 export const VERSION_ADVICE = "set cache.version, and change it with the handler";
-export const IGNORED_SOURCE = `the cache ignores edits to handlers until all nodes run release 1.2.0; ${VERSION_ADVICE}`;

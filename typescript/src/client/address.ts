@@ -1,5 +1,5 @@
 // Where requests and reads go: to one task, or to the tasks that hold a unique key.
-import { HiveError, hasCode } from "../base/errors.js";
+import type { HiveError } from "../base/errors.js";
 import type { AppRules } from "../base/target.js";
 import type { Schema } from "../base/values.js";
 import type * as Api from "../generated/api.js";
@@ -47,17 +47,6 @@ export function waitText(waitMs: number): string | undefined {
 /** The wait of the next poll before a deadline, by `performance.now()`. */
 export function pollMs(endsAt: number): number {
   return Math.ceil(Math.min(Math.max(endsAt - performance.now(), 0), LONG_POLL_MS));
-}
-
-/** Throws the error again. Only the words of a node of release 1.1.0 tell that it lacks a route or a field. */
-export function rethrowForOldNode(error: unknown, feature: string): never {
-  const lacksRoute = hasCode(error, "not_found") && error.message.startsWith("no such resource");
-  const lacksField =
-    hasCode(error, "invalid_argument") &&
-    ["is_request", "start", "wait"].includes(error.field) &&
-    error.message.includes("unknown field");
-  if (!lacksRoute && !lacksField) throw error;
-  throw new HiveError("failed_precondition", `${feature} needs release 1.2.0 or later on all nodes`, { cause: error });
 }
 
 /** Makes a read repeat itself for as long as the cluster is unavailable. It warns once. */

@@ -7,7 +7,6 @@ import { isRecord } from "../base/json.js";
 import { VERSION_ADVICE, WITH_CLOSURE } from "../base/source_hashes.js";
 import type { Target, TaskRef } from "../base/target.js";
 import type * as Api from "../generated/api.js";
-import { HOLDERS } from "../generated/newer_fields.js";
 import { consoleLogger } from "../http/settings.js";
 import { closureHashOf, UnhashableValue } from "./closure_hash.js";
 
@@ -115,13 +114,17 @@ export function mayReadInputs(target: Target<never, unknown>): boolean {
   return [...passed].some(([, name]) => name === context);
 }
 
-/** A copy of a request's body or a plan's document, also without the field `other`. Each hash calls `onRemoved`. */
-export function withoutSourceHashes<Value>(value: Value, onRemoved = () => {}, other?: string): Value {
-  if (Array.isArray(value)) return value.map((part) => withoutSourceHashes(part, onRemoved, other)) as Value;
+/** The fields that lead from a plan's document to those of its sub-plans, and to the cache policies of their steps. */
+const HOLDERS = ["steps", "sub_plans", "sub_plan", "document", "task", "cache"];
+
+/**
+ * What the digest of a child plan covers. It lacks the hashes of handlers, so that editing one does not change the
+ * caller. It lacks `has_guarded_inputs`, because stored journals have digests without that flag.
+ */
+export function planForDigest<Value>(value: Value): Value {
+  if (Array.isArray(value)) return value.map(planForDigest) as Value;
   if (!isRecord(value) || "toJSON" in value) return value;
-  const { source_hash, ...copy } = value as Record<string, unknown>;
-  if (source_hash) onRemoved();
-  if (other) delete copy[other];
-  for (const name of HOLDERS) if (name in copy) copy[name] = withoutSourceHashes(copy[name], onRemoved, other);
+  const { source_hash: _hash, has_guarded_inputs: _flag, ...copy } = value as Record<string, unknown>;
+  for (const name of HOLDERS) if (name in copy) copy[name] = planForDigest(copy[name]);
   return copy as Value;
 }

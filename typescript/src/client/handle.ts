@@ -56,12 +56,6 @@ export interface Question extends Api.JournalEntry {
   id: string;
 }
 
-function questionOf(entry: Api.JournalEntry): Question {
-  const { kind, name = "", count } = entry.key;
-  // Nodes before release 1.3.0 give no id.
-  return { ...entry, id: entry.id || (kind === "approval" ? `${name}#${count}` : name) };
-}
-
 /** What `move` changes. The rest stays. */
 export interface MoveOptions {
   /** The queue in which the task waits from then on. */
@@ -258,7 +252,7 @@ export class Handle<Result = unknown> extends Reader {
         throw new HiveError("failed_precondition", reason_text ? `${text}: ${reason_text}` : text);
       }
       const [entry] = answer.journal?.entries ?? [];
-      if (entry) return questionOf(entry);
+      if (entry) return entry as Question;
       if (performance.now() < endsAt) continue;
       const nextStep = "explain() says what it is doing";
       throw new HiveError("deadline_exceeded", `${this.id} has not asked for ${what} in ${timeoutMs} ms`, { nextStep });

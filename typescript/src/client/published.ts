@@ -4,7 +4,7 @@ import { milliseconds } from "../base/duration.js";
 import { HiveError, hasCode, invalid } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
 import { jsonOf, type Request } from "../http/connection.js";
-import { type Address, LONG_POLL_MS, nameOf, pollMs, readOf, rethrowForOldNode, untilRead } from "./address.js";
+import { type Address, LONG_POLL_MS, nameOf, pollMs, readOf, untilRead } from "./address.js";
 import { guarded } from "./wait_guard.js";
 import type { WaitOptions } from "./waiter.js";
 
@@ -38,7 +38,6 @@ async function read(address: Address, request: Request): Promise<PublishedState>
   const response = await address.connection
     .bytes(request)
     .then((bytes) => jsonOf<Partial<Api.GetPublishedResponse>>(bytes, address.connection.url))
-    .catch((error) => rethrowForOldNode(error, "published state"))
     .catch((error): Partial<Api.GetPublishedResponse> => {
       if (address.uniqueKey === undefined || !hasCode(error, "not_found")) throw error;
       return {};

@@ -14,7 +14,7 @@ import { newKey } from "../base/options.js";
 import { encodeJson, type Schema, validate } from "../base/values.js";
 import type * as Api from "../generated/api.js";
 import { inPath } from "../http/connection.js";
-import { type KeyedAddress, nameOf, pollMs, rethrowForOldNode, waitText } from "./address.js";
+import { type KeyedAddress, nameOf, pollMs, waitText } from "./address.js";
 import { guarded } from "./wait_guard.js";
 import type { WaitOptions } from "./waiter.js";
 
@@ -62,9 +62,7 @@ export async function post(
   const request = { body, query, isRepeatable: true, isPoll: true, waitMs, submitTimeoutMs, signal };
   const held = confirmAllHeldEnds(submitTimeoutMs ?? connection.settings.timeoutMs);
   if (held) await held;
-  const response = await connection
-    .json<Api.SignalTaskResponse>("POST", path, request)
-    .catch((error) => rethrowForOldNode(error, message.is_request ? "a request" : "a signal with a start"));
+  const response = await connection.json<Api.SignalTaskResponse>("POST", path, request);
   if (response.warning) connection.logger.warn(`${response.task_id}: ${response.warning}`);
   return response;
 }

@@ -3,7 +3,7 @@ import { checkArguments, checkMethods, optionsOf, STRICT, takes } from "../base/
 import { invalid } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
 import { jsonOf } from "../http/connection.js";
-import { type Address, LONG_POLL_MS, readOf, rethrowForOldNode, untilRead } from "./address.js";
+import { type Address, LONG_POLL_MS, readOf, untilRead } from "./address.js";
 import { guarded } from "./wait_guard.js";
 
 /** An emitted value, or a discard: the try has ended without a result, so its earlier values no longer count. */
@@ -74,7 +74,7 @@ export async function* followStream(address: Address, options: StreamOptions): A
   if (after !== 0 && typeof after !== "string") throw invalid("after", "must be the id of an item, or 0");
   for (let place = after || "0"; ; ) {
     const request = untilRead(address, readOf(address, "stream", { after: place }, LONG_POLL_MS), signal);
-    const poll = () => address.connection.bytes(request).catch((error) => rethrowForOldNode(error, "a stream"));
+    const poll = () => address.connection.bytes(request);
     const bytes = await guarded({ ...address, spec: undefined }, options, poll); // it awaits no later holder of a key
     const page = jsonOf<Api.GetStreamResponse>(bytes, address.connection.url);
     for (const item of page.items) {

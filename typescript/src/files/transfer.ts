@@ -12,8 +12,6 @@ import { rememberName } from "./names.js";
 import { isDue, noteRenewal, remember, type Upload } from "./renewal.js";
 
 const PIECE_BYTES = 4 << 20;
-/** A node of release 1.1.0 takes this many pieces in one announcement. */
-const OLDER_NODE_PIECES_MAX = 1000;
 const PARALLEL = 3;
 const RENEWAL_ROUNDS_MAX = 3;
 /** How often a client uploads a tree whose pieces expire meanwhile. A task goes on until it is stopped. */
@@ -219,11 +217,7 @@ export class Files {
   /** The entries of a tree, or the parts of a large folder. Each part is a tree with entries. */
   static async lookUp(files: Files, file: FileRef): Promise<{ entries: Api.TreeEntry[]; parts: Part[] }> {
     if (!isFileRef(file)) throw invalid("file", "must be a file reference: { $file, bytes }");
-    const path = `/files/${file.$file}`;
-    const body = await files.#read(path).catch((error) => {
-      if (!hasCode(error, "failed_precondition") || error.field !== "accepts_parts") throw error;
-      return files.#read(path, { accepts_parts: true }); // a node of release 1.1.0 refuses this field
-    });
+    const body = await files.#read(`/files/${file.$file}`, { accepts_parts: true });
     const { entries, parts = [] } = JSON.parse(body.toString()) as Api.GetTreeResponse;
     checkListing(entries);
     return { entries, parts: parts.map(partOf) };
@@ -297,15 +291,7 @@ export class Files {
   /** The hashes that the store lacks. All pieces go in one request, so a refused upload takes no space. */
   async #announce(pieces: Api.WantedPiece[]): Promise<string[]> {
     if (pieces.length === 0) return [];
-    try {
-      return (await this.#change<Api.WantPiecesResponse>("POST", "/pieces", { pieces })).missing;
-    } catch (error) {
-      if (pieces.length <= OLDER_NODE_PIECES_MAX || !hasCode(error, "invalid_argument")) throw error;
-    }
-    const missing = [];
-    for (let at = 0; at < pieces.length; at += OLDER_NODE_PIECES_MAX)
-      missing.push(...(await this.#announce(pieces.slice(at, at + OLDER_NODE_PIECES_MAX))));
-    return missing;
+    return (await this.#change<Api.WantPiecesResponse>("POST", "/pieces", { pieces })).missing;
   }
 
   async #change<Body>(method: string, path: string, body: unknown): Promise<Body> {
@@ -336,7 +322,7 @@ export class Files {
       task.signal().throwIfAborted();
       if (message === reason || performance.now() < reportsAt) return;
       reason = message;
-      task.report(`waiting for the file store: ${message}`); // 1.1.0 matches these words
+      task.report(`waiting for the file store: ${message}`);
     };
     try {
       return await this.#connection.bytes({ ...request, signal: heedsStopAtOnce ? task.signal() : undefined, onWait });

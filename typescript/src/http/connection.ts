@@ -8,7 +8,6 @@ import { isIdempotencyKey, isRejectFlag } from "../base/hazards.js";
 import { confirmHeldEnd } from "../base/held_end.js";
 import { isRecord, parse, stringify } from "../base/json.js";
 import { warnOnce } from "../base/logger.js";
-import { fitToLevel, levelOfOlderNode } from "../base/older_nodes.js";
 import { awaitsRegistration, awaitsRenewal } from "./rotation.js";
 import { hasProxy, type Incoming, type RequestSignal, type Send, sendWithFetch } from "./send.js";
 import { type Logger, type Settings, watchedFile } from "./settings.js";
@@ -262,17 +261,7 @@ export class Connection {
 
   /** Sends a request to any node, repeats it while that is safe, and parses the response. */
   async json<Body>(method: string, path: string, options: Partial<Request> = {}): Promise<Body> {
-    const request = { method, path, ...options };
-    for (let level = Number.POSITIVE_INFINITY; ; ) {
-      try {
-        return jsonOf(await this.bytes(request), this.url);
-      } catch (error) {
-        const older = levelOfOlderNode(error) ?? level;
-        if (older >= level) throw error;
-        level = older;
-        request.body = fitToLevel(request.body, level, this.logger);
-      }
-    }
+    return jsonOf(await this.bytes({ method, path, ...options }), this.url);
   }
 
   async bytes(asked: Request): Promise<Buffer> {

@@ -1,7 +1,6 @@
 // A relay's requests to the nodes, and what each answer means for a row.
-import { errorOf, HiveError, hasCode, isNewerField, type Refusal } from "../base/errors.js";
-import { isRecord, parse, Raw, stringify } from "../base/json.js";
-import { fitToLevel, levelOfOlderNode } from "../base/older_nodes.js";
+import { errorOf, HiveError, hasCode, isUnknownField, type Refusal } from "../base/errors.js";
+import { isRecord, Raw } from "../base/json.js";
 import type * as Api from "../generated/api.js";
 import { Connection, type Request } from "../http/connection.js";
 import type { Send } from "../http/send.js";
@@ -13,6 +12,9 @@ const TRY_MS = 10_000;
 /** Less than the idle timeout of the transaction that holds the rows. */
 const TRY_MS_MAX = 40_000;
 const CONFLICTS: readonly unknown[] = ["spec.idempotency_key", "spec.unique.key"];
+/** The fields of rows that a node before release 1.4.0 may not know. Such a row waits for the upgrade. */
+const NEWER_FIELD =
+  /\.(type_module|retention|context_labels|keeps_merged_key|fallback_attempts|is_type_checked|is_serial)$/;
 /** An escaped backslash, a surrogate pair, or else a single surrogate, which is captured. */
 const ESCAPES = /\\\\|\\ud[89ab]..\\ud[c-f]|(\\ud[89a-f])/gi;
 
@@ -23,8 +25,8 @@ class ListRefusal extends HiveError {
 
   constructor(error: HiveError, rawField = "") {
     super(error.code, error.message, { field: error.field });
-    const isNewer = isNewerField({ field: rawField, message: error.message });
-    this.blamesFirstRow = error.code === "invalid_argument" && rawField.startsWith("[0]") && !isNewer;
+    const awaitsUpgrade = isUnknownField(error) && NEWER_FIELD.test(rawField);
+    this.blamesFirstRow = error.code === "invalid_argument" && rawField.startsWith("[0]") && !awaitsUpgrade;
   }
 }
 
@@ -62,17 +64,6 @@ function defectOf({ key, request }: Row): string | undefined {
   if (!spec) return "the request is not a JSON object";
   if (hasUnpairedSurrogate(request)) return "the request has an unpaired surrogate, which UTF-8 cannot hold";
   return key && spec.idempotency_key === key ? undefined : "the request's idempotency_key differs from task_key";
-}
-
-/** A row that JavaScript cannot rewrite exactly, such as one with Python's `1.0`, stays as it is and is postponed. */
-function forOlderNode(row: Row, level: number, logger: Logger): Row {
-  try {
-    const spec = parse(row.request as string);
-    if (stringify(spec, "request") !== row.request) return row;
-    return { ...row, request: stringify(fitToLevel(spec, level, logger), "request") };
-  } catch {
-    return row;
-  }
 }
 
 function outcomeOf(row: Row, item: Api.TaskResultItem | undefined): Outcome {
@@ -120,13 +111,6 @@ export class Sender {
       yield rows.map((row, index) => outcomeOf(row, items[index]));
     } catch (error) {
       if (!(error instanceof ListRefusal)) throw error;
-      const level = levelOfOlderNode(error);
-      const fitted = level ? rows.map((row) => forOlderNode(row, level, this.#connection.logger)) : rows;
-      if (fitted.some(({ request }, index) => request !== rows[index]?.request)) {
-        yield [];
-        yield* this.#sendList(fitted, signal);
-        return;
-      }
       if (rows.length === 1) {
         const action = error.blamesFirstRow ? "set aside" : "postpone";
         yield [{ row: rows[0] as Row, action, message: error.message }];

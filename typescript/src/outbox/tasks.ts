@@ -5,7 +5,7 @@ import { changes, checkArguments, type OptionsAt, optionsOf, promises, STRICT } 
 import { checkCreate } from "../base/creates.js";
 import { confirmHeldEnd } from "../base/held_end.js";
 import { optionsFor } from "../base/edition.js";
-import { HiveError, hasCode, invalid, isNewerField } from "../base/errors.js";
+import { HiveError, invalid } from "../base/errors.js";
 import { stringify } from "../base/json.js";
 import { consoleLogger, warnOnce } from "../base/logger.js";
 import { TASK_OPTIONS, type TaskOptions, taskSpec } from "../base/options.js";
@@ -145,25 +145,10 @@ export async function submit<Input = unknown>(
   return key;
 }
 
-/** For nodes that are older than release 1.3.0. */
-async function taskIdByLabel(client: Client, key: string): Promise<string | undefined> {
-  for await (const found of client.listTasks({ label: `${KEY_LABEL}=${key}`, newest_first: true, limit: 1 })) {
-    // A rerun has the labels of its original, but not its idempotency key. An item has both from its array.
-    if (found.spec.idempotency_key === key) return found.array_task_id || found.id;
-  }
-  return undefined;
-}
-
 async function taskIdOf(client: Client, key: string): Promise<string | undefined> {
-  try {
-    const { tasks } = await client.request<Api.ListTasksResponse>("GET", "/tasks", { query: { idempotency_key: key } });
-    // A direct submit can use the same idempotency key. A task with another key is one that the row was merged into.
-    return tasks.find(({ spec }) => spec.labels?.[KEY_LABEL] || spec.idempotency_key !== key)?.id;
-  } catch (error) {
-    const isOlderNode = hasCode(error, "invalid_argument") && isNewerField(error);
-    if (isOlderNode || hasCode(error, "failed_precondition")) return taskIdByLabel(client, key);
-    throw error;
-  }
+  const { tasks } = await client.request<Api.ListTasksResponse>("GET", "/tasks", { query: { idempotency_key: key } });
+  // A direct submit can use the same idempotency key. A task with another key is one that the row was merged into.
+  return tasks.find(({ spec }) => spec.labels?.[KEY_LABEL] || spec.idempotency_key !== key)?.id;
 }
 
 const FIND_OPTIONS = optionsOf<OptionsAt<typeof find, 3>>()(["client"], STRICT);

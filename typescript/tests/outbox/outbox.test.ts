@@ -267,6 +267,7 @@ describe("a relay", () => {
     ["too few items", 200, { items: [] }, 0],
     ["an item without a task", 200, { items: [{}] }, 0],
     ["a proxy's size limit", 413, "too large", 1],
+    ["an older node", 400, { code: "invalid_argument", field: "[0].unique.is_serial", detail: "unknown field" }, 1],
   ])("keeps a row after %s", async (_, status, body, refusals) => {
     await commit(1);
     const [outcome] = await Promise.allSettled([

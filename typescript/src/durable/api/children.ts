@@ -15,7 +15,7 @@ import {
 } from "../../base/options.js";
 import { refOf, type Target, type TaskRef } from "../../base/target.js";
 import type { Schema } from "../../base/values.js";
-import { withoutSourceHashes } from "../../client/cache.js";
+import { planForDigest } from "../../client/cache.js";
 import { documentOf, PlanBuilder, type PlanLike, splitDefinition } from "../../client/plan.js";
 import type * as Api from "../../generated/api.js";
 import type { Entry } from "../entries.js";
@@ -109,9 +109,7 @@ function planChild(plan: ChildPlan, isFromApp: boolean, how: ChildOptions = {}):
     const document = documentOf(plan);
     if (!document.result && needsResult(how, isFromApp)) refusePlan();
     const call = { plan: document, is_detached: detach };
-    // Neither an edit to a step's handler nor a move to edition 2028 changes the caller.
-    const args = withoutSourceHashes(document, undefined, "has_guarded_inputs");
-    return { name: name ?? (document.name || "plan"), call, args, outcome: callOutcome };
+    return { name: name ?? (document.name || "plan"), call, args: planForDigest(document), outcome: callOutcome };
   }
   const { definition, params } = plan;
   const call = { definition, arguments: params, is_detached: detach };
