@@ -68,19 +68,14 @@ test("every public method, function and constructor checks its arguments before 
   expect([...calls.keys()]).toEqual(expect.arrayContaining(["PlanHandle.watch", "Context.step", "discard", "replay"]));
 
   // Only the check reads an argument after the last parameter. This one ends the call there.
-  const checked = new Error("checked");
-  const surplus = {
-    get option(): never {
-      throw checked;
-    },
-  };
+  const surplus = { surplus: true };
   const unchecked: string[] = [];
   for (const [name, run] of calls) {
     try {
       const result = await run([...Array(6), surplus]);
       await Object(result).next?.();
     } catch (error) {
-      if (error === checked) continue;
+      if ((error as hive.HiveError).field === "surplus") continue;
     }
     unchecked.push(name);
   }
@@ -165,7 +160,7 @@ test.each<[string, unknown[], string, object]>([
   await expect(call(target, method, ...args)).rejects.toMatchObject({ code: "invalid_argument", field });
 });
 
-test("a strict method refuses any unknown option in the way of its other errors", async () => {
+test("a method refuses any unknown option in the way of its other errors", async () => {
   const unknown = { colour: undefined };
   const message = "colour: is not an option here";
   expect(() => call(client, "keyed", idle, "key", 1, unknown)).toThrow(message);
@@ -183,6 +178,14 @@ test("a harmless stray is refused too, and the call has no effect", async () => 
   await expect(call(run, "cancel", { message: "mine", dryRun: false })).rejects.toMatchObject({ field: "dryRun" });
   expect((await run.get()).status.state).toBe("queued");
   expect(() => call(newPlan("plan"), "call", "idle", 1, { cache: { tll: "1h" } })).toThrow("cache.tll: is not");
+});
+
+test("a client and its handles refuse an unknown option too, but take milliseconds", async () => {
+  const run = await client.submit("nobody");
+  await expect(call(run, "cancel", { reason: "mine" })).rejects.toThrow("it takes { message, grace, now }");
+  await expect(call(client, "definePlan", newPlan("plan"), { title: "x" })).rejects.toMatchObject({ field: "title" });
+  expect(() => new hive.Client({ tls: { ca: "ca.pem" } as object })).toThrow("tls.ca: is not an option here");
+  await expect(run.result({ timeout: 1 })).rejects.toMatchObject({ code: "deadline_exceeded" });
 });
 
 test("methods serve as callbacks without a warning", async () => {

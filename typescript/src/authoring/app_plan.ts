@@ -1,4 +1,4 @@
-import { changes, checkMethods, EDITION } from "../base/arguments.js";
+import { promises, checkMethods, NEEDS_UNITS } from "../base/arguments.js";
 import type { DurationText } from "../base/duration.js";
 import { APP, type AppSender } from "../base/target.js";
 import type { Client, PlanOptions } from "../client/client.js";
@@ -22,7 +22,7 @@ export class AppPlan extends PlanBuilder<DurationText> {
   }
 
   /** @hidden */
-  get [EDITION](): boolean {
+  get [NEEDS_UNITS](): boolean {
     return true;
   }
 
@@ -32,4 +32,4 @@ export class AppPlan extends PlanBuilder<DurationText> {
   }
 }
 
-checkMethods("builder", AppPlan, { submit: changes("options") });
+checkMethods("builder", AppPlan, { submit: promises("options") });

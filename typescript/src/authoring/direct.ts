@@ -64,7 +64,7 @@ export const DIRECT_OPTIONS = optionsOf<DirectOptions>()(
     "signals", "requests", "approvals", "tasks", "attempt", "isLastAttempt", "inputs", "item", "itemIndex",
     "onProgress", "onReply", "onMessage", "onPublish", "onStream", "onLog",
   ],
-  { isStrict: true, hasOtherForms: true },
+  { hasOtherForms: true },
 );
 
 type DirectCaller = (task: TaskRef, input: unknown, options?: DirectOptions) => Promise<unknown>;

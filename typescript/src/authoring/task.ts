@@ -1,9 +1,8 @@
 // biome-ignore-all lint/complexity/noArguments: checkArguments also needs those that have no parameter
 import {
-  changes,
   checkArguments,
   checkMethods,
-  EDITION,
+  NEEDS_UNITS,
   optionsOf,
   promises,
   type Signature,
@@ -64,7 +63,7 @@ export class TaskFunction<Input, Result, Parsed = Input, Output = Result> implem
   }
 
   /** @internal */
-  get [EDITION](): boolean {
+  get [NEEDS_UNITS](): boolean {
     return this.app !== undefined;
   }
 
@@ -136,16 +135,15 @@ export class TaskFunction<Input, Result, Parsed = Input, Output = Result> implem
 
 checkMethods("task", TaskFunction, {
   implement: takes("handler"),
-  submit: changes("input", TASK_OPTIONS),
-  run: changes("input", TASK_OPTIONS),
+  submit: promises("input", TASK_OPTIONS),
+  run: promises("input", TASK_OPTIONS),
   invoke: promises("input", DIRECT_OPTIONS),
-  submitArray: changes(ITEMS, ARRAY_OPTIONS),
+  submitArray: promises(ITEMS, ARRAY_OPTIONS),
   keyed: takes("key", "input", TASK_OPTIONS),
   handle: takes("taskId"),
   find: promises("key"),
 });
 
-/** Not strict, because a worker never reads the options of a submit. An unknown one throws at the first submit. */
 const CONFIG = optionsOf<TaskConfig & ArrayOptions>()(
   [...ARRAY_OPTIONS.names, "input", "output", "retryIf", "onChange", "onBug", "structured", "keepLimits"],
   { maps: TASK_OPTIONS.maps },

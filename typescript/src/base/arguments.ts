@@ -1,21 +1,17 @@
 // The check of the arguments of every public method and function. JavaScript itself ignores any that nothing reads.
 import { invalid } from "./errors.js";
-import { type Hazard, isDryRun, type Stray } from "./hazards.js";
 import { isRecord } from "./json.js";
-import { consoleLogger, type Logger, warnOnce } from "./logger.js";
 import { checkOptionValues } from "./option_values.js";
 
-/** This property is true on an app, and on its functions, handles and contexts. It sets `hasEdition` for their methods. */
-export const EDITION = Symbol("hive.edition");
+/** This property is true on an object whose methods refuse a duration without a unit. Only a client takes numbers. */
+export const NEEDS_UNITS = Symbol("hive.needsUnits");
 
-/** What a parameter does with strays. By default, each gives one warning. */
+/** How a parameter is checked, beyond the names of its options. */
 export interface Policy {
-  /** Every unknown name throws. A parameter that a release did not check must not become strict. */
-  isStrict?: boolean;
-  /** The strays that throw, because ignoring them would reverse or widen the action. */
-  hazards?: readonly Hazard[];
-  /** What to write in place of a hazard. */
+  /** What to write instead. Every refusal ends with it. */
   advice?: string;
+  /** `false` usually comes from `isUrgent && options`, and means no options. Here it would be meant as an answer. */
+  refusesFalse?: boolean;
   /** The parameter can also be no object, or one with `toJSON`. Its method checks those. */
   hasOtherForms?: boolean;
   /** The options that can hold options of their own. */
@@ -35,10 +31,8 @@ export type Parameter = string | OptionSet;
 export interface Signature {
   /** A function chooses among overloads. */
   parameters: readonly Parameter[] | ((args: ArrayLike<unknown>) => readonly Parameter[]);
-  /** Whether the call changes stored data, so that a stray request for a dry run throws. */
-  isChange?: boolean;
-  /** Refuses what would otherwise give a warning, and checks the values of the options. */
-  hasEdition?: boolean;
+  /** Also checks the values of the options. */
+  needsUnits?: boolean;
   /** Reports a refusal as the method reports its other errors. Default: it is thrown. */
   fail?: (error: unknown) => unknown;
 }
@@ -63,8 +57,6 @@ export function joined(first: OptionSet, second: OptionSet): OptionSet {
   return { ...first, names: [...first.names, ...second.names], nested: { ...first.nested, ...second.nested } };
 }
 
-export const STRICT: Policy = { isStrict: true };
-
 /** The signature of a method that throws its errors at once. */
 export function takes(...parameters: Parameter[]): Signature {
   return { parameters };
@@ -73,11 +65,6 @@ export function takes(...parameters: Parameter[]): Signature {
 /** The signature of a method that reports its errors through a promise. */
 export function promises(...parameters: Parameter[]): Signature {
   return { parameters, fail: (error) => Promise.reject(error) };
-}
-
-/** The same for a method that changes stored data. */
-export function changes(...parameters: Parameter[]): Signature {
-  return { ...promises(...parameters), isChange: true };
 }
 
 /** The signature of a method that reports its errors when its result is iterated. */
@@ -106,16 +93,9 @@ const ADVICE = new Map([
 const ADVISED_NAMES_MAX = 10;
 const UNKNOWN = "is not an option here";
 
-interface Call {
-  name: string;
-  isChange?: boolean;
-  hasEdition?: boolean;
-  logger(): Logger;
-}
-
-function adviceFor({ name }: Stray, { names }: OptionSet): string | undefined {
-  if (names.length === 0) return "the call takes no options in this position";
-  return ADVICE.get(name) ?? (names.length > ADVISED_NAMES_MAX ? undefined : `it takes { ${names.join(", ")} }`);
+function adviceFor(name: string, { names, advice }: OptionSet): string | undefined {
+  const list = names.length > 0 && names.length <= ADVISED_NAMES_MAX && `it takes { ${names.join(", ")} }`;
+  return [ADVICE.get(name) ?? list, advice].filter(Boolean).join("; ") || undefined;
 }
 
 /** False for a Date, a URL or an AbortSignal, but true for an instance of the program's own class. */
@@ -124,44 +104,30 @@ function holdsOptions(value: unknown, { names, hasOtherForms }: OptionSet): valu
   return Object.prototype.toString.call(value) === "[object Object]" || names.some((name) => name in value);
 }
 
-function straysIn(value: unknown, set: OptionSet): Stray[] {
-  if (!holdsOptions(value, set)) return set.hasOtherForms ? [] : [{ name: "", value, others: {} }];
-  const unknown = Object.keys(value).filter((name) => !set.names.includes(name));
-  return unknown.map((name) => ({ name, value: value[name], others: value }));
+/** Throws for an unknown option. `path` is empty, or names the enclosing options and ends with a dot. */
+export function refuseUnknown(options: object, set: OptionSet, path = ""): void {
+  const name = Object.keys(options).find((one) => !set.names.includes(one));
+  if (name !== undefined) throw invalid(path + name, UNKNOWN, adviceFor(name, set));
 }
 
-/** Throws or warns. `path` is empty, or names the enclosing options and ends with a dot. */
-function report(call: Call, stray: Stray, set: OptionSet, path: string): void {
-  const { name, value } = stray;
-  const field = name ? path + name : path.slice(0, -1) || "options";
-  const problem = name ? UNKNOWN : "is not a plain object";
-  const advice = adviceFor(stray, set);
-  if (set.isStrict && (name || Object.keys(Object(value)).length > 0)) throw invalid(name || field, problem, advice);
-  if (set.hazards?.some((isHazard) => isHazard(stray))) throw invalid(field, problem, set.advice ?? advice);
-  if (call.isChange && isDryRun(stray)) throw invalid(field, problem, `${call.name}() has no dry run`);
-  // `isUrgent && options` gives false, and a method that serves as a listener gets values that are not meant for it.
-  if (name ? value === undefined : !value || set.names.length === 0) return;
-  if (call.hasEdition) throw invalid(field, problem, advice);
-  // Methods pass nested options on to each other, so a warning that named the method would appear once for each.
-  const subject = path ? field : `${call.name}(): ${field}`;
-  warnOnce(call.logger(), `${subject} ${problem}, and has no effect${advice ? `; ${advice}` : ""}`);
-}
-
-/** Returns the value without its strays, so that a method to which it is passed on does not warn again. */
-function checkOptions(call: Call, value: unknown, set: OptionSet, path = ""): unknown {
+/** Returns the value to use. */
+function checkOptions(value: unknown, set: OptionSet, needsUnits = false, path = ""): unknown {
   if (value === undefined || value === null) return value;
-  const strays = straysIn(value, set);
-  for (const stray of strays) report(call, stray, set, path);
-  if (call.hasEdition && holdsOptions(value, set)) checkOptionValues(value, path);
-  const given = Object(value);
+  if (!holdsOptions(value, set)) {
+    if (set.hasOtherForms) return value;
+    if (value === false && !set.refusesFalse) return {};
+    throw invalid(path.slice(0, -1) || "options", "is not a plain object", adviceFor("", set));
+  }
+  refuseUnknown(value, set, path);
+  if (needsUnits) checkOptionValues(value, path);
   for (const [name, inner] of Object.entries(set.nested ?? {})) {
-    checkOptions(call, given[name], inner, `${path}${name}.`);
+    checkOptions(value[name], inner, needsUnits, `${path}${name}.`);
   }
   for (const [name, inner] of Object.entries(set.maps ?? {})) {
-    for (const key in given[name]) checkOptions(call, given[name][key], inner, `${path}${name}.${key}.`);
+    const entries = Object.entries(value[name] ?? {});
+    for (const [key, one] of entries) checkOptions(one, inner, needsUnits, `${path}${name}.${key}.`);
   }
-  if (strays.length === 0) return value;
-  return Object.fromEntries(set.names.filter((name) => name in given).map((name) => [name, given[name]]));
+  return value;
 }
 
 /** Whether the arguments end with the item, index and list that `map` and `forEach` pass. */
@@ -171,35 +137,29 @@ function isListCallback(args: readonly unknown[]): boolean {
   return Array.isArray(list) && typeof index === "number" && index in list && Object.is(list[index], item);
 }
 
-/** Throws or warns about the arguments that the call would ignore, and returns the arguments to use. */
-export function checkArguments(
-  name: string,
-  given: ArrayLike<unknown>,
-  { parameters, isChange, hasEdition }: Signature,
-  logger = () => consoleLogger,
-): unknown[] {
+/** Throws for an argument that the call would ignore, and returns the arguments to use. */
+export function checkArguments(name: string, given: ArrayLike<unknown>, signature: Signature): unknown[] {
+  const { parameters, needsUnits } = signature;
   const args = Array.from(given);
   const list = typeof parameters === "function" ? parameters(args) : parameters;
   const meantCount = args.length - (isListCallback(args) ? 2 : 0);
-  const call = { name, isChange, hasEdition, logger };
   return args.map((value, place) => {
-    const set = list[place] ?? surplusOf(list);
+    const set = list[place] ?? surplusOf(name, list);
     if (typeof set === "string") return value;
-    const isChecked = place < meantCount || set.hasOtherForms || (set.isStrict && typeof value !== "number");
-    return isChecked ? checkOptions(call, value, set) : undefined;
+    const isMeant = place < meantCount || (place < list.length && set.hasOtherForms);
+    return isMeant ? checkOptions(value, set, needsUnits) : undefined;
   });
 }
 
-/** An argument after the last parameter has no options, but has the hazards of those that it may be meant for. */
-function surplusOf(parameters: readonly Parameter[]): OptionSet {
+/**
+ * An argument after the last parameter. It may be meant for the options before it, so it is refused. A method without
+ * options refuses only an object's fields, because as a listener it gets values that are not meant for it.
+ */
+function surplusOf(name: string, parameters: readonly Parameter[]): OptionSet {
   const last = parameters.at(-1);
-  return typeof last === "object" ? { names: [], hazards: last.hazards, advice: last.advice } : { names: [] };
-}
-
-/** The check of a strict set, for options that were stored earlier, such as the defaults of a task function. */
-export function refuseUnknown(options: object, set: OptionSet): void {
-  const [stray] = straysIn(options, set);
-  if (stray) throw invalid(stray.name, UNKNOWN, adviceFor(stray, set));
+  const advice = `${name}() takes no options in this position`;
+  if (typeof last !== "object") return { names: [], advice, hasOtherForms: true };
+  return { names: [], advice: last.advice ?? advice, refusesFalse: last.refusesFalse };
 }
 
 /** Makes the methods of a class check their arguments. tests/arguments.test.ts fails if a public one is left out. */
@@ -207,16 +167,15 @@ export function checkMethods<Instance extends object>(
   subject: string,
   { prototype }: { prototype: Instance },
   signatures: { [Name in keyof Instance]?: Signature },
-  loggerOf: (instance: Instance) => Logger = () => consoleLogger,
 ): void {
   for (const [name, signature] of Object.entries(signatures as Record<string, Signature>)) {
     const method = Reflect.get(prototype, name) as (...args: unknown[]) => unknown;
     const fullName = `${subject}.${name}`;
-    const inApp = { ...signature, hasEdition: true };
+    const withUnits = { ...signature, needsUnits: true };
     function checked(this: Instance, ...given: unknown[]): unknown {
       let args: unknown[];
       try {
-        args = checkArguments(fullName, given, Object(this)[EDITION] ? inApp : signature, () => loggerOf(this));
+        args = checkArguments(fullName, given, Object(this)[NEEDS_UNITS] ? withUnits : signature);
       } catch (error) {
         if (!signature.fail) throw error;
         return signature.fail(error);

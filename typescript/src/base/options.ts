@@ -148,7 +148,7 @@ export const TASK_OPTIONS = optionsOf<TaskOptions>()(
     "workerSelector", "prefer", "resources", "resourceVariants", "files", "outputs", "contentType", "traceParent",
     "retention",
   ],
-  { isStrict: true, maps: { outputs: OUTPUT_OPTIONS } },
+  { maps: { outputs: OUTPUT_OPTIONS } },
 );
 export const ARRAY_OPTIONS = optionsOf<ArrayOptions>()(
   [...TASK_OPTIONS.names, "maxParallel", "maxFailures", "nameBy"],
@@ -158,7 +158,6 @@ export const ARRAY_OPTIONS = optionsOf<ArrayOptions>()(
 export const ITEMS: OptionSet = {
   names: ["first", "last", "axes", "itemsOf"],
   hasOtherForms: true,
-  hazards: [({ name, value }) => name === "step" && (value ?? 1) !== 1],
   advice: "pass the items as an array",
 };
 

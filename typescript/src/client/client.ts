@@ -1,7 +1,6 @@
 // biome-ignore-all lint/complexity/noArguments: checkArguments also needs those that have no parameter
 import { readFile } from "node:fs/promises";
 import {
-  changes,
   checkArguments,
   checkMethods,
   type OptionsAt,
@@ -9,7 +8,6 @@ import {
   optionsOf,
   type Parameter,
   promises,
-  STRICT,
   takes,
   yields,
 } from "../base/arguments.js";
@@ -19,7 +17,6 @@ import { type Duration, milliseconds } from "../base/duration.js";
 import { checkUniqueKey, optionsFor, shortened } from "../base/edition.js";
 import { HiveError, hasCode, invalid } from "../base/errors.js";
 import { showsAdvice } from "../base/logger.js";
-import { isIdempotencyKey, isPart } from "../base/hazards.js";
 import { decodeText } from "../base/text.js";
 import { dueIn } from "../files/renewal.js";
 import { Files } from "../files/transfer.js";
@@ -168,7 +165,7 @@ export class Client {
    */
   constructor(options: ClientOptions = {}) {
     const logger = options.logger ?? consoleLogger;
-    checkArguments("new Client", arguments, takes(CLIENT_OPTIONS), () => logger);
+    checkArguments("new Client", arguments, takes(CLIENT_OPTIONS));
     const settings = (options as { [SETTINGS]?: Settings })[SETTINGS] ?? readSettings(options);
     const renewFiles = (body: string, connection: Connection) => {
       const due = dueIn(body, connection);
@@ -658,23 +655,14 @@ export class Client {
   }
 }
 
-const PLAN_OPTIONS = optionsOf<PlanOptions>()(
-  ["params", "targets", "noCache", "title", "unique", "idempotencyKey"],
-  STRICT,
-);
+const PLAN_OPTIONS = optionsOf<PlanOptions>()(["params", "targets", "noCache", "title", "unique", "idempotencyKey"]);
 const DEFINE_OPTIONS = optionsOf<OptionsAt<Client["definePlan"], 1>>()(["name"]);
-const STATS_OPTIONS = optionsOf<OptionsAt<Client["getTypeStats"], 0>>()(["period", "type"], STRICT);
-const DRAIN_OPTIONS = optionsOf<OptionsAt<Client["drainWorkerVersion"], 1>>()(
-  ["undrain"],
-  { isStrict: true, hazards: [({ value }) => typeof value === "boolean"] },
-);
-const MOVE_RUNS_OPTIONS = optionsOf<OptionsAt<Client["moveRuns"], 0>>()(["version", "toVersion", "type"], STRICT);
-const PERIOD = optionsOf<OptionsAt<Client["triggerSchedule"], 1>>()(
-  ["from", "to"],
-  { hazards: [isIdempotencyKey, ({ value, others }) => value instanceof Date && !others.from] },
-);
-const EVENT = optionsOf<OptionsAt<Client["publish"], 1>>()(["subject", "data"], { hazards: [isIdempotencyKey] });
-const WHOLE: OptionSet = { names: [], hazards: [isPart], advice: "the call deletes all that has this name" };
+const STATS_OPTIONS = optionsOf<OptionsAt<Client["getTypeStats"], 0>>()(["period", "type"]);
+const DRAIN_OPTIONS = optionsOf<OptionsAt<Client["drainWorkerVersion"], 1>>()(["undrain"], { refusesFalse: true });
+const MOVE_RUNS_OPTIONS = optionsOf<OptionsAt<Client["moveRuns"], 0>>()(["version", "toVersion", "type"]);
+const PERIOD = optionsOf<OptionsAt<Client["triggerSchedule"], 1>>()(["from", "to"]);
+const EVENT = optionsOf<OptionsAt<Client["publish"], 1>>()(["subject", "data"]);
+const WHOLE: OptionSet = { names: [], advice: "the call deletes all that has this name" };
 
 /** The node checks the fields of a plan's document. */
 function planParameter(plan: unknown): Parameter {
@@ -688,53 +676,53 @@ function actionParameter(action: unknown): Parameter {
 }
 
 checkMethods("client", Client, {
-  request: changes("method", "path", REQUEST_OPTIONS),
-  submit: changes("target", "input", TASK_OPTIONS),
-  submitArray: changes("target", ITEMS, ARRAY_OPTIONS),
+  request: promises("method", "path", REQUEST_OPTIONS),
+  submit: promises("target", "input", TASK_OPTIONS),
+  submitArray: promises("target", ITEMS, ARRAY_OPTIONS),
   handle: takes("taskId", "task"),
   keyed: takes("target", "key", "input", TASK_OPTIONS),
   getTask: promises("taskId"),
   findTask: promises("uniqueKey"),
-  createTaskToken: changes("taskId", TOKEN_OPTIONS),
+  createTaskToken: promises("taskId", TOKEN_OPTIONS),
   waitForTask: promises("taskId", WAIT_OPTIONS),
   listTasks: yields("filter"),
   listParked: yields("filter"),
   listFailureGroups: promises("filter"),
   getTypeStats: promises(STATS_OPTIONS),
   listWorkerVersions: promises(),
-  drainWorkerVersion: changes("version", DRAIN_OPTIONS),
-  moveRuns: changes(MOVE_RUNS_OPTIONS),
-  submitPlan: changes("plan", PLAN_OPTIONS),
-  submitPlanFile: changes("file", PLAN_OPTIONS),
+  drainWorkerVersion: promises("version", DRAIN_OPTIONS),
+  moveRuns: promises(MOVE_RUNS_OPTIONS),
+  submitPlan: promises("plan", PLAN_OPTIONS),
+  submitPlanFile: promises("file", PLAN_OPTIONS),
   forecastPlan: { ...promises(), parameters: (args) => [planParameter(args[0]), PLAN_OPTIONS] },
   plan: takes("planId"),
   listPlans: yields("filter"),
-  definePlan: { ...changes(), parameters: (args) => [planParameter(args[0]), DEFINE_OPTIONS] },
-  runDefinition: changes("definition", PLAN_OPTIONS),
+  definePlan: { ...promises(), parameters: (args) => [planParameter(args[0]), DEFINE_OPTIONS] },
+  runDefinition: promises("definition", PLAN_OPTIONS),
   getDefinition: promises("definition"),
   listDefinitions: yields(),
   listDefinitionRuns: yields("definition"),
-  deleteDefinition: changes("name", WHOLE),
-  setSchedule: { ...changes(), parameters: (args) => ["name", specs.SCHEDULE_OPTIONS, actionParameter(args[2])] },
+  deleteDefinition: promises("name", WHOLE),
+  setSchedule: { ...promises(), parameters: (args) => ["name", specs.SCHEDULE_OPTIONS, actionParameter(args[2])] },
   getSchedule: promises("name"),
   listSchedules: yields(),
-  pauseSchedule: changes("name", "message"),
-  resumeSchedule: changes("name"),
-  triggerSchedule: changes("name", PERIOD),
-  deleteSchedule: changes("name"),
-  setLimit: changes("name", specs.LIMIT_OPTIONS),
+  pauseSchedule: promises("name", "message"),
+  resumeSchedule: promises("name"),
+  triggerSchedule: promises("name", PERIOD),
+  deleteSchedule: promises("name"),
+  setLimit: promises("name", specs.LIMIT_OPTIONS),
   getLimit: promises("name"),
   listLimits: yields(),
-  holdLimit: changes("name", "duration", "key"),
-  deleteLimit: changes("name", WHOLE),
-  setQueue: changes("name", specs.QUEUE_OPTIONS),
+  holdLimit: promises("name", "duration", "key"),
+  deleteLimit: promises("name", WHOLE),
+  setQueue: promises("name", specs.QUEUE_OPTIONS),
   listQueues: yields(),
-  pauseQueue: changes("name", "message"),
-  resumeQueue: changes("name"),
+  pauseQueue: promises("name", "message"),
+  resumeQueue: promises("name"),
   events: yields(EVENT_OPTIONS),
   lastCursor: promises(),
-  publish: changes("name", EVENT),
-}, (client) => Client.connectionOf(client).logger);
+  publish: promises("name", EVENT),
+});
 
 let defaultClient: Client | undefined;
 

@@ -1,4 +1,4 @@
-import { optionsOf, STRICT } from "../base/arguments.js";
+import { optionsOf } from "../base/arguments.js";
 import { errorOf, HiveError, hasCode, type Refusal } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
 import { backoffMs, type Connection, pause } from "../http/connection.js";
@@ -40,7 +40,6 @@ export interface EventOptions {
 
 export const EVENT_OPTIONS = optionsOf<EventOptions>()(
   ["names", "taskIds", "planIds", "workerIds", "taskTypes", "subjects", "after", "signal"],
-  STRICT,
 );
 
 /** The fields of each server-sent event in a stream. */

@@ -1,17 +1,7 @@
-import {
-  changes,
-  checkMethods,
-  type OptionsAt,
-  type OptionSet,
-  optionsOf,
-  promises,
-  STRICT,
-  yields,
-} from "../base/arguments.js";
+import { checkMethods, type OptionsAt, type OptionSet, optionsOf, promises, yields } from "../base/arguments.js";
 import { checkCreate, checkSend } from "../base/creates.js";
 import { type Duration, milliseconds } from "../base/duration.js";
 import { HiveError, hasCode, invalid, TaskCanceledError, TaskFailedError } from "../base/errors.js";
-import { isBareSetting, isIdempotencyKey, isRefusal, isSelection } from "../base/hazards.js";
 import type * as Api from "../generated/api.js";
 import { type Connection, inPath, type RequestOptions } from "../http/connection.js";
 import { newKey } from "../base/options.js";
@@ -20,7 +10,7 @@ import { decode, encodeJson, type Schema, validate } from "../base/values.js";
 import type { Address } from "./address.js";
 import type { StepRef } from "./plan.js";
 import { FINAL_STATES } from "./published.js";
-import { ADDRESS, loggerOf, Reader } from "./reader.js";
+import { ADDRESS, Reader } from "./reader.js";
 import { ask, ASK_OPTIONS, type AskOptions } from "./requests.js";
 import { guarded, unguarded } from "./wait_guard.js";
 import { WAIT_OPTIONS, type WaitOptions } from "./waiter.js";
@@ -460,59 +450,46 @@ export class PlanHandle extends Handle {
 
 const ANSWER_OPTIONS = optionsOf<AnswerOptions>()(
   ["reject", "data", "message"],
-  { hazards: [isRefusal], advice: "to reject, write approve(name, { reject: true })" },
+  { refusesFalse: true, advice: "to reject, write approve(name, { reject: true })" },
 );
 const CANCEL_OPTIONS = optionsOf<OptionsAt<Handle["cancel"], 0>>()(["message", "grace", "now"]);
-const MOVE_OPTIONS = optionsOf<MoveOptions>()(["queue", "priority", "delay", "toVersion"], STRICT);
-const RESOLVE_OPTIONS = optionsOf<OptionsAt<Handle["resolve"], 1>>()(["result", "fail"], STRICT);
-const RERUN_OPTIONS = optionsOf<OptionsAt<Handle["rerun"], 0>>()(
-  ["from", "keepApprovals"],
-  { hazards: [isSelection, isIdempotencyKey] },
-);
-const PLAN_RERUN_OPTIONS = optionsOf<OptionsAt<PlanHandle["rerun"], 0>>()(
-  ["from", "params", "keepApprovals"],
-  RERUN_OPTIONS,
-);
+const MOVE_OPTIONS = optionsOf<MoveOptions>()(["queue", "priority", "delay", "toVersion"]);
+const RESOLVE_OPTIONS = optionsOf<OptionsAt<Handle["resolve"], 1>>()(["result", "fail"]);
+const RERUN_OPTIONS = optionsOf<OptionsAt<Handle["rerun"], 0>>()(["from", "keepApprovals"]);
+const PLAN_RERUN_OPTIONS = optionsOf<OptionsAt<PlanHandle["rerun"], 0>>()(["from", "params", "keepApprovals"]);
 const PLAN_RESULT_OPTIONS = optionsOf<OptionsAt<PlanHandle["result"], 0>>()([...WAIT_OPTIONS.names, "step"]);
-const ALL_STEPS: OptionSet = { names: [], hazards: [isSelection], advice: "retry() runs all that has failed" };
-const ALL_ITEMS: OptionSet = { ...ALL_STEPS, hazards: [(stray) => Array.isArray(stray.value) && isSelection(stray)] };
-export const SIGNAL_OPTIONS = optionsOf<OptionsAt<Handle["signal"], 2>>()(
-  ["idempotencyKey"],
-  { hazards: [isIdempotencyKey] },
-);
-export const TOKEN_OPTIONS = optionsOf<OptionsAt<Handle["createToken"], 0>>()(
-  ["lifetime"],
-  { isStrict: true, hazards: [isBareSetting] },
-);
+const ALL_FAILED: OptionSet = { names: [], advice: "retry() runs all that has failed" };
+export const SIGNAL_OPTIONS = optionsOf<OptionsAt<Handle["signal"], 2>>()(["idempotencyKey"]);
+export const TOKEN_OPTIONS = optionsOf<OptionsAt<Handle["createToken"], 0>>()(["lifetime"]);
 
 checkMethods("handle", Handle, {
   result: promises(WAIT_OPTIONS),
   ended: promises(WAIT_OPTIONS),
   get: promises(),
-  cancel: changes(CANCEL_OPTIONS),
-  retry: changes(ALL_ITEMS),
-  resolve: changes("step", RESOLVE_OPTIONS),
-  purge: changes(),
-  move: changes(MOVE_OPTIONS),
-  createToken: changes(TOKEN_OPTIONS),
+  cancel: promises(CANCEL_OPTIONS),
+  retry: promises(ALL_FAILED),
+  resolve: promises("step", RESOLVE_OPTIONS),
+  purge: promises(),
+  move: promises(MOVE_OPTIONS),
+  createToken: promises(TOKEN_OPTIONS),
   explain: promises(),
   logs: promises(),
-  waitUntilAsked: promises("name", { ...WAIT_OPTIONS, isStrict: true }),
-  signal: changes("name", "value", SIGNAL_OPTIONS),
-  request: changes("name", "value", ASK_OPTIONS),
-  approve: changes("name", ANSWER_OPTIONS),
+  waitUntilAsked: promises("name", WAIT_OPTIONS),
+  signal: promises("name", "value", SIGNAL_OPTIONS),
+  request: promises("name", "value", ASK_OPTIONS),
+  approve: promises("name", ANSWER_OPTIONS),
   journal: promises(),
-  rerun: changes(RERUN_OPTIONS),
-}, loggerOf);
+  rerun: promises(RERUN_OPTIONS),
+});
 
 checkMethods("plan", PlanHandle, {
   result: promises(PLAN_RESULT_OPTIONS),
   step: promises("name"),
   steps: yields(),
   status: promises(),
-  approve: changes("step", ANSWER_OPTIONS),
-  pause: changes(),
-  resume: changes(),
-  retry: changes(ALL_STEPS),
-  rerun: changes(PLAN_RERUN_OPTIONS),
-}, loggerOf);
+  approve: promises("step", ANSWER_OPTIONS),
+  pause: promises(),
+  resume: promises(),
+  retry: promises(ALL_FAILED),
+  rerun: promises(PLAN_RERUN_OPTIONS),
+});

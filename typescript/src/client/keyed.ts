@@ -1,4 +1,4 @@
-import { changes, checkMethods } from "../base/arguments.js";
+import { promises, checkMethods } from "../base/arguments.js";
 import { checkUniqueKey, optionsFor } from "../base/edition.js";
 import { invalid } from "../base/errors.js";
 import { type TaskOptions, taskSpec } from "../base/options.js";
@@ -7,7 +7,7 @@ import { hasEdition, type TaskRef } from "../base/target.js";
 import { roundTrip, validate } from "../base/values.js";
 import type { KeyedAddress } from "./address.js";
 import { CONNECTION, Handle, SIGNAL_OPTIONS, type TaskClient } from "./handle.js";
-import { ADDRESS, loggerOf, Reader } from "./reader.js";
+import { ADDRESS, Reader } from "./reader.js";
 import { ask, ASK_OPTIONS, type AskOptions, messageOf, post } from "./requests.js";
 
 /** The options of the task that a keyed handle starts. The handle's key takes the place of an idempotency key. */
@@ -83,6 +83,6 @@ export class KeyedHandle<Result = unknown> extends Reader {
 }
 
 checkMethods("keyed", KeyedHandle, {
-  signal: changes("name", "value", { ...SIGNAL_OPTIONS, isStrict: true }),
-  request: changes("name", "value", ASK_OPTIONS),
-}, loggerOf);
+  signal: promises("name", "value", SIGNAL_OPTIONS),
+  request: promises("name", "value", ASK_OPTIONS),
+});

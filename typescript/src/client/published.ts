@@ -1,5 +1,5 @@
 // Reads the state that a durable function has published.
-import { optionsOf, STRICT } from "../base/arguments.js";
+import { optionsOf } from "../base/arguments.js";
 import { milliseconds } from "../base/duration.js";
 import { HiveError, hasCode, invalid } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
@@ -32,7 +32,7 @@ export interface PublishedOptions extends WaitOptions {
   after?: string;
 }
 
-export const PUBLISHED_OPTIONS = optionsOf<PublishedOptions>()(["after", "timeout", "signal"], STRICT);
+export const PUBLISHED_OPTIONS = optionsOf<PublishedOptions>()(["after", "timeout", "signal"]);
 
 async function read(address: Address, request: Request): Promise<PublishedState> {
   const response = await address.connection

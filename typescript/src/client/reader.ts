@@ -1,5 +1,4 @@
-import { checkMethods, EDITION, optionsOf, promises, STRICT, yields } from "../base/arguments.js";
-import type { Logger } from "../base/logger.js";
+import { checkMethods, NEEDS_UNITS, optionsOf, promises, yields } from "../base/arguments.js";
 import type { Address, KeyedAddress } from "./address.js";
 import {
   PUBLISHED_OPTIONS,
@@ -19,7 +18,7 @@ export abstract class Reader {
   protected abstract get [ADDRESS](): Address;
 
   /** @internal */
-  get [EDITION](): boolean {
+  get [NEEDS_UNITS](): boolean {
     return this[ADDRESS].app !== undefined;
   }
 
@@ -52,16 +51,11 @@ export abstract class Reader {
   }
 }
 
-const WATCH_OPTIONS = optionsOf<{ signal?: AbortSignal }>()(["signal"], STRICT);
+const WATCH_OPTIONS = optionsOf<{ signal?: AbortSignal }>()(["signal"]);
 
 /** Where a handle's messages go. */
 export function addressOf(handle: Reader): KeyedAddress {
   return handle[ADDRESS];
-}
-
-/** The logger of a handle's client. */
-export function loggerOf(handle: Reader): Logger {
-  return handle[ADDRESS].connection.logger;
 }
 
 checkMethods("handle", Reader, {
@@ -69,4 +63,4 @@ checkMethods("handle", Reader, {
   publishedState: promises(PUBLISHED_OPTIONS),
   watch: yields(WATCH_OPTIONS),
   stream: yields(STREAM_OPTIONS),
-}, loggerOf);
+});

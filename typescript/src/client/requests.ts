@@ -1,5 +1,5 @@
 // Sends signals and requests, and waits for replies. An idempotency key makes every HTTP request safe to repeat.
-import { optionsOf, STRICT } from "../base/arguments.js";
+import { optionsOf } from "../base/arguments.js";
 import { checkSend } from "../base/creates.js";
 import { confirmAllHeldEnds } from "../base/held_end.js";
 import { milliseconds, startTimer } from "../base/duration.js";
@@ -31,7 +31,7 @@ export interface AskOptions<Reply = unknown> extends WaitOptions {
   schema?: Schema<unknown, Reply>;
 }
 
-export const ASK_OPTIONS = optionsOf<AskOptions<unknown>>()(["timeout", "signal", "idempotencyKey", "schema"], STRICT);
+export const ASK_OPTIONS = optionsOf<AskOptions<unknown>>()(["timeout", "signal", "idempotencyKey", "schema"]);
 
 interface Message {
   name: string;

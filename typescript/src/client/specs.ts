@@ -1,7 +1,6 @@
 // The options of schedules, limits and queues, and their form in the API.
-import { optionsOf, STRICT } from "../base/arguments.js";
+import { optionsOf } from "../base/arguments.js";
 import { type Duration, milliseconds } from "../base/duration.js";
-import { isBareSetting } from "../base/hazards.js";
 import type * as Api from "../generated/api.js";
 import {
   RETRY_OPTIONS,
@@ -47,7 +46,6 @@ export const SCHEDULE_OPTIONS = optionsOf<ScheduleOptions>()(
     "cron", "timeZone", "every", "offset", "jitter", "overlap", "catchUp", "catchUpWindow", "catchUpMax", "end",
     "maxFirings",
   ],
-  STRICT,
 );
 
 export function scheduleSpec(name: string, options: ScheduleOptions): Api.ScheduleSpec {
@@ -109,10 +107,7 @@ export interface QueueOptions extends Throttle, RetryOptions, TimeoutOptions {
 }
 
 const RATE_OPTIONS = optionsOf<NonNullable<Throttle["rate"]>>()(["count", "per", "burst"]);
-const THROTTLE_OPTIONS = optionsOf<Throttle>()(
-  ["maxRunning", "rate"],
-  { isStrict: true, hazards: [isBareSetting], nested: { rate: RATE_OPTIONS } },
-);
+const THROTTLE_OPTIONS = optionsOf<Throttle>()(["maxRunning", "rate"], { nested: { rate: RATE_OPTIONS } });
 export const LIMIT_OPTIONS = optionsOf<LimitOptions>()(
   [...THROTTLE_OPTIONS.names, "keys", "total", "reserveAfter"],
   { ...THROTTLE_OPTIONS, maps: { keys: THROTTLE_OPTIONS } },

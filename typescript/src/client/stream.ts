@@ -1,5 +1,5 @@
 // Reads the values that a durable function's steps have emitted.
-import { checkArguments, checkMethods, optionsOf, STRICT, takes } from "../base/arguments.js";
+import { checkArguments, checkMethods, optionsOf, takes } from "../base/arguments.js";
 import { invalid } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
 import { jsonOf } from "../http/connection.js";
@@ -37,7 +37,7 @@ export interface StreamOptions {
   signal?: AbortSignal;
 }
 
-export const STREAM_OPTIONS = optionsOf<StreamOptions>()(["after", "signal"], STRICT);
+export const STREAM_OPTIONS = optionsOf<StreamOptions>()(["after", "signal"]);
 
 /** The values of a stream that still count. */
 export class StreamView<Value = unknown> {

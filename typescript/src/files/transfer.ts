@@ -1,7 +1,7 @@
 import { createHash, randomUUID } from "node:crypto";
 import { lstat, mkdir, open, rename, rm, symlink } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
-import { changes, checkMethods, promises } from "../base/arguments.js";
+import { checkMethods, promises } from "../base/arguments.js";
 import { HiveError, hasCode, invalid } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
 import { type Connection, jsonOf, pause, type Query, type Request } from "../http/connection.js";
@@ -333,7 +333,7 @@ export class Files {
 }
 
 checkMethods("files", Files, {
-  put: changes("source"),
+  put: promises("source"),
   list: promises("file"),
   read: promises("file", "path"),
   get: promises("file", "destination"),

@@ -4,7 +4,6 @@ import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promi
 import { optionsOf } from "../base/arguments.js";
 import { startTimer } from "../base/duration.js";
 import { errorOf, HiveError, hasCode, invalid, ProxyError, type Refusal } from "../base/errors.js";
-import { isIdempotencyKey, isRejectFlag } from "../base/hazards.js";
 import { confirmHeldEnd } from "../base/held_end.js";
 import { isRecord, parse, stringify } from "../base/json.js";
 import { warnOnce } from "../base/logger.js";
@@ -61,7 +60,7 @@ export const REQUEST_OPTIONS = optionsOf<Request>()(
     "query", "body", "isRepeatable", "waitMs", "signal", "method", "path", "callId", "headers", "onWait",
     "allowsSlowLink", "submitTimeoutMs", "isPoll", "graceMs",
   ],
-  { hazards: [isRejectFlag, isIdempotencyKey], advice: "put the fields of the request into body" },
+  { advice: "put the fields of the request into body" },
 );
 
 /** The request has not left this process. */

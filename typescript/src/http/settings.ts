@@ -38,7 +38,7 @@ export interface ClientOptions {
 const TLS_OPTIONS = optionsOf<TlsOptions>()(["authority", "certificate", "key", "serverName"]);
 export const CLIENT_OPTIONS = optionsOf<ClientOptions>()(
   ["url", "token", "tokenFile", "tls", "timeout", "logger"],
-  { isStrict: true, nested: { tls: TLS_OPTIONS } },
+  { nested: { tls: TLS_OPTIONS } },
 );
 
 /** Checked options. They are plain data, so that another thread can have a copy. */

@@ -1,5 +1,5 @@
 // biome-ignore-all lint/complexity/noArguments: checkArguments also needs those that have no parameter
-import { changes, checkArguments, checkMethods, optionsOf, promises, STRICT, takes } from "../base/arguments.js";
+import { checkArguments, checkMethods, optionsOf, promises, takes } from "../base/arguments.js";
 import { HiveError, invalid } from "../base/errors.js";
 import { Client, getClient } from "../client/client.js";
 import { checkDatabase, loadDriver, type OutboxDatabase } from "./database.js";
@@ -16,7 +16,7 @@ export interface RelayOptions {
   submitterToken?: string;
 }
 
-const RELAY_OPTIONS = optionsOf<RelayOptions>()(["client", "submitterToken"], STRICT);
+const RELAY_OPTIONS = optionsOf<RelayOptions>()(["client", "submitterToken"]);
 
 /** Creates the tasks of an outbox's committed rows, and then deletes the rows. Any number can share a table. */
 export class Relay implements AsyncDisposable {
@@ -92,8 +92,8 @@ export class Relay implements AsyncDisposable {
 }
 
 checkMethods("relay", Relay, {
-  start: { ...takes(), isChange: true },
-  run: changes(),
-  drain: changes(),
+  start: takes(),
+  run: promises(),
+  drain: promises(),
   stop: promises(),
 });

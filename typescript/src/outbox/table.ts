@@ -1,9 +1,8 @@
 // The table that docs/internals/protocol-outbox.md specifies, and an operator's calls on it. Numbers are selected as
 // text, because an application can change how `pg` parses a bigint.
 // biome-ignore-all lint/complexity/noArguments: checkArguments also needs those that have no parameter
-import { changes, checkArguments, optionsOf, promises } from "../base/arguments.js";
+import { checkArguments, optionsOf, promises } from "../base/arguments.js";
 import { invalid } from "../base/errors.js";
-import { isFilter } from "../base/hazards.js";
 import { type Queryable, rowsOf } from "./database.js";
 
 export const REQUEST_BYTES_MAX = 16 << 20;
@@ -52,7 +51,7 @@ export type Rows = string | { all: true };
 
 const ROWS = optionsOf<Exclude<Rows, string>>()(
   ["all"],
-  { hasOtherForms: true, hazards: [isFilter], advice: "pass one key, or { all: true }" },
+  { hasOtherForms: true, advice: "pass one key, or { all: true }" },
 );
 
 /** Throws for a key that no row can have. */
@@ -65,7 +64,7 @@ export function checkKey(key: string, field: string): void {
 
 /** Creates the table unless the search path has one, and adds missing indexes. Processes can call this at once. */
 export async function createTable(connection: Queryable): Promise<void> {
-  checkArguments("outbox.createTable", arguments, changes("connection"));
+  checkArguments("outbox.createTable", arguments, promises("connection"));
   // IF NOT EXISTS is not enough. CREATE TABLE looks only in the first schema, and would hide a table in a later one.
   // CREATE INDEX would wait for all open submits, and block new ones.
   const unless = (exists: string, statement: string) =>
@@ -115,12 +114,12 @@ async function changeSetAside(connection: Queryable, change: string, rows: Rows)
 
 /** Gives set-aside rows back to the relays. Returns their number. */
 export async function retry(connection: Queryable, rows: Rows): Promise<number> {
-  checkArguments("outbox.retry", arguments, changes("connection", ROWS));
+  checkArguments("outbox.retry", arguments, promises("connection", ROWS));
   return changeSetAside(connection, "UPDATE hive_outbox SET due_ms = 0, refusals = 0, error = ''", rows);
 }
 
 /** Deletes set-aside rows. Returns their number. */
 export async function discard(connection: Queryable, rows: Rows): Promise<number> {
-  checkArguments("outbox.discard", arguments, changes("connection", ROWS));
+  checkArguments("outbox.discard", arguments, promises("connection", ROWS));
   return changeSetAside(connection, "DELETE FROM hive_outbox", rows);
 }

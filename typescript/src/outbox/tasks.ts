@@ -1,7 +1,7 @@
 // An application's side of the outbox: writing a task as a row, and finding that task later.
 // biome-ignore-all lint/complexity/noArguments: checkArguments also needs those that have no parameter
 import { randomBytes } from "node:crypto";
-import { changes, checkArguments, type OptionsAt, optionsOf, promises, STRICT } from "../base/arguments.js";
+import { checkArguments, type OptionsAt, optionsOf, promises } from "../base/arguments.js";
 import { checkCreate } from "../base/creates.js";
 import { confirmHeldEnd } from "../base/held_end.js";
 import { optionsFor } from "../base/edition.js";
@@ -116,7 +116,7 @@ export async function submit<Input = unknown>(
   input?: NoInfer<Input>,
   options?: TaskOptions,
 ): Promise<string> {
-  checkArguments("outbox.submit", arguments, changes("connection", "target", "input", TASK_OPTIONS));
+  checkArguments("outbox.submit", arguments, promises("connection", "target", "input", TASK_OPTIONS));
   if (isPool(connection)) {
     const nextStep = "pass the client from pool.connect() that has run BEGIN";
     throw invalid("connection", "is a pool, which would commit the row outside your transaction", nextStep);
@@ -151,7 +151,7 @@ async function taskIdOf(client: Client, key: string): Promise<string | undefined
   return tasks.find(({ spec }) => spec.labels?.[KEY_LABEL] || spec.idempotency_key !== key)?.id;
 }
 
-const FIND_OPTIONS = optionsOf<OptionsAt<typeof find, 3>>()(["client"], STRICT);
+const FIND_OPTIONS = optionsOf<OptionsAt<typeof find, 3>>()(["client"]);
 
 /**
  * Finds the task of a key, or returns `undefined` while its row waits for a relay. Throws {@link SetAsideError}, or

@@ -7,7 +7,7 @@ import { type Handler, TaskFunction, WORKFLOW_DEFAULTS } from "../authoring/task
 import {
   checkArguments,
   checkMethods,
-  EDITION,
+  NEEDS_UNITS,
   type OptionSet,
   optionsOf,
   type Signature,
@@ -92,7 +92,7 @@ export class Hive extends Worker {
    * @param name The prefix of the app's task types: 1 to 64 letters, digits, `-` or `_`.
    */
   constructor(name: string, options: HiveOptions) {
-    checkArguments("new Hive", arguments, { ...takes("name", HIVE_OPTIONS), hasEdition: true });
+    checkArguments("new Hive", arguments, { ...takes("name", HIVE_OPTIONS), needsUnits: true });
     checkIdentity(name, options?.edition);
     const { edition, workerName, submitTimeout, client, url, token, tokenFile, tls, logger, ...others } = options;
     const clientOptions = { url, token, tokenFile, tls, logger };
@@ -135,7 +135,7 @@ export class Hive extends Worker {
   }
 
   /** @hidden */
-  override get [EDITION](): boolean {
+  override get [NEEDS_UNITS](): boolean {
     return true;
   }
 
@@ -226,7 +226,7 @@ export class Hive extends Worker {
 const CONFIG = optionsOf<AppConfig>()([...TASK_OPTIONS.names, "input", "output", "retryIf", "prefix"], TASK_OPTIONS);
 const WORKFLOW_CONFIG = optionsOf<AppConfig & WorkflowOptions>()([...CONFIG.names, "onChange", "keepLimits"], CONFIG);
 
-const LATE_OPTIONS = { names: [], hazards: [() => true], advice: "put the options before the function" };
+const LATE_OPTIONS = { names: [], refusesFalse: true, advice: "put the options before the function" };
 const SHORT_FORM = ["name", "handler", LATE_OPTIONS];
 
 function defines(config: OptionSet): Signature {

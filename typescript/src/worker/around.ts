@@ -1,5 +1,5 @@
 import type { Context } from "../authoring/context.js";
-import { EDITION } from "../base/arguments.js";
+import { NEEDS_UNITS } from "../base/arguments.js";
 import type { Logger } from "../http/settings.js";
 import { failureOf } from "../reports/failures.js";
 import { describe } from "./failure_log.js";
@@ -24,7 +24,7 @@ export async function callWithin(around: Around, { context, logger, call, comple
     });
   });
   if (thrown && completesWith(value)) {
-    if (Reflect.get(context, EDITION)) throw thrown.error;
+    if (Reflect.get(context, NEEDS_UNITS)) throw thrown.error;
     const text = `the around hook swallowed an error, so the task completes ${describe(context)}`;
     logger.warn(`${text}: ${failureOf(thrown.error).message}; throw it again to fail the task`);
   }

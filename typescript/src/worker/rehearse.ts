@@ -1,5 +1,5 @@
 // Checks new code against the journals of a cluster's unfinished runs.
-import { optionsOf, STRICT } from "../base/arguments.js";
+import { optionsOf } from "../base/arguments.js";
 import { type Duration, milliseconds } from "../base/duration.js";
 import { hasCode } from "../base/errors.js";
 import type { TaskRef } from "../base/target.js";
@@ -32,7 +32,6 @@ export interface RehearseOptions {
 
 export const REHEARSE_OPTIONS = optionsOf<RehearseOptions>()(
   ["version", "timeout", "withHooks", "onProgress", "signal"],
-  STRICT,
 );
 
 /** A run that would warn or meet a bug, or that could not be replayed. */

@@ -4,16 +4,7 @@ import { randomBytes, randomInt } from "node:crypto";
 import { statSync } from "node:fs";
 import { hostname } from "node:os";
 import { isMainThread } from "node:worker_threads";
-import {
-  changes,
-  checkArguments,
-  checkMethods,
-  EDITION,
-  optionsOf,
-  promises,
-  STRICT,
-  takes,
-} from "../base/arguments.js";
+import { checkArguments, checkMethods, NEEDS_UNITS, optionsOf, promises, takes } from "../base/arguments.js";
 import { type Duration, milliseconds } from "../base/duration.js";
 import { HiveError, invalid } from "../base/errors.js";
 import { amountTexts } from "../base/options.js";
@@ -115,7 +106,6 @@ export const WORKER_OPTIONS = optionsOf<WorkerOptions>()(
     "idleExit", "lifetime", "grace", "prefetchMax", "journalCacheBytes", "around", "onFailure", "outbox",
     "submitterToken", "replayAlways",
   ],
-  STRICT,
 );
 
 let workerCount = 0;
@@ -216,7 +206,7 @@ export class Worker implements AsyncDisposable {
     const { around, onFailure, replayAlways, version } = options;
     const { outbox, submitterToken = process.env.HIVE_SUBMITTER_TOKEN } = options;
     if (onFailure && typeof onFailure !== "function") throw invalid("onFailure", "must be a function");
-    if (!this[EDITION] || tasks.length !== 0) byType(tasks); // an app gets its functions later
+    if (!this[NEEDS_UNITS] || tasks.length !== 0) byType(tasks); // an app gets its functions later
     this.#tasks = tasks.slice();
     this.#newRelay = (client) => (outbox === undefined ? undefined : new Relay(outbox, { client, submitterToken }));
     this.#newRelay(); // checks its options
@@ -248,7 +238,7 @@ export class Worker implements AsyncDisposable {
   }
 
   /** @internal */
-  get [EDITION](): boolean {
+  get [NEEDS_UNITS](): boolean {
     return false;
   }
 
@@ -348,7 +338,7 @@ export class Worker implements AsyncDisposable {
 
   #launch(ownsProcess: boolean): Engine {
     // An app is a module's constant, so each test must be able to start it again.
-    if (this.#engine && !this[EDITION]) throw new HiveError("failed_precondition", "a worker can be started only once");
+    if (this.#engine && !this[NEEDS_UNITS]) throw new HiveError("failed_precondition", "a worker can start only once");
     if (this.#isRunning) throw new HiveError("failed_precondition", "the app's worker is already running");
     const tasks = this.#functions();
     if (this.#tasks.some((task) => hasEdition(task) && isWorkflow(task))) wrapJoins();
@@ -377,8 +367,8 @@ export class Worker implements AsyncDisposable {
 }
 
 checkMethods("worker", Worker, {
-  run: changes(),
-  start: changes(),
+  run: promises(),
+  start: promises(),
   rehearse: promises(REHEARSE_OPTIONS),
   wait: promises(),
   drain: promises(),

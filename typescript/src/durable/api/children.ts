@@ -1,5 +1,5 @@
 // The children of a durable function, and their form in the journal.
-import { joined, optionsOf, type Parameter, STRICT } from "../../base/arguments.js";
+import { joined, optionsOf, type Parameter } from "../../base/arguments.js";
 import { optionsFor } from "../../base/edition.js";
 import { invalid } from "../../base/errors.js";
 import { isRecord } from "../../base/json.js";
@@ -128,11 +128,11 @@ function isArray(target: unknown): target is ChildArray<unknown> {
   return isRecord(target) && "items" in target;
 }
 
-const CHILD_OPTIONS = optionsOf<ChildOptions>()(["detach", "name", "result"], STRICT);
+const CHILD_OPTIONS = optionsOf<ChildOptions>()(["detach", "name", "result"]);
 const CHILD_TASK_OPTIONS = joined(TASK_OPTIONS, CHILD_OPTIONS);
 const CHILD_ARRAY_OPTIONS = joined(ARRAY_OPTIONS, CHILD_OPTIONS);
-const ARRAY = optionsOf<ChildArray<unknown>>()(["task", "items"], { isStrict: true, nested: { items: ITEMS } });
-const DEFINITION = optionsOf<Exclude<ChildPlan, PlanLike>>()(["definition", "params"], STRICT);
+const ARRAY = optionsOf<ChildArray<unknown>>()(["task", "items"], { nested: { items: ITEMS } });
+const DEFINITION = optionsOf<Exclude<ChildPlan, PlanLike>>()(["definition", "params"]);
 
 /** The parameters of `ctx.call` for this first argument. */
 export function childParameters(target: unknown): Parameter[] {

@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { checkMethods, EDITION, type OptionsAt, optionsOf, type Parameter, STRICT, takes } from "../../base/arguments.js";
+import { checkMethods, NEEDS_UNITS, type OptionsAt, optionsOf, type Parameter, takes } from "../../base/arguments.js";
 import { type Duration, requireUnit, type WithUnits } from "../../base/duration.js";
 import { ApprovalRejectedError, HiveError, invalid, SignalTimeoutError, TaskStoppedError } from "../../base/errors.js";
 import { Raw, stringify } from "../../base/json.js";
@@ -160,7 +160,7 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
   }
 
   /** @hidden */
-  get [EDITION](): boolean {
+  get [NEEDS_UNITS](): boolean {
     return this.#source.policy.hasEdition;
   }
 
@@ -709,14 +709,13 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
   }
 }
 
-const SIGNAL_OPTIONS = optionsOf<SignalOptions>()(["schema", "timeout", "default"], STRICT);
-const RECEIVE_OPTIONS = optionsOf<OptionsAt<ContextCalls["request"], 1>>()(["schema", "timeout"], STRICT);
-const SEND_OPTIONS = optionsOf<OptionsAt<ContextCalls["send"], 3>>()(["delay"], STRICT);
+const SIGNAL_OPTIONS = optionsOf<SignalOptions>()(["schema", "timeout", "default"]);
+const RECEIVE_OPTIONS = optionsOf<OptionsAt<ContextCalls["request"], 1>>()(["schema", "timeout"]);
+const SEND_OPTIONS = optionsOf<OptionsAt<ContextCalls["send"], 3>>()(["delay"]);
 const APPROVAL_OPTIONS = optionsOf<OptionsAt<ContextCalls["approval"], 1>>()(
   ["prompt", "by", "timeout", "allowRejection"],
-  STRICT,
 );
-const ALL_OPTIONS = optionsOf<OptionsAt<ContextCalls["all"], 1>>()(["returnExceptions"], STRICT);
+const ALL_OPTIONS = optionsOf<OptionsAt<ContextCalls["all"], 1>>()(["returnExceptions"]);
 
 function startParameters(first: unknown): Parameter[] {
   const isChild = !(typeof first === "function" || first instanceof Promise || first instanceof Pending);

@@ -1,5 +1,5 @@
 // Turns the arguments of `ctx.step` into a call, with the retry policy that applies to it.
-import { optionsOf, STRICT } from "../../base/arguments.js";
+import { optionsOf } from "../../base/arguments.js";
 import { type Duration, milliseconds } from "../../base/duration.js";
 import { invalid } from "../../base/errors.js";
 import { stringify } from "../../base/json.js";
@@ -42,10 +42,7 @@ export interface StepArguments<Args extends readonly unknown[] = readonly unknow
 export type StepFunction = (...args: never) => unknown;
 export type GivenStepOptions = DurableStepOptions & Partial<StepArguments>;
 
-export const STEP_OPTIONS = optionsOf<GivenStepOptions>()(
-  [...RETRY_OPTIONS.names, "timeout", "raises", "args"],
-  STRICT,
-);
+export const STEP_OPTIONS = optionsOf<GivenStepOptions>()([...RETRY_OPTIONS.names, "timeout", "raises", "args"]);
 
 /** Copies plain objects and arrays deeply. Instances of classes are shared, as a copy would lose private fields. */
 function copyPlain<Value>(value: Value): Value {

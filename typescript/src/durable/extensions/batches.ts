@@ -1,5 +1,5 @@
 // `ctx.batch`, which collects the signals of one name.
-import { optionsOf, STRICT } from "../../base/arguments.js";
+import { optionsOf } from "../../base/arguments.js";
 import type { Duration } from "../../base/duration.js";
 import { invalid } from "../../base/errors.js";
 import type { Schema } from "../../base/values.js";
@@ -34,10 +34,7 @@ export interface BatchOptions<Value = unknown> {
   schema?: Schema<unknown, Value>;
 }
 
-export const BATCH_OPTIONS = optionsOf<BatchOptions<unknown>>()(
-  ["maxWait", "quiet", "maxSize", "timeout", "schema"],
-  STRICT,
-);
+export const BATCH_OPTIONS = optionsOf<BatchOptions<unknown>>()(["maxWait", "quiet", "maxSize", "timeout", "schema"]);
 
 type Calls = ContextCalls & { log(text: string, stream: "stderr"): void };
 

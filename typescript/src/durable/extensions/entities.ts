@@ -1,5 +1,5 @@
 // Implements `ctx.serve`, the loop of an entity. It records only what the context's other calls record.
-import { optionsOf, STRICT } from "../../base/arguments.js";
+import { optionsOf } from "../../base/arguments.js";
 import { type Duration, milliseconds } from "../../base/duration.js";
 import { hasCode, invalid } from "../../base/errors.js";
 import { isPlain, isRecord, parse, Raw } from "../../base/json.js";
@@ -77,7 +77,7 @@ export interface ServeOptions {
   restartEvery?: number;
 }
 
-export const SERVE_OPTIONS = optionsOf<ServeOptions>()(["idle", "restartEvery"], STRICT);
+export const SERVE_OPTIONS = optionsOf<ServeOptions>()(["idle", "restartEvery"]);
 
 interface Route {
   schema?: Schema;
