@@ -4,10 +4,10 @@ import { optionsOf } from "../base/arguments.js";
 import { type Duration, milliseconds } from "../base/duration.js";
 import { invalid } from "../base/errors.js";
 import { isRecord } from "../base/json.js";
+import { consoleLogger, warnOnce } from "../base/logger.js";
 import { VERSION_ADVICE, WITH_CLOSURE } from "../base/source_hashes.js";
-import type { Target, TaskRef } from "../base/target.js";
+import { refOf, type Target, type TaskRef } from "../base/target.js";
 import type * as Api from "../generated/api.js";
-import { consoleLogger } from "../http/settings.js";
 import { closureHashOf, UnhashableValue } from "./closure_hash.js";
 
 /** What goes into a step's cache key, and how long its result is reused. `cache: true` takes the defaults. */
@@ -33,16 +33,6 @@ const VARIABLES = { itemIndex: "HIVE_ITEM_INDEX", itemCount: "HIVE_ITEM_COUNT", 
 /** Leaves room in the field for the hashes of the step's needs. */
 const CLOSURE_DIGITS = 40;
 
-const warned = new WeakMap<TaskRef, string[]>();
-
-/** A builder has no client, and so no logger of its own. */
-function warnOnce(task: TaskRef, text: string): void {
-  const earlier = warned.get(task) ?? [];
-  if (earlier.includes(text)) return;
-  warned.set(task, [...earlier, text]);
-  consoleLogger.warn(text);
-}
-
 /** Empty without a handler, and for a bound or native one. */
 function sourceOf({ handler }: TaskRef): string {
   const text = handler ? Function.prototype.toString.call(handler) : "";
@@ -55,36 +45,6 @@ export function sourceHashOf(task: TaskRef): string | undefined {
   return source ? createHash("sha256").update(source).digest("hex") : undefined;
 }
 
-/** Whether a handler passes both its input and its context, or its rest parameter, to another function. */
-function looksLikeWrapper(source: string): boolean {
-  const text = source.replace(/\s+/g, "");
-  const [head, list, rest] = /^[\w$]*\(([\w$]+,[\w$]+|\.\.\.([\w$]+))\)/.exec(text) ?? [];
-  const calls = head ? [`(${list})`, `(this,${list})`, `.apply(this,${rest})`] : [];
-  return [...calls, ".apply(this,arguments)"].some((call) => text.includes(call, head?.length));
-}
-
-/** Warns of what the key does not cover. */
-export function cachePolicy(target: Target<never, unknown>, cache: true | CacheOptions): Api.CachePolicy {
-  const { ttl, version, vary = [] } = cache === true ? {} : cache;
-  const policy = { ttl_ms: milliseconds(ttl, "cache.ttl"), version, vary: vary.length > 0 ? vary.slice() : undefined };
-  if (typeof target === "string") return policy;
-  const source = sourceOf(target);
-  for (const [name, variable] of Object.entries(VARIABLES)) {
-    if (!source.includes(name) || vary.includes(variable)) continue;
-    const advice = `if the result depends on ctx.${name}, add "${variable}" to cache.vary`;
-    warnOnce(target, `${target.type} reads ${name}, which is not in its cache key; ${advice}`);
-  }
-  if (version) return policy;
-  if (!source) {
-    const problem = `the source of ${target.type} cannot be read, so its cached results will be reused after it changes`;
-    warnOnce(target, `${problem}; ${VERSION_ADVICE}`);
-  } else if (looksLikeWrapper(source)) {
-    const problem = `${target.type} passes its arguments to another function, whose source is not in its cache key`;
-    warnOnce(target, `${problem}; ${VERSION_ADVICE}`);
-  }
-  return { ...policy, source_hash: sourceHashOf(target) };
-}
-
 /** Computed anew each time, because the values can change. */
 export function hashWithClosure({ type, handler, config }: TaskRef): string | undefined {
   try {
@@ -95,14 +55,20 @@ export function hashWithClosure({ type, handler, config }: TaskRef): string | un
   }
 }
 
-/** The policy under the edition: the handler's closure and the variables in its source count. */
-export function hermeticPolicy(target: Target<never, unknown>, cache: true | CacheOptions): Api.CachePolicy {
-  if (typeof target === "string" || !target.handler) return cachePolicy(target, cache);
-  const options = cache === true ? {} : cache;
-  const named = Object.entries(VARIABLES).filter(([name]) => sourceOf(target).includes(name));
-  const vary = [...new Set([...(options.vary ?? []), ...named.map(([, variable]) => variable)])];
-  const policy = cachePolicy(target.type, { ...options, vary });
-  return options.version ? policy : { ...policy, source_hash: hashWithClosure(target) };
+/** The key covers the handler's closure, and the variables that its source names. */
+export function cachePolicy(target: Target<never, unknown>, cache: true | CacheOptions): Api.CachePolicy {
+  const { ttl, version, vary: given = [] } = cache === true ? {} : cache;
+  const task = refOf(target);
+  const source = sourceOf(task);
+  const named = Object.entries(VARIABLES).flatMap(([name, variable]) => (source.includes(name) ? variable : []));
+  const vary = task.handler ? [...new Set([...given, ...named])] : given.slice();
+  const policy = { ttl_ms: milliseconds(ttl, "cache.ttl"), version, vary: vary.length > 0 ? vary : undefined };
+  if (version || typeof target === "string") return policy;
+  if (!task.handler) {
+    const problem = `the source of ${task.type} cannot be read, so its cached results will be reused after it changes`;
+    warnOnce(consoleLogger, `${problem}; ${VERSION_ADVICE}`); // a builder has no logger of its own
+  }
+  return { ...policy, source_hash: hashWithClosure(task) };
 }
 
 /** Whether a handler's source names `inputs`, or passes its context to a function. The worker notices other reads. */

@@ -1,29 +1,9 @@
-// biome-ignore-all lint/complexity/noArguments: checkArguments also needs those that have no parameter
-import { checkArguments, checkMethods, joined, optionsOf, takes } from "../base/arguments.js";
-import type { Duration, WithUnits } from "../base/duration.js";
-import { optionsFor } from "../base/edition.js";
+// What a client needs of plans: their documents, the references to their steps, and the names of definitions.
+import { checkMethods, takes } from "../base/arguments.js";
 import { invalid } from "../base/errors.js";
-import { isRecord, stringify } from "../base/json.js";
-import { ITEM_MARKER, RESULT_OF, VALUES_OF } from "../base/markers.js";
-import {
-  ARRAY_OPTIONS,
-  type ArrayOptions,
-  arraySpec,
-  ITEMS,
-  type Items,
-  limitUse,
-  TASK_OPTIONS,
-  type TaskOptions,
-  taskSpec,
-} from "../base/options.js";
-import { ITEM_ONLY, UNREAD_INPUTS, WHOLE_LIST } from "../base/source_hashes.js";
-import { runSubmitHooks } from "../base/submit_hooks.js";
-import { refOf, type Target } from "../base/target.js";
-import { roundTrip, type Schema } from "../base/values.js";
-import { withFileNames } from "../files/names.js";
+import { RESULT_OF, VALUES_OF } from "../base/markers.js";
+import type { Schema } from "../base/values.js";
 import type * as Api from "../generated/api.js";
-import { CACHE_OPTIONS, type CacheOptions, cachePolicy, hermeticPolicy, mayReadInputs, sourceHashOf } from "./cache.js";
-import { type StepSource, withNeedSources } from "./need_sources.js";
 
 declare const resultType: unique symbol;
 
@@ -80,216 +60,16 @@ export class StepRef<Result = unknown> {
   }
 }
 
-/** A value in which any part may be the result of an earlier step. */
-export type WithSteps<Value> =
-  Value | StepRef<Value> | (Value extends object ? { [Key in keyof Value]: WithSteps<Value[Key]> } : never);
-
-/** An array step whose items each return `Input`, or an object with an array step for each field of `Input`. */
-export type EarlierArrays<Input> = StepRef<readonly Input[]> | { [Key in keyof Input]: StepRef<readonly Input[Key][]> };
-
-/** The settings of a whole plan, such as `parameters` and `result`. All but `strict` have the HTTP API's names. */
-export interface PlanFields extends Omit<Api.PlanDocument, "name" | "steps"> {
-  /** Shell code stops at its first failure, values in it are literal, and warnings about wrong results are errors. */
-  strict?: boolean;
-}
-
-/** A step's place in a plan: what it waits for, and whether it runs. For `ctx.step`, see `DurableStepOptions`. */
-export interface StepOptions {
-  /** Identifies the step in its plan. Default: the task's type without an app's prefix, and a number if it repeats. */
-  name?: string;
-  /** More steps to wait for, besides those in the input. */
-  needs?: readonly (StepRef | string)[];
-  /** An expression. If it is false, the step is skipped. */
-  condition?: string;
-  /** How the needed steps must have ended. */
-  trigger?: Api.StepTrigger;
-  /** Later steps run even if this one fails. */
-  allowFailure?: boolean;
-  /** The step runs after all others, however they have ended. */
-  isFinally?: boolean;
-  /** The node evaluates `${{ ... }}` in the title, input and paths. Default: only if `files` or `outputs` has one. */
-  hasTemplates?: boolean;
-  /** Runs on the worker that ran this step, and so needs it. With `soft`, another will do if that one is busy. */
-  sameWorkerAs?: StepRef | string | {
-    /** The earlier step, or its name, whose worker to use. */
-    step: StepRef | string;
-    /** Lets another worker run the step if that one is busy. Default: false. */
-    soft?: boolean;
-  };
-  /** Reuses the result of an earlier step that did the same work. */
-  cache?: boolean | CacheOptions;
-}
-
-const STEP_OPTIONS = optionsOf<StepOptions>()(
-  ["name", "needs", "condition", "trigger", "allowFailure", "isFinally", "hasTemplates", "sameWorkerAs", "cache"],
-  { nested: { cache: CACHE_OPTIONS, sameWorkerAs: { names: ["step", "soft"], hasOtherForms: true } } },
-);
-const TASK_STEP_OPTIONS = joined(TASK_OPTIONS, STEP_OPTIONS);
-const ARRAY_STEP_OPTIONS = joined(ARRAY_OPTIONS, STEP_OPTIONS);
-
-/** Items whose strings the node leaves as they are. It would otherwise evaluate templates in them. */
-function asData(value: unknown): unknown {
-  if (typeof value === "string") return value.replaceAll("${{", () => "$${{");
-  if (Array.isArray(value)) return value.map(asData);
-  return isRecord(value) ? Object.fromEntries(Object.entries(value).map(([key, part]) => [key, asData(part)])) : value;
-}
-
-/** Builds a plan: a graph of steps that the node runs. Pass it to `client.submitPlan` or `ctx.call`. */
-export class PlanBuilder<Time extends Duration = Duration> {
-  readonly #head: Omit<Api.PlanDocument, "steps">;
-  readonly #steps = new Map<string, Api.PlanStepSpec>();
-  readonly #counts = new Map<string, number>();
-  readonly #sources = new Map<string, StepSource>();
-
-  /** `fields` are those of the API's plan document, such as `parameters`, `result` and `failure_policy`. */
-  constructor(name: string, fields: Omit<PlanFields, "limits"> & Pick<TaskOptions, "limits"> = {}) {
-    checkArguments("new PlanBuilder", arguments, takes("name", "fields"));
-    const { strict, ...others } = fields as PlanFields;
-    this.#head = { name, ...others, ...(strict && { is_strict: true }) };
-    if (Array.isArray(fields.limits)) this.#head.limits = fields.limits.map(limitUse);
-  }
-
-  /** Adds a step that runs a task. */
-  call<Input = unknown, Result = unknown>(
-    target: Target<Input, Result>,
-    input: NoInfer<WithSteps<Input>>,
-    options: StepOptions & WithUnits<TaskOptions, Time> = {},
-  ): StepRef<Result> {
-    const { type, config } = refOf(target);
-    const sent = this.#hasEdition(target) ? withFileNames(input) : input;
-    const name = this.#addTask(target, input, stepsIn(input), options, (all) => taskSpec(type, sent, all));
-    return new StepRef(name, config.output);
-  }
-
-  /** Adds a step that runs a task once for each item. The items can be the result of an earlier step. */
-  map<Input = unknown, Result = unknown>(
-    target: Target<Input, Result>,
-    items: NoInfer<Items<Input> | StepRef<readonly Input[]>>,
-    options: StepOptions & WithUnits<ArrayOptions, Time> = {},
-  ): StepRef<Result[]> {
-    const { type, config } = refOf(target);
-    const needs = stepsIn(items);
-    const isStep = items instanceof StepRef;
-    if (!isStep && needs.length > 0)
-      throw invalid("items", "cannot contain steps", "pass one step that returns the list");
-    const sent = this.#hasEdition(target) ? withFileNames(items) : items;
-    const list = isStep ? items.template : options.hasTemplates ? sent : asData(roundTrip(sent, "items"));
-    const name = this.#addTask(target, items, needs, options, (all) => arraySpec(type, ITEM_MARKER, list, all));
-    const policy = this.#steps.get(name)?.task?.cache;
-    const itemOnly = typeof options.cache === "object" ? options.cache.itemOnly : undefined;
-    const guess = mayReadInputs(target) ? "" : UNREAD_INPUTS;
-    const prefix = itemOnly === undefined ? guess : itemOnly ? ITEM_ONLY : WHOLE_LIST;
-    if (policy && prefix && typeof list === "string") policy.source_hash = prefix + (policy.source_hash ?? "");
-    if (itemOnly ?? (guess !== "" || type === "process"))
-      this.#sources.set(name, { ...this.#sources.get(name), lister: StepRef.wholeStepOf(items) });
-    return new StepRef(name, config.output, true);
-  }
-
-  /**
-   * Adds an array with the items and names of earlier arrays. Each item's input is the result of its earlier item, and
-   * `ctx.item` is still the original item. Templates reach the earlier item as `steps.NAME.item`.
-   */
-  mapItemsOf<Input = unknown, Result = unknown>(
-    target: Target<Input, Result>,
-    arrays: NoInfer<EarlierArrays<Input>>,
-    options: StepOptions & WithUnits<ArrayOptions, Time> = {},
-  ): StepRef<Result[]> {
-    const { type, config } = refOf(target);
-    const input =
-      arrays instanceof StepRef || !isRecord(arrays)
-        ? StepRef.earlierItemOf(arrays)
-        : Object.fromEntries(Object.entries(arrays).map(([key, array]) => [key, StepRef.earlierItemOf(array)]));
-    const itemsOf = [...new Set(stepsIn(input))];
-    const name = this.#addTask(target, arrays, [...itemsOf], options, (all) =>
-      arraySpec(type, input, { itemsOf }, all),
-    );
-    return new StepRef(name, config.output, true);
-  }
-
-  /** Adds any step in the API's form, such as a wait, an approval or a sub-plan. Steps in its payload are needed. */
-  add<Result = unknown>(step: Api.PlanStepSpec & {
-    /** Must be new in this plan, or the call throws `invalid_argument`. */
-    name: string;
-  }): StepRef<Result> {
-    if (this.#steps.has(step.name)) throw invalid("name", `the plan already has a step named ${step.name}`);
-    const used = stepsIn(step.task?.payload);
-    const needs = used.length > 0 ? { needs: [...new Set([...(step.needs ?? []), ...used])] } : {};
-    const cleanup = step.is_finally && this.#head.has_guarded_steps ? { fails_plan: step.fails_plan ?? true } : {};
-    this.#steps.set(step.name, { task: {}, ...step, ...needs, ...cleanup });
-    return new StepRef(step.name, undefined, step.task?.fan_out !== undefined);
-  }
-
-  /** The plan as the API takes it. */
-  document(): Api.PlanDocument {
-    const document = { ...this.#head, steps: withNeedSources(this.#steps, this.#sources) };
-    return this.#head.has_guarded_steps ? withFileNames(document) : document;
-  }
-
-  /** An app's function also has it in a plain builder, which may become a sub-plan of the app's plan. */
-  #hasEdition(target: Target<never, unknown>): boolean {
-    return Boolean(this.#head.has_hermetic_cache || refOf(target).app);
-  }
-
-  #addTask(
-    target: Target<never, unknown>,
-    payload: unknown,
-    used: string[],
-    options: StepOptions,
-    specOf: (all: TaskOptions) => Api.TaskSpec,
-  ): string {
-    const { name, needs = [], condition, trigger, allowFailure, isFinally, hasTemplates, ...more } = options;
-    const { cache, sameWorkerAs, ...rest } = more;
-    const placement = sameWorkerAs === undefined ? undefined : placementOf(sameWorkerAs);
-    if (placement) used.push(placement.same_worker_as);
-    const task = runSubmitHooks(refOf(target).app, specOf(optionsFor(refOf(target), rest)), payload);
-    // A step is purged with its plan. The node refuses a retention that is meant for this step alone.
-    if (!(rest as TaskOptions).retention) task.retention = undefined;
-    if (cache) task.cache = this.#hasEdition(target) ? hermeticPolicy(target, cache) : cachePolicy(target, cache);
-    const templated = hasTemplates === false ? [] : (task.outputs ?? []).filter(({ path }) => path?.includes("${{"));
-    for (const output of templated) Object.assign(output, { path: undefined, path_template: output.path });
-    const step = this.add({
-      name: name ?? this.#nextName(refOf(target).app?.name ?? refOf(target).type),
-      needs: [...new Set([...used, ...needs.map(nameOf)])],
-      task,
-      placement,
-      condition,
-      trigger,
-      allow_failure: allowFailure,
-      is_finally: isFinally,
-      has_templates: hasTemplates ?? (templated.length > 0 || task.input_files?.some((file) => file.source)),
-    });
-    if (!cache) this.#sources.set(step.name, { hash: sourceHashOf(refOf(target)) });
-    return step.name;
-  }
-
-  #nextName(type: string): string {
-    const count = (this.#counts.get(type) ?? 0) + 1;
-    this.#counts.set(type, count);
-    return count === 1 ? type : `${type}-${count}`;
-  }
-}
-
-function nameOf(step: StepRef | string): string {
-  return typeof step === "string" ? step : step.name;
-}
-
-function placementOf(given: NonNullable<StepOptions["sameWorkerAs"]>) {
-  const { step, soft } = typeof given === "object" && "step" in given ? given : { step: given, soft: undefined };
-  return { same_worker_as: nameOf(step), is_same_worker_soft: soft };
-}
-
-function stepsIn(value: unknown): string[] {
-  const names: string[] = [];
-  if (value instanceof Uint8Array) return names;
-  stringify(value, "payload", (part) => part instanceof StepRef && names.push(part.name));
-  return names;
+/** The base class of `PlanBuilder`, which belongs to a higher layer. */
+export abstract class PlanSource {
+  abstract document(): Api.PlanDocument;
 }
 
 /** A builder, or a document in the API's form. */
-export type PlanLike = PlanBuilder | Api.PlanDocument;
+export type PlanLike = PlanSource | Api.PlanDocument;
 
 export function documentOf(plan: PlanLike): Api.PlanDocument {
-  return plan instanceof PlanBuilder ? plan.document() : plan;
+  return plan instanceof PlanSource ? plan.document() : plan;
 }
 
 /** The parts of `NAME` or `NAME@VERSION`. */
@@ -303,12 +83,4 @@ checkMethods("step", StepRef, {
   get: takes("key"),
   partOf: takes("result"),
   toJSON: takes(),
-});
-
-checkMethods("builder", PlanBuilder, {
-  call: takes("target", "input", TASK_STEP_OPTIONS),
-  map: takes("target", ITEMS, ARRAY_STEP_OPTIONS),
-  mapItemsOf: takes("target", "arrays", ARRAY_STEP_OPTIONS),
-  add: takes("step"),
-  document: takes(),
 });

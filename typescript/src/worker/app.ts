@@ -1,8 +1,8 @@
 // biome-ignore-all lint/complexity/noArguments: checkArguments also needs those that have no parameter
 import { inspect } from "node:util";
-import { AppPlan, type AppPlanFields } from "../authoring/app_plan.js";
 import type { AppConfig, AppFunction, AppHandler, Sendable, WorkflowOptions } from "../authoring/app_types.js";
 import type { TaskContext, WorkflowContext } from "../authoring/context.js";
+import { PlanBuilder, type PlanFields } from "../authoring/plan_builder.js";
 import { type Handler, TaskFunction, WORKFLOW_DEFAULTS } from "../authoring/task.js";
 import {
   checkArguments,
@@ -19,7 +19,7 @@ import { invalid } from "../base/errors.js";
 import { alwaysShowAdvice } from "../base/logger.js";
 import { TASK_OPTIONS } from "../base/options.js";
 import { checkSubmitHook, type Submission, type SubmitHook } from "../base/submit_hooks.js";
-import type { AppSender, TaskConfig, TaskRef } from "../base/target.js";
+import { APP, type AppSender, type TaskConfig, type TaskRef } from "../base/target.js";
 import type { Stored } from "../base/values.js";
 import { Client, followingProxy, getClient } from "../client/client.js";
 import { CLIENT_OPTIONS, type ClientOptions } from "../http/settings.js";
@@ -197,9 +197,9 @@ export class Hive extends Worker {
     this.#submitHooks.push(hook);
   }
 
-  /** Begins a plan with the app's edition. Add steps with `call` and `map`, and start it with `submit`. */
-  plan(name: string, fields?: AppPlanFields): AppPlan {
-    return new AppPlan(this.#sender, name, fields);
+  /** Begins a plan that uses the app's client. Add steps with `call` and `map`, and start it with `submit`. */
+  plan(name: string, fields?: PlanFields): PlanBuilder {
+    return Object.assign(new PlanBuilder(name, fields), { [APP]: this.#sender });
   }
 
   #define(kind: "task" | "workflow", [name, second, third]: Definition): TaskRef {

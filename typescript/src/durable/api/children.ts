@@ -16,7 +16,7 @@ import {
 import { refOf, type Target, type TaskRef } from "../../base/target.js";
 import type { Schema } from "../../base/values.js";
 import { planForDigest } from "../../client/cache.js";
-import { documentOf, PlanBuilder, type PlanLike, splitDefinition } from "../../client/plan.js";
+import { documentOf, type PlanLike, PlanSource, splitDefinition } from "../../client/plan.js";
 import type * as Api from "../../generated/api.js";
 import type { Entry } from "../entries.js";
 import type { RecordBody } from "../machine/calls.js";
@@ -121,7 +121,7 @@ function planChild(plan: ChildPlan, isFromApp: boolean, how: ChildOptions = {}):
 }
 
 function isPlan(target: unknown): target is ChildPlan {
-  return target instanceof PlanBuilder || (isRecord(target) && ("steps" in target || "definition" in target));
+  return target instanceof PlanSource || (isRecord(target) && ("steps" in target || "definition" in target));
 }
 
 function isArray(target: unknown): target is ChildArray<unknown> {
