@@ -14,7 +14,7 @@ import { checkArguments, checkMethods, optionsOf, promises, takes } from "./base
 import { HiveError, invalid } from "./base/errors.js";
 import { parse } from "./base/json.js";
 import { type ReservedPort, reservePort } from "./base/ports.js";
-import type { TaskRef } from "./base/target.js";
+import { isWorkflow, type TaskRef } from "./base/target.js";
 import { encode } from "./base/values.js";
 import { Client } from "./client/client.js";
 import { pageOf, type SavedJournal } from "./durable/links/saved.js";
@@ -216,7 +216,7 @@ export async function replay<Input, Result>(
     // A list of entries does not say which release began it.
     const work = page.entries.filter(({ is_marker }) => !is_marker);
     const isOld = work.some(({ key, digest }) => (key.kind === "step" || key.kind === "call") && !digest);
-    Object.assign(page, isOld ? {} : { step_key_prefix: "replay/0", is_structured: task.config.structured });
+    Object.assign(page, isOld ? {} : { step_key_prefix: "replay/0", is_structured: isWorkflow(task) });
   }
   const { value, contentType } = encode(input, "input");
   const spec = { type: task.type, payload: value && parse(value.text), content_type: contentType };

@@ -3,7 +3,7 @@ import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { promisify } from "node:util";
-import { type Api, Client, type Handle, Hive, outbox } from "hive-orchestration";
+import { type Api, Client, type Handle, outbox } from "hive-orchestration";
 import { expect, expectTypeOf, test } from "vitest";
 import { z } from "zod";
 import { appNamed, newPlan, task } from "./declared.js";
@@ -160,19 +160,13 @@ test("a key that lasts while waiting is serial", async () => {
   expect([waiting, active].map(({ unique }) => unique?.is_serial ?? false)).toEqual([true, false]);
 });
 
-test("the compiler and the app refuse a wrong name, edition or option", () => {
+test("the compiler and the app refuse a wrong name or option", () => {
   const app = newApp();
   expect(() => appNamed("a.b")).toThrow("name: must be 1 to 64 letters");
-  // @ts-expect-error
-  expect(() => new Hive("shop")).toThrow("edition: must be 2027 or 2028, got undefined");
-  // @ts-expect-error
-  expect(() => new Hive("shop", { edition: 2030 })).toThrow("a later edition needs a newer package");
   expect(() => newApp({ client, url: server.url })).toThrow("url: cannot be combined with client");
   expect(() => app.task("")).toThrow("name: must be a string that names the task");
   // @ts-expect-error
   expect(() => app.task("a", { prefix: "old" })).toThrow("prefix: must be true or false");
-  // @ts-expect-error
-  expect(() => app.workflow("a", { structured: false })).toThrow("structured: is not an option here");
   // @ts-expect-error
   expect(() => app.workflow("a", () => {}, { delay: "1s" })).toThrow("put the options before the function");
   const { config } = app.workflow("a", { onChange: "fail", keepLimits: undefined });

@@ -65,6 +65,7 @@ test("every public method, function and constructor checks its arguments before 
   calls.set("new TaskError", (args) => Reflect.construct(hive.TaskError, args));
   for (const internal of ["new Server", "Client.connectionOf", "Handle.failureOf", "PlanHandle.failureOf"])
     calls.delete(internal);
+  for (const deleted of ["task", "workflow"]) calls.delete(deleted);
   expect([...calls.keys()]).toEqual(expect.arrayContaining(["PlanHandle.watch", "Context.step", "discard", "replay"]));
 
   // Only the check reads an argument after the last parameter. This one ends the call there.

@@ -1,5 +1,5 @@
 // What release 2.0 has deleted fails at its declaration, with its upgrade step.
-import { PlanBuilder } from "hive-orchestration";
+import { Hive, PlanBuilder, task, workflow } from "hive-orchestration";
 import { expect, test } from "vitest";
 import { appNamed } from "./declared.js";
 
@@ -10,6 +10,36 @@ function deleted(field: string, step: string) {
   const message = expect.stringMatching(/was deleted in release 2\.0; .*; see docs\/upgrade\/2\.0\.md$/);
   return expect.objectContaining({ code: "invalid_argument", field, message, nextStep: expect.stringContaining(step) });
 }
+
+test("a function outside an app is refused", () => {
+  // @ts-expect-error
+  expect(() => task("ship", () => {})).toThrow(deleted("task()", "app.task(name, { prefix: false }"));
+  // @ts-expect-error
+  expect(() => workflow("order", () => {})).toThrow(deleted("workflow()", "app.workflow(name, { prefix: false }"));
+});
+
+test("edition 2028 changes nothing, and any other is refused", () => {
+  const [named, plain] = [new Hive("shop", { edition: 2028 }), new Hive("shop")].map((one) => {
+    const plan = one.plan("day");
+    plan.call(one.task<number>("ship"), 1, { unique: { key: "7", lasting: "waiting" } });
+    return plan.document();
+  });
+  expect(named).toEqual(plain);
+  expect(plain?.steps?.[0]?.task).toMatchObject({ retry: { fallback_attempts: 10 }, unique: { is_serial: true } });
+  for (const edition of [2027, 2030, "2028", null] as const) {
+    // @ts-expect-error
+    expect(() => new Hive("shop", { edition })).toThrow(deleted("edition", "remove it"));
+  }
+});
+
+test("a workflow refuses the options that made it less safe", () => {
+  // @ts-expect-error
+  expect(() => app.workflow("a", { structured: false })).toThrow(deleted("structured", "ctx.undo"));
+  // @ts-expect-error
+  expect(() => app.workflow("a", { onBug: "fail" })).toThrow(deleted("onBug", "parks"));
+  // @ts-expect-error
+  expect(() => app.workflow("a", { onChange: "warn" })).toThrow(deleted('onChange: "warn"', "ctx.changed"));
+});
 
 test.each(["strict", "is_strict", "has_guarded_steps", "has_hermetic_cache", "has_guarded_inputs"])(
   "a plan refuses the flag %s",

@@ -8,7 +8,7 @@ import { type Api, type Handle, type Hive, TaskError, type WorkflowContext } fro
 import { expect, onTestFinished, vi } from "vitest";
 import { z } from "zod";
 import { usesPromiseHooks } from "../src/base/interpreter.js";
-import { Caller, followCallers, isInsideTask, shareCaller } from "../src/worker/executing.js";
+import { Caller, isInsideTask, shareCaller } from "../src/worker/executing.js";
 import { estimateBytes, KeptEntities } from "../src/worker/kept_entities.js";
 import { longTest, test } from "./run_length.js";
 import { bugOf, gate, launch, newApp, ownCluster, ownNode, pathOf, reaches, sharedNode } from "./scene.js";
@@ -401,7 +401,6 @@ function whileExecuting<Value>(execute: () => Promise<Value>): Promise<Value> {
 }
 
 test("kept code is inside a task only while an attempt continues it", async () => {
-  followCallers();
   const kept = await whileExecuting(async () => ({ adopt: shareCaller(), run: AsyncLocalStorage.snapshot() }));
   expect(kept.run(isInsideTask)).toBe(false);
   await whileExecuting(async () => {
@@ -412,7 +411,6 @@ test("kept code is inside a task only while an attempt continues it", async () =
 });
 
 test.runIf(usesPromiseHooks(new AsyncLocalStorage()))("kept code is inside its task after an idle time", async () => {
-  followCallers();
   const [message, getStore] = [gate(), vi.spyOn(AsyncLocalStorage.prototype, "getStore")];
   isInsideTask();
   const disable = vi.spyOn(getStore.mock.contexts[0] as AsyncLocalStorage<unknown>, "disable");

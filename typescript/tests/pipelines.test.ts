@@ -142,7 +142,8 @@ test("a cache outside a plan names the remedy", async () => {
 });
 
 test("editing a step's handler does not change the workflow that calls its plan", () => {
-  const [old, edited] = [double, triple].map((target) => fingerprintOf(childOf(planOf(target).document()).args));
+  const children = [double, triple].map((target) => childOf(planOf(target).document(), { result: false }));
+  const [old, edited] = children.map(({ args }) => fingerprintOf(args));
   expect(edited).toBe(old);
 });
 

@@ -1,13 +1,10 @@
 import { format } from "node:util";
 import { checkMethods, promises, takes } from "../base/arguments.js";
-import type { Duration, DurationText, WithUnits } from "../base/duration.js";
 import { invalid } from "../base/errors.js";
 import { READ_INPUTS, UNREAD_INPUTS } from "../base/source_hashes.js";
 import type { TaskRef } from "../base/target.js";
-import type { Stored } from "../base/values.js";
 import { beginRestart, type CallSource, ContextCalls } from "../durable/api/context_calls.js";
 import type { RunInput } from "../durable/api/inputs.js";
-import type { DurableStepOptions, StepArguments } from "../durable/api/step_calls.js";
 import { Runtime } from "../durable/extension.js";
 import { BATCH_OPTIONS, type BatchOptions, collectBatch } from "../durable/extensions/batches.js";
 import { type Handlers, SERVE_OPTIONS, serveEntity, type ServeOptions } from "../durable/extensions/entities.js";
@@ -44,18 +41,10 @@ export interface Share {
 }
 
 /**
- * Programs for release 1.1.0 may keep their own values on a context, under names that it has gained since. So newer
- * getters have setters, and `batch` and `serve` make their calls on a context of their own.
+ * What a handler knows about its task, and the calls that record steps in its journal. A task gets it as a
+ * {@link TaskContext}, and a workflow as a {@link WorkflowContext}.
  */
-function shadow(context: object, name: string, value: unknown): void {
-  Object.defineProperty(context, name, { value, writable: true, enumerable: true, configurable: true });
-}
-
-/**
- * What a handler knows about its task, and the calls that record steps in its journal. An app's functions get a
- * {@link TaskContext} or a {@link WorkflowContext}.
- */
-export class Context<Time extends Duration = Duration, TimedOut = undefined> extends ContextCalls<Time, TimedOut> {
+export class Context extends ContextCalls {
   readonly #firstAttempt: Attempt;
 
   constructor(attempt: Attempt) {
@@ -108,19 +97,9 @@ export class Context<Time extends Duration = Duration, TimedOut = undefined> ext
     return this.#attempt.isLast;
   }
 
-  /** @hidden */
-  set isLastAttempt(value: boolean) {
-    shadow(this, "isLastAttempt", value);
-  }
-
   /** True once the function has received 1,000 results or 8 MiB. It should then `restart`, to keep replays short. */
   get shouldRestart(): boolean {
     return this.#runtime.machine.shouldRestart();
-  }
-
-  /** @hidden */
-  set shouldRestart(value: boolean) {
-    shadow(this, "shouldRestart", value);
   }
 
   /** The labels that the task was submitted with, including those from `app.onSubmit` hooks. Empty without any. */
@@ -200,8 +179,8 @@ export class Context<Time extends Duration = Duration, TimedOut = undefined> ext
    * A batch goes on if it loses `Promise.race`, and the run is parked if it later misses those signals.
    * `Promise.all` can look like such a race, so use `ctx.all` for a batch.
    */
-  batch<Value = unknown>(name: string, options: WithUnits<BatchOptions<Value>, Time>): Promise<Value[]> {
-    return collectBatch(new Context(this.#attempt), this.#runtime, name, options);
+  batch<Value = unknown>(name: string, options: BatchOptions<Value>): Promise<Value[]> {
+    return collectBatch(this, this.#runtime, name, options);
   }
 
   /**
@@ -212,8 +191,8 @@ export class Context<Time extends Duration = Duration, TimedOut = undefined> ext
    * function is restarted with `{ ...input, state }`, so pass `{ ...initial, ...input.state }`. That object is kept
    * current, so it must not be shared with other runs.
    *
-   * In an app, the steps of a signal's handler keep trying in an outage, and only a TaskError drops the signal. A
-   * cancel takes effect between messages. A rejection does not take back the handler's steps and messages; `undo` does.
+   * The steps of a signal's handler keep trying in an outage, and only a TaskError drops the signal. A cancel takes
+   * effect between messages. A rejection does not take back the handler's steps and messages; `undo` does.
    *
    * The state goes through JSON after every message, so `undefined` properties disappear, and shared objects become
    * copies. A nested object from before this call is not updated, and a handler that reads a changed part of it
@@ -228,13 +207,13 @@ export class Context<Time extends Duration = Duration, TimedOut = undefined> ext
   serve<State extends object, Values>(
     state: State,
     handlers: Handlers<NoInfer<State>, Values, this>,
-    options: WithUnits<ServeOptions, Time> = {},
+    options: ServeOptions = {},
   ): Promise<State> {
     const { payload, context } = this.#attempt;
     const restart = (input: object) => beginRestart(this.#attempt, input, { isOfEntity: true });
     const attempt = { payload, context, restart, runtime: this.#runtime };
     this.#attempt.undos.checkServe();
-    return serveEntity(new Context(this.#attempt), attempt, state, handlers, options) as Promise<State>;
+    return serveEntity(this, attempt, state, handlers, options) as Promise<State>;
   }
 
   /** Reports progress, from 0 to 1. */
@@ -252,33 +231,10 @@ export class Context<Time extends Duration = Duration, TimedOut = undefined> ext
   }
 }
 
-/** The context of an app's workflow. Its durations need a unit, and `signal` throws at its timeout. */
-export interface WorkflowContext extends Context<DurationText, never> {
-  // Context itself has one signature, because released programs assign functions to its `step`.
+/** The context of a workflow. */
+export interface WorkflowContext extends Context {}
 
-  /**
-   * Calls `run` unless its result is recorded, and resolves to the result. An error is retried, by default for about 4
-   * minutes, and then this throws StepFailed. With `maxAttempts: 1`, `run` is never called twice.
-   *
-   * The result is durable before the next step or a client's change begins. Before edition 2028, or with
-   * `maxAttempts: 1`, it is durable when this resolves.
-   *
-   * A replay knows this step only by its name and count, so in a loop pass the item in `args`.
-   */
-  step<Value>(
-    name: string,
-    run: () => Value,
-    how?: WithUnits<DurableStepOptions> & { args?: undefined },
-  ): Promise<Stored<Awaited<Value>>>;
-  /** A step that a replay finds by its arguments, as in `ctx.step("pay", pay, { args: [person, cents] })`. */
-  step<Args extends unknown[], Value>(
-    name: string,
-    run: (...args: Args) => Value,
-    how: WithUnits<DurableStepOptions> & StepArguments<Args>,
-  ): Promise<Stored<Awaited<Value>>>;
-}
-
-/** The context of an app's task. Only a workflow can make journal calls, such as `step`. */
+/** The context of a task. Only a workflow can make journal calls, such as `step`. */
 export type TaskContext = Omit<
   Context,
   Exclude<keyof ContextCalls, "publish" | "stepKey"> | "batch" | "serve" | "shouldRestart"

@@ -2,7 +2,7 @@
 import { checkArguments, checkMethods, joined, NEEDS_UNITS, optionsOf, promises, takes } from "../base/arguments.js";
 import { refuseDeleted } from "../base/deleted.js";
 import type { WithUnits } from "../base/duration.js";
-import { optionsFor } from "../base/edition.js";
+import { optionsFor } from "../base/defaults.js";
 import { invalid } from "../base/errors.js";
 import { isRecord, stringify } from "../base/json.js";
 import { ITEM_MARKER } from "../base/markers.js";

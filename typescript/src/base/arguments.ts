@@ -1,4 +1,5 @@
 // The check of the arguments of every public method and function. JavaScript itself ignores any that nothing reads.
+import { refuseDeleted } from "./deleted.js";
 import { invalid } from "./errors.js";
 import { isRecord } from "./json.js";
 import { checkOptionValues } from "./option_values.js";
@@ -107,7 +108,9 @@ function holdsOptions(value: unknown, { names, hasOtherForms }: OptionSet): valu
 /** Throws for an unknown option. `path` is empty, or names the enclosing options and ends with a dot. */
 export function refuseUnknown(options: object, set: OptionSet, path = ""): void {
   const name = Object.keys(options).find((one) => !set.names.includes(one));
-  if (name !== undefined) throw invalid(path + name, UNKNOWN, adviceFor(name, set));
+  if (name === undefined) return;
+  refuseDeleted([name]);
+  throw invalid(path + name, UNKNOWN, adviceFor(name, set));
 }
 
 /** Returns the value to use. */

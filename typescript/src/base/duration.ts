@@ -6,7 +6,7 @@ type Part<Unit extends string> = "" | `${number}${Unit}`;
 /** Milliseconds, or a text as in plan files, such as `"30s"`, `"1.5h"` or `"1m30s"`. Larger units come first. */
 export type Duration = number | "0" | Exclude<`${Part<"d">}${Part<"h">}${Part<"m">}${Part<"s">}${Part<"ms">}`, "">;
 
-/** A duration in an app: a text with a unit, such as `"30s"` or `` `${days}d` ``, or 0. */
+/** A duration for an app and its functions: a text with a unit, such as `"30s"` or `` `${days}d` ``, or 0. */
 export type DurationText = Exclude<Duration, number> | 0;
 
 /** The same options, whose durations have the type `Time`. */

@@ -110,7 +110,7 @@ export class StepFailed extends HiveError {
   }
 }
 
-/** In an app, `ctx.signal` has reached its timeout. If uncaught, the run undoes its blocks and fails. */
+/** `ctx.signal` has reached its timeout. If uncaught, the run undoes its blocks and fails. */
 export class SignalTimeoutError extends HiveError {
   /** Always `"SignalTimeoutError"`. The name of the signal is in `signal`. */
   override name = "SignalTimeoutError";
@@ -126,7 +126,7 @@ export class SignalTimeoutError extends HiveError {
 
 /** The answer to `ctx.approval`. */
 export interface Approval {
-  /** False after a rejection or a timeout. In an app, `ctx.approval` returns those only with `allowRejection`. */
+  /** False after a rejection or a timeout. `ctx.approval` returns those only with `allowRejection`. */
   approved: boolean;
   /** True if nobody has answered within the `timeout`. Then `by` and `at` are empty. */
   timedOut: boolean;
@@ -140,7 +140,7 @@ export interface Approval {
   at: string;
 }
 
-/** In an app, an approval was rejected or has timed out. If uncaught, the run undoes its blocks and fails. */
+/** An approval was rejected or has timed out. If uncaught, the run undoes its blocks and fails. */
 export class ApprovalRejectedError extends HiveError {
   /** Always `"ApprovalRejectedError"`, also after a timeout. */
   override name = "ApprovalRejectedError";

@@ -81,7 +81,7 @@ function partsTaken(payload: unknown, step: string): unknown[] {
   return payload[kind] === step ? [path?.[0]] : [];
 }
 
-/** Yields a warning for each truncated stdout that is taken without a value that says so, and each omitted result. */
+/** Yields a message for each truncated stdout that is taken without a value that says so, and each omitted result. */
 export function* incompleteValues(
   payload: unknown,
   inputs: readonly Api.StepInput[],

@@ -10,7 +10,7 @@ import { encode, type FileRef } from "./values.js";
 
 /** How often a failed task or step is tried, and the exponential backoff between its attempts. */
 export interface RetryOptions {
-  /** Attempts in all. Default: that of the queue, or else 10 in an app and 3 elsewhere. */
+  /** Attempts in all. Default: that of the queue, or else 10, but 3 if a client submits a type's name. */
   maxAttempts?: number;
   /** The pause before the first retry. Default: 1 s. */
   backoff?: Duration;
@@ -161,7 +161,7 @@ export const ITEMS: OptionSet = {
   advice: "pass the items as an array",
 };
 
-/** The attempts of a task for which neither it nor its queue sets any. It is a symbol, as only the edition sets it. */
+/** The attempts of a task for which neither it nor its queue sets any. It is a symbol, as no program sets it. */
 export const FALLBACK_ATTEMPTS = Symbol("hive.fallbackAttempts");
 export type SentOptions = TaskOptions & { [FALLBACK_ATTEMPTS]?: number };
 

@@ -31,7 +31,7 @@ export interface FileRef {
   $file: string;
   /** The size of the file, or the total size of a folder's files. */
   bytes: number;
-  /** Its own name, if it comes from a plan that has an edition. */
+  /** Its own name, if it comes from a plan. */
   name?: string;
 }
 

@@ -14,7 +14,7 @@ import {
 import { checkCreate } from "../base/creates.js";
 import { confirmAllHeldEnds, confirmHeldEnd } from "../base/held_end.js";
 import { type Duration, milliseconds } from "../base/duration.js";
-import { checkUniqueKey, optionsFor, shortened } from "../base/edition.js";
+import { checkUniqueKey, optionsFor, shortened } from "../base/defaults.js";
 import { HiveError, hasCode, invalid } from "../base/errors.js";
 import { showsAdvice } from "../base/logger.js";
 import { decodeText } from "../base/text.js";
@@ -201,9 +201,9 @@ export class Client {
     return transport === this.#usual ? this.waitForTask(taskId, options) : endedTask(transport, taskId, options);
   }
 
-  /** Apps of several editions and plain code may share a client. */
+  /** Apps and plain code may share a client. */
   #transportOf(app: AppSender | undefined): Transport {
-    if (!usesLeanClient(app?.edition)) return this.#usual;
+    if (!app || !usesLeanClient()) return this.#usual;
     if (!this.#lean) {
       const { settings, logger, prepare } = this.#connection;
       const direct = new Connection(settings, logger, senderFor({ ...settings, isLean: true }), prepare);

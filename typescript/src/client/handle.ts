@@ -1,6 +1,6 @@
 import { checkMethods, type OptionsAt, type OptionSet, optionsOf, promises, yields } from "../base/arguments.js";
 import { checkCreate, checkSend } from "../base/creates.js";
-import { type Duration, milliseconds } from "../base/duration.js";
+import { type Duration, milliseconds, type WithUnits } from "../base/duration.js";
 import { HiveError, hasCode, invalid, TaskCanceledError, TaskFailedError } from "../base/errors.js";
 import type * as Api from "../generated/api.js";
 import { type Connection, inPath, type RequestOptions } from "../http/connection.js";
@@ -32,7 +32,7 @@ export interface TaskClient {
 
 /** The answer that `handle.approve` gives. Without any option, it approves. */
 export interface AnswerOptions {
-  /** Refuses the approval. By default, an app's workflow then gets an ApprovalRejectedError. Default: false. */
+  /** Refuses the approval. By default, a workflow then gets an ApprovalRejectedError. Default: false. */
   reject?: boolean;
   /** JSON for the function or the later steps. */
   data?: unknown;
@@ -62,8 +62,11 @@ function answerBody({ reject, data, message }: AnswerOptions) {
   return { is_rejected: reject, data: encodeJson(data, "data"), message };
 }
 
-/** A task or array that exists. Store its `id` to find it again. */
-export class Handle<Result = unknown> extends Reader {
+/**
+ * A task or array that exists. Store its `id` to find it again. `Time` is the type of a duration: the handle of an
+ * app's function needs a unit, and that of a type's name also takes milliseconds.
+ */
+export class Handle<Result = unknown, Time extends Duration = Duration> extends Reader<Time> {
   readonly #client: TaskClient;
   readonly #output: Schema | undefined;
   readonly #app: AppRules | undefined;
@@ -94,14 +97,14 @@ export class Handle<Result = unknown> extends Reader {
   /**
    * Waits for the end, and returns the result. Throws TaskFailedError or TaskCanceledError.
    *
-   * Under edition 2028, a task must not wait for an unfinished one that its own worker could run: that throws a
-   * TaskError without a retry. Use `ctx.call` in a workflow instead.
+   * A task must not wait for an unfinished one that its own worker could run: that throws a TaskError without a retry.
+   * Use `ctx.call` in a workflow instead.
    *
    * An array gives a list. If `maxFailures` has let items fail, their places hold `undefined`.
    *
    * Once an app's handle has returned a result, it also does so after the task's retention has ended.
    */
-  async result(options?: WaitOptions): Promise<Result> {
+  async result(options?: WithUnits<WaitOptions, Time>): Promise<Result> {
     try {
       const task = await this.ended(options); // each time, because a retry can change the results of an array
       if (task.status.state !== "completed") throw await this.failureOf(task);
@@ -115,7 +118,7 @@ export class Handle<Result = unknown> extends Reader {
   }
 
   /** Waits for the end, and returns the task, however it has ended. */
-  ended(options?: WaitOptions): Promise<Api.Task> {
+  ended(options?: WithUnits<WaitOptions, Time>): Promise<Api.Task> {
     return this.#client[ENDED](this.#app, this.id, options);
   }
 
@@ -130,9 +133,9 @@ export class Handle<Result = unknown> extends Reader {
     message?: string;
     /**
      * How long a running task has to stop, or a workflow to undo its work. Default: the node's `tasks.cancel_grace_ms`
-     * (10 s) for a task, 24 hours for a workflow, and 5 minutes for another task that records steps.
+     * (10 s) for a task, and 24 hours for a workflow.
      */
-    grace?: Duration;
+    grace?: Time;
     /** Gives a workflow no time to clean up. Default: false. */
     now?: boolean;
   } = {}): Promise<void> {
@@ -182,7 +185,7 @@ export class Handle<Result = unknown> extends Reader {
    *
    * @param options The settings to change. The others stay.
    */
-  async move({ queue, priority, delay, toVersion }: MoveOptions): Promise<void> {
+  async move({ queue, priority, delay, toVersion }: WithUnits<MoveOptions, Time>): Promise<void> {
     const body = { queue, priority, delay_ms: milliseconds(delay, "delay"), to_version: toVersion };
     await this.#client.request("POST", `${this.#path}/move`, { body, isRepeatable: true });
   }
@@ -194,7 +197,7 @@ export class Handle<Result = unknown> extends Reader {
    */
   async createToken({ lifetime }: {
     /** How long the token is valid, up to an hour. Default: 15 minutes. */
-    lifetime?: Duration;
+    lifetime?: Time;
   } = {}): Promise<Api.CreateTaskTokenResponse> {
     const body = { lifetime_ms: milliseconds(lifetime, "lifetime") };
     return this.#client.request("POST", `${this.#path}/tokens`, { body, isRepeatable: true });
@@ -222,13 +225,12 @@ export class Handle<Result = unknown> extends Reader {
    * Waits until a workflow has an open approval or is suspended for a signal, and returns that entry. With `name`, only
    * one of that name counts. Throws `failed_precondition` if the task ends first.
    *
-   * The entry always has an `id` for {@link approve}. An app's handle says so in its type, {@link Question}.
-   *
    * @param name The approval or signal to wait for. Default: any.
    * @param options Limits the wait. After `timeout`, this throws `deadline_exceeded`.
    */
-  async waitUntilAsked(name?: string, { timeout, signal }: WaitOptions = {}): Promise<Api.JournalEntry> {
+  async waitUntilAsked(name?: string, options: WithUnits<WaitOptions, Time> = {}): Promise<Question> {
     if (name !== undefined && (typeof name !== "string" || !name)) throw invalid("name", "must be a name or undefined");
+    const { timeout, signal } = options;
     const timeoutMs = milliseconds(timeout, "timeout") ?? Number.POSITIVE_INFINITY;
     const what = name ?? "an approval or a signal";
     for (const endsAt = performance.now() + timeoutMs; ; ) {
@@ -267,13 +269,17 @@ export class Handle<Result = unknown> extends Reader {
    * Sends a request to a workflow, and waits for the reply. Throws RequestRejectedError,
    * RequestUnansweredError or RequestTimeoutError.
    */
-  request<Reply = unknown>(name: string, value?: unknown, options: AskOptions<Reply> = {}): Promise<Reply> {
+  request<Reply = unknown>(
+    name: string,
+    value?: unknown,
+    options: WithUnits<AskOptions<Reply>, Time> = {},
+  ): Promise<Reply> {
     return ask(this[ADDRESS], name, value, options);
   }
 
   /**
    * Answers an open approval of a workflow. Pass the `id` from {@link waitUntilAsked}. A bare name also works,
-   * but once it has been asked twice it gives a warning, and an app's workflow refuses it.
+   * until it has been asked twice.
    */
   async approve(name: string, options: AnswerOptions = {}): Promise<void> {
     await this.#client.request("POST", `${this.#path}/approve`, { body: { name, ...answerBody(options) } });
@@ -298,7 +304,7 @@ export class Handle<Result = unknown> extends Reader {
     from?: string;
     /** Also copies the answered approvals. By default they are asked again. */
     keepApprovals?: boolean;
-  } = {}): Promise<Handle<Result>> {
+  } = {}): Promise<Handle<Result, Time>> {
     checkCreate("a rerun");
     const body = { from: options.from, keep_approvals: options.keepApprovals, idempotency_key: newKey() };
     const request = { body, isRepeatable: true };

@@ -1,9 +1,10 @@
 import { promises, checkMethods } from "../base/arguments.js";
-import { checkUniqueKey, optionsFor } from "../base/edition.js";
+import { checkUniqueKey, optionsFor } from "../base/defaults.js";
+import type { Duration, WithUnits } from "../base/duration.js";
 import { invalid } from "../base/errors.js";
 import { type TaskOptions, taskSpec } from "../base/options.js";
 import { runSubmitHooks } from "../base/submit_hooks.js";
-import { hasEdition, type TaskRef } from "../base/target.js";
+import type { TaskRef } from "../base/target.js";
 import { roundTrip, validate } from "../base/values.js";
 import type { KeyedAddress } from "./address.js";
 import { CONNECTION, Handle, SIGNAL_OPTIONS, type TaskClient } from "./handle.js";
@@ -32,7 +33,7 @@ function checkKeys({ unique, idempotencyKey }: TaskOptions): void {
  * The task that holds a unique key. A signal or request starts one if there is none, and moves to a successor if the
  * holder completes without taking it. Reads use the holder, or else the last one.
  */
-export class KeyedHandle<Result = unknown> extends Reader {
+export class KeyedHandle<Result = unknown, Time extends Duration = Duration> extends Reader<Time> {
   /** The unique key as it was given to `keyed`. It gets no prefix, so senders in any language use the same text. */
   readonly key: string;
   readonly #client: TaskClient;
@@ -50,7 +51,7 @@ export class KeyedHandle<Result = unknown> extends Reader {
     const spec = taskSpec(task.type, input, all);
     const checked = task.config.input && { schema: task.config.input, value: roundTrip(input, "payload") };
     spec.unique &&= { ...spec.unique, key };
-    if (hasEdition(task)) spec.unique = { ...spec.unique, key, keeps_signals: true };
+    if (task.app) spec.unique = { ...spec.unique, key, keeps_signals: true };
     const start = () => runSubmitHooks(task.app, spec, input);
     const connection = client[CONNECTION](task.app);
     this.#address = { connection, app: task.app, uniqueKey: key, spec, start, input: checked };
@@ -64,7 +65,7 @@ export class KeyedHandle<Result = unknown> extends Reader {
   async signal(name: string, value?: unknown, options: {
     /** Makes the call safe to repeat. Default: a new key, which covers only the client's own retries. */
     idempotencyKey?: string;
-  } = {}): Promise<Handle<Result>> {
+  } = {}): Promise<Handle<Result, Time>> {
     const message = messageOf("signal", name, value, options.idempotencyKey);
     await this.#checkInput();
     const { task_id } = await post(this.#address, message);
@@ -72,7 +73,11 @@ export class KeyedHandle<Result = unknown> extends Reader {
   }
 
   /** Sends a request, and waits for the reply. Throws like the `request` of a task's handle. */
-  request<Reply = unknown>(name: string, value?: unknown, options: AskOptions<Reply> = {}): Promise<Reply> {
+  request<Reply = unknown>(
+    name: string,
+    value?: unknown,
+    options: WithUnits<AskOptions<Reply>, Time> = {},
+  ): Promise<Reply> {
     return ask(this.#address, name, value, options, () => this.#checkInput());
   }
 

@@ -1,4 +1,5 @@
 import { checkMethods, NEEDS_UNITS, optionsOf, promises, yields } from "../base/arguments.js";
+import type { Duration, WithUnits } from "../base/duration.js";
 import type { Address, KeyedAddress } from "./address.js";
 import {
   PUBLISHED_OPTIONS,
@@ -10,11 +11,11 @@ import {
 } from "./published.js";
 import { followStream, STREAM_OPTIONS, type StreamItem, type StreamOptions } from "./stream.js";
 
-/** A symbol, because programs for release 1.1.0 may use any other name on a handle. */
+/** A symbol, so that it is no part of the public API. */
 export const ADDRESS = Symbol("hive.address");
 
 /** Reads what a workflow has published and emitted. That needs no worker. */
-export abstract class Reader {
+export abstract class Reader<Time extends Duration = Duration> {
   protected abstract get [ADDRESS](): Address;
 
   /** @internal */
@@ -31,8 +32,8 @@ export abstract class Reader {
   }
 
   /** All published values with their revision. With `after`, it waits for a change. */
-  publishedState(options: PublishedOptions = {}): Promise<PublishedState> {
-    return readState(this[ADDRESS], options);
+  publishedState(options?: WithUnits<PublishedOptions, Time>): Promise<PublishedState> {
+    return readState(this[ADDRESS], options ?? {});
   }
 
   /**

@@ -102,7 +102,7 @@ export class Runtime {
 
   /** Checks a duration as the context's waits do. */
   waitMs(duration: Duration | undefined, field: string): number | undefined {
-    return waitMs(this.machine.policy, duration, field);
+    return waitMs(duration, field);
   }
 
   /** Waits for all or the first of these calls, and ignores their outcomes. */
@@ -155,20 +155,12 @@ export class Runtime {
     this.#replayer.tell((machine) => machine.endBatch(claim, end));
   }
 
-  /**
-   * Notes that the batch with this last wait may have lost a race. In an app, another wait for its signals then parks
-   * the run.
-   */
+  /** Notes that the batch with this last wait may have lost a race. Another wait for its signals then parks the run. */
   noteIgnored(call: Call): void {
-    if (this.machine.policy.bugs.includes("lost_signal")) this.#replayer.races.noteIgnored(call);
+    this.#replayer.races.noteIgnored(call);
   }
 
   // The attempt
-
-  /** Whether the function belongs to an app. */
-  get hasEdition(): boolean {
-    return this.machine.policy.hasEdition;
-  }
 
   /** Whether the run is pinned to a version that waits for its last runs to leave. */
   get isVersionDraining(): boolean {
@@ -185,7 +177,7 @@ export class Runtime {
     return this.#replayer.refuse(message);
   }
 
-  /** Reports a wrong idea of the state. From edition 2028, that is a bug. */
+  /** Reports a wrong idea of the state as a bug. */
   noteMisreading(message: string): void {
     this.#replayer.noteMisreading(message);
   }

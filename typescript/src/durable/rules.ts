@@ -1,7 +1,7 @@
 // Chooses the policy and the retries of one attempt, from its run and from the options that its function declares.
 import { atLeastZero, type Duration, milliseconds } from "../base/duration.js";
 import { limitUse, splitRetry } from "../base/options.js";
-import { hasEdition, isWorkflow, type TaskRef } from "../base/target.js";
+import { isWorkflow, type TaskRef } from "../base/target.js";
 import type * as Api from "../generated/api.js";
 import { hasHistory } from "./entries.js";
 import type { Link } from "./links/link.js";
@@ -9,11 +9,13 @@ import { type Policy, policyOf } from "./machine/policy.js";
 
 /** The journal protocol that this package implements, and the rules level that it needs of a cluster. */
 export const JOURNAL_LEVEL = 23;
+/** The tries of a step for which nobody has chosen a number. */
+const STEP_ATTEMPTS = 10;
 
-/** The length of a journal wait. An app takes a negative one as 0, because it may come from a past deadline. */
-export function waitMs(policy: Policy, duration: Duration | undefined, field: string, least = 0): number | undefined {
+/** The length of a journal wait. A negative one counts as 0, because it may come from a past deadline. */
+export function waitMs(duration: Duration | undefined, field: string, least = 0): number | undefined {
   if (duration === undefined) return undefined;
-  return Math.max(milliseconds(policy.hasEdition ? atLeastZero(duration) : duration, field), least);
+  return Math.max(milliseconds(atLeastZero(duration), field), least);
 }
 
 /** Where an attempt runs: on a worker, which may replay always, in a direct call, or in a dry run. */
@@ -21,20 +23,16 @@ export type Mode = "worker" | "replay_always" | "local" | "dry";
 
 /** Selects the rows of the table of policies. */
 export function policyFor(task: TaskRef, assignment: Api.TaskAssignment, mode: Mode): Policy {
-  const { onChange, onBug, keepLimits } = task.config;
+  const { onChange, keepLimits } = task.config;
   const hasLimits = Boolean(assignment.spec.limits?.length);
   // Whether a workflow may have begun the task. A restart leaves no trace but the journal's generation.
   const isRun = hasHistory(assignment.journal) || Boolean(assignment.journal?.generation);
   return policyOf({
     workflow: isWorkflow(task),
     structured: assignment.is_structured,
-    warn: onChange === "warn",
     fail: onChange === "fail",
     strict: onChange === "strict",
-    edition: hasEdition(task),
-    edition_2028: (task.app?.edition ?? 0) >= 2028,
-    app_workflow: hasEdition(task) && isWorkflow(task),
-    parks: onBug === "park" || (isRun && hasEdition(task) && !isWorkflow(task)),
+    parks: isRun || isWorkflow(task),
     limits: hasLimits && !keepLimits,
     kept_limits: hasLimits && keepLimits,
     serial_key: assignment.spec.unique?.is_serial,
@@ -47,32 +45,26 @@ export function policyFor(task: TaskRef, assignment: Api.TaskAssignment, mode: M
 }
 
 /** The most attempts that the task may use, whatever its sender has chosen. */
-export function attemptsCeiling({ task, policy }: Link): number {
-  return (policy.hasEdition && task.options.maxAttempts) || Number.POSITIVE_INFINITY;
+export function attemptsCeiling({ task }: Link): number {
+  return task.options.maxAttempts || Number.POSITIVE_INFINITY;
 }
 
 function inheritedTries(link: Link): number {
   const { retry } = link.assignment.spec;
   const sent = retry?.has_default_attempts ? undefined : retry?.max_attempts;
   const chosen = Math.min(attemptsCeiling(link), sent || Number.POSITIVE_INFINITY);
-  return Number.isFinite(chosen) ? chosen : link.policy.stepAttempts;
+  return Number.isFinite(chosen) ? chosen : STEP_ATTEMPTS;
 }
 
 /** Whether a step may park its run instead of failing after its tries, because nobody has chosen their number. */
-export function keepsTrying({ policy, task, assignment }: Link, own: Api.RetryPolicy | undefined): boolean {
+export function keepsTrying({ task, assignment }: Link, own: Api.RetryPolicy | undefined): boolean {
   const { retry: sent } = assignment.spec;
   const isDefault = sent?.has_default_attempts || !sent?.max_attempts || sent.max_attempts === sent.fallback_attempts;
-  return policy.hasEdition && isDefault && !own?.max_attempts && !task.options.maxAttempts;
-}
-
-/** True if children and asks outlast an outage, and the node counts the tries that have timed out. */
-export function hasPersistentCalls(policy: Policy): true | undefined {
-  return policy.hasEdition2028 || undefined;
+  return isDefault && !own?.max_attempts && !task.options.maxAttempts;
 }
 
 /** The retry policy to send with a step's failures. The node takes the missing fields from the task. */
-export function stepRetry(link: Link, own: Api.RetryPolicy | undefined, isPersistent: boolean): typeof own {
-  if (!link.policy.hasEdition) return own;
+export function stepRetry(link: Link, own: Api.RetryPolicy | undefined, isPersistent: boolean): Api.RetryPolicy {
   const [declared] = splitRetry(link.task.options);
   const stated = Object.entries(own ?? {}).filter(([, value]) => value !== undefined);
   return { ...declared, max_attempts: isPersistent ? undefined : inheritedTries(link), ...Object.fromEntries(stated) };

@@ -1,4 +1,4 @@
-// The HTTP/1.1 client of edition 2028. `node:http` takes more CPU time for a small request than the rest of a submit.
+// A lean HTTP/1.1 client. `node:http` takes more CPU time for a small request than the rest of a submit.
 //
 // It sends each request once, and follows no redirect. Only `Connection` knows what is safe to send again, and where.
 import { channel } from "node:diagnostics_channel";

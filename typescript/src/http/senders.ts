@@ -22,9 +22,9 @@ function isIntercepted(): boolean {
   return isWrapped || createdRequests.hasSubscribers || globalThis.fetch !== builtInFetch;
 }
 
-/** Whether an app of this edition uses the lean client now. It would bypass proxies and interceptors. */
-export function usesLeanClient(edition = 0): boolean {
-  return edition >= 2028 && isNodeJs && !isIntercepted() && !hasProxy();
+/** Whether an app uses the lean client now. It would bypass proxies and interceptors. */
+export function usesLeanClient(): boolean {
+  return isNodeJs && !isIntercepted() && !hasProxy();
 }
 
 /** For submits, messages, workers and relays, which avoid the cost of fetch unless they need its proxy. */

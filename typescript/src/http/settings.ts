@@ -50,7 +50,7 @@ export interface Settings {
   timeoutMs: number;
   /** Sends every request with fetch, so that the runtime applies its proxy variables to all of them. */
   followsProxy?: boolean;
-  /** Sends with the lean client of edition 2028. */
+  /** Sends with the lean client. */
   isLean?: boolean;
 }
 

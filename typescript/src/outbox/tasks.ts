@@ -4,13 +4,13 @@ import { randomBytes } from "node:crypto";
 import { checkArguments, type OptionsAt, optionsOf, promises } from "../base/arguments.js";
 import { checkCreate } from "../base/creates.js";
 import { confirmHeldEnd } from "../base/held_end.js";
-import { optionsFor } from "../base/edition.js";
+import { optionsFor } from "../base/defaults.js";
 import { HiveError, invalid } from "../base/errors.js";
 import { stringify } from "../base/json.js";
 import { consoleLogger, warnOnce } from "../base/logger.js";
 import { TASK_OPTIONS, type TaskOptions, taskSpec } from "../base/options.js";
 import { runSubmitHooks } from "../base/submit_hooks.js";
-import { hasEdition, refOf, type Target, type TaskRef } from "../base/target.js";
+import { refOf, type Target, type TaskRef } from "../base/target.js";
 import { outputOf, roundTrip } from "../base/values.js";
 import { type Client, clientOf } from "../client/client.js";
 import type { Handle } from "../client/handle.js";
@@ -75,7 +75,7 @@ function requestOf(task: TaskRef, spec: Api.TaskSpec, key: string, nowMs: number
   try {
     checkRequest(request);
   } catch (error) {
-    if (hasEdition(task) || !(error instanceof HiveError)) throw error;
+    if (task.app || !(error instanceof HiveError)) throw error;
     if (!isAdjustable(error)) warnOnce(consoleLogger, `${task.type}: the outbox row will be set aside: ${error.message}`);
   }
   if (Buffer.byteLength(request) <= REQUEST_BYTES_MAX) return request;
@@ -89,7 +89,7 @@ function checkOnConflict(task: TaskRef, { unique }: Api.TaskSpec): void {
   const reason = "the outbox does not keep the order of commits";
   const problem = `"${choice}" can cancel the task of a later commit, because ${reason}`;
   const advice = 'set lasting to "waiting" instead, and let the task read the current data';
-  if (hasEdition(task)) throw invalid("unique.on_conflict", problem, advice);
+  if (task.app) throw invalid("unique.on_conflict", problem, advice);
   warnOnce(consoleLogger, `${task.type}: unique.on_conflict: ${problem}; ${advice}`);
 }
 
@@ -126,7 +126,7 @@ export async function submit<Input = unknown>(
   if (!type) throw invalid("task", "must not be empty");
   const spec = runSubmitHooks(task.app, taskSpec(type, input, optionsFor(task, options)), input);
   checkOnConflict(task, spec);
-  if (hasEdition(task) && spec.unique) spec.keeps_merged_key = true;
+  if (task.app && spec.unique) spec.keeps_merged_key = true;
   checkCreate(`the task ${type}`, spec.idempotency_key);
   // Without the prefix, the node would take the key for a client's temporary one, and purge it early.
   const key = spec.idempotency_key || `outbox-${randomBytes(16).toString("hex")}`;

@@ -1,6 +1,5 @@
 // biome-ignore-all lint/complexity/noArguments: checkArguments also needs those that have no parameter
 import { inspect } from "node:util";
-import type { AppConfig, AppFunction, AppHandler, Sendable, WorkflowOptions } from "../authoring/app_types.js";
 import type { TaskContext, WorkflowContext } from "../authoring/context.js";
 import { PlanBuilder, type PlanFields } from "../authoring/plan_builder.js";
 import { type Handler, TaskFunction, WORKFLOW_DEFAULTS } from "../authoring/task.js";
@@ -14,33 +13,31 @@ import {
   takes,
 } from "../base/arguments.js";
 import { type DurationText, milliseconds, type WithUnits } from "../base/duration.js";
-import { stated } from "../base/edition.js";
+import { stated } from "../base/defaults.js";
+import { deleted } from "../base/deleted.js";
 import { invalid } from "../base/errors.js";
 import { alwaysShowAdvice } from "../base/logger.js";
 import { TASK_OPTIONS } from "../base/options.js";
 import { checkSubmitHook, type Submission, type SubmitHook } from "../base/submit_hooks.js";
-import { APP, type AppSender, type TaskConfig, type TaskRef } from "../base/target.js";
+import { APP, type AppSender, type TaskConfig, type TaskRef, type WorkflowOptions } from "../base/target.js";
 import type { Stored } from "../base/values.js";
 import { Client, followingProxy, getClient } from "../client/client.js";
 import { CLIENT_OPTIONS, type ClientOptions } from "../http/settings.js";
-import { followCallers, isInsideTask } from "./executing.js";
-import { ADD, CLIENT, EDITION_NUMBER, Worker, WORKER_OPTIONS, type WorkerOptions } from "./worker.js";
+import { isInsideTask } from "./executing.js";
+import { ADD, CLIENT, Worker, WORKER_OPTIONS, type WorkerOptions } from "./worker.js";
 
-/** The options of an app: its edition, and those of its worker and its client. */
+/** The options of an app: those of its worker and its client. */
 export interface HiveOptions extends WithUnits<Omit<WorkerOptions, "name" | "tasks">>, Omit<ClientOptions, "timeout"> {
-  /** The set of defaults and checks that the app is written for. A released edition never changes. */
-  edition: 2027 | 2028;
-  /** More functions to run. Those from `task()` and `workflow()` keep their types, keys and behavior. */
+  /**
+   * @deprecated It has no effect. Remove it.
+   * @hidden
+   */
+  edition?: 2028;
+  /** More functions to run, such as those of a library's app. */
   tasks?: readonly TaskRef[];
   /** The worker's `name`, which is unique in the cluster. */
   workerName?: string;
-  /**
-   * How long a submit or a message waits for a node. Default: 5 s, but the client's timeout inside a task.
-   *
-   * To recognize a submit inside a task, the package tracks async contexts, which slows down promises before Node.js
-   * 24. It does so only while tasks run, and for a second after the last one. Under edition 2027, an explicit value
-   * avoids that cost.
-   */
+  /** How long a submit or a message waits for a node. Default: 5 s, but the client's timeout inside a task. */
   submitTimeout?: DurationText;
 }
 
@@ -54,23 +51,23 @@ const HIVE_OPTIONS = optionsOf<HiveOptions>()(
 );
 const SUBMIT_TIMEOUT_MS = 5000;
 
-type Definition = [name: string, second?: AppConfig | Handler<never, unknown>, third?: Handler<never, unknown>];
+type Definition = [name: string, second?: TaskConfig | Handler<never, unknown>, third?: Handler<never, unknown>];
 
-function checkIdentity(name: string, edition: unknown): void {
-  if (typeof name !== "string" || !/^[\w-]{1,64}$/.test(name)) {
-    const problem = `must be 1 to 64 letters, digits, "-" or "_", got ${inspect(name)}`;
-    throw invalid("name", problem, 'write new Hive("shop", { edition: 2028 })');
-  }
-  if (edition === 2027 || edition === 2028) return;
-  const nextStep = `write new Hive("${name}", { edition: 2028 }); a later edition needs a newer package`;
-  throw invalid("edition", `must be 2027 or 2028, got ${inspect(edition)}`, nextStep);
+/** What callers may pass to a handler without a schema: nothing, if its input would arrive as another type. */
+type Sendable<Input> = [Stored<Input>] extends [Input]
+  ? Input
+  : { "this input changes when it is stored as JSON, as a Date does; parse it with an input schema": never };
+
+function checkName(name: string): void {
+  if (typeof name === "string" && /^[\w-]{1,64}$/.test(name)) return;
+  throw invalid("name", `must be 1 to 64 letters, digits, "-" or "_", got ${inspect(name)}`, 'write new Hive("shop")');
 }
 
 /**
  * An application: its tasks and workflows with safe defaults, the client that submits them, and the worker that runs
  * them. Nothing connects before the first submit or `run()`, so any process can import it.
  *
- *     export const app = new Hive("shop", { edition: 2028 });
+ *     export const app = new Hive("shop");
  *     export const ship = app.task("ship", (item: string) => `${item} is on its way`);
  *
  *     await app.run(); // in the worker
@@ -86,15 +83,16 @@ export class Hive extends Worker {
   #client: Client | undefined;
 
   /**
-   * Checks the options, and opens no connection. Throws `invalid_argument` for an unknown option or edition, or if
-   * `client` is combined with client options such as `url`.
+   * Checks the options, and opens no connection. Throws `invalid_argument` for an unknown option, or if `client` is
+   * combined with client options such as `url`.
    *
    * @param name The prefix of the app's task types: 1 to 64 letters, digits, `-` or `_`.
    */
-  constructor(name: string, options: HiveOptions) {
+  constructor(name: string, options: HiveOptions = {}) {
     checkArguments("new Hive", arguments, { ...takes("name", HIVE_OPTIONS), needsUnits: true });
-    checkIdentity(name, options?.edition);
+    checkName(name);
     const { edition, workerName, submitTimeout, client, url, token, tokenFile, tls, logger, ...others } = options;
+    if (edition !== undefined && edition !== 2028) throw deleted("edition");
     const clientOptions = { url, token, tokenFile, tls, logger };
     const [given] = Object.entries(clientOptions).find(([, value]) => value !== undefined) ?? [];
     if (given && client) throw invalid(given, "cannot be combined with client", "pass it to new Client()");
@@ -104,9 +102,7 @@ export class Hive extends Worker {
     this.#client = client;
     this.#clientOptions = given ? clientOptions : undefined;
     const timeoutMs = milliseconds(submitTimeout, "submitTimeout");
-    if (timeoutMs === undefined || edition >= 2028) followCallers();
     this.#sender = {
-      edition,
       client: () => this.client,
       submitTimeoutMs: () => timeoutMs ?? (isInsideTask() ? undefined : SUBMIT_TIMEOUT_MS),
     };
@@ -126,16 +122,12 @@ export class Hive extends Worker {
     this.#client = client;
   }
 
-  protected override get [EDITION_NUMBER](): number {
-    return this.#sender.edition ?? 0;
-  }
-
   protected override get [CLIENT](): Client {
     return this.client;
   }
 
   /** @hidden */
-  override get [NEEDS_UNITS](): boolean {
+  get [NEEDS_UNITS](): boolean {
     return true;
   }
 
@@ -145,14 +137,14 @@ export class Hive extends Worker {
    */
   task<Input = void, Output = void>(
     name: string,
-    handler: AppHandler<Input, Output, TaskContext>,
-  ): AppFunction<Sendable<Input>, Stored<Output>, Input, Output, TaskContext>;
+    handler: Handler<Input, Output, TaskContext>,
+  ): TaskFunction<Sendable<Input>, Stored<Output>, Input, Output, TaskContext>;
   /** The same with schemas and options. Without a handler, it declares a task that is implemented elsewhere. */
   task<Parsed = void, Output = void, Input = Sendable<Parsed>, Result = Stored<Output>>(
     name: string,
-    config?: AppConfig<Input, Result, Parsed, Output>,
-    handler?: AppHandler<Parsed, Output, TaskContext>,
-  ): AppFunction<Input, Result, Parsed, Output, TaskContext>;
+    config?: TaskConfig<Input, Result, Parsed, Output>,
+    handler?: Handler<Parsed, Output, TaskContext>,
+  ): TaskFunction<Input, Result, Parsed, Output, TaskContext>;
   task(...definition: unknown[]): unknown {
     return this.#define("task", definition as Definition);
   }
@@ -170,14 +162,14 @@ export class Hive extends Worker {
    */
   workflow<Input = void, Output = void>(
     name: string,
-    handler: AppHandler<Input, Output, WorkflowContext>,
-  ): AppFunction<Sendable<Input>, Stored<Output>, Input, Output, WorkflowContext>;
+    handler: Handler<Input, Output, WorkflowContext>,
+  ): TaskFunction<Sendable<Input>, Stored<Output>, Input, Output, WorkflowContext>;
   /** The same with schemas and options. Without a handler, it declares a workflow that is implemented elsewhere. */
   workflow<Parsed = void, Output = void, Input = Sendable<Parsed>, Result = Stored<Output>>(
     name: string,
-    config?: AppConfig<Input, Result, Parsed, Output> & WorkflowOptions,
-    handler?: AppHandler<Parsed, Output, WorkflowContext>,
-  ): AppFunction<Input, Result, Parsed, Output, WorkflowContext>;
+    config?: TaskConfig<Input, Result, Parsed, Output> & WorkflowOptions,
+    handler?: Handler<Parsed, Output, WorkflowContext>,
+  ): TaskFunction<Input, Result, Parsed, Output, WorkflowContext>;
   workflow(...definition: unknown[]): unknown {
     return this.#define("workflow", definition as Definition);
   }
@@ -204,15 +196,15 @@ export class Hive extends Worker {
 
   #define(kind: "task" | "workflow", [name, second, third]: Definition): TaskRef {
     const [given, handler] = typeof second === "function" ? [{}, second] : [second ?? {}, third];
-    const { prefix = true, ...config }: AppConfig = given;
+    const { prefix = true, ...config }: TaskConfig = given;
     if (typeof name !== "string" || !name) throw invalid("name", `must be a string that names the ${kind}`);
     if (typeof prefix !== "boolean") throw invalid("prefix", "must be true or false");
     const type = prefix ? `${this.appName}.${name}` : name;
     const defaults = kind === "workflow" ? WORKFLOW_DEFAULTS : {};
-    const chosen = { ...defaults, ...stated(config) } as TaskConfig;
     this.#types.add(type);
-    const task = new TaskFunction(type, chosen, handler as Handler<unknown, unknown>, {
+    const task = new TaskFunction(type, { ...defaults, ...stated(config) }, handler as Handler<unknown, unknown>, {
       ...this.#sender,
+      kind,
       name,
       submitHooks: this.#submitHooks,
       prefixesKeys: prefix && kind === "task",
@@ -223,8 +215,8 @@ export class Hive extends Worker {
   }
 }
 
-const CONFIG = optionsOf<AppConfig>()([...TASK_OPTIONS.names, "input", "output", "retryIf", "prefix"], TASK_OPTIONS);
-const WORKFLOW_CONFIG = optionsOf<AppConfig & WorkflowOptions>()([...CONFIG.names, "onChange", "keepLimits"], CONFIG);
+const CONFIG = optionsOf<TaskConfig>()([...TASK_OPTIONS.names, "input", "output", "retryIf", "prefix"], TASK_OPTIONS);
+const WORKFLOW_CONFIG = optionsOf<TaskConfig & WorkflowOptions>()([...CONFIG.names, "onChange", "keepLimits"], CONFIG);
 
 const LATE_OPTIONS = { names: [], refusesFalse: true, advice: "put the options before the function" };
 const SHORT_FORM = ["name", "handler", LATE_OPTIONS];

@@ -2,7 +2,7 @@
 import { invalid } from "../base/errors.js";
 import { incompleteValues, withValues } from "../base/markers.js";
 import { WITH_CLOSURE } from "../base/source_hashes.js";
-import { hasEdition, type TaskRef } from "../base/target.js";
+import type { TaskRef } from "../base/target.js";
 import { decode } from "../base/values.js";
 import { hashWithClosure, sourceHashOf } from "../client/cache.js";
 import type * as Api from "../generated/api.js";
@@ -91,18 +91,13 @@ export function sourceHashFor(
 
 /** The payload, with values in place of its markers. */
 export function inputOf(attempt: {
-  task: TaskRef;
   assignment: Api.TaskAssignment;
   inputs: Record<string, unknown>;
-  warn(message: string): void;
 }): unknown {
   const { assignment } = attempt;
   const payload = decode(assignment.spec.payload, assignment.spec.content_type);
   const isItem = assignment.item_count > 0;
   if ((!isItem && assignment.inputs.length === 0) || assignment.is_payload_resolved) return payload;
-  for (const warning of incompleteValues(payload, assignment.inputs, attempt.inputs)) {
-    if (hasEdition(attempt.task)) throw invalid("payload", warning);
-    attempt.warn(warning);
-  }
+  for (const problem of incompleteValues(payload, assignment.inputs, attempt.inputs)) throw invalid("payload", problem);
   return withValues(payload, attempt.inputs, isItem ? [assignment.item] : []);
 }

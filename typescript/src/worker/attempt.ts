@@ -5,7 +5,7 @@ import { hasCode, TaskStoppedError } from "../base/errors.js";
 import { copyOf, stringify } from "../base/json.js";
 import { warnOnce } from "../base/logger.js";
 import { inputsOf } from "../base/markers.js";
-import { hasEdition, isWorkflow, type TaskRef } from "../base/target.js";
+import { isWorkflow, type TaskRef } from "../base/target.js";
 import { encodeResult, type FileRef, roundTrip, type Schema, validate } from "../base/values.js";
 import type { RunInput } from "../durable/api/inputs.js";
 import { Undos } from "../durable/api/undo.js";
@@ -245,9 +245,7 @@ export class Attempt implements Link, Listed {
 
   taskKey(): string {
     const { step_key_prefix, task_id } = this.assignment;
-    if (this.policy.hasEdition2028) return step_key_prefix || `${task_id}/0`;
-    this.#warnOnce(`${this.task.type} reads ctx.stepKey outside a step, where it is empty before edition 2028`);
-    return "";
+    return step_key_prefix || `${task_id}/0`;
   }
 
   /** The node has confirmed the start, from which the run timeout counts. */
@@ -312,7 +310,7 @@ export class Attempt implements Link, Listed {
       if (this.spec.cache && this.spec.checked_inputs)
         this.#changeMarks = await readChangeMarks(this.spec.checked_inputs);
       this.isPrepared = true;
-      if (hasEdition(this.task)) this.#warnOfMissingOptions();
+      this.#warnOfMissingOptions();
       // The wait for inputs or resources may have outlasted the lease.
       while (!this.stopReason && !this.services.claimStart(this)) await sleep(LEASE_CHECK_MS);
       if (kept) this.#tryToContinue(kept);
@@ -532,7 +530,7 @@ export class Attempt implements Link, Listed {
     const { context } = this;
     const call = () => this.#call(context);
     const completesWith = (value: unknown) => !this.#machine?.ending && !(value === undefined && this.hasSeenStop);
-    return callWithin(around, { context, logger: this.services.connection.logger, call, completesWith });
+    return callWithin(around, { context, call, completesWith });
   }
 
   /** Resolves with the function's result, or with undefined when its journal ends the attempt. */
@@ -565,7 +563,7 @@ export class Attempt implements Link, Listed {
   /** May throw at once. It is not `async`, because each promise costs time while an async hook is on. */
   #invoke(context: Context): Promise<unknown> {
     // A task's code would repeat the run's effects, or end it without its cleanup.
-    if (hasHistory(this.assignment.journal) && !this.policy.allowsCalls)
+    if (hasHistory(this.assignment.journal) && !this.policy.isWorkflow)
       this.replayer.refuse("the run has a journal, but its function is a task; declare it with app.workflow");
     const schema = this.task.config.input;
     let stored: unknown;
@@ -581,9 +579,7 @@ export class Attempt implements Link, Listed {
 
   #callHandler(context: Context, stored: unknown, input: unknown): Promise<unknown> {
     const { task } = this;
-    // Only a plan with the edition withholds variables.
-    if (this.spec.cache && (task.app || this.assignment.withheld_variables?.length))
-      this.#cacheWarning = pathWarning([stored, this.assignment.item], this.spec);
+    if (this.spec.cache) this.#cacheWarning = pathWarning([stored, this.assignment.item], this.spec);
     if (this.stopReason) this.abortSignal.throwIfAborted();
     const handler = task.handler as Handler<unknown, unknown>;
     const { isDurable } = this;
@@ -592,7 +588,7 @@ export class Attempt implements Link, Listed {
     // An entity restarts with the input as it was, even if the function changes it.
     this.payload = { stored: isFollowed ? copyOf(stored) : stored, parsed: input, schema: task.config.input };
     if (isDurable) void this.replayer; // it silences the log from the first line on
-    if (isDurable && this.policy.hasEdition) followJoins(this.replayer);
+    if (isDurable) followJoins(this.replayer);
     this.#invokedAt = performance.now();
     // The function's scope must also cover the wait for a journal call that it returns. Without the `await`, the stack
     // would not show at once who awaits the handler, so a block right after its first `await` would only be presumed.
@@ -602,7 +598,7 @@ export class Attempt implements Link, Listed {
   }
 
   #parseInput(schema: Schema, stored: unknown): Promise<unknown> {
-    if (!hasEdition(this.task) || !isWorkflow(this.task)) return validate(schema, stored, "payload");
+    if (!isWorkflow(this.task)) return validate(schema, stored, "payload");
     return this.replayer.seen.parse(schema, stored, { id: "input", field: "payload" });
   }
 
@@ -611,8 +607,8 @@ export class Attempt implements Link, Listed {
    * undo its work. Only the node knows whether this is one; in doubt, a retry does no harm.
    */
   async #misfitError(error: UnfitPayload): Promise<Error> {
-    const { hasNode, hasEdition2028, isStructured } = this.policy;
-    if (!hasNode || !hasEdition2028 || isStructured) return error;
+    const { hasNode, isStructured } = this.policy;
+    if (!hasNode || isStructured) return error;
     const path = `/tasks/${this.assignment.task_id}`;
     const task = await this.services.connection.json<Api.Task>("GET", path).catch(() => undefined);
     if (task && !task.status.parent?.is_persistent) return error;
@@ -625,8 +621,8 @@ export class Attempt implements Link, Listed {
 
   #completed(value: unknown): Body {
     try {
-      const isStepOfApp = this.task.app && this.assignment.step_name;
-      const { value: result, contentType, files } = encodeResult(isStepOfApp ? withFileNames(value) : value);
+      const isStep = Boolean(this.assignment.step_name);
+      const { value: result, contentType, files } = encodeResult(isStep ? withFileNames(value) : value);
       return { completed: { result, content_type: contentType, files: files?.map((file) => ({ file })) } };
     } catch (error) {
       return this.#unfit(error);

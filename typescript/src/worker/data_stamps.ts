@@ -7,7 +7,7 @@ const STAMPED_PATH = /(?:^|\n)(\/[^\t\n]*)\t[^\n]*\n= ([0-9a-f]{8})\b( guarded)?
 
 type InputNotes = { changed_input?: string; cache_warning?: string };
 
-/** For each path of edition 2028, a text that also moves with a write that keeps a file's size and time. */
+/** For each guarded path, a text that also moves with a write that keeps a file's size and time. */
 export async function readChangeMarks(checkedInputs: string): Promise<Map<string, string>> {
   const marks = new Map<string, string>();
   for (const [, path = "", , isGuarded] of checkedInputs.matchAll(STAMPED_PATH))
@@ -16,8 +16,8 @@ export async function readChangeMarks(checkedInputs: string): Promise<Map<string
 }
 
 /**
- * The fields of a completed report that name a path in a spec's `checked_inputs` which has changed. Before edition 2028,
- * a worker need not see the path, so finding no file there only causes a warning. `marks` are from before the run.
+ * The fields of a completed report that name a path in a spec's `checked_inputs` which has changed. An older plan's
+ * paths are not guarded, so finding no file there only causes a warning. `marks` are from before the run.
  */
 export async function checkInputs(checkedInputs: string, marks?: Map<string, string>): Promise<InputNotes> {
   const notes: InputNotes = {};

@@ -16,7 +16,7 @@ import type { Outbox } from "../reports/outbox.js";
 import { type Body, Reporter } from "../reports/reporter.js";
 import { Attempt } from "./attempt.js";
 import { Audience } from "./direct_audience.js";
-import { type ChildChecks, followsNode } from "./direct_checks.js";
+import type { ChildChecks } from "./direct_checks.js";
 import type { Clock } from "./direct_clock.js";
 import { type Child, type Host, type JournalFaults, MemoryJournal, type Outcome, wouldPark } from "./direct_journal.js";
 import { assignmentOf, servicesOf } from "./dry_run.js";
@@ -84,9 +84,9 @@ export class DirectAttempt extends Attempt implements Host {
   /** `replayed`: the suspended attempt whose journal this one takes over. Its timers last until this one ends. */
   constructor(family: Family, task: TaskRef, id: string, generation: number, given: Given, replayed?: DirectAttempt) {
     const { attempt = 1, item, itemIndex = 0, itemCount = item === undefined ? 0 : itemIndex + 1 } = given;
-    const page = { generation, step_key_prefix: `${id}/${generation}`, is_structured: task.config.structured };
+    const page = { generation, step_key_prefix: `${id}/${generation}`, is_structured: isWorkflow(task) };
     const entries: Entry[] = [];
-    const assignment = assignmentOf(task, {
+    const assignment = assignmentOf({
       task_id: id,
       attempt,
       spec: given.spec,
@@ -249,7 +249,7 @@ export class DirectAttempt extends Attempt implements Host {
       if (is_persistent) void child.ended.then(checkEnd);
       return child;
     };
-    return spec && followsNode(this.task) ? this.#family.checks.admit(spec, start) : start();
+    return spec ? this.#family.checks.admit(spec, start) : start();
   }
 
   takeApproval(name: string): object | undefined {

@@ -1,7 +1,7 @@
 // Calls a task function and its children in this process, without a node.
 import { Context } from "../authoring/context.js";
 import type { DirectOptions } from "../authoring/direct.js";
-import { optionsFor } from "../base/edition.js";
+import { optionsFor } from "../base/defaults.js";
 import { HiveError, invalid } from "../base/errors.js";
 import { isRecord } from "../base/json.js";
 import { taskSpec } from "../base/options.js";
@@ -13,7 +13,7 @@ import type * as Api from "../generated/api.js";
 import { consoleLogger } from "../http/settings.js";
 import { startArray } from "./direct_array.js";
 import { DirectAttempt, type Family, type Faults } from "./direct_attempt.js";
-import { ChildChecks, checkFields, followsNode } from "./direct_checks.js";
+import { ChildChecks, checkFields } from "./direct_checks.js";
 import { Clock } from "./direct_clock.js";
 import type { Child } from "./direct_journal.js";
 import { Mail } from "./direct_mail.js";
@@ -21,7 +21,7 @@ import { Run } from "./direct_run.js";
 import { isExecuting } from "./executing.js";
 
 const SKIPS_MAX = 10_000;
-const CHILD_ADVICE = "use ctx.call(task, input) for a child, or task.handler(input, ctx) to share this task's journal";
+const CHILD_ADVICE = "use ctx.call(task, input) for a child, or task.handler(input, ctx) to share this run's journal";
 
 function refusal(message: string, nextStep?: string): HiveError {
   return new HiveError("failed_precondition", message, { nextStep });
@@ -184,7 +184,7 @@ export async function callDirectly(
     throw refusal(`a durable function calls ${task.type} directly, which every replay would repeat`, CHILD_ADVICE);
   }
   const spec = roundTrip(taskSpec(task.type, input, optionsFor(task)), "task") as Api.TaskSpec;
-  if (followsNode(task)) checkFields({ ...spec, unique: undefined }); // a declared one may leave its key to each call
+  checkFields({ ...spec, unique: undefined }); // a declared one may leave its key to each call
   if (task.config.input) await validate(task.config.input, roundTrip(input, "payload"), "payload");
   const release = tolerateJournalErrors();
   const result = await new DirectCall(options, faults).run(task, spec).finally(release);

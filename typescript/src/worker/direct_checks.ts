@@ -1,15 +1,9 @@
-// The checks that a node makes before it creates a task, for direct calls under edition 2028.
+// The checks that a node makes before it creates a task, for direct calls.
 import { stringify } from "../base/json.js";
-import type { TaskRef } from "../base/target.js";
 import type * as Api from "../generated/api.js";
 import { checkRequest } from "../outbox/spec_check.js";
 import type { Clock } from "./direct_clock.js";
 import type { Child } from "./direct_journal.js";
-
-/** Whether the checks apply to a function and to the children that it starts. */
-export function followsNode({ app }: TaskRef): boolean {
-  return (app?.edition ?? 0) >= 2028;
-}
 
 /** Throws `invalid_argument` for a field that a node with default limits refuses. */
 export function checkFields(spec: Api.TaskSpec): void {

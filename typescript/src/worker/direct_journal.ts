@@ -7,7 +7,6 @@ import type * as Api from "../generated/api.js";
 
 /** The tries of a step that a node would retry for ever. */
 const PERSISTENT_TRIES_MAX = 10;
-const PERSISTENT_TRIES_MAX_OF_2027 = 100;
 /** A function that cannot be suspended in this time repeats a lost step in place, as it would on a node. */
 const LOST_STEP_PAUSE_MS = 10_000;
 
@@ -47,7 +46,6 @@ export interface JournalFaults {
 /** What a journal needs of its direct call. */
 export interface Host {
   readonly maxAttempts: number;
-  readonly policy: { readonly hasEdition2028: boolean };
   readonly now: Date;
   /** Resolves with the outcome of the sender's entry. */
   deliver(delivery: Delivery, isRequest: boolean): Promise<Outcome>;
@@ -191,11 +189,8 @@ export class MemoryJournal {
 
   #hasTriesLeft(key: Key, { try_number = 1, retry, is_persistent, message }: StepEnd): boolean {
     if (retry?.max_attempts || !is_persistent) return try_number < (retry?.max_attempts || this.host.maxAttempts);
-    const { hasEdition2028 } = this.host.policy;
-    if (try_number < (hasEdition2028 ? PERSISTENT_TRIES_MAX : PERSISTENT_TRIES_MAX_OF_2027)) return true;
-    const problem = `the step ${key} has failed ${try_number} times`;
-    if (hasEdition2028) throw wouldPark(problem, message);
-    throw new HiveError("failed_precondition", `${problem}, and would keep its run parked: ${message}`);
+    if (try_number < PERSISTENT_TRIES_MAX) return true;
+    throw wouldPark(`the step ${key} has failed ${try_number} times`, message);
   }
 
   #reply({ request, value, is_rejected, message }: NonNullable<Api.JournalRecord["reply"]>): Outcome {

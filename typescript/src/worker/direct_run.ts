@@ -2,7 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { invalid } from "../base/errors.js";
 import { isRecord } from "../base/json.js";
-import type { TaskRef } from "../base/target.js";
+import { isWorkflow, type TaskRef } from "../base/target.js";
 import { BINARY_TYPE, roundTrip } from "../base/values.js";
 import type * as Api from "../generated/api.js";
 import type { Body } from "../reports/reporter.js";
@@ -82,7 +82,7 @@ export class Run implements Child {
       }
       const { restarted, parked } = report;
       this.thrown = thrown;
-      const hasDefaults = !(spec.retry?.max_attempts || task.options.maxAttempts || task.config.structured);
+      const hasDefaults = !(spec.retry?.max_attempts || task.options.maxAttempts || isWorkflow(task));
       this.wouldBeRetried = hasDefaults && Boolean(report.failed?.is_retryable);
       // On a node, the parent of a parked child waits for a fix, and never gets an error that it could catch.
       if (parked) family.fail(thrown ? thrown.error : new Error(parked.message));

@@ -3,7 +3,7 @@
 import { DIRECT_OPTIONS, type DirectOptions } from "../authoring/direct.js";
 import { checkArguments, joined, promises } from "../base/arguments.js";
 import { HiveError, invalid } from "../base/errors.js";
-import { hasEdition, isWorkflow, type TaskRef } from "../base/target.js";
+import { isWorkflow, type TaskRef } from "../base/target.js";
 import { type Entry, Key } from "../durable/entries.js";
 import { failureOf, TaskError } from "../reports/failures.js";
 import type { Faults } from "./direct_attempt.js";
@@ -135,7 +135,7 @@ class Trial<Result> {
   /** The faults of the drilled run, or of the child whose steps get this prefix. */
   #faultsOf(task: TaskRef, prefix: string): Faults {
     const childCounts = new Map<string, number>();
-    const mayCancel = !prefix && Boolean(task.config.structured);
+    const mayCancel = !prefix && isWorkflow(task);
     return {
       abandonsCanceled: false,
       noteLate: () => {},
@@ -145,7 +145,7 @@ class Trial<Result> {
         this.#end = end;
       },
       run: (_, { name, call }, body) => {
-        if (!(call.spec.isSingle && hasEdition(task))) this.#offer(prefix + name, TWICE);
+        if (!call.spec.isSingle) this.#offer(prefix + name, TWICE);
         if (call.undoAfter === undefined) this.#offer(prefix + name, BEFORE, AFTER); // an undo is retried for ever
         return this.#strike(prefix + name, body);
       },
@@ -174,7 +174,7 @@ class Trial<Result> {
 
   /** Gives a child the faults of a step, unless it may have steps of its own, which a repeat would skip. */
   #drilled(child: TaskRef, name: string): TaskRef {
-    if (isWorkflow(child) || !hasEdition(child)) return child;
+    if (isWorkflow(child)) return child;
     this.#offer(name, TWICE, BEFORE, AFTER);
     const handler: TaskRef["handler"] = async (input, ctx) => {
       const value = await this.#strike(name, () => child.handler?.(input, ctx));

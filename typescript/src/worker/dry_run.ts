@@ -2,7 +2,7 @@
 import { startTimer } from "../base/duration.js";
 import { HiveError } from "../base/errors.js";
 import { parse, type Raw } from "../base/json.js";
-import { hasEdition, type TaskRef } from "../base/target.js";
+import type { TaskRef } from "../base/target.js";
 import { decode } from "../base/values.js";
 import { isBug } from "../durable/checks/bugs.js";
 import { type Entry, Key } from "../durable/entries.js";
@@ -72,9 +72,9 @@ export function servicesOf(task: TaskRef, mode: Mode, connection: () => Connecti
 }
 
 /** Fills in what a node would add to an assignment. */
-export function assignmentOf(task: TaskRef, given: Given): Api.TaskAssignment {
+export function assignmentOf(given: Given): Api.TaskAssignment {
   const { step_key_prefix, is_structured } = given.journal;
-  const { is_guarded = is_structured && hasEdition(task) } = given.journal;
+  const { is_guarded = is_structured } = given.journal;
   const journal = { ...given.journal, now_at: undefined }; // so that every retry is due
   const blank = { task_id: "", attempt: 1, inputs: [], inputs_omitted: 0, item_index: 0, item_count: 0 };
   const run = { journal, journal_level: JOURNAL_LEVEL, step_key_prefix, is_structured, is_guarded };
@@ -90,7 +90,7 @@ export class DryRun extends Attempt {
   /** `given` needs the spec and the whole journal. */
   constructor(task: TaskRef, given: Given, { connection, around }: Surroundings = {}) {
     const services = servicesOf(task, "dry", () => required(connection), around);
-    super("", assignmentOf(task, given), task, services);
+    super("", assignmentOf(given), task, services);
     this.#isSaved = !connection;
     const { entries, last_number = 0 } = given.journal;
     this.#lastNumber = entries.reduce((last, { number }) => Math.max(last, number || 0), last_number);

@@ -63,9 +63,7 @@ export interface EngineOptions {
   idleExitMs: number;
   /** 0: no limit. */
   lifetimeMs: number;
-  /** Edition 2028: hung handlers give their slots back, and the worker ends if it cannot get rid of them. */
-  abandonsHung: boolean;
-  /** Whether the worker may end the process for that. */
+  /** Whether the worker may end the process, if it cannot get rid of its hung handlers. */
   ownsProcess: boolean;
 }
 
@@ -129,9 +127,9 @@ export class Engine implements Services {
     this.failures = new FailureLog(this.connection.logger, options.onFailure);
     this.blockers = new Blockers(this, this.#shared, options.spec.task_types);
     this.tries = {
-      abandonsCanceled: options.abandonsHung,
+      abandonsCanceled: true,
       run: (link, step, body) => {
-        if (options.abandonsHung) this.blockers.owners.turnOn();
+        this.blockers.owners.turnOn();
         return this.blockers.runStep(link, step, body);
       },
       noteLate: (link, step) => this.#hung.addLateTry(link, step),
@@ -154,10 +152,9 @@ export class Engine implements Services {
     this.#shares = new HeldShares(options.spec.resources);
     this.registered = this.#opened.wait();
     const retiresAt = options.lifetimeMs ? Date.now() + options.lifetimeMs : undefined;
-    const endsProcess = options.abandonsHung && options.ownsProcess;
     this.#registration = new Registration(
       this.connection,
-      { spec: options.spec, retiresAt, endsProcess, probeKey: this.blockers.key },
+      { spec: options.spec, retiresAt, endsProcess: options.ownsProcess, probeKey: this.blockers.key },
       this.#shared,
       {
         onOpened: (kept) => this.#onOpened(kept),
@@ -170,7 +167,7 @@ export class Engine implements Services {
         onFailure: (error) => this.#fail(error),
       },
     );
-    if (endsProcess) process.prependListener("exit", this.prepareExit);
+    if (options.ownsProcess) process.prependListener("exit", this.prepareExit);
     this.done = this.#live().finally(tolerateJournalErrors());
   }
 
@@ -220,7 +217,7 @@ export class Engine implements Services {
     this.#changed.ring();
   }
 
-  /** Call when the process ends, under edition 2028. It blocks, so no handler runs once its task has been given up. */
+  /** Call when the process ends. It blocks, so no handler runs once its task has been given up. */
   readonly prepareExit = (): void => {
     process.off("exit", this.prepareExit);
     if (this.hasRunningHandlers) endChildren();
@@ -432,11 +429,10 @@ export class Engine implements Services {
     const { task_id } = attempt.assignment;
     const kept = this.#kept.take(task_id);
     // The hook slows down promises, and a handler that runs alone needs no telling apart.
-    if (this.#options.abandonsHung && this.#slots.count + this.#slots.extra + this.#hung.count > 1)
-      this.blockers.owners.turnOn();
+    if (this.#slots.count + this.#slots.extra + this.#hung.count > 1) this.blockers.owners.turnOn();
     const execute = () => (attempt.asksForResources ? this.#shares.execute(attempt) : attempt.execute(kept));
     const caller = new Caller(attempt);
-    let report = await isolated(attempt.task, () => caller.run(execute));
+    let report = await isolated(() => caller.run(execute));
     caller.end();
     this.#hung.delete(attempt);
     if (attempt.isDurable) warnIfHookIsMissing(this.connection.logger);
@@ -484,7 +480,7 @@ export class Engine implements Services {
         this.#end(attempt, { failed: { message: advice.message, is_retryable: advice.is_retryable } }, true);
         return;
       }
-      if (state === "failed" && !advice) isolated(attempt.task, () => attempt.noteFinalFailure(body));
+      if (state === "failed" && !advice) isolated(() => attempt.noteFinalFailure(body));
       else if (body.parked) attempt.warnOfFailure(body); // only the node knows whether that is a final failure
       this.#release(attempt);
     });

@@ -16,8 +16,6 @@ const NAMED_MAX = 20;
 const CAUSE = "because it cannot get rid of its hung handlers";
 
 interface WorkerFacts {
-  /** Without it, hung handlers are only named. */
-  abandonsHung: boolean;
   ownsProcess: boolean;
   drainTimeoutMs: number;
   spec: { name?: string };
@@ -75,7 +73,7 @@ export class HungHandlers {
   addAttempt(attempt: Attempt): void {
     if (this.#all.has(attempt)) return;
     for (const [key, { link, keepsSlot }] of this.#all) if (link === attempt && keepsSlot) this.#all.delete(key);
-    const keepsSlot = !this.worker.abandonsHung || this.count >= this.#bound;
+    const keepsSlot = this.count >= this.#bound;
     if (!keepsSlot) this.slots.vacate(attempt);
     this.#add(attempt, { link: attempt, isGivenUp: () => true, keepsSlot });
   }
@@ -97,7 +95,7 @@ export class HungHandlers {
 
   /** Records the tries that a drain leaves behind as timed out. Uncounted, one could end every worker in turn. */
   async recordGivenUp(): Promise<void> {
-    const answers = Array.from(this.worker.abandonsHung ? this.#all.values() : [], ({ link, step, isGivenUp }) => {
+    const answers = Array.from(this.#all.values(), ({ link, step, isGivenUp }) => {
       const record = isGivenUp() && step?.timeoutRecord();
       return record && new Promise((resolve) => link.ask({ record }, resolve));
     });
@@ -115,7 +113,7 @@ export class HungHandlers {
    * for their lock or pool, but a healthy attempt looks the same, so it runs on.
    */
   nameWaiters(held: Iterable<Attempt>, now: number): void {
-    const isDue = this.worker.abandonsHung && (this.count >= this.#bound || this.#isOverstaying(now));
+    const isDue = this.count >= this.#bound || this.#isOverstaying(now);
     const late = new Set(this.#late.values());
     const waiters = (isDue ? this.#othersOf(held) : []).filter(
       (one) => this.#isLong(one, now) && !Number.isFinite(one.timeLeftMs) && !late.has(one),
@@ -140,7 +138,6 @@ export class HungHandlers {
    * long job would leave all slots idle.
    */
   checkBound(held: Iterable<Attempt>, now: number): HiveError | undefined {
-    if (!this.worker.abandonsHung) return undefined;
     const reason = this.#reasonToGo(now);
     if (!reason) return this.#setPaused();
     const others = this.#othersOf(held);
@@ -196,7 +193,7 @@ export class HungHandlers {
 
   #attemptsWith(isWanted: (hung: Hung) => boolean): Set<Link> {
     const attempts = new Set<Link>();
-    for (const hung of this.worker.abandonsHung ? this.#all.values() : []) {
+    for (const hung of this.#all.values()) {
       if (isWanted(hung) && (hung.link as Attempt).phase === "running") attempts.add(hung.link);
     }
     return attempts;

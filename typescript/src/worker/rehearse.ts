@@ -97,7 +97,7 @@ async function obstacleTo({ client, tasks }: Stage, { app }: TaskRef, childId: s
     if (!UNFINISHED.includes(status.state)) return "";
     const { type = "" } = spec;
     const task = tasks.find((one) => one.type === type);
-    if (!task) return (app?.edition ?? 0) >= 2028 && app?.lacks(type) ? `the app no longer has ${type}` : "";
+    if (!task) return app?.lacks(type) ? `the app no longer has ${type}` : "";
     // An item has an input of its own, and a run its own replay.
     if (!task.config.input || status.is_array || status.journal) return "";
     await validate(task.config.input, decode(spec.payload, spec.content_type), "payload");
@@ -135,8 +135,7 @@ async function verdictOf(stage: Stage, task: TaskRef, taskId: string): Promise<V
       if (!signal) return "fits";
       const problem = `the run waits for the signal '${signal.name}', but the replay does not end at that wait`;
       const advice = "if the code has dropped it, the run still waits, so send the signal or restore the wait";
-      const isWarning = isFinished && (task.app?.edition ?? 0) >= 2028;
-      return { outcome: isWarning ? "warning" : "unconfirmed", messages: [`${problem}; ${advice}`] };
+      return { outcome: isFinished ? "warning" : "unconfirmed", messages: [`${problem}; ${advice}`] };
     }
     const outcome = findings.some(({ isBug }) => isBug) ? "bug" : "warning";
     return { outcome, messages: findings.map(({ message }) => message) };

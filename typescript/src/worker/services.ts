@@ -12,8 +12,7 @@ import type { TaskWaits } from "./task_waits.js";
 
 /**
  * Wraps each attempt, for tracing or metrics, and returns what `next` returns. `next` also resolves when a workflow
- * suspends. The hook must make no journal calls. If it swallows an error, an app's task fails all the same,
- * and another completes with a warning.
+ * suspends. The hook must make no journal calls. If it swallows an error, the task fails all the same.
  */
 export type Around = (ctx: Context, next: () => Promise<unknown>) => Promise<unknown>;
 

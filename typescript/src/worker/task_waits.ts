@@ -1,21 +1,17 @@
 // A task that waits for another keeps its slot, so a worker whose slots all wait for tasks of its own never goes on.
-// Under edition 2028 such a wait is an error. Earlier editions get a warning once all slots wait.
+// Such a wait is therefore an error.
 import { type Duration, milliseconds } from "../base/duration.js";
-import type { TaskRef } from "../base/target.js";
 import { type Address, nameOf } from "../client/address.js";
 import { FINAL_STATES } from "../client/published.js";
-import { unscoped } from "../durable/drivers/places.js";
 import type * as Api from "../generated/api.js";
 import { type Connection, inPath } from "../http/connection.js";
 import { TaskError } from "../reports/failures.js";
 import { currentAttempt } from "./executing.js";
 
-const WARN_AFTER_MS = 1000;
 const LOOKUP_MS_MIN = 5000;
 const STEPS_MAX = 1000;
 
 interface Waiting {
-  readonly task: TaskRef;
   readonly services: { readonly waits?: TaskWaits };
 }
 
@@ -40,14 +36,11 @@ async function unfinishedOf(
 
 /** The waits of one worker's tasks. */
 export class TaskWaits {
-  /** How many waits each attempt has open. */
-  readonly #open = new Map<Waiting, number>();
   /** What each attempt may wait for. Its lookups run in turn, or 1,000 waits would open 1,000 sockets. */
   readonly #checked = new WeakMap<Waiting, { names: Set<string>; last: Promise<unknown> }>();
-  #hasWarned = false;
 
   constructor(
-    private readonly worker: Api.OpenSessionRequest & { slots: number },
+    private readonly worker: Api.OpenSessionRequest,
     private readonly connection: Connection,
   ) {}
 
@@ -62,32 +55,6 @@ export class TaskWaits {
     if (!type) return void checked.names.add(name);
     const problem = `the task waits for ${name} (${type}), which may need the slot that it holds`;
     throw new TaskError(`${problem}; use ctx.call in a workflow`, { isRetryable: false });
-  }
-
-  /** Waits, and warns once if all slots have been waiting for a while, and this worker could run the awaited task. */
-  async follow<Value>(attempt: Waiting, awaited: Address, wait: () => Promise<Value>): Promise<Value> {
-    const count = (change: number) => {
-      const open = (this.#open.get(attempt) ?? 0) + change;
-      if (open > 0) this.#open.set(attempt, open);
-      else this.#open.delete(attempt);
-    };
-    const { name, slots } = this.worker;
-    const warn = async () => {
-      if (!(await this.#ownTypeIn(awaited)) || this.#open.size < slots || this.#hasWarned) return;
-      this.#hasWarned = true;
-      const problem = `all slots wait for the results of other tasks name=${name} slots=${slots}`;
-      this.connection.logger.warn(`${problem}: those tasks cannot start on this worker; use ctx.call in a workflow`);
-    };
-    const isFirst = !this.#open.has(attempt);
-    count(1);
-    const isLastSlot = isFirst && this.#open.size >= slots && !this.#hasWarned;
-    const timer = isLastSlot ? unscoped(() => setTimeout(warn, WARN_AFTER_MS).unref()) : undefined;
-    try {
-      return await wait();
-    } finally {
-      clearTimeout(timer);
-      count(-1);
-    }
   }
 
   /** The type of an awaited task that this worker could run. If the lookup fails, the wait itself reports why. */
@@ -105,7 +72,7 @@ export class TaskWaits {
   }
 }
 
-/** Applies the rule of the running task's edition to a wait. A `timeout` of 0 only asks, and does not wait. */
+/** Checks a wait of the running task. A `timeout` of 0 only asks, and does not wait. */
 export function guardWait<Value>(
   awaited: Address,
   options: { timeout?: Duration; signal?: AbortSignal },
@@ -114,7 +81,6 @@ export function guardWait<Value>(
   const attempt = currentAttempt() as Waiting | undefined;
   const waits = attempt?.services.waits;
   if (!waits) return wait();
-  if ((attempt.task.app?.edition ?? 0) < 2028) return waits.follow(attempt, awaited, wait);
   const check = async () => {
     const timeoutMs = milliseconds(options.timeout, "timeout");
     if (timeoutMs === 0) return;

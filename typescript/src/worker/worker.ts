@@ -4,11 +4,11 @@ import { randomBytes, randomInt } from "node:crypto";
 import { statSync } from "node:fs";
 import { hostname } from "node:os";
 import { isMainThread } from "node:worker_threads";
-import { checkArguments, checkMethods, NEEDS_UNITS, optionsOf, promises, takes } from "../base/arguments.js";
+import { checkArguments, checkMethods, optionsOf, promises, takes } from "../base/arguments.js";
 import { type Duration, milliseconds } from "../base/duration.js";
 import { HiveError, invalid } from "../base/errors.js";
 import { amountTexts } from "../base/options.js";
-import { hasEdition, isWorkflow, type TaskRef } from "../base/target.js";
+import { isWorkflow, type TaskRef } from "../base/target.js";
 import { Client, clientOf } from "../client/client.js";
 import { wrapJoins } from "../durable/event_loop/joins.js";
 import { JOURNAL_LEVEL } from "../durable/rules.js";
@@ -20,7 +20,6 @@ import { Relay, SIGNALS } from "../outbox/relay.js";
 import { Engine, type EngineOptions } from "./engine.js";
 import type { OnFailure } from "./failure_log.js";
 import { JOURNAL_CACHE_BYTES } from "./journal_cache.js";
-import { checkQueues, featuresOf } from "./offer.js";
 import { type Rehearsal, rehearse, REHEARSE_OPTIONS, type RehearseOptions } from "./rehearse.js";
 import type { Around } from "./services.js";
 import { HUNG_EXIT_STATUS } from "./session_protocol.js";
@@ -28,6 +27,7 @@ import { RUNNING_MAX } from "./shared_memory.js";
 
 /** The inode that Linux gives the machine's own PID namespace. */
 const FIRST_PID_NAMESPACE = 0xeffffffc;
+const FEATURES = ["folder_parts", "guarded_steps", "output_globs", "path_checks", "declared_workflows", "strict_calls"];
 const VERSION_BYTES_MAX = 64;
 const WORKFLOWS_MAX = 256;
 /** The time for the code after `run()`, if a handler has outlived the worker. */
@@ -41,10 +41,9 @@ const IMPORT_ADVICE = "import the modules that define the app's functions before
 export const INTERCEPT = Symbol.for("hive-orchestration.intercept");
 export type Intercepting = { [INTERCEPT]?: (worker: Worker) => Promise<never> };
 
-/** For `Hive`. These are symbols, because a program's subclass of `Worker` may use any other name. */
+/** For `Hive`. These are symbols, so that they are no part of the public API. */
 export const ADD = Symbol("hive.add");
 export const CLIENT = Symbol("hive.client");
-export const EDITION_NUMBER = Symbol("hive.editionNumber");
 
 /** Which tasks a worker takes, how many it runs at a time, and when it shuts down. */
 export interface WorkerOptions {
@@ -59,7 +58,7 @@ export interface WorkerOptions {
    * that version, until it is moved or restarts.
    */
   version?: string;
-  /** Gives the nodes, the credentials and the logger. Default: that of the tasks' app, or `getClient()`. */
+  /** Gives the nodes, the credentials and the logger. Default: that of the first task's app. */
   client?: Client;
   /** Takes tasks of these queues only. Default: of all. */
   queues?: readonly string[];
@@ -137,7 +136,7 @@ function byType(tasks: readonly TaskRef[]): Map<string, TaskRef> {
   const found = new Map<string, TaskRef>();
   for (const [index, task] of tasks.entries()) {
     if (typeof task?.handler !== "function") {
-      throw invalid(`tasks[${index}]`, "has no handler", "pass one to task(), or list the result of implement()");
+      throw invalid(`tasks[${index}]`, "has no handler", "pass one to app.task(), or list the result of implement()");
     }
     if (found.has(task.type)) throw invalid(`tasks[${index}]`, `repeats the type ${task.type}`);
     found.set(task.type, task);
@@ -152,12 +151,19 @@ function checkVersion(version: string | undefined): string | undefined {
   throw invalid("version", `must be a string of at most ${VERSION_BYTES_MAX} bytes`);
 }
 
+function checkQueues({ queues }: Api.OpenSessionRequest): void {
+  const odd = queues?.find((name) => /[,*]/.test(name));
+  if (odd === undefined) return;
+  const nextStep = 'give each queue separately, as in ["mail", "default"]';
+  throw invalid("queues", `cannot be a list or a pattern, got '${odd}'`, nextStep);
+}
+
 function workflowTypes(tasks: readonly TaskRef[]): Api.WorkflowType[] | undefined {
   const types = tasks.filter(isWorkflow).map((task) => ({
     type: task.type,
-    is_structured: task.config.structured,
+    is_structured: true,
     keeps_limits: task.config.keepLimits,
-    is_guarded: hasEdition(task) || undefined,
+    is_guarded: true,
   }));
   return types.length > 0 ? types : undefined;
 }
@@ -188,7 +194,7 @@ export class Worker implements AsyncDisposable {
   readonly name: string;
   readonly #client: Client | undefined;
   readonly #tasks: TaskRef[];
-  readonly #options: Omit<EngineOptions, "connection" | "tasks" | "abandonsHung" | "ownsProcess">;
+  readonly #options: Omit<EngineOptions, "connection" | "tasks" | "ownsProcess">;
   readonly #newRelay: (client?: Client) => Relay | undefined;
   #isRunning = false;
   #engine: Engine | undefined;
@@ -206,7 +212,7 @@ export class Worker implements AsyncDisposable {
     const { around, onFailure, replayAlways, version } = options;
     const { outbox, submitterToken = process.env.HIVE_SUBMITTER_TOKEN } = options;
     if (onFailure && typeof onFailure !== "function") throw invalid("onFailure", "must be a function");
-    if (!this[NEEDS_UNITS] || tasks.length !== 0) byType(tasks); // an app gets its functions later
+    if (new.target === Worker || tasks.length !== 0) byType(tasks); // an app gets its functions later
     this.#tasks = tasks.slice();
     this.#newRelay = (client) => (outbox === undefined ? undefined : new Relay(outbox, { client, submitterToken }));
     this.#newRelay(); // checks its options
@@ -222,7 +228,7 @@ export class Worker implements AsyncDisposable {
         resources: resources && amountTexts(resources),
         grace_ms: milliseconds(grace, "grace"),
         supports_files: true,
-        features: ["folder_parts", "guarded_steps", "output_globs", "path_checks"],
+        features: FEATURES,
         journal_level: JOURNAL_LEVEL,
         version: checkVersion(version),
       },
@@ -237,18 +243,8 @@ export class Worker implements AsyncDisposable {
     };
   }
 
-  /** @internal */
-  get [NEEDS_UNITS](): boolean {
-    return false;
-  }
-
-  /** The edition of the worker's app, or else the highest of its functions. 0 without any. */
-  protected get [EDITION_NUMBER](): number {
-    return this.#tasks.reduce((highest, { app }) => Math.max(highest, app?.edition ?? 0), 0);
-  }
-
   protected get [CLIENT](): Client {
-    return this.#client ?? clientOf(this.#tasks.find(hasEdition));
+    return this.#client ?? clientOf(this.#tasks[0]);
   }
 
   protected [ADD](task: TaskRef): void {
@@ -268,9 +264,9 @@ export class Worker implements AsyncDisposable {
    * Works until SIGTERM, SIGINT or SIGHUP, and then drains. A second signal stops the running tasks at once.
    * Rejects if the nodes refuse the worker.
    *
-   * Under edition 2028, it ends the process with status 75 if it cannot get rid of handlers that ignore their timeout
-   * or cancel. Run it under a supervisor that restarts it. After any other end of the worker, a handler that still
-   * runs keeps the process alive for only 5 s, which is then the time for the code after this call.
+   * It ends the process with status 75 if it cannot get rid of handlers that ignore their timeout or cancel. Run it
+   * under a supervisor that restarts it. After any other end of the worker, a handler that still runs keeps the
+   * process alive for only 5 s, which is then the time for the code after this call.
    */
   async run(): Promise<void> {
     const intercept = (globalThis as Intercepting)[INTERCEPT];
@@ -287,14 +283,14 @@ export class Worker implements AsyncDisposable {
     } finally {
       for (const signal of SIGNALS) process.off(signal, onSignal);
     }
-    if (this[EDITION_NUMBER] >= 2028) exitIfHeldUp(engine);
+    exitIfHeldUp(engine);
   }
 
   /**
    * Works in the background, and leaves signals to the program. Resolves once the worker has registered.
    *
-   * It never ends the process. Under edition 2028, a worker that cannot get rid of its hung handlers drains instead,
-   * and {@link wait} rejects with `failed_precondition`.
+   * It never ends the process. A worker that cannot get rid of its hung handlers drains instead, and {@link wait}
+   * rejects with `failed_precondition`.
    */
   async start(): Promise<this> {
     const intercept = (globalThis as Intercepting)[INTERCEPT];
@@ -337,25 +333,21 @@ export class Worker implements AsyncDisposable {
   }
 
   #launch(ownsProcess: boolean): Engine {
-    // An app is a module's constant, so each test must be able to start it again.
-    if (this.#engine && !this[NEEDS_UNITS]) throw new HiveError("failed_precondition", "a worker can start only once");
-    if (this.#isRunning) throw new HiveError("failed_precondition", "the app's worker is already running");
+    if (this.#isRunning) throw new HiveError("failed_precondition", "the worker is already running");
     const tasks = this.#functions();
-    if (this.#tasks.some((task) => hasEdition(task) && isWorkflow(task))) wrapJoins();
+    if (this.#tasks.some(isWorkflow)) wrapJoins();
     const spec = {
       ...this.#options.spec,
       task_types: [...tasks.keys()],
       incarnation: randomInt(1, 2 ** 48),
       workflows: workflowTypes(this.#tasks),
-      features: [...(this.#options.spec.features ?? []), ...featuresOf(this.#tasks)],
     };
-    checkQueues(spec, this[EDITION_NUMBER]);
+    checkQueues(spec);
     const { settings: given, logger } = Client.connectionOf(this[CLIENT]);
-    const settings = { ...given, isLean: usesLeanClient(this[EDITION_NUMBER]) };
+    const settings = { ...given, isLean: usesLeanClient() };
     const connection = new Connection(settings, logger, senderFor(settings, { isEager: true }));
     clearTimeout(exitTimer);
-    const abandonsHung = this[EDITION_NUMBER] >= 2028;
-    this.#engine = new Engine({ ...this.#options, spec, tasks, connection, abandonsHung, ownsProcess });
+    this.#engine = new Engine({ ...this.#options, spec, tasks, connection, ownsProcess });
     const relay = this.#newRelay(this[CLIENT])?.start();
     this.#isRunning = true;
     this.#done = this.#engine.done.finally(() => {

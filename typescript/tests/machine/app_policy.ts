@@ -4,10 +4,7 @@ import { type Policy, policyOf, type Trait } from "../../src/durable/machine/pol
 type Rows = Partial<Record<Trait, boolean>>;
 
 const ROWS: Rows = {
-  edition: true,
-  edition_2028: true,
   workflow: true,
-  app_workflow: true,
   parks: true,
   structured: true,
   strict: true,

@@ -1,6 +1,6 @@
 // The children of a durable function, and their form in the journal.
 import { joined, optionsOf, type Parameter } from "../../base/arguments.js";
-import { optionsFor } from "../../base/edition.js";
+import { optionsFor } from "../../base/defaults.js";
 import { invalid } from "../../base/errors.js";
 import { isRecord } from "../../base/json.js";
 import { ITEM_MARKER } from "../../base/markers.js";
@@ -33,7 +33,7 @@ export interface ChildOptions {
   detach?: boolean;
   /** The name of its journal entry. Default: the task's type, or the plan's name. */
   name?: string;
-  /** Says that no result is expected. An app needs this to call an array, or a plan that has no `result`. */
+  /** Says that no result is expected. You need this to call an array, or a plan that has no `result`. */
   result?: false;
 }
 
@@ -83,31 +83,31 @@ function taskChild(task: Api.TaskSpec, args: unknown, { detach, name }: ChildOpt
   return { name: name ?? (task.type as string), call, args, outcome: callOutcome };
 }
 
-/** Whether the child must have a result. An app refuses a call whose value would be mistaken for its work's results. */
-function needsResult({ detach, result }: ChildOptions, isFromApp: boolean): boolean {
-  return isFromApp && !detach && result !== false;
+/** Whether the child must have a result. A call is refused if its value would be mistaken for its work's results. */
+function needsResult({ detach, result }: ChildOptions): boolean {
+  return !detach && result !== false;
 }
 
 function refusePlan(): never {
   throw invalid("plan", "has no result", "give it a result expression, or pass { result: false }");
 }
 
-function arrayChild({ task, items }: ChildArray<unknown>, isFromApp: boolean, how: Options = {}): Child {
-  if (needsResult(how, isFromApp)) {
+function arrayChild({ task, items }: ChildArray<unknown>, how: Options = {}): Child {
+  if (needsResult(how)) {
     const advice = "use ctx.all(items.map((item) => ctx.call(task, item))), or pass { result: false }";
     throw invalid("items", "a called array gives only its counts, and not its items' results", advice);
   }
   const { detach, name, result: _, ...given } = how;
   const ref = refOf(task);
-  const spec = arraySpec(ref.type, ITEM_MARKER, items, optionsFor(ref, given, isFromApp));
+  const spec = arraySpec(ref.type, ITEM_MARKER, items, optionsFor(ref, given, { isChild: true }));
   return { ...taskChild(spec, { items }, { detach, name }), task: ref, payload: items };
 }
 
-function planChild(plan: ChildPlan, isFromApp: boolean, how: ChildOptions = {}): Child {
+function planChild(plan: ChildPlan, how: ChildOptions = {}): Child {
   const { detach, name } = how;
   if (!("definition" in plan)) {
     const document = documentOf(plan);
-    if (!document.result && needsResult(how, isFromApp)) refusePlan();
+    if (!document.result && needsResult(how)) refusePlan();
     const call = { plan: document, is_detached: detach };
     return { name: name ?? (document.name || "plan"), call, args: planForDigest(document), outcome: callOutcome };
   }
@@ -115,7 +115,7 @@ function planChild(plan: ChildPlan, isFromApp: boolean, how: ChildOptions = {}):
   const call = { definition, arguments: params, is_detached: detach };
   const outcome = (entry: Entry) => {
     const value = callOutcome(entry); // only the node knows the definition, so its lack of a result shows only now
-    return value === undefined && needsResult(how, isFromApp) ? refusePlan() : value;
+    return value === undefined && needsResult(how) ? refusePlan() : value;
   };
   return { name: name ?? splitDefinition(definition).name, call, args: params, outcome };
 }
@@ -144,13 +144,13 @@ export function childParameters(target: unknown): Parameter[] {
 export type ChildArguments = [target: unknown, second?: unknown, how?: object];
 
 /** The child that the arguments of `ctx.call` describe. */
-export function childOf(target: unknown, second?: unknown, how: object = {}, isFromApp = false): Child {
-  if (isPlan(target)) return planChild(target, isFromApp, second as ChildOptions);
-  if (isArray(target)) return arrayChild(target, isFromApp, second as Options);
+export function childOf(target: unknown, second?: unknown, how: object = {}): Child {
+  if (isPlan(target)) return planChild(target, second as ChildOptions);
+  if (isArray(target)) return arrayChild(target, second as Options);
   const { detach, name, result: _, ...given } = how as Options;
   const task = refOf(target as Target<never, unknown>);
   const { input, output } = task.config;
-  if (input && isFromApp) checkInput(input, second);
-  const spec = taskSpec(task.type, second, optionsFor(task, given, isFromApp));
+  if (input) checkInput(input, second);
+  const spec = taskSpec(task.type, second, optionsFor(task, given, { isChild: true }));
   return { ...taskChild(spec, second, { detach, name }), task, payload: second, output };
 }

@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { checkMethods, NEEDS_UNITS, type OptionsAt, optionsOf, type Parameter, takes } from "../../base/arguments.js";
-import { type Duration, requireUnit, type WithUnits } from "../../base/duration.js";
+import { type Duration, type DurationText, requireUnit, type WithUnits } from "../../base/duration.js";
 import { ApprovalRejectedError, HiveError, invalid, SignalTimeoutError, TaskStoppedError } from "../../base/errors.js";
 import { Raw, stringify } from "../../base/json.js";
 import * as options from "../../base/options.js";
@@ -26,7 +26,7 @@ import {
   type Thrown,
   throwFor,
 } from "../results/values.js";
-import { hasPersistentCalls, waitMs } from "../rules.js";
+import { waitMs } from "../rules.js";
 import {
   type ArrayCounts,
   type ChildArguments,
@@ -64,7 +64,7 @@ export interface CallSource {
   readonly payload: RunInput;
   /** The step whose body runs here. */
   readonly stepTry: StepTry | undefined;
-  /** What `ctx.stepKey` gives a plain task outside its steps. */
+  /** What `ctx.stepKey` gives a task. */
   taskKey(): string;
 }
 
@@ -74,8 +74,8 @@ interface SignalOptions {
   default?: unknown;
 }
 
-type ChildTaskOptions<Time> = WithUnits<options.TaskOptions, Time> & ChildOptions;
-type ChildArrayOptions<Time> = WithUnits<options.ArrayOptions, Time> & ChildOptions;
+type ChildTaskOptions = WithUnits<options.TaskOptions> & ChildOptions;
+type ChildArrayOptions = WithUnits<options.ArrayOptions> & ChildOptions;
 
 type ResultOf<Member> = Member extends Started<infer Value> ? Value : Awaited<Member>;
 
@@ -133,7 +133,7 @@ export function beginRestart(source: CallSource, input: unknown, how: { isOfEnti
   const replayer = source.useReplayer();
   const report = { restarted: { payload: value, content_type: contentType } };
   replayer.scopeFor("restart");
-  if (source.policy.hasEdition) checkNextInput(source.payload, input);
+  checkNextInput(source.payload, input);
   source.undos.checkRestart();
   replayer.races.check("restart");
   return replayer.restart.begin(report, how) ?? Pending.never(replayer);
@@ -145,10 +145,8 @@ export function beginRestart(source: CallSource, input: unknown, how: { isOfEnti
  *
  * A function that waits for long is suspended: its promises never settle, and a later attempt starts from the top.
  * A cancel reaches the function as a TaskStoppedError from these calls. To clean up after one, use `undo`.
- *
- * `Time` is the type of a duration, and `TimedOut` is what `signal` returns at its timeout. Both differ in an app.
  */
-export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined> {
+export class ContextCalls {
   readonly #firstSource: CallSource;
 
   constructor(source: CallSource) {
@@ -161,7 +159,7 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
 
   /** @hidden */
   get [NEEDS_UNITS](): boolean {
-    return this.#source.policy.hasEdition;
+    return true;
   }
 
   get #replayer(): Replayer {
@@ -169,8 +167,8 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
   }
 
   /**
-   * Inside a step: an idempotency key that is the same for all its tries. Elsewhere it throws in a workflow. A
-   * plain task gets one key for all its attempts, or before edition 2028 an empty string.
+   * Inside a step: an idempotency key that is the same for all its tries. Elsewhere it throws in a workflow. A task
+   * gets one key for all its attempts.
    */
   get stepKey(): string {
     const { activity, policy, stepTry } = this.#source;
@@ -184,20 +182,13 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
 
   /**
    * Calls `run` unless its result is recorded, and resolves to the result. An error is retried by `how`, or else by the
-   * task's policy. After the last try this throws StepFailed. From edition 2028, a step that has used up the default
-   * tries parks the run and keeps trying, unless `raises` lists its error.
+   * task's policy. After the last try this throws StepFailed. A step that has used up the default tries parks the run
+   * and keeps trying, unless `raises` lists its error. With `maxAttempts: 1`, `run` is never called twice.
    *
-   * The result is durable before the next step or a client's change begins. Before edition 2028, or with one try, it is
-   * durable when this resolves.
+   * The result is durable before the next step or a client's change begins. With one try, it is durable when this
+   * resolves.
    *
-   * A replay compares a step's name and its `args`, but not the values that `run` captures. Adding `args` to a recorded
-   * step is a change, and so is a new field of an object in them. The step gets copies of plain arrays and objects.
-   *
-   * From edition 2028, the journal shows up to 1 KiB of `args`, and an instance of a class as its type. It masks a
-   * parameter or key whose name has the word `key`, `token`, `secret`, `password`, `passphrase`, `pwd`, `credential`,
-   * `cookie` or `authorization`, and the value after such a word in an array. It also masks a destructured parameter
-   * with such a word, and arguments whose names are unknown, as with `...args` or `bind`. A secret is stored if a
-   * minifier has renamed its parameter.
+   * A replay knows this step only by its name and count, so in a loop pass the item in `args`.
    *
    * An error in `raises` is rebuilt from JSON, without its constructor or its private `#` fields, and its `cause` is
    * the StepFailed. A subclass comes back as the nearest listed class. The journal has the class's name, so a
@@ -206,10 +197,28 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
   step<Value>(
     name: string,
     run: () => Value,
-    how: WithUnits<DurableStepOptions, Time> = {},
-  ): Promise<Stored<Awaited<Value>>> {
+    how?: WithUnits<DurableStepOptions> & { args?: undefined },
+  ): Promise<Stored<Awaited<Value>>>;
+  /**
+   * A step that a replay finds by its arguments, as in `ctx.step("pay", pay, { args: [person, cents] })`.
+   *
+   * A replay compares a step's name and its `args`, but not the values that `run` captures. Adding `args` to a recorded
+   * step is a change, and so is a new field of an object in them. The step gets copies of plain arrays and objects.
+   *
+   * The journal shows up to 1 KiB of `args`, and an instance of a class as its type. It masks a parameter or key whose
+   * name has the word `key`, `token`, `secret`, `password`, `passphrase`, `pwd`, `credential`, `cookie` or
+   * `authorization`, and the value after such a word in an array. It also masks a destructured parameter with such a
+   * word, and arguments whose names are unknown, as with `...args` or `bind`. A secret is stored if a minifier has
+   * renamed its parameter.
+   */
+  step<Args extends unknown[], Value>(
+    name: string,
+    run: (...args: Args) => Value,
+    how: WithUnits<DurableStepOptions> & StepArguments<Args>,
+  ): Promise<Stored<Awaited<Value>>>;
+  step(name: string, run: StepFunction, how: object = {}): Promise<unknown> {
     if (typeof run !== "function") throw invalid("run", "must be a function", "write ctx.step(name, () => work())");
-    return prepareStep(this.#replayer, name, run, how)() as Promise<Stored<Awaited<Value>>>;
+    return prepareStep(this.#replayer, name, run, how)();
   }
 
   /**
@@ -217,7 +226,7 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
    * the block, this stops and awaits the block's work, runs `undo` as a step that no cancel reaches, and throws the
    * error again. A bug undoes nothing, and neither does an error after the block. Nested blocks undo in reverse order.
    *
-   * `undo` also runs if the effect has never happened, as after a declined card, so it must check that. In an app it is
+   * `undo` also runs if the effect has never happened, as after a declined card, so it must check that. It is
    * retried until it succeeds, unless `how` sets `maxAttempts`. To undo with a message or a child, pass `{ calls }`.
    * It fails by throwing, or by returning a `Response` that is not ok. Its value is not stored.
    *
@@ -230,14 +239,14 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
     name: string,
     undo: (() => unknown) | UndoCalls,
     block: () => Value,
-    how?: WithUnits<DurableStepOptions, Time> & { args?: undefined },
+    how?: WithUnits<DurableStepOptions> & { args?: undefined },
   ): Promise<Awaited<Value>>;
   /** Runs `block` with an undo that takes arguments. The undo gets them as they are when the block has ended. */
   undo<Args extends unknown[], Value>(
     name: string,
     undo: (...args: Args) => unknown,
     block: () => Value,
-    how: WithUnits<DurableStepOptions, Time> & StepArguments<Args>,
+    how: WithUnits<DurableStepOptions> & StepArguments<Args>,
   ): Promise<Awaited<Value>>;
   undo(name: string, undo: StepFunction | UndoCalls, block: () => unknown, how: object = {}): Promise<unknown> {
     return this.#source.undos.enter(name, undo, block, how);
@@ -250,15 +259,15 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
    *
    * @param how.delay How long the node holds the signal back. Default: no delay.
    */
-  send(target: MessageTarget, name: string, value?: unknown, how: { delay?: Time } = {}): Promise<void> {
+  send(target: MessageTarget, name: string, value?: unknown, how: { delay?: DurationText } = {}): Promise<void> {
     return sendMessage(this.#replayer, { target, name, value }, how);
   }
 
   /**
    * Sends a request to a run or an entity, exactly once, and waits for the reply without holding a slot. Throws
    * RequestRejectedError, RequestUnansweredError, RequestTimeoutError, or StepFailed if the receiver cannot take it.
-   * From edition 2028, it waits for a receiver as `send` does. A timeout or a cancel ends only the wait: a request that
-   * was delivered stays pending.
+   * It waits for a receiver as `send` does. A timeout or a cancel ends only the wait: a request that was delivered
+   * stays pending.
    *
    * @param how.timeout Throws RequestTimeoutError after this long without a reply. Default: no limit.
    * @param how.schema Checks and parses the reply.
@@ -267,7 +276,7 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
     target: MessageTarget,
     name: string,
     value?: unknown,
-    how: { timeout?: Time; schema?: Schema<unknown, Reply> } = {},
+    how: { timeout?: DurationText; schema?: Schema<unknown, Reply> } = {},
   ): Promise<Reply> {
     return askFor(this.#replayer, { target, name, value }, how);
   }
@@ -282,14 +291,12 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
     return recordValue(this.#replayer, "uuid", name, randomUUID(), stepOutcome);
   }
 
-  /** Waits for a duration or until a time, without holding a slot. In an app, a negative duration is due at once. */
-  sleep(name: string, time: Time | Date): Promise<void> {
-    const { policy } = this.#source;
-    if (policy.hasEdition) requireUnit(time, "time");
-    if (time === undefined && policy.isWorkflow)
-      throw invalid("time", "must be a duration or a Date, got undefined");
+  /** Waits for a duration or until a time, without holding a slot. A negative duration is due at once. */
+  sleep(name: string, time: DurationText | Date): Promise<void> {
+    requireUnit(time, "time");
+    if (time === undefined) throw invalid("time", "must be a duration or a Date, got undefined");
     const isDate = time instanceof Date;
-    const wait = isDate ? { until_at: options.timeText(time, "time") } : { duration_ms: waitMs(policy, time, "time") };
+    const wait = isDate ? { until_at: options.timeText(time, "time") } : { duration_ms: waitMs(time, "time") };
     return Pending.of(this.#replayer, this.#wait("sleep", name, wait), () => undefined);
   }
 
@@ -310,7 +317,7 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
    */
   signal<Value = unknown, const Default = Value>(
     name: string,
-    how: { schema?: Schema<unknown, Value>; timeout: Time | undefined; default: Default },
+    how: { schema?: Schema<unknown, Value>; timeout: DurationText | undefined; default: Default },
   ): Promise<Value | Default>;
   /**
    * Takes the next signal of this name, or returns null after `timeout`.
@@ -321,23 +328,22 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
    */
   signal<Value = unknown>(
     name: string,
-    how: { schema?: Schema<unknown, Value>; timeout: Time | undefined; default: null },
+    how: { schema?: Schema<unknown, Value>; timeout: DurationText | undefined; default: null },
   ): Promise<Value | null>;
   /**
-   * Takes the next signal of this name. After `timeout`, it throws SignalTimeoutError in an app, and returns undefined
-   * elsewhere.
+   * Takes the next signal of this name. After `timeout`, it throws SignalTimeoutError.
    *
    * @param how.schema Checks and parses the value.
    * @param how.timeout The longest wait. Default: no limit.
    */
   signal<Value = unknown>(
     name: string,
-    how: { schema?: Schema<unknown, Value>; timeout?: Time },
-  ): Promise<Value | TimedOut>;
+    how: { schema?: Schema<unknown, Value>; timeout?: DurationText },
+  ): Promise<Value>;
   signal(name: string, how: SignalOptions = {}): Promise<unknown> {
-    const { hasEdition, predatesEdition } = this.#source.policy;
+    const { predatesEdition } = this.#source.policy;
     const { schema, timeout, default: fallback } = how;
-    const throws = hasEdition && !("default" in how);
+    const throws = !("default" in how);
     const outcome = (entry: Entry) => {
       if (entry.key.kind !== "signal") return throws ? this.#giveUp(entry, new SignalTimeoutError(name)) : fallback;
       const value = signalOutcome(entry, schema, this.#replayer.seen);
@@ -370,7 +376,7 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
    */
   request<Value = unknown>(
     name: string,
-    how: { schema?: Schema<unknown, Value>; timeout?: Time },
+    how: { schema?: Schema<unknown, Value>; timeout?: DurationText },
   ): Promise<IncomingRequest<Value> | undefined>;
   request(name: string, { schema, timeout }: { schema?: Schema; timeout?: Duration } = {}): Promise<unknown> {
     const replayer = this.#replayer;
@@ -390,17 +396,17 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
   /**
    * Sets a value that clients can read without a worker, also after the task's end. Null removes the name. A task can
    * have 32 names, with 1 MiB of JSON in all. This makes no journal entry, and must be called outside steps.
-   * An app reserves the name `state` for `serve`.
+   * The name `state` is reserved for `serve`.
    */
   publish(name: string, value: unknown): void {
-    const { replayer, policy, stepTry } = this.#source;
+    const { replayer, stepTry } = this.#source;
     if (stepTry?.isRunning) {
       const message = `the step ${stepTry.name} calls ctx.publish, which a replay would skip`;
       throw new HiveError("failed_precondition", message, { nextStep: "publish its result after it, or use ctx.emit" });
     }
     checkName(name);
     // The node knows an entity by this name. Only ctx.serve can pass a Raw.
-    if (name === "state" && policy.hasEdition && !(value instanceof Raw)) {
+    if (name === "state" && !(value instanceof Raw)) {
       throw invalid("name", '"state" is reserved for ctx.serve', 'publish under another name, such as "status"');
     }
     const text = stringify(value, "value");
@@ -429,20 +435,20 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
   /**
    * Waits for a person's answer. The answer holds only for this `prompt`, so a replay must give the same one.
    *
-   * In an app, a rejection or a timeout throws ApprovalRejectedError. With `allowRejection`, and outside an app, this
-   * returns every answer, so check its `approved`.
+   * A rejection or a timeout throws ApprovalRejectedError. With `allowRejection`, this returns every answer, so check
+   * its `approved`.
    *
    * @param how.prompt The question that the approver sees.
    * @param how.by Up to 32 callers who may answer, such as `"token release"`. Default: all who may change the task.
    * @param how.timeout The longest wait for an answer. Default: no limit.
-   * @param how.allowRejection Returns a rejection or a timeout instead of throwing. Default: false in an app.
+   * @param how.allowRejection Returns a rejection or a timeout instead of throwing. Default: false.
    */
   approval(
     name: string,
-    how: { prompt?: string; by?: readonly string[]; timeout?: Time; allowRejection?: boolean } = {},
+    how: { prompt?: string; by?: readonly string[]; timeout?: DurationText; allowRejection?: boolean } = {},
   ): Promise<Approval> {
-    const { prompt, by, timeout, allowRejection = !this.#source.policy.hasEdition } = how;
-    const duration_ms = waitMs(this.#source.policy, timeout, "timeout", 1);
+    const { prompt, by, timeout, allowRejection = false } = how;
+    const duration_ms = waitMs(timeout, "timeout", 1);
     const wait = { prompt, approvers: by?.slice(), duration_ms };
     const call = this.#wait("approval", name, wait, prompt ?? "");
     return Pending.of(this.#replayer, call, (entry) => {
@@ -455,7 +461,7 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
   /** Runs a child plan or definition. */
   call(plan: ChildPlan, how?: ChildOptions): Promise<unknown>;
   /** Runs a child array, and returns its counts. */
-  call<Input = unknown>(array: ChildArray<Input>, how?: ChildArrayOptions<Time>): Promise<ArrayCounts>;
+  call<Input = unknown>(array: ChildArray<Input>, how?: ChildArrayOptions): Promise<ArrayCounts>;
   /**
    * Runs a child task, and returns its result. Throws TaskFailedError or TaskCanceledError. The input is copied at the
    * call, so a later change does not reach the child.
@@ -463,7 +469,7 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
   call<Input = unknown, Result = unknown>(
     target: Target<Input, Result>,
     input?: NoInfer<Input>,
-    how?: ChildTaskOptions<Time>,
+    how?: ChildTaskOptions,
   ): Promise<Result>;
   call(...args: ChildArguments): Promise<unknown> {
     return this.#call(args);
@@ -486,19 +492,18 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
   /** Starts a child plan or definition, and returns its handle. */
   start(plan: ChildPlan, how?: ChildOptions): Started;
   /** Starts a child array, and returns a handle whose result is the array's counts. */
-  start<Input = unknown>(array: ChildArray<Input>, how?: ChildArrayOptions<Time>): Started<ArrayCounts>;
+  start<Input = unknown>(array: ChildArray<Input>, how?: ChildArrayOptions): Started<ArrayCounts>;
   /** Like `call`, but returns a handle. */
   start<Input = unknown, Result = unknown>(
     target: Target<Input, Result>,
     input?: NoInfer<Input>,
-    how?: ChildTaskOptions<Time>,
+    how?: ChildTaskOptions,
   ): Started<Result>;
   start(...args: ChildArguments): Started {
     const [call] = args;
     if (typeof call === "function") return startBranch(this.#replayer, call as () => unknown);
     if (!(call instanceof Promise)) return new Started(call instanceof Pending ? call : this.#call(args));
-    const findsStrays = this.#source.policy.hasEdition;
-    if (findsStrays) this.#source.replayer.strays.noteStart(call, undefined);
+    this.#source.replayer.strays.noteStart(call, undefined);
     return startPromise(this.#source.activity, call);
   }
 
@@ -516,16 +521,15 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
   }
 
   /**
-   * Waits until all have ended, and returns their results or throws the first failure: the earliest from edition 2028,
-   * and before that the first in the list. Unlike `Promise.all`, it wakes a suspended function only once, and not for
-   * each result.
+   * Waits until all have ended, and returns their results or throws the earliest failure. Unlike `Promise.all`, it
+   * wakes a suspended function only once, and not for each result.
    *
    * A failed member ends the parked steps and children of the others. A promise does not show which calls it awaits,
    * so a member owns the calls from its start until the next member or `all`, and those that follow from their
    * results. Start unrelated work before the first member. If an `await` lies between a member and `all`, or the
    * runtime lacks promise hooks, start the member with `start`, or its steps keep trying.
    *
-   * @param how.returnExceptions False, the default, throws the first failure.
+   * @param how.returnExceptions False, the default, throws the earliest failure.
    */
   all<const List extends readonly unknown[]>(
     list: List,
@@ -544,9 +548,8 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
     const promises = this.#promisesOf(list);
     const calls = promises.filter((one) => this.#isCall(one));
     for (const promise of promises) batches.get(promise as object)?.noteAwaited();
-    const { hasEdition2028, allowsCalls } = this.#source.policy;
-    const siblings = hasEdition2028 && !returnExceptions ? new Siblings(promises) : undefined;
-    if (allowsCalls) siblings?.open(this.#source.replayer);
+    const siblings = returnExceptions ? undefined : new Siblings(promises);
+    if (this.#source.policy.isWorkflow) siblings?.open(this.#source.replayer);
     const noteResult: OnEnd = (member, failure) => {
       siblings?.noteEnd(member, failure);
       if (this.#source.activity.owner.isDurable) this.#source.replayer.races.noteCollected();
@@ -605,7 +608,7 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
     const firstEnd = unscoped(() => Promise.race(ends));
     const followed = replayer.races.beginRace();
     const decide = (outcome: () => unknown) => {
-      replayer.races.endJoin(replayer.link.policy.hasEdition ? branches : [], followed);
+      replayer.races.endJoin(branches, followed);
       if (!replayer.machine.metCancel) for (const member of list) batches.get(member as object)?.cancel();
       return outcome();
     };
@@ -621,8 +624,8 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
   }
 
   /**
-   * Guards new code: false in runs that had passed this point before the call was added, and true in all others. In an
-   * app, a name keeps its first answer until the run restarts. Each message of an entity gets its own answer.
+   * Guards new code: false in runs that had passed this point before the call was added, and true in all others. A
+   * name keeps its first answer until the run restarts. Each message of an entity gets its own answer.
    */
   changed(name: string): Promise<boolean> {
     const call = this.#replayer.call({ kind: "step", name, body: MARK, fingerprint: MARKER_FINGERPRINT });
@@ -632,9 +635,9 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
   /**
    * Begins again under the same id, with an empty journal and this input. Signals that were not taken move over.
    *
-   * Write `return ctx.restart(input)`. In a workflow, the `finally` blocks around it run first, and awaiting it throws
-   * {@link Restarting}. From the call on, only shielded waits take signals. In a plain task it never settles, and later
-   * calls start nothing. In an app, `input` must have every field that this run was given; `undefined` drops one.
+   * Write `return ctx.restart(input)`. The `finally` blocks around it run first, and awaiting it throws
+   * {@link Restarting}. From the call on, only shielded waits take signals. `input` must have every field that this run
+   * was given; `undefined` drops one.
    *
    * Any other wait for a signal throws TaskCanceledError, which parks the run if it ends the function itself. So if
    * you race a listener, or pass it to `Promise.all`, restart after that `await`, and not in one of its branches. A
@@ -645,10 +648,10 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
   }
 
   #call([target, second, how]: ChildArguments): Promise<unknown> {
-    const child = childOf(target, second, how, this.#source.policy.hasEdition);
+    const child = childOf(target, second, how);
     const { name, args, outcome, output, task } = child;
     const { link, seen, machine } = this.#replayer;
-    const call = { ...child.call, is_persistent: child.call.is_detached ? undefined : hasPersistentCalls(link.policy) };
+    const call = { ...child.call, is_persistent: child.call.is_detached ? undefined : true };
     if (task?.handler) link.noteChild?.(task);
     let body = snapshotOf({ call }); // only arguments that can be stored have a fingerprint
     const fingerprint = link.policy.hasDigests ? fingerprintOf(args) : undefined;
@@ -671,7 +674,7 @@ export class ContextCalls<Time extends Duration = Duration, TimedOut = undefined
   }
 
   #waitForSignal(name: string, timeout: Duration | undefined): Call {
-    const duration_ms = waitMs(this.#source.policy, timeout, "timeout");
+    const duration_ms = waitMs(timeout, "timeout");
     return this.#wait("timeout", name, duration_ms === undefined ? undefined : { duration_ms });
   }
 

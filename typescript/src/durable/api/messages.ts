@@ -12,7 +12,7 @@ import { checkName, cutName } from "../entries.js";
 import { Pending } from "../event_loop/pending.js";
 import type { Call, CallSpec, RecordBody } from "../machine/calls.js";
 import { stepOutcome } from "../results/values.js";
-import { hasPersistentCalls, waitMs } from "../rules.js";
+import { waitMs } from "../rules.js";
 import { checkInput } from "./inputs.js";
 
 /** Where a message goes: a task's id or handle, or a keyed handle, which starts its run or entity if there is none. */
@@ -54,7 +54,7 @@ function deliver(replayer: Replayer, verb: "send" | "ask", { target, name, value
 }
 
 export function sendMessage(replayer: Replayer, message: Message, { delay }: { delay?: Duration }): Promise<void> {
-  const call = deliver(replayer, "send", message, { delay_ms: waitMs(replayer.link.policy, delay, "delay") });
+  const call = deliver(replayer, "send", message, { delay_ms: waitMs(delay, "delay") });
   return Pending.of(replayer, call, (entry) => void stepOutcome(entry));
 }
 
@@ -63,9 +63,8 @@ export function askFor<Reply>(
   message: Message,
   { timeout, schema }: { timeout?: Duration; schema?: Schema },
 ): Promise<Reply> {
-  const timeout_ms = waitMs(replayer.link.policy, timeout, "timeout", 1);
-  const is_persistent = hasPersistentCalls(replayer.link.policy);
-  return Pending.of(replayer, deliver(replayer, "ask", message, { timeout_ms, is_persistent }), (entry) => {
+  const timeout_ms = waitMs(timeout, "timeout", 1);
+  return Pending.of(replayer, deliver(replayer, "ask", message, { timeout_ms, is_persistent: true }), (entry) => {
     const reply = stepOutcome(entry);
     return schema ? replayer.seen.parse(schema, reply, { id: entry.number, field: "reply" }) : reply;
   });

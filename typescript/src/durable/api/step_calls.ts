@@ -19,8 +19,7 @@ import { shownArguments } from "./shown_arguments.js";
 export interface DurableStepOptions extends RetryOptions {
   /**
    * Limits each try. It aborts the step's `ctx.abortSignal`, and the try fails with the error type `StepTimeout`. A
-   * body that goes on for a minute more (5 s before edition 2028) is abandoned. In an undo block, the undo still
-   * waits for it, and before edition 2028 so does its retry.
+   * body that goes on for a minute more is abandoned. In an undo block, the undo still waits for it.
    */
   timeout?: Duration;
   /**
@@ -70,18 +69,15 @@ export function prepareStep(replayer: Replayer, name: string, code: StepFunction
   const raises = listed === undefined ? undefined : classesByName(listed);
   const timeoutMs = milliseconds(timeout, "timeout") ?? 0;
   const { run, fingerprint, kept } = withArguments(code, args);
-  const shown = link.policy.hasEdition2028 ? () => shownArguments(inner, kept) : undefined;
+  const shown = () => shownArguments(inner, kept);
   return (): Promise<unknown> => {
     const { branches } = link.activity.scope;
     const isUndoable = branches.some(({ traits }) => traits.isUndoable);
     const isPersistent = branches.some(({ traits }) => traits.persists);
     const retry = stepRetry(link, own, isPersistent);
-    const isSingle = retry?.max_attempts === 1;
+    const isSingle = retry.max_attempts === 1;
     const call = replayer.call({ kind: "step", name, body: RUN, fingerprint, isSingle, arguments: shown });
-    const mayGoOn = () => {
-      const outlasts = link.policy.hasEdition2028 || replayer.machine.isParked(call.key); // also after a rollback
-      return outlasts && !isPersistent && keepsTrying(link, own) && !replayer.doomed().includes(call);
-    };
+    const mayGoOn = () => !isPersistent && keepsTrying(link, own) && !replayer.doomed().includes(call);
     replayer.steps.add(call, { run, retry, raises, timeoutMs, isPersistent, isUndoable, keepsTrying: mayGoOn });
     return Pending.of(replayer, call, raises ? (entry) => typedOutcome(entry, raises) : stepOutcome);
   };

@@ -133,14 +133,14 @@ export class Undos {
 
   async #run(block: Block, code: () => unknown, undo: () => unknown): Promise<unknown> {
     const { machine, link } = this.replayer;
-    const traits = { undoAfter: machine.seenNumber, persists: link.policy.hasEdition };
+    const traits = { undoAfter: machine.seenNumber, persists: true };
     const isCleanup = Boolean(machine.metCancel);
     const around = block.outer.branches.flatMap((branch) => this.#open.get(branch) ?? []);
     for (const { inner } of around) inner.add(block);
     this.#open.set(block.branch, block);
     const { name, args = [] } = block;
-    const isRecorded = link.policy.hasEdition2028 && link.policy.hasDigests;
-    const recorded = isRecorded && machine.enterBlock(name, fingerprintOf(args), shownArguments(block.undo, args));
+    const { hasDigests } = link.policy;
+    const recorded = hasDigests && machine.enterBlock(name, fingerprintOf(args), shownArguments(block.undo, args));
     try {
       const value = await block.run(code);
       await this.#join(block);

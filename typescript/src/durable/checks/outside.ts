@@ -3,7 +3,6 @@ import { failureOf } from "../../reports/failures.js";
 import type { Link } from "../links/link.js";
 import type { Call } from "../machine/calls.js";
 import { STEP_ADVICE } from "../machine/changes.js";
-import type { Machine } from "../machine/core.js";
 import type { Finding, FindingKind } from "../machine/findings.js";
 import { findingOf, type Policy } from "../machine/policy.js";
 import type { Decision, Objection, RivalTimers } from "../machine/protocol.js";
@@ -60,7 +59,6 @@ export class OutsideWork {
 
   constructor(
     private readonly link: Link,
-    private readonly machine: Machine,
     private readonly findOnce: (kind: FindingKind, message: string) => void,
   ) {
     this.#isBug = link.policy.bugs.includes("outside");
@@ -82,7 +80,7 @@ export class OutsideWork {
     const jobs = this.link.activity.outsideWaits.pending();
     if (jobs.length > 0 && this.#waitsForKnown(jobs, isBrief)) return { ms: LOOK_MS };
     this.#known.reset();
-    const unknown = this.#objectionOfUnknown(decision, isBrief);
+    const unknown = this.#objectionOfUnknown(isBrief);
     return { ms: unknown.ms, finding: (jobs[0] && this.#leave(jobs[0])) ?? unknown.finding };
   }
 
@@ -171,21 +169,14 @@ export class OutsideWork {
   }
 
   /** Waits for open resources, and then warns once. The wait is short, because the function may not need them. */
-  #objectionOfUnknown(decision: Decision, isBrief: boolean): Objection {
+  #objectionOfUnknown(isBrief: boolean): Objection {
     const { activity, policy } = this.link;
     const [job] = policy.isLocal ? [] : activity.outsideWaits.unknown();
     if (!job) return {};
-    const waits = decision !== "suspend" || policy.hasEdition || this.#expectsProgress();
-    if (waits && this.#unknown.wait(isBrief ? PAUSE_MS_MAX : UNKNOWN_WAIT_MS) !== undefined) return { ms: LOOK_MS };
+    if (this.#unknown.wait(isBrief ? PAUSE_MS_MAX : UNKNOWN_WAIT_MS) !== undefined) return { ms: LOOK_MS };
     if (!this.#isFirst("unknown")) return {};
     const problem = `${job.what} outside steps is still open, and the function goes on without it`;
     return { finding: findingOf(policy, "unknown_wait", `${problem}; ${STEP_ADVICE}`) };
-  }
-
-  /** Whether a timer, an unanswered request or a missing recorded call suggests that an open resource is not idle. */
-  #expectsProgress(): boolean {
-    const hasRequest = this.link.activity.outsideWaits.unknown().some((job) => job.isRequest);
-    return hasRequest || this.#timers().length > 0 || this.machine.hasUnasked;
   }
 
   #isFirst(subject: Subject): boolean {

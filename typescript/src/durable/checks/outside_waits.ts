@@ -12,8 +12,6 @@ export interface OutsideJob {
   readonly what: string;
   /** When a timer fires, by `performance.now()`, or Infinity if it repeats. Other work lacks this method. */
   dueAt?(): number;
-  /** True for a write to a connection that has had no answer yet. */
-  readonly isRequest?: boolean;
 }
 
 /**
@@ -113,7 +111,7 @@ export class OutsideWaits {
     const hasReader = () => socket.listenerCount("data") + socket.listenerCount("readable") > 0;
     const isOpen = () => socket.readable && socket.bytesRead === bytesRead && hasReader();
     const state = () => (isOpen() && !internals.isUnreferenced(socket) ? "unknown" : "ended");
-    this.#add({ what: "a request on a connection", isRequest: true, state });
+    this.#add({ what: "a request on a connection", state });
   }
 
   /** The work that is known to be under way. */

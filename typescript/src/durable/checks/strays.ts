@@ -37,8 +37,7 @@ export class Strays {
     const call = calls.find(({ isEndless }) => !isEndless) ?? calls[0];
     if (!call) return undefined;
     // A listener never ends by itself, and nothing shows which calls an ordinary promise is waiting for.
-    const knowsLosers = policy.hasEdition;
-    const mayHaveLost = !knowsLosers || [...losers].some((one) => !this.#started.has(one));
+    const mayHaveLost = [...losers].some((one) => !this.#started.has(one));
     const mayBeMeant = call.isEndless || started.has(undefined) || mayHaveLost;
     const message = `the function ends while a branch still awaits ${call.title}; ${ADVICE}`;
     return findingOf(policy, mayBeMeant ? "leftover" : "stray", message);

@@ -15,7 +15,7 @@ const ERRORS_MAX = 20;
 const RACE_ADVICE = "unless the code has handled that, use ctx.first, because Promise.race discards its losers' errors";
 
 function parks({ policy, task }: Link, error: unknown): boolean {
-  return policy.parks && policy.allowsCalls && isBug(error, task.config.retryIf);
+  return policy.isWorkflow && isBug(error, task.config.retryIf);
 }
 
 function isFinal(link: Link, machine: Machine, error: unknown): boolean {
@@ -146,7 +146,7 @@ export class FunctionEnd {
 
   /** Whether this error is the task's cancel, which the function has let pass. `Promise.any` may have wrapped it. */
   passesCancel(error: unknown): boolean {
-    const isWrapped = error instanceof AggregateError && this.link.policy.hasEdition && !isBug(error, undefined);
+    const isWrapped = error instanceof AggregateError && !isBug(error, undefined);
     const parts: unknown[] = isWrapped ? error.errors : [error];
     return parts.some((part) => part instanceof TaskStoppedError) && this.machine.isCanceled;
   }
@@ -162,9 +162,7 @@ export class FunctionEnd {
 
   /** The report that takes the place of the function's result. Undefined if the attempt was only stopped. */
   get imposedReport(): Body | undefined {
-    const { ending, policy } = this.machine;
-    const cut = !ending && policy.hasEdition && !policy.hasEdition2028 && this.machine.cutCleanup();
-    if (cut) this.link.warn(cut);
+    const { ending } = this.machine;
     return ending === "stopped" ? undefined : (ending ?? this.machine.failedCleanup);
   }
 

@@ -75,7 +75,7 @@ export class Replayer {
       write: (key, value) => unscoped(() => this.tell((machine) => machine.recordMemo(key.toJSON(), value))),
     });
     this.functionEnd = new FunctionEnd(link, this.machine, (message) => this.find("hidden_error", message));
-    this.outside = new OutsideWork(link, this.machine, (kind, message) => this.findOnce(kind, message));
+    this.outside = new OutsideWork(link, (kind, message) => this.findOnce(kind, message));
     this.#host = {
       isDraining: () => link.services.isDraining(),
       isFull: () => link.services.isFull(),
@@ -108,7 +108,7 @@ export class Replayer {
    */
   scopeFor(what: string): Scope {
     const { activity, policy } = this.link;
-    if (!policy.allowsCalls) {
+    if (!policy.isWorkflow) {
       this.refuse(`the task calls ${what}, but only a workflow can use the journal; declare it with app.workflow`);
     }
     const { scope } = activity;
@@ -204,7 +204,7 @@ export class Replayer {
   noteMisreading(message: string): void {
     if (this.machine.hasGoneFurther) return;
     // Without this, a run that has recorded nothing would fail instead of being parked.
-    if (this.machine.policy.hasEdition2028) this.tell((machine) => machine.noteServing());
+    this.tell((machine) => machine.noteServing());
     this.find("misread", message);
   }
 
@@ -368,12 +368,12 @@ export class Replayer {
   }
 
   /**
-   * In an app, checks a return for lost signals and stray branches, unless there is an error or a cancel. This comes
-   * before the end cancels anything, so that fixed code can go on.
+   * Checks a return for lost signals and stray branches, unless there is an error or a cancel. This comes before the
+   * end cancels anything, so that fixed code can go on.
    */
   #checkReturn(): void {
     const hasReturned = this.machine.hasReturnedUncanceled && !this.functionEnd.branchExit();
-    if (!this.machine.policy.hasEdition || !hasReturned) return;
+    if (!hasReturned) return;
     this.races.check("return");
     const finding = this.strays.judge(this.machine, this.races.losers);
     if (finding) this.tell((machine) => machine.found(finding));
@@ -422,7 +422,7 @@ export class Replayer {
 
   #idle({ ms, polls }: Idle): void {
     if (Number.isFinite(ms)) this.#timer = setTimeout(() => this.#wake(), Math.min(Math.max(ms, 0), LOOK_MS_MAX));
-    else if (this.machine.policy.hasEdition2028 && this.onStranded && this.#isStranded) {
+    else if (this.onStranded && this.#isStranded) {
       this.#timer = setTimeout(() => this.endStranding() || this.#wake(), STRANDED_MS);
     }
     if (polls && !this.#poll) void this.#readNews();

@@ -8,7 +8,6 @@ import { type Thrown, withdrawal } from "../results/values.js";
 /** What a restart needs of its replayer. The class Replayer describes these members. */
 interface RestartReplayer {
   readonly machine: Machine;
-  readonly link: { warn(message: string): void };
   tell(input: (machine: Machine) => void): void;
   noteExit(exit: Exit): void;
   find(kind: "skipped", message: string): void;
@@ -69,16 +68,14 @@ export class Restart {
   }
 
   /**
-   * Reports a call that the cleanup around `ctx.serve` makes at a restart: as a bug in an app, and else as a warning.
-   * The program has not asked for an entity's restarts, and cannot tell when they come.
+   * Reports a call that the cleanup around `ctx.serve` makes at a restart as a bug. The program has not asked for an
+   * entity's restarts, and cannot tell when they come.
    */
   checkCall(title: string): void {
     if (!this.#isOfEntity) return;
     const problem = `the cleanup around ctx.serve calls ${title} at a restart, although the entity lives on`;
     const message = `${problem}; make that call after ctx.serve, or in a catch block unless the error is Restarting`;
-    const { policy } = this.replayer.machine;
-    if (policy.hasEdition) this.replayer.bug(message);
-    else if (policy.startsWork) this.replayer.link.warn(message);
+    this.replayer.bug(message);
   }
 
   /** Restarts before the function's end. The function is canceled like a branch. */

@@ -18,7 +18,7 @@ import { captureContext, holdScopes, releaseScopes, Scope, type StepTry, unscope
 import { BIND_ADVICE, TryOutput, StreamBudget } from "./streaming.js";
 
 const ABANDON_MS = 5000;
-/** From edition 2028, how long after its timeout a try can still succeed. */
+/** How long after its timeout a try can still succeed. */
 const LATE_MS = 60_000;
 const KEY_ADVICE = "a queued callback can get a wrong key, so read the key once, at the start of the step's function";
 
@@ -109,9 +109,8 @@ class Step implements StepTry {
   /** The fields that tell the node whether to try again. `isExpected`: the error is listed in `raises`. */
   retryFields({ isExpected = false, hasTimedOut = false }): Partial<StepEnd> {
     const { retry, isPersistent, keepsTrying } = this.body;
-    const { policy } = this.steps.link;
     const goesOn = this.number >= (retry?.max_attempts ?? 0) && !isExpected && keepsTrying();
-    const has_timed_out = (hasTimedOut && (policy.hasEdition2028 || goesOn)) || undefined;
+    const has_timed_out = hasTimedOut || undefined;
     if (goesOn) return { retry: { ...retry, max_attempts: undefined }, is_persistent: true, has_timed_out };
     return { retry, is_persistent: isPersistent || undefined, has_timed_out };
   }
@@ -162,7 +161,7 @@ class Step implements StepTry {
   interruptFirmly(reason: Error): void {
     if (this.#isOver) return;
     this.hangsAt = Math.min(this.hangsAt, performance.now() + ABANDON_MS);
-    const mayBeLate = this.steps.link.policy.hasEdition2028 && reason instanceof StepTimeout && !this.reason;
+    const mayBeLate = reason instanceof StepTimeout && !this.reason;
     if (mayBeLate || !this.#abandonTimer || this.patienceMs === LATE_MS) {
       clearTimeout(this.#abandonTimer);
       this.patienceMs = mayBeLate ? LATE_MS : ABANDON_MS;
@@ -180,10 +179,7 @@ class Step implements StepTry {
 
   /** Makes the body count as hung if it ignores its task's cancel, for which the node may wait a whole undo period. */
   watchCancel(reason: Error): void {
-    const { link } = this.steps;
-    const { tries } = link.services;
-    if (tries?.abandonsCanceled) this.interruptFirmly(reason);
-    else if (tries) unscoped(() => setTimeout(() => this.#isOver || tries.noteHung(link, this, true), ABANDON_MS).unref());
+    if (this.steps.link.services.tries?.abandonsCanceled) this.interruptFirmly(reason);
   }
 
   /** Runs the body in its own scope, and resolves with its outcome. An abandoned body keeps that scope and its key. */
@@ -203,7 +199,7 @@ class Step implements StepTry {
         resolve(outcome);
       };
       this.#onAbandon = () => {
-        this.#isStray = isUndoable && link.policy.hasEdition2028 && this.reason instanceof StepTimeout;
+        this.#isStray = isUndoable && this.reason instanceof StepTimeout;
         if (this.#isStray) this.steps.noteStray(this.call, true);
         const isRetried = this.#isStray && this.number !== this.retryFields({}).retry?.max_attempts;
         tries?.noteHung(link, this, isUndoable && !isRetried);
@@ -279,10 +275,14 @@ export class Steps {
       const effect = "it may still be running, and its result will be dropped";
       this.replayer.find("abandoned", `the step ${call.key} is abandoned, because ${why}; ${effect}`);
       end = failed(one.reason);
-    } else if ("error" in outcome || one.streamError || (hasNoticed && this.#mayBePartial(outcome.value))) {
+    } else if ("error" in outcome || one.streamError || hasNoticed) {
+      // The work of a body that has noticed its stop may be incomplete.
       end = failed("error" in outcome ? outcome.error : one.reason);
     } else {
-      if (reason) this.#noteLateValue(one, hasNoticed);
+      if (reason instanceof StepTimeout) {
+        const problem = `the step ${one.name} has exceeded its timeout, but has finished, so its result is kept`;
+        this.replayer.find("overrun", `${problem}; to stop it in time, pass ctx.abortSignal to its work`);
+      }
       end = completed(outcome.value);
       const renewal = this.link.renewFiles(end.value);
       if (renewal) end = await renewal.then(() => end, failed);
@@ -338,25 +338,6 @@ export class Steps {
     for (const one of this.listening) if (!one.call.isShielded) one.interrupt(this.#stopReason);
   }
 
-  /** Whether to discard the value of a body that has noticed its stop, because its work may be incomplete. */
-  #mayBePartial(value: unknown): boolean {
-    return value === undefined || this.link.policy.hasEdition;
-  }
-
-  /**
-   * Warns that a try has returned a value after it was asked to stop. A body that has not read its signal has done all
-   * its work, so it gets a warning only after a timeout.
-   */
-  #noteLateValue({ name, reason }: Step, hasNoticed: boolean): void {
-    if (hasNoticed) {
-      const problem = `the step ${name} has returned a value after ctx.abortSignal aborted, which counts as its result`;
-      this.replayer.find("partial", `${problem}; if its work is incomplete, call ctx.abortSignal.throwIfAborted()`);
-    } else if (reason instanceof StepTimeout) {
-      const problem = `the step ${name} has exceeded its timeout, but has finished, so its result is kept`;
-      this.replayer.find("overrun", `${problem}; to stop it in time, pass ctx.abortSignal to its work`);
-    }
-  }
-
   #stepKeyOf({ name, ordinal }: Key): string {
     const { step_key_prefix, task_id, journal } = this.link.assignment;
     const prefix = step_key_prefix || `${task_id}/${journal?.generation ?? 0}`;
@@ -377,8 +358,7 @@ export class Steps {
     link.log(`a try of the step ${call.key} failed\n${details ?? ""}`);
     // An entity must tell a step's own refusal from used-up tries, also in a replay.
     const isChosen = !reason && !failure.is_retryable && (thrown instanceof TaskError || retryIf);
-    const mayBeMarked = isPersistent || link.policy.hasEdition2028;
-    const mark = mayBeMarked && isChosen ? { is_final: true } : undefined;
+    const mark = isChosen ? { is_final: true } : undefined;
     const fields = (raises && !reason && errorFields(thrown, raises, (message) => link.warn(message), mark)) || mark;
     const isExpected = Boolean(raises && !reason && isListed(thrown, raises));
     const retrying = one.retryFields({ isExpected, hasTimedOut: reason instanceof StepTimeout });

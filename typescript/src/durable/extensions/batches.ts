@@ -1,6 +1,6 @@
 // `ctx.batch`, which collects the signals of one name.
 import { optionsOf } from "../../base/arguments.js";
-import type { Duration } from "../../base/duration.js";
+import type { DurationText } from "../../base/duration.js";
 import { invalid } from "../../base/errors.js";
 import type { Schema } from "../../base/values.js";
 import {
@@ -23,13 +23,13 @@ const RACE_ADVICE = "pass the batch itself to ctx.first or ctx.all, or cancel it
 /** When `ctx.batch` stops collecting signals. The first limit that is reached ends the batch. */
 export interface BatchOptions<Value = unknown> {
   /** The batch ends this long after its first signal, so that steady signals cannot delay the work for ever. */
-  maxWait: Duration;
+  maxWait: DurationText;
   /** The batch ends after a pause of this length. */
-  quiet?: Duration;
+  quiet?: DurationText;
   /** The batch ends with this many values, up to 10,000. Default: 1,000. */
   maxSize?: number;
   /** Without a first signal in this time, the batch is empty. */
-  timeout?: Duration;
+  timeout?: DurationText;
   /** Checks and parses each value. A signal that does not fit is skipped, with a line in the task's log. */
   schema?: Schema<unknown, Value>;
 }
@@ -131,7 +131,7 @@ class Batch<Value> {
     }
   }
 
-  #startNext(timeout: Duration | undefined): Started<IncomingRequest<Value> | undefined> {
+  #startNext(timeout: DurationText | undefined): Started<IncomingRequest<Value> | undefined> {
     const call = this.ctx.request(this.name, { timeout, schema: this.#schema });
     this.#wait = this.runtime.claim(call, this.#claim);
     this.#next = this.ctx.start(call);

@@ -1,6 +1,6 @@
 // Implements `ctx.serve`, the loop of an entity. It records only what the context's other calls record.
 import { optionsOf } from "../../base/arguments.js";
-import { type Duration, milliseconds } from "../../base/duration.js";
+import { type DurationText, milliseconds } from "../../base/duration.js";
 import { hasCode, invalid } from "../../base/errors.js";
 import { isPlain, isRecord, parse, Raw } from "../../base/json.js";
 import type { Schema } from "../../base/values.js";
@@ -72,7 +72,7 @@ export interface ServeOptions {
    * After this long without a request or signal, `serve` returns the state. Save it, because the next message starts a
    * new run with the initial state. Default: it never returns.
    */
-  idle?: Duration;
+  idle?: DurationText;
   /** Also restarts after so many messages. This suits handlers that are slow to replay. */
   restartEvery?: number;
 }
@@ -124,7 +124,6 @@ class Entity {
   readonly work: HandlerWork;
   /** The fields that the initial state has gained since it was recorded. */
   #added: [string, unknown][] = [];
-  #hasWarnedOfStale = false;
 
   constructor(
     readonly ctx: Calls,
@@ -143,7 +142,7 @@ class Entity {
   }
 
   /** Waits for the next message. If the idle time or a drain comes first, returns that after the handlers' work. */
-  async next(idle: Duration | undefined, restarts: EntityRestarts): Promise<IncomingRequest | "idle" | "drain"> {
+  async next(idle: DurationText | undefined, restarts: EntityRestarts): Promise<IncomingRequest | "idle" | "drain"> {
     const { ctx, work } = this;
     const first = await this.#within(idle, restarts);
     let request: typeof first | undefined = first;
@@ -160,7 +159,7 @@ class Entity {
     return this.records.nextNames([...this.routes.keys()]).map((name) => this.ctx.start(this.ctx.request(name)));
   }
 
-  async #within(idle: Duration | undefined, restarts?: EntityRestarts): Promise<IncomingRequest | "idle" | "drain"> {
+  async #within(idle?: DurationText, restarts?: EntityRestarts): Promise<IncomingRequest | "idle" | "drain"> {
     const { ctx } = this;
     const waits = this.#waits();
     const timer = idle === undefined ? undefined : ctx.start(ctx.sleep("idle", idle));
@@ -182,7 +181,7 @@ class Entity {
     const { ctx, runtime, records } = this;
     records.noteMessage(request.name);
     if (!records.text) await this.#begin();
-    const mayDrop = runtime.hasEdition && records.checkDrop();
+    const mayDrop = records.checkDrop();
     const { answer } = await this.#apply(request, mayDrop);
     if (!mayDrop && onlyWaitsNext()) {
       runtime.allowPause(answer, { request: records.key, names: [...this.routes.keys()] });
@@ -198,9 +197,8 @@ class Entity {
     let reply: unknown;
     let text: string;
     // The sender of a request learns of its failure, but that of a signal relies on the entity.
-    const persists = runtime.hasEdition && !request.expectsReply;
-    const hasOwnRetries = persists && !runtime.machine.policy.hasEdition2028;
-    const branch = new Branch({ isMessage: true, sparesDetached: true, persists: hasOwnRetries });
+    const persists = !request.expectsReply;
+    const branch = new Branch({ isMessage: true, sparesDetached: true });
     try {
       const run = () => this.#run(request, { keepsRefusal: mayDrop || !persists });
       const [state, result] = await runtime.runIn("ctx.serve", [this.work.branch, branch], run);
@@ -220,8 +218,7 @@ class Entity {
       if (!request.expectsReply) ctx.log(`hive: the signal ${request.name} has failed: ${message}`, "stderr");
       const remark = halfDone(error, branch, runtime);
       await this.#settle(request, undefined, { rejection: message, remark });
-      const hasRemark = remark && runtime.machine.policy.hasEdition2028;
-      return { answer: request.reject(hasRemark ? `${message} (${remark})` : message) };
+      return { answer: request.reject(remark ? `${message} (${remark})` : message) };
     }
     await this.#settle(request, text);
     return { answer: request.reply(reply) };
@@ -272,30 +269,24 @@ class Entity {
       removeTraps();
       this.runtime.onDelivery(undefined);
     }
-    const { isChanged } = this.passed;
-    if (!isChanged && !this.passed.takeLostChange()) return [state, result];
+    if (!this.passed.isChanged && !this.passed.takeLostChange()) return [state, result];
     const problem = "changes the object that was passed to ctx.serve, which is only for reading";
-    const advice = "change the handler's first parameter instead";
-    if (isChanged || this.runtime.hasEdition) throw invalid(`handlers.${request.name}`, problem, advice);
-    this.runtime.warn(`the handler of ${request.name} ${problem}; ${advice}`);
-    return [state, result];
+    throw invalid(`handlers.${request.name}`, problem, "change the handler's first parameter instead");
   }
 
   /** Reports the handler's first read of an outdated part of the object that was passed to `ctx.serve`. */
   #watchStaleReads(name: string): void {
     const { runtime } = this;
-    const { hasEdition2028 } = runtime.machine.policy;
-    const parts = this.#hasWarnedOfStale ? [] : this.passed.staleParts();
+    const parts = this.passed.staleParts();
     if (parts.length === 0) return;
     const onRead = () => {
       runtime.onDelivery(undefined);
-      this.#hasWarnedOfStale = !hasEdition2028;
       runtime.noteMisreading(
         `the handler of ${name} reads a part of the state from before ctx.serve, which is stale; read the handler's ` +
           "first parameter instead, or pass ctx.serve a structuredClone of a constant that handlers read",
       );
     };
-    const watch = () => setTraps(parts, onRead, hasEdition2028);
+    const watch = () => setTraps(parts, onRead);
     watch();
     runtime.onDelivery(() => void Promise.resolve().then(watch));
   }
@@ -320,19 +311,19 @@ export async function serveEntity(
   try {
     passed = new PassedState(state, attempt.context);
     if (passed.isFirstUse) await checkHandOver(payload, state);
-    if (runtime.hasEdition) payload = await withDefaults(payload, runtime);
+    payload = await withDefaults(payload, runtime);
   } catch (error) {
     if (stateOf(payload.stored) !== undefined) runtime.expectRequests();
     throw error;
   }
   runtime.onSuspension(() => warnOfUnhandled(runtime, routes));
   // A cancel must come between messages. After a handler's cleanup, the node would refuse to continue the entity.
-  const shield = runtime.hasEdition ? runtime.newShield("ctx.serve") : undefined;
+  const shield = runtime.newShield("ctx.serve");
   try {
     await serveMessages(new Entity(ctx, { ...attempt, payload }, passed, routes), { idle, restartEvery }, shield);
     return state;
   } catch (error) {
-    if (error instanceof Restarting || !runtime.isBug(error)) shield?.abandon();
+    if (error instanceof Restarting || !runtime.isBug(error)) shield.abandon();
     throw error;
   } finally {
     runtime.onSuspension(undefined);
@@ -340,7 +331,7 @@ export async function serveEntity(
   }
 }
 
-async function serveMessages(entity: Entity, { idle, restartEvery }: ServeOptions, shield?: Shield): Promise<void> {
+async function serveMessages(entity: Entity, { idle, restartEvery }: ServeOptions, shield: Shield): Promise<void> {
   const { ctx, runtime, payload, work, routes } = entity;
   const restarts = new EntityRestarts(runtime, work, [...routes.keys()], restartEvery ?? Number.POSITIVE_INFINITY);
   const onlyWaitsNext = () => idle === undefined && !restarts.mayBeDue;
@@ -350,8 +341,7 @@ async function serveMessages(entity: Entity, { idle, restartEvery }: ServeOption
     if (request === "idle") return;
     if (request === "drain") break;
     restarts.noteMessage(request.name);
-    const handle = () => entity.handle(request, onlyWaitsNext);
-    await (shield ? shield.run(handle) : handle());
+    await shield.run(() => entity.handle(request, onlyWaitsNext));
     work.review();
     const isImplied = ctx.shouldRestart && work.isEmpty;
     if (restarts.isRecorded || (!isImplied && restarts.isDue(ctx.shouldRestart, entity.records.isNew))) {

@@ -50,9 +50,7 @@ export function halfDone(error: unknown, { calls }: Branch, runtime: Runtime): s
   if (!failed || calls.some(({ undoAfter }) => undoAfter !== undefined)) return "";
   // Only an error that is final or listed in `raises` has fields.
   const isUnknown = failed.key.kind === "step" && failed.entry?.error && !failed.entry.error_fields;
-  if (isUnknown && runtime.machine.policy.hasEdition2028) {
-    return `the state is restored, but ${failed.key} may have had its effect`;
-  }
+  if (isUnknown) return `the state is restored, but ${failed.key} may have had its effect`;
   const sent = calls.find(({ key, entry }) => key.name.startsWith("send:") && entry?.outcome === "completed");
   return sent ? `the state is restored, but ${sent.key} was delivered; put it into ctx.undo` : "";
 }

@@ -70,7 +70,7 @@ export class EntityRestarts {
   /** Whether to restart after the current message. `isNew`: no earlier attempt has finished it. */
   isDue(isLong: boolean, isNew: boolean): boolean {
     if (this.runtime.machine.hasUnasked) return false;
-    const isLate = this.runtime.hasEdition && this.#replayedMessages >= this.messagesMax; // a turn leaves a backlog
+    const isLate = this.#replayedMessages >= this.messagesMax; // a turn leaves a backlog
     const isOwed = (isLong || isLate) && (isNew || !this.#hasBacklog(this.#firstKnownNumber));
     if (!(isOwed || this.#isWanted)) return false;
     const { awaited, unawaited } = this.work;

@@ -4,7 +4,6 @@
 // the current turn have run, when no other run's code can see them.
 
 const KEYS_MAX = 100;
-const ARRAY_METHODS = Object.getOwnPropertyNames(Array.prototype).filter((key) => !/^(length|constructor)$/.test(key));
 
 /** An outdated object or array, with the keys in which it differs from the state. */
 export type StalePart = readonly [part: object, keys: readonly string[]];
@@ -28,10 +27,9 @@ export function removeTraps(): void {
 /**
  * Calls `onRead` at the first read of an outdated key or of an array's method. Call this in a promise callback.
  *
- * Only a replaced prototype shows the read of a key that the object lacks. But libraries then no longer take the object
- * for a plain one, so programs from before edition 2028 must keep their prototypes.
+ * Only a replaced prototype shows the read of a key that the object lacks.
  */
-export function setTraps(parts: readonly StalePart[], onRead: () => void, replacesPrototypes: boolean): void {
+export function setTraps(parts: readonly StalePart[], onRead: () => void): void {
   removeTraps();
   let readCount = 0;
   const spring = () => {
@@ -41,8 +39,7 @@ export function setTraps(parts: readonly StalePart[], onRead: () => void, replac
   for (const [part, keys] of parts) {
     for (const key of keys) if (Object.hasOwn(part, key)) trapOwn(part, key, spring);
     const isArray = Array.isArray(part);
-    if (replacesPrototypes) trapInherited(part, (key) => (isArray || keys.includes(key as string)) && spring());
-    else if (isArray) for (const key of ARRAY_METHODS) trapOwn(part, key, spring);
+    trapInherited(part, (key) => (isArray || keys.includes(key as string)) && spring());
   }
   process.nextTick(removeTraps);
 }

@@ -10,7 +10,7 @@ import type { Policy } from "../machine/policy.js";
 
 /** What a worker wants to know of the tries of steps, to deal with those that hang. */
 export interface TryWatch {
-  /** Whether a try that ignores its task's cancel is abandoned. Otherwise it is only named. */
+  /** Whether a try that ignores its task's cancel is abandoned. A drill waits for it. */
   readonly abandonsCanceled: boolean;
   /** Calls `body`, which runs the try up to its first `await`. */
   run(link: Link, step: StepTry, body: () => unknown): Promise<unknown>;

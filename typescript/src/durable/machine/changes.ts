@@ -91,7 +91,6 @@ export class Changes {
   }
 
   #keepAnswer({ key, message }: Call, answer: boolean): void {
-    if (!this.policy.hasEdition) return;
     this.#answers.set(message, (this.#answers.get(message) ?? new Map()).set(key.name, answer));
   }
 
@@ -145,8 +144,7 @@ export class Changes {
     if (!guard) return undefined;
     this.#lastOfLost = [];
     if (hasDiverged) return undefined; // that finding has named the guard
-    const finding = this.#blameGuard(`the code has changed: it starts new work, but has not asked for ${guard}`, guard);
-    return lost || this.policy.hasEdition2028 ? finding : { ...finding, isBug: false };
+    return this.#blameGuard(`the code has changed: it starts new work, but has not asked for ${guard}`, guard);
   }
 
   /**

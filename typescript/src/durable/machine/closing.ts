@@ -204,10 +204,10 @@ export class Closing {
   }
 
   #takeOverSteps(calls: readonly Call[]): void {
-    const { journal, waits, policy } = this.machine;
+    const { journal, waits } = this.machine;
     const hasReturned = this.exit.fate === "returned";
     for (const call of calls) {
-      if (!call.needsJoin || (call.key.kind !== "step" && !policy.hasEdition)) continue;
+      if (!call.needsJoin) continue;
       if (hasReturned && !waits.wasWatched(call)) {
         this.#unawaited.add(call);
         this.#duties.push(call);

@@ -62,7 +62,7 @@ export class Machine extends MachineState {
     super(page, policy, now);
     this.#page = page;
     // A repeated undo lies before the recorded blocks, and its success may lead past them.
-    this.#blocks = new UndoBlocks(this.journal, policy.hasEdition2028 && !page.repeated_undo_number);
+    this.#blocks = new UndoBlocks(this.journal, !page.repeated_undo_number);
     this.#horizon = policy.replaysAlways ? this.journal.knownNumber : Number.POSITIVE_INFINITY;
     this.#turn = { firstKnownNumber: this.journal.knownNumber, beganAt: now };
     this.#activeAt = now;
@@ -375,7 +375,7 @@ export class Machine extends MachineState {
     if (pause) return pause;
     if (this.work.isBusy || this.work.awaitsStray || this.waits.roots.size === 0) return this.#waitInPlace(now);
     let retries = this.work.retries().map(({ call }) => call.key);
-    if (this.policy.hasEdition2028 && retries.some(this.isParked)) {
+    if (retries.some(this.isParked)) {
       const watched = [...this.waits.roots].flatMap(this.unfinishedCalls); // any sibling's failure may end the step
       retries = retries.concat(watched.map(({ key }) => key).filter(({ id }) => this.journal.open.has(id)));
     }
@@ -405,13 +405,12 @@ export class Machine extends MachineState {
   }
 
   /**
-   * In an app, the failure to report in place of `canceled` if the cancel has dropped work that may have been cleanup.
-   * The node then lists the run among its failures.
+   * The failure to report in place of `canceled` if the cancel has dropped work that may have been cleanup. The node
+   * then lists the run among its failures.
    */
   get failedCleanup(): Body | undefined {
-    const { hasEdition, hasEdition2028 } = this.policy;
-    const skipped = hasEdition && this.#refusals.skippedCleanup;
-    const message = skipped || (hasEdition2028 && this.cutCleanup());
+    const skipped = this.#refusals.skippedCleanup;
+    const message = skipped || this.cutCleanup();
     const type = skipped ? "SkippedCleanup" : "CutCleanup"; // no retry can repeat the latter as cleanup
     return message ? { failed: { ...finalFailure(message), error: { type } } } : undefined;
   }
@@ -526,7 +525,7 @@ export class Machine extends MachineState {
 
   /** The jobs to start now. A worker that wants to stop leaves new steps to the next attempt. */
   #dueJobs(now: number, host: Host): Job[] {
-    if (this.journal.hasParked && this.policy.hasEdition2028) {
+    if (this.journal.hasParked) {
       for (const call of host.doomed()) this.work.giveUp(call, this.progress.origin);
     }
     let due = this.work.due(now);

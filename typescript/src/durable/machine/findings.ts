@@ -15,7 +15,6 @@ const REMARKS = [
   "mutated", // a block has changed the arguments of its undo
   "order", // outside work or a guard has decided which of two equal calls came first
   "overrun", // a step has finished after its timeout
-  "partial", // a step that was asked to stop has returned a value
   "repeated", // ctx.first has started a thenable twice
   "uncalled", // a group has a function as a member
   "unknown_wait", // the function goes on while a resource is open

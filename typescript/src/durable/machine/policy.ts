@@ -9,25 +9,22 @@ import { CHANGES, type Finding, type FindingKind } from "./findings.js";
  */
 const PLAIN = {
   /** The kinds of finding that end the attempt. The others are warnings. */
-  bugs: ["missed_wait", "usage"] as readonly FindingKind[],
+  bugs: [
+    "foreign_key", "hidden_timer", "lazy_shield", "lost_signal", "misread", "missed_wait", "order", "prompt", "stray",
+    "uncalled", "usage", "withdrawal",
+  ] as readonly FindingKind[],
   /** A bug parks the task instead of failing it. */
   parks: false,
 
-  /** The code is a workflow's, so a create or a read of `ctx.stepKey` outside a step is a mistake. */
+  /** The code is a workflow's. Otherwise any journal call is a bug. */
   isWorkflow: false,
   /** The function owns its calls and branches, the task's cancel is final, and a restart lets cleanup run. */
   isStructured: false,
   /** Every recorded entry must be asked for, also before a return, a restart or a final failure. */
   isStrict: false,
-  /** The function belongs to an app, so the rules that all editions share apply. */
-  hasEdition: false,
-  /** The app's edition is 2028 or later. */
-  hasEdition2028: false,
   /** The journal began outside an app, so its code may have gone on where an app's calls throw. */
   predatesEdition: false,
 
-  /** The function may use its journal. Otherwise any journal call is a bug. */
-  allowsCalls: true,
   /** Entries have digests and positions. Otherwise calls are matched by their count. */
   hasDigests: true,
   /** Each step has an entry before its body runs, so that changed code cannot overlook a lost one. */
@@ -37,9 +34,7 @@ const PLAIN = {
   /** A timer outside steps may be a deadline, so new calls do not wait for it. */
   allowsDeadlines: true,
   /** The output of a schema is recorded, so that a replay gets the same. */
-  keepsValues: false,
-  /** The tries of a step for which nobody has chosen a number. 0: as many as the task has attempts. */
-  stepAttempts: 0,
+  keepsValues: true,
 
   hasNode: true,
   /** Work really runs, but without a node, so a function that only waits stays in memory. */
@@ -47,7 +42,7 @@ const PLAIN = {
   /** A function that only waits may keep its slot for a moment. */
   lingers: true,
   /** An entity that is suspended between two messages stays in memory, and the next attempt continues it. */
-  keepsEntities: false,
+  keepsEntities: true,
   /** New results are withheld, so that only a replay receives them. */
   replaysAlways: false,
   /** New work starts. Otherwise it ends the attempt, as in a dry run, which judges the code and not the run's state. */
@@ -59,28 +54,15 @@ export type Policy = Readonly<typeof PLAIN>;
 
 /** What each trait changes. A later row overrides an earlier one, except that bugs add up. */
 const ROWS = {
-  edition: {
-    bugs: [
-      "foreign_key", "hidden_timer", "lazy_shield", "lost_signal", "order", "prompt", "stray", "uncalled", "withdrawal",
-    ],
-    allowsCalls: false,
-    hasEdition: true,
-    keepsEntities: true,
-    keepsValues: true,
-    stepAttempts: 10,
-  },
-  edition_2028: { bugs: ["misread"], hasEdition2028: true },
-  workflow: { allowsCalls: true, isWorkflow: true },
+  workflow: { bugs: ["stall"], isWorkflow: true },
   structured: { bugs: ["lost_timer"], allowsDeadlines: false, isStructured: true, opensSteps: true },
-  warn: {},
   fail: { bugs: CHANGES, allowsDeadlines: false },
   strict: {
-    bugs: [...CHANGES, "arguments", "outside", "stall"],
+    bugs: [...CHANGES, "arguments", "outside"],
     allowsDeadlines: false,
     isStrict: true,
     opensSteps: true,
   },
-  app_workflow: { bugs: ["stall"] },
   parks: { parks: true },
   limits: { lingers: false },
   kept_limits: { ownsChildren: true },
@@ -118,7 +100,7 @@ export function findingOf(policy: Policy, kind: FindingKind, message: string): F
 
 /** Like {@link findingOf}, for a sign of changed code. A warning also says which option would stop the run. */
 export function changeFinding(policy: Policy, kind: FindingKind, message: string): Finding {
-  const advice = 'with onChange: "strict", the default of workflow(), the run would stop here';
+  const advice = 'with onChange: "strict", which is the default, the run would stop here';
   return findingOf(policy, kind, policy.bugs.includes(kind) ? message : `${message}; ${advice}`);
 }
 

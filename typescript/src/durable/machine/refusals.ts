@@ -19,10 +19,9 @@ interface Owner {
   found(finding: Finding): void;
 }
 
-function warningOf(call: Call, cause: DropCause, policy: Policy): string {
+function warningOf(call: Call, cause: DropCause): string {
   if (cause === "restart") return `the wait for ${call.title} was canceled by the function; ${SIGNAL_ADVICE}`;
-  const means = policy.hasEdition ? "ctx.undo or ctx.shield" : "ctx.shield";
-  return `${call.title} does not start, because ${WHY[cause]}; cleanup needs ${means}`;
+  return `${call.title} does not start, because ${WHY[cause]}; cleanup needs ctx.undo or ctx.shield`;
 }
 
 /**
@@ -64,9 +63,9 @@ export class Refusals {
     const { machine } = this;
     const count = this.#count(branch ?? cause);
     const isWork = ["step", "call", "ask"].includes(call.key.kind) && !call.spec.isAnswer;
-    if (cause === "cancel" && isWork) this.skippedCleanup ??= warningOf(call, cause, machine.policy);
+    if (cause === "cancel" && isWork) this.skippedCleanup ??= warningOf(call, cause);
     if (count === 1 && !machine.isReplaying) {
-      machine.actions.push({ type: "warn", message: warningOf(call, cause, machine.policy) });
+      machine.actions.push({ type: "warn", message: warningOf(call, cause) });
     }
     if (count <= REFUSALS_MAX || cause === "end") {
       call.drop(cause); // the unwinding limits each branch by itself

@@ -227,7 +227,7 @@ export abstract class MachineState {
   protected canHold(step: Call, end: StepEnd): boolean {
     const { policy, work, waits, matcher } = this;
     // Only the answer to the next step's `open` keeps its body back.
-    const isAllowed = policy.hasEdition2028 && policy.hasNode && policy.opensSteps;
+    const isAllowed = policy.hasNode && policy.opensSteps;
     if (!isAllowed) return false;
     // A step with one try would be in doubt if its end were lost.
     if (step.spec.isSingle || step.isWithdrawn) return false;

@@ -8,9 +8,7 @@ import { ADVICE } from "./matching.js";
 import { changeFinding, type Policy } from "./policy.js";
 
 const PREFIX = "ctx.undo:";
-const BLOCK_ADVICE =
-  "restore the block, or guard the change with ctx.changed; to go on with the undos of the new code instead, use " +
-  'onChange: "warn" until these runs have woken';
+const BLOCK_ADVICE = "restore the block, or guard the change with ctx.changed";
 
 /** All undo blocks with one name and equal arguments. They stand in for each other. */
 export interface EqualBlocks {

@@ -176,7 +176,7 @@ export class Work {
   }
 
   #runsOnce(call: Call): boolean {
-    return this.policy.hasEdition && Boolean(call.spec.isSingle);
+    return Boolean(call.spec.isSingle);
   }
 
   isBusyWith(call: Call): boolean {

@@ -88,7 +88,7 @@ export class SeenValues {
     this.add("state");
   }
 
-  /** Like `validate`. In an app, the fields that an earlier attempt has seen keep their values. */
+  /** Like `validate`. The fields that an earlier attempt has seen keep their values. */
   parse(schema: Schema, sent: unknown, source: Source): Promise<unknown> {
     return this.link.policy.keepsValues ? this.#parse(schema, sent, source) : validate(schema, sent, source.field);
   }
@@ -109,7 +109,7 @@ export class SeenValues {
     if (verdict.issues) this.#overrule(verdict.issues, value, field);
     else {
       const output = formOf(value, sent);
-      const parts = new Map(this.link.policy.hasEdition2028 ? delicateParts(output, sent, field) : []);
+      const parts = new Map(delicateParts(output, sent, field));
       for (const [path] of memos.flatMap((memo) => [...delicateParts(memo.output ?? null, sent, field)])) {
         parts.delete(path); // a recorded default stays valid
       }

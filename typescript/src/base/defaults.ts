@@ -1,14 +1,13 @@
-// The options that the editions choose for a task. python/src/hive_orchestration/authoring/edition.py must agree.
+// The options that a task is sent with: those of its function and its call, and the defaults. Python must agree.
 import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import type * as Api from "../generated/api.js";
 import { invalid } from "./errors.js";
 import { isRecord } from "./json.js";
-import { consoleLogger, warnOnce } from "./logger.js";
 import { checkOptionValues } from "./option_values.js";
 import { FALLBACK_ATTEMPTS, limitUse, type SentOptions, type TaskOptions } from "./options.js";
 import { isByOutcome } from "./retention.js";
-import { hasEdition, isWorkflow, type TaskRef } from "./target.js";
+import { isWorkflow, type TaskRef } from "./target.js";
 
 const KEY_BYTES_MAX = 128;
 const LIMIT_KEY_BYTES_MAX = 256;
@@ -55,9 +54,9 @@ function ownUnique(task: TaskRef, given: TaskOptions["unique"]): TaskOptions["un
   return task.app?.prefixesKeys ? { ...unique, key } : { is_type_checked: true, ...unique, key };
 }
 
-/** From edition 2028, a key that lasts while waiting is serial. */
-function withSerialKey(unique: TaskOptions["unique"], edition = 0): TaskOptions["unique"] {
-  if (edition < 2028 || typeof unique !== "object" || unique?.lasting?.toLowerCase() !== "waiting") return unique;
+/** Keeps the tasks of a key that lasts while waiting from overlapping. */
+function withSerialKey(unique: TaskOptions["unique"]): TaskOptions["unique"] {
+  if (typeof unique !== "object" || unique?.lasting?.toLowerCase() !== "waiting") return unique;
   return { ...unique, is_serial: true };
 }
 
@@ -73,15 +72,6 @@ type Limits = NonNullable<TaskOptions["limits"]>;
 function omittedLimits(given: Limits, declared: Limits): Limits {
   const names = new Set(given.map((limit) => limitUse(limit).name));
   return declared.filter((limit) => !names.has(limitUse(limit).name));
-}
-
-/** Without an edition, a call's limits replace the declared ones. An empty list is the way to ask for that. */
-function warnOfReplacedLimits(task: TaskRef, given?: Limits): void {
-  if (!given?.length || !task.options.limits) return;
-  for (const limit of omittedLimits(given, task.options.limits)) {
-    const problem = `a call's limits replace the declared ones, so ${limitUse(limit).name} does not apply`;
-    warnOnce(consoleLogger, `${task.type}: ${problem}; repeat it in the call`);
-  }
 }
 
 /** The object that a shorthand stands for. */
@@ -114,27 +104,24 @@ export function stated<Options extends object>(options: Options): Options {
   return Object.fromEntries(Object.entries({ ...options }).filter(([, value]) => value !== undefined)) as Options;
 }
 
-/** The options to send for one call of a task function. `isFromApp`: the caller is an app's workflow. */
-export function optionsFor(task: TaskRef, given?: TaskOptions, isFromApp = false): SentOptions {
-  const isChecked = hasEdition(task) || isFromApp;
-  const options: SentOptions = { ...task.options, ...(given && isChecked ? stated(given) : given) };
-  // No program relies on replacing `retention`, which came with the edition.
-  for (const name of hasEdition(task) ? WITH_NAMED_ENTRIES : (["retention"] as const)) {
+/** The options to send for one call. A type's name has no defaults, except for the attempts of a workflow's child. */
+export function optionsFor(task: TaskRef, given?: TaskOptions, { isChild = false } = {}): SentOptions {
+  if (!task.app && !isChild) return { ...given };
+  const options: SentOptions = { ...task.options, ...(given && stated(given)) };
+  for (const name of WITH_NAMED_ENTRIES) {
     if (given && task.options[name]) Object.assign(options, { [name]: merged(name, task.options[name], given[name]) });
   }
-  if (!hasEdition(task) && given?.limits && process.stderr.isTTY) warnOfReplacedLimits(task, given.limits);
-  if (!isChecked) return options;
   if (given) checkOptionValues(given);
-  if (hasEdition(task)) checkAttempts(task.options.maxAttempts, options.maxAttempts);
+  checkAttempts(task.options.maxAttempts, options.maxAttempts);
   if (!options.maxAttempts) options[FALLBACK_ATTEMPTS] = MAX_ATTEMPTS;
-  if (!hasEdition(task)) return options;
+  if (!task.app) return options;
   if (given?.resources && !given.resourceVariants) {
     // The node prefers a variant's amount to a common one.
     options.resourceVariants &&= options.resourceVariants.map((variant) =>
       Object.fromEntries(Object.entries(variant).map(([name, amount]) => [name, given.resources?.[name] ?? amount])),
     );
   }
-  if (options.unique !== undefined) options.unique = withSerialKey(ownUnique(task, options.unique), task.app?.edition);
+  if (options.unique !== undefined) options.unique = withSerialKey(ownUnique(task, options.unique));
   options.idempotencyKey &&= shortened(options.idempotencyKey);
   options.fairKey &&= shortened(options.fairKey);
   options.limits &&= options.limits.map(withShortKey);
