@@ -1,5 +1,5 @@
 // Checks a task's fields as a node with default limits would. For the outbox and direct calls, which have no node.
-import { type HiveError, invalid } from "../base/errors.js";
+import { invalid } from "../base/errors.js";
 import { isRecord, jsonBytes, parse } from "../base/json.js";
 import { SPEC_RULES } from "../generated/spec_rules.js";
 import { checkConditions } from "./condition_check.js";
@@ -33,11 +33,6 @@ export function checkRequest(request: string): void {
     throw invalid("content_type", "must have json in its name, unless the payload is bytes or text");
   }
   checkConditions(spec);
-}
-
-/** Whether a node with a higher limit accepts the task. */
-export function isAdjustable(refusal: HiveError): boolean {
-  return refusal.nextStep === SIZE_ADVICE;
 }
 
 function checkMessage(message: Record<string, unknown>, rules: Record<string, Rule>, prefix: string): void {

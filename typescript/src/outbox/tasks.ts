@@ -7,7 +7,6 @@ import { confirmHeldEnd } from "../base/held_end.js";
 import { optionsFor } from "../base/defaults.js";
 import { HiveError, invalid } from "../base/errors.js";
 import { stringify } from "../base/json.js";
-import { consoleLogger, warnOnce } from "../base/logger.js";
 import { TASK_OPTIONS, type TaskOptions, taskSpec } from "../base/options.js";
 import { runSubmitHooks } from "../base/submit_hooks.js";
 import { refOf, type Target, type TaskRef } from "../base/target.js";
@@ -16,7 +15,7 @@ import { type Client, clientOf } from "../client/client.js";
 import type { Handle } from "../client/handle.js";
 import type * as Api from "../generated/api.js";
 import { isPool, type Queryable, rowsOf } from "./database.js";
-import { checkRequest, isAdjustable } from "./spec_check.js";
+import { checkRequest } from "./spec_check.js";
 import { checkKey, REQUEST_BYTES_MAX } from "./table.js";
 
 const KEY_LABEL = "hive.outbox";
@@ -58,39 +57,26 @@ function startOf({ delay_ms, not_before_at }: Api.TaskSpec, nowMs: number): stri
   return new Date(Math.max(nowMs + delay_ms, not_before_at ? Date.parse(not_before_at) : 0)).toISOString();
 }
 
-function requestOf(task: TaskRef, spec: Api.TaskSpec, key: string, nowMs: number): string {
+function requestOf(spec: Api.TaskSpec, key: string, nowMs: number): string {
   const labels = { ...spec.labels, [KEY_LABEL]: key };
-  const allLabels = Object.entries({ ...spec.context_labels, ...labels });
-  if (allLabels.length > LABELS_MAX) {
+  if (Object.keys({ ...spec.context_labels, ...labels }).length > LABELS_MAX) {
     throw invalid("labels", `must be at most ${LABELS_MAX - 1}, because the outbox adds one`);
-  }
-  for (const [name, value] of allLabels) {
-    // Outside an app, objects are left to the node, because some become strings in JSON.
-    if (value === null || ["number", "bigint", "boolean"].includes(typeof value)) {
-      throw invalid(`labels.${name}`, `must be a string, got ${value}`);
-    }
   }
   const start = { delay_ms: undefined, not_before_at: startOf(spec, nowMs) };
   const request = stringify({ ...spec, ...start, idempotency_key: key, labels }, "options");
-  try {
-    checkRequest(request);
-  } catch (error) {
-    if (task.app || !(error instanceof HiveError)) throw error;
-    if (!isAdjustable(error)) warnOnce(consoleLogger, `${task.type}: the outbox row will be set aside: ${error.message}`);
-  }
+  checkRequest(request);
   if (Buffer.byteLength(request) <= REQUEST_BYTES_MAX) return request;
   throw invalid("payload", "is larger than the outbox's limit of 16 MiB", "store the data elsewhere, and pass its id");
 }
 
 /** Rows reach the node in any order, so the last one to arrive need not be the newest. */
-function checkOnConflict(task: TaskRef, { unique }: Api.TaskSpec): void {
+function checkOnConflict({ unique }: Api.TaskSpec): void {
   const choice = String(unique?.on_conflict);
   if (!["replace", "restart"].includes(choice.toLowerCase())) return;
   const reason = "the outbox does not keep the order of commits";
   const problem = `"${choice}" can cancel the task of a later commit, because ${reason}`;
   const advice = 'set lasting to "waiting" instead, and let the task read the current data';
-  if (task.app) throw invalid("unique.on_conflict", problem, advice);
-  warnOnce(consoleLogger, `${task.type}: unique.on_conflict: ${problem}; ${advice}`);
+  throw invalid("unique.on_conflict", problem, advice);
 }
 
 /** Inserts a row after an asynchronous check, unless the caller's transaction has ended meanwhile. */
@@ -125,14 +111,14 @@ export async function submit<Input = unknown>(
   const { type, config } = task;
   if (!type) throw invalid("task", "must not be empty");
   const spec = runSubmitHooks(task.app, taskSpec(type, input, optionsFor(task, options)), input);
-  checkOnConflict(task, spec);
+  checkOnConflict(spec);
   if (task.app && spec.unique) spec.keeps_merged_key = true;
   checkCreate(`the task ${type}`, spec.idempotency_key);
   // Without the prefix, the node would take the key for a client's temporary one, and purge it early.
   const key = spec.idempotency_key || `outbox-${randomBytes(16).toString("hex")}`;
   checkKey(key, "idempotencyKey");
   const nowMs = Date.now();
-  const request = requestOf(task, spec, key, nowMs);
+  const request = requestOf(spec, key, nowMs);
   const row = [key, request, nowMs];
   // An await before the first query would let the caller's ROLLBACK overtake it.
   const verdict = config.input?.["~standard"].validate(roundTrip(input, "payload"));

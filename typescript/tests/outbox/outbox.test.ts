@@ -34,6 +34,13 @@ async function newToken(name: string, role: string, admin = client): Promise<str
   return (await admin.request<Api.CreateTokenResponse>("POST", "/tokens", { body: { name, role } })).secret as string;
 }
 
+/** Writes a row with a field that `outbox.submit` would refuse, and returns its key. */
+async function commitUnchecked(field: string): Promise<string> {
+  const request = `{"type":"any","idempotency_key":"unchecked",${field}}`;
+  await pool.query("INSERT INTO hive_outbox VALUES (DEFAULT, 'unchecked', $1, $2, 0, 0, '')", [request, Date.now()]);
+  return "unchecked";
+}
+
 /** A client of something that gives this answer to every request. */
 function answeredWith(status: number, body: unknown): Promise<Client> {
   return clientOfFake((_, response) => response.writeHead(status).end(JSON.stringify(body)));
@@ -94,6 +101,16 @@ describe("submit", () => {
     await transaction((db) =>
       expect(outbox.submit(db, ship, input, options as never)).rejects.toMatchObject({ field }),
     );
+    expect(await rows()).toEqual([]);
+  });
+
+  test.each([
+    ["retry.max_attempts", { maxAttempts: 1001 }],
+    ["labels.user", { labels: { user: 7 } }],
+    ["labels.user", { labels: { user: null } }],
+    ["unique.on_conflict", { unique: { key: "7", on_conflict: "replace" } }],
+  ])("a wrong %s is also refused for a type's name", async (field, options) => {
+    await expect(commit(1, options as never)).rejects.toMatchObject({ field });
     expect(await rows()).toEqual([]);
   });
 
@@ -233,7 +250,7 @@ describe("a relay", () => {
       await pool.query("INSERT INTO hive_outbox VALUES (DEFAULT, $1, $2, 0, 0, 0, '')", values);
       await commit("\\ud800");
     }
-    await commit("x".repeat(2 << 20));
+    await commitUnchecked(`"payload":"${"x".repeat(2 << 20)}"`);
     expect(await drain()).toBe(bad.length);
     expect(await outbox.status(pool)).toEqual({ waiting: 0, setAside: bad.length + 1, oldestAgeMs: 0 });
     await expect(outbox.find(pool, "bad-5")).rejects.toThrow(/set aside: priority/);
@@ -361,7 +378,7 @@ describe("a relay", () => {
 
 describe("the commands", () => {
   test("relay, show, retry and discard rows", async () => {
-    const key = await commit(1, { maxAttempts: 5000 });
+    const key = await commitUnchecked('"retry":{"max_attempts":5000}');
     await commit(2);
     const stdout = expect.stringContaining(`rows relayed: 1\n${key}  set aside  retry.max_attempts`);
     expect(await command("relay", url, "--once")).toMatchObject({ status: 1, stdout });
