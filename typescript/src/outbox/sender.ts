@@ -7,26 +7,23 @@ import type { Send } from "../http/send.js";
 import { senderFor } from "../http/senders.js";
 import type { Logger, Settings } from "../http/settings.js";
 import type { Outcome, Row } from "./session.js";
+import { checkRequest } from "./spec_check.js";
 
 const TRY_MS = 10_000;
 /** Less than the idle timeout of the transaction that holds the rows. */
 const TRY_MS_MAX = 40_000;
 const CONFLICTS: readonly unknown[] = ["spec.idempotency_key", "spec.unique.key"];
-/** The fields of rows that a node before release 1.4.0 may not know. Such a row waits for the upgrade. */
-const NEWER_FIELD =
-  /\.(type_module|retention|context_labels|keeps_merged_key|fallback_attempts|is_type_checked|is_serial)$/;
 /** An escaped backslash, a surrogate pair, or else a single surrogate, which is captured. */
 const ESCAPES = /\\\\|\\ud[89ab]..\\ud[c-f]|(\\ud[89a-f])/gi;
 
 /** A node or proxy has refused a whole list, possibly because of one row. */
 class ListRefusal extends HiveError {
-  /** Whether the first row can never be accepted as it is. */
+  /** Whether the node has named a field of the first row. */
   readonly blamesFirstRow: boolean;
 
   constructor(error: HiveError, rawField = "") {
     super(error.code, error.message, { field: error.field });
-    const awaitsUpgrade = isUnknownField(error) && NEWER_FIELD.test(rawField);
-    this.blamesFirstRow = error.code === "invalid_argument" && rawField.startsWith("[0]") && !awaitsUpgrade;
+    this.blamesFirstRow = error.code === "invalid_argument" && rawField.startsWith("[0]");
   }
 }
 
@@ -64,6 +61,17 @@ function defectOf({ key, request }: Row): string | undefined {
   if (!spec) return "the request is not a JSON object";
   if (hasUnpairedSurrogate(request)) return "the request has an unpaired surrogate, which UTF-8 cannot hold";
   return key && spec.idempotency_key === key ? undefined : "the request's idempotency_key differs from task_key";
+}
+
+/** Whether the node is too old to know a field of a valid row. */
+function awaitsUpgrade({ request }: Row, refusal: HiveError): boolean {
+  if (!isUnknownField(refusal)) return false;
+  try {
+    checkRequest(request as string);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 function outcomeOf(row: Row, item: Api.TaskResultItem | undefined): Outcome {
@@ -112,8 +120,9 @@ export class Sender {
     } catch (error) {
       if (!(error instanceof ListRefusal)) throw error;
       if (rows.length === 1) {
-        const action = error.blamesFirstRow ? "set aside" : "postpone";
-        yield [{ row: rows[0] as Row, action, message: error.message }];
+        const row = rows[0] as Row;
+        const action = error.blamesFirstRow && !awaitsUpgrade(row, error) ? "set aside" : "postpone";
+        yield [{ row, action, message: error.message }];
         return;
       }
       yield [];
