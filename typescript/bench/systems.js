@@ -12,7 +12,7 @@ const require = createRequire(import.meta.url);
 const dist = `${process.env.BENCH_CHECKOUT ?? "../.."}/typescript/dist`;
 const { Client, Hive } = await import(`${dist}/index.js`);
 
-export const newApp = (options) => new Hive("bench", { ...options, edition: 2028 });
+export const newApp = (options) => new Hive("bench", options);
 
 const hive = {
   async serve() {

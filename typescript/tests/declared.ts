@@ -3,7 +3,7 @@ import { Hive, type HiveOptions } from "hive-orchestration";
 
 /** An app whose long grace and submit timeout keep a busy machine from failing a test. */
 export function appNamed(name: string, options: Partial<HiveOptions> = {}): Hive {
-  return new Hive(name, { edition: 2028, slots: 4, grace: "1m", submitTimeout: "1m", ...options });
+  return new Hive(name, { slots: 4, grace: "1m", submitTimeout: "1m", ...options });
 }
 
 function declaring(kind: "task" | "workflow"): unknown {

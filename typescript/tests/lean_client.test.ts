@@ -237,7 +237,7 @@ describe("an app", () => {
     await app.start();
     const program = `
       import { Hive } from "hive-orchestration";
-      console.log(await new Hive("parting", { edition: 2028 }).task("echo").run(7));
+      console.log(await new Hive("parting").task("echo").run(7));
       console.log(process.getActiveResourcesInfo().filter((name) => /TCP|Timeout/.test(name)));`;
     const options = { cwd: pathOf("."), env: childEnv({ HIVE_URL: server.url }) };
     const { stdout } = await promisify(execFile)(process.execPath, ["--input-type=module", "-e", program], options);

@@ -13,7 +13,7 @@ import { Server } from "hive-orchestration/testing";
 
 await using server = await Server.start();
 setClient(server.client);
-await using app = new Hive("packed", { edition: 2028, submitTimeout: "1m" });
+await using app = new Hive("packed", { submitTimeout: "1m" });
 const greet = app.workflow("greet", ({ name }: { name: string }, ctx) => ctx.step("greet", () => "hello " + name));
 await app.start();
 const handle = await greet.submit({ name: "Ada" });

@@ -178,7 +178,7 @@ test("console output that nobody reads does not put off a suspension", async () 
     import { Hive } from "hive-orchestration";
     import { replay } from "hive-orchestration/testing";
     performance.now = () => 1;
-    const flow = new Hive("shop", { edition: 2028 }).workflow("loud", (_, ctx) => {
+    const flow = new Hive("shop").workflow("loud", (_, ctx) => {
       console.log("x".repeat(4 << 20));
       return ctx.signal("never");
     });

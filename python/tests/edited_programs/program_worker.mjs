@@ -148,7 +148,7 @@ class Run {
 }
 
 const workerName = `${revision}-${process.pid}`;
-const app = new Hive("programs", { edition: 2028, workerName, slots: 32, queues: [revision, "both"] });
+const app = new Hive("programs", { workerName, slots: 32, queues: [revision, "both"] });
 app.workflow("child", { prefix: false }, async ({ seed, id, ms, never }, ctx) => {
   if (ms || never) await ctx.sleep("work", `${never ? HOUR_MS : ms}ms`);
   note(seed, "child", id, ctx.taskId);

@@ -60,7 +60,7 @@ class Pair {
   constructor(name, appOptions) {
     this.name = name;
     this.queue = this.open("Queue");
-    this.app = new Hive(name, { edition: 2028, ...appOptions });
+    this.app = new Hive(name, appOptions);
     this.task = this.define("job", { queue: name, maxAttempts: 1 });
   }
 

@@ -69,7 +69,7 @@ describe("workers", { concurrency: 3 }, () => {
   });
 
   compare("a task must name its worker's queue", ["new Queue", "new Worker", "Queues that"], async (pair) => {
-    const app = new Hive("cars", { edition: 2028, queues: ["cars"], slots: 8 });
+    const app = new Hive("cars", { queues: ["cars"], slots: 8 });
     const unserved = await pair.define("other", {}, app).submit("unserved");
     await pair.open("FlowProducer").add({ name: "job", queueName: "other", data: "unserved" });
     const paint = pair.define("paint", options("new Queue"), app);

@@ -16,7 +16,7 @@ if (system === "bullmq") {
   new Worker(name, (job) => handle(job.data), { connection, lockDuration: 1000, stalledInterval: 500 });
 } else {
   const { Hive } = await import("../../../typescript/dist/index.js");
-  const app = new Hive(name, { edition: 2028 });
+  const app = new Hive(name);
   app.task("job", handle);
   await app.run();
 }

@@ -9,7 +9,7 @@ const url = process.argv[2];
 const prisma = new PrismaClient({ adapter: new PrismaPg({ connectionString: url }) });
 const transaction = (body) => prisma.$transaction((trx) => body(adapt(trx)), { maxWait: 60_000, timeout: 60_000 });
 const db = adapt(prisma);
-const app = new Hive("shop", { edition: 2028 });
+const app = new Hive("shop");
 const plain = app.task("plain");
 // An asynchronous validator makes submit use other statements.
 const input = { "~standard": { version: 1, vendor: "test", validate: async (value) => ({ value }) } };

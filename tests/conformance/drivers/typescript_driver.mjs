@@ -56,7 +56,7 @@ function scenario({ folder, actions, code, state = [] }, ctx) {
 const [command, settings = "{}"] = process.argv.slice(2);
 const { slots, resources, version, journal_cache_bytes: journalCacheBytes, drain_timeout_ms } = JSON.parse(settings);
 const drainTimeout = duration(drain_timeout_ms);
-const app = new Hive("conformance", { edition: 2028, slots, resources, version, drainTimeout, journalCacheBytes });
+const app = new Hive("conformance", { slots, resources, version, drainTimeout, journalCacheBytes });
 const task = app.task(TASK_TYPE, { prefix: false }, scenario);
 const workflow = app.workflow(`${TASK_TYPE}.workflow`, { prefix: false }, scenario);
 app.workflow(`${TASK_TYPE}.lenient`, { prefix: false, onChange: "fail" }, scenario);

@@ -401,7 +401,7 @@ describe("the commands", () => {
       cpSync(join(REPOSITORY, "typescript", name), join(folder, name), { recursive: true });
     }
     const program = `import { Hive } from "hive-orchestration";
-      const app = new Hive("lone", { edition: 2028, submitTimeout: "1m", outbox: process.argv[2] });
+      const app = new Hive("lone", { submitTimeout: "1m", outbox: process.argv[2] });
       const greet = app.task("greet", () => "hello");
       await app.start();
       console.log(await greet.run());

@@ -2,7 +2,7 @@
 import { existsSync, writeFileSync } from "node:fs";
 import { Hive } from "hive-orchestration";
 
-const app = new Hive("blocking", { edition: 2028, grace: "1m" });
+const app = new Hive("blocking", { grace: "1m" });
 
 app.task("block", ({ begun, released }, ctx) => {
   writeFileSync(begun, "");

@@ -1,7 +1,7 @@
 // Workflows whose own errors reject a branch that nothing awaits yet.
 import { Hive, TaskError } from "hive-orchestration";
 
-const app = new Hive("errors", { edition: 2028, slots: 4, grace: "1m" });
+const app = new Hive("errors", { slots: 4, grace: "1m" });
 
 async function declining(isHandled, ctx) {
   const branch = (async () => {

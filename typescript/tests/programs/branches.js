@@ -1,7 +1,7 @@
 // Workflows whose branches are rejected while nothing awaits them.
 import { Hive } from "hive-orchestration";
 
-const app = new Hive("branches", { edition: 2028, grace: "1m" });
+const app = new Hive("branches", { grace: "1m" });
 
 app.workflow("listening", async (_, ctx) => {
   void (async () => {

@@ -2,7 +2,7 @@
 import { Hive } from "hive-orchestration";
 
 const [runs, blocker] = process.argv.slice(2).map(Number);
-const app = new Hive(`busy-${runs}-${blocker}`, { edition: 2028, grace: "1m", slots: runs });
+const app = new Hive(`busy-${runs}-${blocker}`, { grace: "1m", slots: runs });
 const waiting = [];
 let charged = 0;
 

@@ -1,7 +1,7 @@
 // The TypeScript side of python/tests/conformance/test_cpp_values.py.
 import { Hive } from "hive-orchestration";
 
-const app = new Hive("typescript", { edition: 2028, slots: 2 });
+const app = new Hive("typescript", { slots: 2 });
 
 /** Writes the time as a Date does. */
 const withDate = ({ value, attachment }) => ({ value: { ...value, at: new Date(value.at) }, attachment });

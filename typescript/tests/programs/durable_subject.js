@@ -6,7 +6,7 @@ import { Hive, StepFailed, TaskError, TaskStoppedError } from "hive-orchestratio
 
 const workerName = process.argv[2];
 const replayAlways = workerName.includes("replaying");
-const app = new Hive("subject", { edition: 2028, workerName, slots: 1, replayAlways });
+const app = new Hive("subject", { workerName, slots: 1, replayAlways });
 
 /** Declares a workflow whose payload is the path of its record. */
 function recording(type, run) {

@@ -1,7 +1,7 @@
 // Runs a task, and then tries a workflow.
 import { Hive } from "hive-orchestration";
 
-const app = new Hive("frozen", { edition: 2028, submitTimeout: "1m" });
+const app = new Hive("frozen", { submitTimeout: "1m" });
 const two = app.task("two", () => 2);
 await app.start();
 console.log(await two.run());

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Hive } from "hive-orchestration";
 
 const { isEmbedded, ...options } = JSON.parse(process.argv[2]);
-const app = new Hive("hanging", { edition: 2028, grace: "1m", ...options });
+const app = new Hive("hanging", { grace: "1m", ...options });
 const say = (text) => writeSync(1, `${text}\n`);
 /** Waits for the file $0, or the end of this process. */
 const WAIT = 'while [ ! -e "$0" ] && kill -0 $PPID; do sleep 0.05; done';

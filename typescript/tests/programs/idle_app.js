@@ -3,7 +3,7 @@ import { executionAsyncId } from "node:async_hooks";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Hive } from "hive-orchestration";
 
-const app = new Hive("idle", { edition: 2028, slots: 2, grace: "1m" });
+const app = new Hive("idle", { slots: 2, grace: "1m" });
 const plain = app.task("plain", { delay: "1h" }, () => "outside");
 // Only code inside a task is refused this wait. The delay keeps the awaited task from finishing first.
 const probe = app.task("probe", async (ms) => {

@@ -1,7 +1,7 @@
 // The TypeScript half of python/tests/conformance/test_languages.py.
 import { Hive } from "hive-orchestration";
 
-const app = new Hive("languages", { edition: 2028, slots: 2 });
+const app = new Hive("languages", { slots: 2 });
 const pythonEcho = app.task("python_echo", { prefix: false });
 app.task("typescript_echo", { prefix: false }, (payload) => payload);
 app.workflow("typescript_flow", { prefix: false }, async (payload, ctx) => {

@@ -5,7 +5,7 @@ const user = new AsyncLocalStorage();
 
 await user.run("Ada", async () => {
   const { Hive } = await import("hive-orchestration");
-  const app = new Hive("lazy", { edition: 2028, grace: "1m", submitTimeout: "1m" });
+  const app = new Hive("lazy", { grace: "1m", submitTimeout: "1m" });
   const read = app.task("read", () => user.getStore() ?? "nobody");
   await app.start();
   console.log(await read.run(), user.getStore());

@@ -1,7 +1,7 @@
 // An app's worker that prints the user of each scan. With the argument "hang", no scan ends.
 import { Hive, TaskError } from "hive-orchestration";
 
-const app = new Hive("library", { edition: 2028, grace: "2s", logger: { warn() {} } });
+const app = new Hive("library", { grace: "2s", logger: { warn() {} } });
 
 app.task("scan", (path, ctx) => {
   console.log(ctx.labels.user);

@@ -4,7 +4,7 @@ import { Hive } from "hive-orchestration";
 console.log("the program prints this");
 new console.Console(process.stdout).log("and this, with the whole console API");
 
-const app = new Hive("orders", { edition: 2028 });
+const app = new Hive("orders");
 
 app.workflow("order", { prefix: false }, async (_, ctx) => {
   await ctx.step(process.env.FIRST_STEP, () => process.exit(7));

@@ -3,7 +3,7 @@ import { appendFileSync, existsSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Hive } from "hive-orchestration";
 
-const app = new Hive("shop", { edition: 2028, slots: 16, logger: { warn() {} } });
+const app = new Hive("shop", { slots: 16, logger: { warn() {} } });
 const FAST = { backoff: "50ms", backoffMax: "50ms" };
 const note = (text) => appendFileSync("effects", `${text}\n`);
 

@@ -1,7 +1,7 @@
 // Submits a task, runs it, and prints its last event and its result.
 import { Hive } from "hive-orchestration";
 
-const app = new Hive("proxied", { edition: 2028, grace: "1m", submitTimeout: "1m" });
+const app = new Hive("proxied", { grace: "1m", submitTimeout: "1m" });
 const greet = app.task("greet", (name) => `hello ${name}`);
 await app.start();
 const handle = await greet.submit("Ada");

@@ -3,7 +3,7 @@
 import { Hive } from "hive-orchestration";
 
 const [factor, ...numbers] = process.argv.slice(2).map(Number);
-const app = new Hive("scaling", { edition: 2028, grace: "1m", submitTimeout: "1m", logger: { warn() {} } });
+const app = new Hive("scaling", { grace: "1m", submitTimeout: "1m", logger: { warn() {} } });
 
 const scale = app.task("scale", async (number) => {
   console.log(`scale ${number}`);

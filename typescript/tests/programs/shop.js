@@ -4,7 +4,7 @@ import { Hive } from "hive-orchestration";
 const charge = (item) => console.log(`charge ${item}`);
 const refundIfCharged = (item) => console.log(`refund ${item}`);
 
-export const app = new Hive("shop", { edition: 2028, grace: "1m" });
+export const app = new Hive("shop", { grace: "1m" });
 const ship = app.task("ship", (to) => `${to.item} goes to ${to.address}`);
 
 export const order = app.workflow("order", ({ item }, ctx) =>

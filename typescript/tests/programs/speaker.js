@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
 import { Hive } from "hive-orchestration";
 
-const app = new Hive("stage", { edition: 2028, workerName: "speaker", slots: 2, grace: "1m" });
+const app = new Hive("stage", { workerName: "speaker", slots: 2, grace: "1m" });
 
 app.workflow("speaker", { prefix: false, backoff: "1ms" }, ({ state = { answers: 0 } }, ctx) =>
   ctx.serve(state, {

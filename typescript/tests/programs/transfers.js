@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import { Hive } from "hive-orchestration";
 import { z } from "zod";
 
-const app = new Hive("bank", { edition: 2028, slots: 2, grace: "2s" });
+const app = new Hive("bank", { slots: 2, grace: "2s" });
 
 app.workflow("transfer", (isDeclined, ctx) => {
   const effect = (name) => async () => {

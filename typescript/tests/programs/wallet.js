@@ -1,7 +1,7 @@
 // An app's entity. With the argument "down", its bank fails; with "hang", the bank never answers.
 import { Hive } from "hive-orchestration";
 
-const app = new Hive("bank", { edition: 2028, grace: "2s", logger: { warn() {} } });
+const app = new Hive("bank", { grace: "2s", logger: { warn() {} } });
 
 app.workflow("wallet", ({ state = { cents: 0 } }, ctx) =>
   ctx.serve(state, {

@@ -10,7 +10,7 @@ const { bigint } = process.hrtime;
 process.hrtime.bigint = () => bigint() + 3_600_000_000_000n;
 const { Hive } = await import("hive-orchestration");
 
-const app = new Hive("hookless", { edition: 2028, grace: "1m", submitTimeout: "1m" });
+const app = new Hive("hookless", { grace: "1m", submitTimeout: "1m" });
 const order = app.workflow("order", (_, ctx) =>
   ctx.shield(async () => {
     await nextTurn();

@@ -1,6 +1,6 @@
 const { Hive, TaskError } = require("hive-orchestration");
 
-const app = new Hive("packaged", { edition: 2028, grace: "1m", submitTimeout: "1m" });
+const app = new Hive("packaged", { grace: "1m", submitTimeout: "1m" });
 const double = app.task("double", (value) => value * 2);
 const refuse = app.task("refuse", (_, ctx) => {
   throw new TaskError(`attempt ${ctx.attempt}`, { isRetryable: false });
