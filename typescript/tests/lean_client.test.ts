@@ -167,7 +167,7 @@ describe("a connection", () => {
     const work = () => [...activity.outsideWaits.pending(), ...activity.outsideWaits.unknown()].map(({ what }) => what);
     const seen: string[][] = [];
     const { connection } = await serve((socket) => seen.push(work()) && socket.write(ONE));
-    activity.follow(false);
+    activity.follow();
     onTestFinished(() => activity.unfollow());
     for (let count = 0; count < 2; count++) await activity.root.run(() => connection.json("GET", "/"));
     expect(seen).toEqual(Array(2).fill(["a timer", "an HTTP request"])); // the timer is the request's timeout

@@ -2,7 +2,7 @@
 import type { Hive, WorkflowContext } from "hive-orchestration";
 import { expect } from "vitest";
 import { test } from "./run_length.js";
-import { bugOf, newApp, reaches, sharedNode } from "./scene.js";
+import { bugOf, gate, newApp, reaches, sharedNode } from "./scene.js";
 
 const { client } = await sharedNode();
 
@@ -67,6 +67,51 @@ test("a task parks a run whose journal is empty after a restart", async () => {
 
   await asWorkflow("restarted", code).app.start();
   expect(await run.result()).toBe("charged");
+});
+
+test("a task that makes a journal call fails at once, even if it catches the error", async () => {
+  const app = newApp();
+  const order = app.task("order", async (_, ctx) => {
+    try {
+      await (ctx as WorkflowContext).step("charge", () => "charged");
+    } catch {
+      return "skipped";
+    }
+  });
+  await app.start();
+  const { status } = await (await order.submit()).ended();
+  expect(status).toMatchObject({ state: "failed", attempt: 1, reason_text: expect.stringContaining("app.workflow") });
+});
+
+test("a task that publishes is no run: it is retried, and a rehearsal does not call it", async () => {
+  const [app, mayEnd, attempts] = [newApp(), gate(), [] as number[]];
+  const report = app.task("report", { backoff: "1ms" }, async (_, ctx) => {
+    attempts.push(ctx.attempt);
+    ctx.publish("stage", `try ${ctx.attempt}`);
+    if (attempts.length === 1) throw new Error("once more");
+    await mayEnd.opened;
+    ctx.publish("pages", 3);
+  });
+  await app.start();
+  const run = await report.submit();
+  await expect.poll(() => run.published()).toEqual({ stage: "try 2" });
+  expect((await app.rehearse({ timeout: "5s" })).runs).toEqual([]);
+  mayEnd.open();
+  await run.result();
+  expect([await run.published(), attempts]).toEqual([{ stage: "try 2", pages: 3 }, [1, 2]]);
+});
+
+test("a task that has published is canceled between its attempts", async () => {
+  const app = newApp();
+  const report = app.task("report", { backoff: "1m" }, (_, ctx) => {
+    ctx.publish("stage", "begun");
+    throw new Error("once more");
+  });
+  await app.start();
+  const run = await report.submit();
+  await reaches(run, "scheduled");
+  await run.cancel();
+  expect((await run.ended({ timeout: "10s" })).status.state).toBe("canceled");
 });
 
 test("a task that got a signal still fails when its plan repeats it", async () => {

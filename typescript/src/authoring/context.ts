@@ -57,7 +57,7 @@ export class Context extends ContextCalls {
   }
 
   get #runtime(): Runtime {
-    return new Runtime(this.#attempt.useReplayer());
+    return new Runtime(this.#attempt.replayer);
   }
 
   #refuseWithheld(name: string, variable: string): void {

@@ -1,9 +1,8 @@
 // Chooses the policy and the retries of one attempt, from its run and from the options that its function declares.
 import { atLeastZero, type Duration, milliseconds } from "../base/duration.js";
 import { limitUse, splitRetry } from "../base/options.js";
-import { isWorkflow, type TaskRef } from "../base/target.js";
+import type { TaskRef } from "../base/target.js";
 import type * as Api from "../generated/api.js";
-import { hasHistory } from "./entries.js";
 import type { Link } from "./links/link.js";
 import { type Policy, policyOf } from "./machine/policy.js";
 
@@ -25,14 +24,10 @@ export type Mode = "worker" | "replay_always" | "local" | "dry";
 export function policyFor(task: TaskRef, assignment: Api.TaskAssignment, mode: Mode): Policy {
   const { onChange, keepLimits } = task.config;
   const hasLimits = Boolean(assignment.spec.limits?.length);
-  // Whether a workflow may have begun the task. A restart leaves no trace but the journal's generation.
-  const isRun = hasHistory(assignment.journal) || Boolean(assignment.journal?.generation);
   return policyOf({
-    workflow: isWorkflow(task),
     structured: assignment.is_structured,
     fail: onChange === "fail",
     strict: onChange === "strict",
-    parks: isRun || isWorkflow(task),
     limits: hasLimits && !keepLimits,
     kept_limits: hasLimits && keepLimits,
     serial_key: assignment.spec.unique?.is_serial,

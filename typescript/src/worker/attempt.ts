@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { Context } from "../authoring/context.js";
 import type { Handler } from "../authoring/task.js";
-import { hasCode, TaskStoppedError } from "../base/errors.js";
+import { HiveError, hasCode, TaskStoppedError } from "../base/errors.js";
 import { copyOf, stringify } from "../base/json.js";
 import { warnOnce } from "../base/logger.js";
 import { inputsOf } from "../base/markers.js";
@@ -19,7 +19,7 @@ import { followJoins } from "../durable/event_loop/joins.js";
 import type { Link } from "../durable/links/link.js";
 import type { Machine } from "../durable/machine/core.js";
 import { type Finding, misuse } from "../durable/machine/findings.js";
-import { bugReport, type Policy } from "../durable/machine/policy.js";
+import type { Policy } from "../durable/machine/policy.js";
 import { attemptsCeiling, missingOptions, policyFor } from "../durable/rules.js";
 import { withFileNames } from "../files/names.js";
 import { dueIn, hasUploads } from "../files/renewal.js";
@@ -27,7 +27,7 @@ import { Files } from "../files/transfer.js";
 import type * as Api from "../generated/api.js";
 import type { Query } from "../http/connection.js";
 import type { Answer } from "../reports/advice.js";
-import { type Failure, failureOf, TaskError } from "../reports/failures.js";
+import { type Failure, failureOf, finalFailure, TaskError } from "../reports/failures.js";
 import { type Body, Reporter } from "../reports/reporter.js";
 import { callWithin } from "./around.js";
 import { completeAssignment, inputOf, isIncomplete, readJournal, sourceHashFor } from "./assignment.js";
@@ -39,11 +39,11 @@ import type { Listed } from "./held_list.js";
 import { pathWarning } from "./path_inputs.js";
 import type { Around, Services } from "./services.js";
 import { reportOfStop, STOP_MESSAGES, type StopReason } from "./stops.js";
+import { TaskPublisher } from "./task_publisher.js";
 
 const CANCEL_CHECK_MS = 250;
 const LEASE_CHECK_MS = 20;
-/** A handler that has made no journal call for so long is no longer followed, unless its type is known to make them. */
-const PROBE_MS = 1000;
+const WORKFLOW_ADVICE = "declare it with app.workflow";
 const NO_PAYLOAD: RunInput = { stored: undefined, parsed: undefined, schema: undefined };
 
 /** One call of a handler. The attempts of a kept entity share it. */
@@ -78,6 +78,9 @@ export class Attempt implements Link, Listed {
   #hasSharedFiles = false;
   #policy: Policy | undefined;
   #replayer: Replayer | undefined;
+  #publisher: TaskPublisher | undefined;
+  /** The report that ends a task, whatever its handler does. A workflow's machine decides that itself. */
+  #imposed: Body | undefined;
   #undos: Undos | undefined;
   #activity: Activity | undefined;
   /** When the handler was called. 0 before that, and after its end. */
@@ -189,10 +192,10 @@ export class Attempt implements Link, Listed {
     return this.#policy;
   }
 
-  /** Created on first use, so that other tasks do not pay for it. */
+  /** Only a workflow has one. For a task, this ends the attempt and throws. */
   get replayer(): Replayer {
     if (!this.#replayer) {
-      if (this.phase === "running") this.activity.follow(this.#invokedAt > 0);
+      if (!this.isWorkflow) this.#refuse("the task makes a journal call, but only a workflow can use the journal");
       this.#replayer = new Replayer(this);
       if (this.stopReason) this.#replayer.stop();
       else if (this.#cancelNumber !== undefined) this.#replayer.noteCancel(this.#cancelNumber);
@@ -204,13 +207,13 @@ export class Attempt implements Link, Listed {
     return this.#replayer?.machine;
   }
 
-  useReplayer(): Replayer {
-    this.services.functionTypes.noteJournal(this.task.type);
-    return this.replayer;
+  /** Whether something other than the handler has decided how the attempt ends. */
+  get #isEndImposed(): boolean {
+    return Boolean(this.#imposed ?? this.#machine?.ending);
   }
 
   get undos(): Undos {
-    this.#undos ??= new Undos(this.useReplayer());
+    this.#undos ??= new Undos(this.replayer);
     return this.#undos;
   }
 
@@ -223,12 +226,8 @@ export class Attempt implements Link, Listed {
     return this.#machine?.isReplaying ?? false;
   }
 
-  get isDurable(): boolean {
-    return this.#replayer !== undefined || this.assignment.is_structured || hasHistory(this.assignment.journal);
-  }
-
-  get isFunction(): boolean {
-    return this.isDurable || isWorkflow(this.task) || this.services.functionTypes.hasUsedJournal(this.task.type);
+  get isWorkflow(): boolean {
+    return isWorkflow(this.task);
   }
 
   get context(): Context {
@@ -240,12 +239,30 @@ export class Attempt implements Link, Listed {
     const sent = this.spec.retry?.max_attempts || 1;
     const most = Math.min(sent, attemptsCeiling(this));
     if (this.#attemptsLeft && !this.#machine?.willResetFailures()) return this.#attemptsLeft <= 1 + sent - most;
-    return this.isDurable ? most === 1 : this.assignment.attempt % most === 0; // a suspension also takes a number
+    return this.isWorkflow ? most === 1 : this.assignment.attempt % most === 0; // a suspension also takes a number
   }
 
   taskKey(): string {
     const { step_key_prefix, task_id } = this.assignment;
     return step_key_prefix || `${task_id}/0`;
+  }
+
+  /** Takes the JSON of a published value. */
+  publish(name: string, text: string): void {
+    if (this.isWorkflow) {
+      this.replayer.races.noteAction();
+      this.replayer.tell((machine) => machine.publish(name, text));
+      return;
+    }
+    this.#publisher ??= new TaskPublisher(async (body) => {
+      const { status, advice } = await new Promise<Answer>((resolve) => this.ask(body, resolve));
+      if (advice?.action === "stop_attempt") this.stop("canceled");
+      else if (status) {
+        const failure = finalFailure(`the node refused the published values: ${status.message}`);
+        this.#imposed ??= { failed: { ...failure, is_retryable: advice?.is_retryable ?? false } };
+      }
+    });
+    this.#publisher.set(name, text);
   }
 
   /** The node has confirmed the start, from which the run timeout counts. */
@@ -270,28 +287,21 @@ export class Attempt implements Link, Listed {
     this.interrupt();
   }
 
-  /** Call this regularly. It finds a durable function that is stuck outside its journal. */
+  /** Call this regularly. It finds a workflow that is stuck outside its journal. */
   checkProgress(now: number): void {
-    if (this.#invokedAt === 0 || this.#hasStalled) return;
-    const { task, services } = this;
-    if (services.functionTypes.hasUsedJournal(task.type) || hasHistory(this.assignment.journal)) {
-      const idleMs = now - Math.max(this.#invokedAt, this.#replayer?.idleSince ?? 0);
-      const stall = stallOf(this, idleMs, Boolean(this.#machine?.metCancel));
-      const isFatal = this.policy.bugs.includes("stall");
-      if (!stall || (isFatal && this.#replayer?.endStranding())) return;
-      this.#hasStalled = true;
-      if (isFatal) this.replayer.bug(stall);
-      else this.warn(stall);
-      if (isFatal || !this.policy.startsWork) this.abandon();
-    } else if (now - this.#invokedAt >= PROBE_MS && !this.isFunction) {
-      services.functionTypes.notePlain(task.type);
-      this.#activity?.unfollow();
-    }
+    const replayer = this.#replayer;
+    if (!replayer || this.#invokedAt === 0 || this.#hasStalled) return;
+    const idleMs = now - Math.max(this.#invokedAt, replayer.idleSince);
+    const stall = stallOf(this, idleMs, Boolean(replayer.machine.metCancel));
+    if (!stall || replayer.endStranding()) return;
+    this.#hasStalled = true;
+    replayer.bug(stall);
+    this.abandon();
   }
 
-  /** Takes the node's notice of a cancel. A durable function may get time to undo its steps, so the node is asked. */
+  /** Takes the node's notice of a cancel. A run may get time to undo its steps, so the node is asked. */
   noteCancel(): void {
-    if (!this.isDurable) this.stop("canceled");
+    if (!this.isWorkflow && !hasHistory(this.assignment.journal)) this.stop("canceled");
     if (this.stopReason || this.phase === "ended" || performance.now() < this.#checksCancelAt) return;
     this.#checksCancelAt = performance.now() + CANCEL_CHECK_MS;
     this.ask({ record: { known_number: 2 ** 32 - 1 } }, (answer) => {
@@ -317,7 +327,7 @@ export class Attempt implements Link, Listed {
       const { around } = this.services;
       const value = await (around ? this.#callWithin(around) : this.#call(this.context));
       const { output } = this.task.config;
-      const isEnded = this.#machine?.ending || this.isResultCanceled() || (value === undefined && this.hasSeenStop);
+      const isEnded = this.#isEndImposed || this.isResultCanceled() || (value === undefined && this.hasSeenStop);
       report = isEnded ? this.#ended() : this.#completed(value);
       if (output && report.completed) {
         report = await validate(output, roundTrip(value, "result"), "result").then(
@@ -326,11 +336,10 @@ export class Attempt implements Link, Listed {
         );
       }
     } catch (error) {
-      const isEnded = this.#replayer?.functionEnd.passesCancel(error) || this.#machine?.ending;
+      const isEnded = this.#replayer?.functionEnd.passesCancel(error) || this.#isEndImposed;
       const cause = error instanceof UnfitPayload ? await this.#misfitError(error) : error;
       report = isEnded ? this.#ended() : this.#failed(cause);
     }
-    if (this.#activity && !this.isDurable) this.services.functionTypes.notePlain(this.task.type);
     this.#activity?.end(Boolean(report.suspended));
     const settled = this.settle(report);
     report = "then" in settled ? await settled : settled;
@@ -354,9 +363,14 @@ export class Attempt implements Link, Listed {
     return this.#close(report);
   }
 
+  /** Ends the use of the journal, and adds what is still unsent to the last report. */
+  protected withJournalNote(report: Body): Body {
+    return (this.#replayer ?? this.#publisher)?.close(report) ?? report;
+  }
+
   #close(outcome: Body): Body {
     if (outcome.completed && this.#cacheWarning) outcome.completed.cache_warning = this.#cacheWarning;
-    const report = this.#replayer ? this.#replayer.close(outcome) : outcome;
+    const report = this.withJournalNote(outcome);
     const isFinal = report.failed && !this.stopReason && (!report.failed.is_retryable || this.#attemptsLeft === 1);
     if (isFinal && !this.#machine?.isCanceledForGood) this.#logFinalFailure(report);
     return report;
@@ -529,7 +543,7 @@ export class Attempt implements Link, Listed {
   #callWithin(around: Around): Promise<unknown> {
     const { context } = this;
     const call = () => this.#call(context);
-    const completesWith = (value: unknown) => !this.#machine?.ending && !(value === undefined && this.hasSeenStop);
+    const completesWith = (value: unknown) => !this.#isEndImposed && !(value === undefined && this.hasSeenStop);
     return callWithin(around, { context, call, completesWith });
   }
 
@@ -563,8 +577,8 @@ export class Attempt implements Link, Listed {
   /** May throw at once. It is not `async`, because each promise costs time while an async hook is on. */
   #invoke(context: Context): Promise<unknown> {
     // A task's code would repeat the run's effects, or end it without its cleanup.
-    if (hasHistory(this.assignment.journal) && !this.policy.isWorkflow)
-      this.replayer.refuse("the run has a journal, but its function is a task; declare it with app.workflow");
+    if (hasHistory(this.assignment.journal) && !this.isWorkflow)
+      this.#refuse("the run has a journal, but its function is a task");
     const schema = this.task.config.input;
     let stored: unknown;
     const callWith = (input: unknown) => this.#callHandler(context, stored, input);
@@ -582,23 +596,22 @@ export class Attempt implements Link, Listed {
     if (this.spec.cache) this.#cacheWarning = pathWarning([stored, this.assignment.item], this.spec);
     if (this.stopReason) this.abortSignal.throwIfAborted();
     const handler = task.handler as Handler<unknown, unknown>;
-    const { isDurable } = this;
-    const isFollowed = isDurable || this.services.functionTypes.mayUseJournal(task);
-    if (isFollowed) this.activity.follow(false);
-    // An entity restarts with the input as it was, even if the function changes it.
-    this.payload = { stored: isFollowed ? copyOf(stored) : stored, parsed: input, schema: task.config.input };
-    if (isDurable) void this.replayer; // it silences the log from the first line on
-    if (isDurable) followJoins(this.replayer);
+    if (this.isWorkflow) {
+      this.activity.follow();
+      // An entity restarts with the input as it was, even if the function changes it.
+      this.payload = { stored: copyOf(stored), parsed: input, schema: task.config.input };
+      followJoins(this.replayer); // the replayer also silences the log from the first line on
+    }
     this.#invokedAt = performance.now();
     // The function's scope must also cover the wait for a journal call that it returns. Without the `await`, the stack
     // would not show at once who awaits the handler, so a block right after its first `await` would only be presumed.
     const call = () =>
-      isFollowed ? this.activity.root.run(async () => await handler(input, context)) : handler(input, context);
+      this.isWorkflow ? this.activity.root.run(async () => await handler(input, context)) : handler(input, context);
     return this.services.blockers ? this.services.blockers.runHandler(this, call) : (async () => call())();
   }
 
   #parseInput(schema: Schema, stored: unknown): Promise<unknown> {
-    if (!isWorkflow(this.task)) return validate(schema, stored, "payload");
+    if (!this.isWorkflow) return validate(schema, stored, "payload");
     return this.replayer.seen.parse(schema, stored, { id: "input", field: "payload" });
   }
 
@@ -607,16 +620,26 @@ export class Attempt implements Link, Listed {
    * undo its work. Only the node knows whether this is one; in doubt, a retry does no harm.
    */
   async #misfitError(error: UnfitPayload): Promise<Error> {
-    const { hasNode, isStructured } = this.policy;
-    if (!hasNode || isStructured) return error;
+    if (!this.policy.hasNode || this.isWorkflow) return error;
     const path = `/tasks/${this.assignment.task_id}`;
     const task = await this.services.connection.json<Api.Task>("GET", path).catch(() => undefined);
     if (task && !task.status.parent?.is_persistent) return error;
     return new TaskError(`the deployed code does not take this call: ${error.message}`);
   }
 
+  /** Ends a task that should be a workflow. If a workflow may have begun it, it parks until one is deployed again. */
+  #refuse(problem: string): never {
+    const { journal } = this.assignment;
+    const error = new HiveError("failed_precondition", problem, { nextStep: WORKFLOW_ADVICE });
+    const failure = { ...finalFailure(error.message), error: failureOf(error).error };
+    // A restart leaves no trace but the journal's generation.
+    this.#imposed ??= hasHistory(journal) || journal?.generation ? { parked: failure } : { failed: failure };
+    this.noteFinding(misuse(error.message));
+    throw error;
+  }
+
   #ended(): Body {
-    return this.#replayer?.functionEnd.imposedReport ?? this.stoppedReport();
+    return this.#imposed ?? this.#replayer?.functionEnd.imposedReport ?? this.stoppedReport();
   }
 
   #completed(value: unknown): Body {
@@ -633,7 +656,7 @@ export class Attempt implements Link, Listed {
     this.thrown = { error };
     const message = error instanceof Error ? error.message : "the result cannot be stored";
     this.noteFinding(misuse(message));
-    return bugReport(this.policy, message);
+    return this.isWorkflow ? { parked: finalFailure(message) } : { failed: finalFailure(message) };
   }
 
   #failed(error: unknown): Body {
@@ -641,7 +664,7 @@ export class Attempt implements Link, Listed {
     this.thrown = { error };
     const failed: Failure = failureOf(error, this.task.config.retryIf);
     if (attemptsCeiling(this) < (this.spec.retry?.max_attempts ?? 0) && this.isLast) failed.is_retryable = false;
-    const nodeGoesOn = !this.isDurable && (this.assignment.attempts_left ?? 0) > 1; // as for a persistent child
+    const nodeGoesOn = !this.isWorkflow && (this.assignment.attempts_left ?? 0) > 1; // as for a persistent child
     if (nodeGoesOn && (this.assignment.failures ?? 0) + 1 >= attemptsCeiling(this)) failed.is_retryable = false;
     const isExpected = error instanceof TaskError && error.cause === undefined;
     if (!isExpected && failed.error) this.reporter.log(failed.error.traceback, "stderr");

@@ -100,7 +100,7 @@ export class DirectAttempt extends Attempt implements Host {
         },
       } as Api.JournalPage,
     });
-    const services = servicesOf(task, "local", () => Client.connectionOf(clientOf(task)));
+    const services = servicesOf("local", () => Client.connectionOf(clientOf(task)));
     if (given.faults) Object.assign(services, { tries: given.faults });
     super("", assignment, task, services, new DirectReporter(services.outbox, given));
     this.memory = replayed?.memory ?? new MemoryJournal(this, entries);
@@ -141,10 +141,6 @@ export class DirectAttempt extends Attempt implements Host {
     return this.#given.isLastAttempt ?? this.assignment.attempt >= this.maxAttempts;
   }
 
-  override get isFunction(): boolean {
-    return this.isDurable || isWorkflow(this.task);
-  }
-
   override get inputs(): Record<string, unknown> {
     return this.#given.inputs ?? {};
   }
@@ -155,8 +151,7 @@ export class DirectAttempt extends Attempt implements Host {
 
   /** Stores no outputs. */
   protected override async settle(report: Body): Promise<Body> {
-    if (!this.isDurable) return report;
-    const closed = this.replayer.close(report);
+    const closed = this.withJournalNote(report);
     try {
       this.#audience.heard(roundTrip({ journal: closed.journal }, "report") as Body);
       this.#audience.close();
@@ -261,7 +256,7 @@ export class DirectAttempt extends Attempt implements Host {
   }
 
   wake(): void {
-    if (this.phase !== "running" || !this.isDurable) return;
+    if (this.phase !== "running" || !this.isWorkflow) return;
     this.#family.clock.noteBusy(this);
     this.replayer.heard({ last_number: this.memory.closed.length });
   }

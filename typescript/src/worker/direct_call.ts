@@ -135,12 +135,12 @@ class DirectCall implements Family {
     this.#haltAll();
   }
 
-  /** A real task must not lose a wait. Only durable functions are always followed, so for others this can only warn. */
+  /** A real task must not lose a wait. Only workflows are followed, so for tasks this can only warn. */
   #maySkipTime(): boolean {
     const [first] = this.#attempts;
     const message = `the direct call of ${first?.task.type} skips a sleep or timeout`;
     const nextStep = "outside unit tests, use ctx.call(task, input) or task.run(input)";
-    if (this.#caller?.isFunction && !(this.#caller instanceof DirectAttempt)) {
+    if (this.#caller && !(this.#caller instanceof DirectAttempt)) {
       this.fail(refusal(`${message}, which is not allowed on a worker`, nextStep));
       return false;
     }
@@ -180,7 +180,7 @@ export async function callDirectly(
   checkOptions(options);
   if (!task.handler) throw refusal(`${task.type} has no handler`, "call the result of implement(), or use run()");
   const scope = currentScope();
-  if (scope && !scope.step && scope.activity.isFollowed && scope.activity.owner.isFunction) {
+  if (scope && !scope.step && scope.activity.isFollowed) {
     throw refusal(`a durable function calls ${task.type} directly, which every replay would repeat`, CHILD_ADVICE);
   }
   const spec = roundTrip(taskSpec(task.type, input, optionsFor(task)), "task") as Api.TaskSpec;

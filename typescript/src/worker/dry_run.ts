@@ -17,7 +17,6 @@ import { Outbox } from "../reports/outbox.js";
 import type { Body } from "../reports/reporter.js";
 import { Attempt } from "./attempt.js";
 import { FailureLog } from "./failure_log.js";
-import { FunctionTypes } from "./function_types.js";
 import type { Around, Services } from "./services.js";
 
 const CHECK_MS = 250;
@@ -53,9 +52,7 @@ function required(connection: Connection | undefined): Connection {
 }
 
 /** The services of an attempt without a worker. */
-export function servicesOf(task: TaskRef, mode: Mode, connection: () => Connection, around?: Around): Services {
-  const functionTypes = new FunctionTypes();
-  functionTypes.noteJournal(task.type);
+export function servicesOf(mode: Mode, connection: () => Connection, around?: Around): Services {
   return {
     get connection(): Connection {
       return connection();
@@ -64,7 +61,6 @@ export function servicesOf(task: TaskRef, mode: Mode, connection: () => Connecti
     around,
     failures: new FailureLog({ warn: () => {} }, undefined),
     mode,
-    functionTypes,
     isDraining: () => false,
     isFull: () => true,
     claimStart: () => true,
@@ -89,15 +85,11 @@ export class DryRun extends Attempt {
 
   /** `given` needs the spec and the whole journal. */
   constructor(task: TaskRef, given: Given, { connection, around }: Surroundings = {}) {
-    const services = servicesOf(task, "dry", () => required(connection), around);
+    const services = servicesOf("dry", () => required(connection), around);
     super("", assignmentOf(given), task, services);
     this.#isSaved = !connection;
     const { entries, last_number = 0 } = given.journal;
     this.#lastNumber = entries.reduce((last, { number }) => Math.max(last, number || 0), last_number);
-  }
-
-  override get isDurable(): boolean {
-    return true;
   }
 
   /** Rejects with a TaskError if the run's input files cannot be fetched, or the time is over. */
@@ -121,7 +113,7 @@ export class DryRun extends Attempt {
     });
     if (!this.isPrepared) throw this.thrown?.error;
     const isFinished = Boolean(completed ?? restarted);
-    if (!this.#findings.some((finding) => finding.isBug)) this.#judgeEnd(isFinished);
+    if (this.isWorkflow && !this.#findings.some((finding) => finding.isBug)) this.#judgeEnd(isFinished);
     const stored = completed?.result as Raw | undefined;
     return {
       findings: this.#findings,

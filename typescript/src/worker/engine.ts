@@ -21,7 +21,6 @@ import { Blockers } from "./blockers.js";
 import { endChildren } from "./children.js";
 import { Caller, isolated } from "./executing.js";
 import { FailureLog, type OnFailure } from "./failure_log.js";
-import { FunctionTypes } from "./function_types.js";
 import { HeldList, LIST_INTERVAL_MS, type Listed } from "./held_list.js";
 import { HeldShares } from "./held_shares.js";
 import { HungHandlers } from "./hung_handlers.js";
@@ -72,7 +71,6 @@ export class Engine implements Services {
   readonly around: Around | undefined;
   readonly failures: FailureLog;
   readonly mode: Mode;
-  readonly functionTypes = new FunctionTypes();
   readonly journalCache: JournalCache;
   readonly keepsEntities: boolean;
   readonly outbox = new Outbox((batch, isLarge) => this.#sendReports(batch, isLarge));
@@ -435,7 +433,7 @@ export class Engine implements Services {
     let report = await isolated(() => caller.run(execute));
     caller.end();
     this.#hung.delete(attempt);
-    if (attempt.isDurable) warnIfHookIsMissing(this.connection.logger);
+    if (attempt.isWorkflow) warnIfHookIsMissing(this.connection.logger);
     if (attempt.hasFalseResult) report = attempt.replayReport();
     else if (report.suspended) {
       const { machine, callCount } = attempt.replayer;

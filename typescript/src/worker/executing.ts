@@ -1,7 +1,7 @@
 // Whether the workers of this process are executing attempts, and whether the running code belongs to one.
 import { AsyncLocalStorage } from "node:async_hooks";
 import { emptyContext, usesPromiseHooks } from "../base/interpreter.js";
-import { captureContext, currentScope, IDLE_MS } from "../durable/drivers/places.js";
+import { captureContext, IDLE_MS } from "../durable/drivers/places.js";
 
 /** A request can start the worker, and can even be the first to import this package. */
 const rootContext = emptyContext();
@@ -58,17 +58,12 @@ export function shareCaller(): () => void {
   };
 }
 
-function callingAttempt(): object | undefined {
+/** The attempt to which the running code belongs. */
+export function currentAttempt(): object | undefined {
   const caller = callers.getStore();
   return (caller?.successor ?? caller)?.attempt;
 }
 
 export function isInsideTask(): boolean {
-  return callingAttempt() !== undefined;
-}
-
-/** The attempt to which the running code belongs. */
-export function currentAttempt(): object | undefined {
-  const activity = currentScope()?.activity;
-  return callingAttempt() ?? (activity?.isFollowed ? activity.owner : undefined);
+  return currentAttempt() !== undefined;
 }

@@ -2,10 +2,10 @@
 import { optionsOf } from "../base/arguments.js";
 import { type Duration, milliseconds } from "../base/duration.js";
 import { hasCode } from "../base/errors.js";
-import type { TaskRef } from "../base/target.js";
+import { isWorkflow, type TaskRef } from "../base/target.js";
 import { decode, validate } from "../base/values.js";
 import { Client } from "../client/client.js";
-import { Key } from "../durable/entries.js";
+import { hasHistory, Key } from "../durable/entries.js";
 import type * as Api from "../generated/api.js";
 import { TaskError } from "../reports/failures.js";
 import { completeAssignment, readInputs, readJournal } from "./assignment.js";
@@ -124,6 +124,8 @@ async function verdictOf(stage: Stage, task: TaskRef, taskId: string): Promise<V
   try {
     const given = await readRun(client, taskId);
     if (!given) return "ended";
+    // Published values and signals also give a task a journal. A replay would repeat that task's effects.
+    if (!isWorkflow(task) && !hasHistory(given.journal)) return "fits";
     const connection = Client.connectionOf(client);
     const { findings, isFinished, awaited } = await new DryRun(task, given, { connection, around }).check(timeoutMs);
     for (const { child_task_id: id, outcome, is_plan } of given.journal.entries) {

@@ -5,7 +5,6 @@ import type { Connection } from "../http/connection.js";
 import type { Outbox, Report } from "../reports/outbox.js";
 import type { Blockers } from "./blockers.js";
 import type { FailureLog } from "./failure_log.js";
-import type { FunctionTypes } from "./function_types.js";
 import type { Listed } from "./held_list.js";
 import type { JournalCache } from "./journal_cache.js";
 import type { TaskWaits } from "./task_waits.js";
@@ -23,7 +22,6 @@ export interface Services {
   readonly around: Around | undefined;
   readonly failures: FailureLog;
   readonly mode: Mode;
-  readonly functionTypes: FunctionTypes;
   readonly journalCache?: JournalCache;
   /** Whether entities may stay in memory between their messages. */
   readonly keepsEntities?: boolean;

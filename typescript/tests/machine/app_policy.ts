@@ -4,8 +4,6 @@ import { type Policy, policyOf, type Trait } from "../../src/durable/machine/pol
 type Rows = Partial<Record<Trait, boolean>>;
 
 const ROWS: Rows = {
-  workflow: true,
-  parks: true,
   structured: true,
   strict: true,
 };

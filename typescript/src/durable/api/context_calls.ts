@@ -56,9 +56,9 @@ export interface CallSource {
   /** This attempt, or the latest one that has continued its function. */
   readonly current: CallSource;
   readonly policy: Policy;
+  readonly isWorkflow: boolean;
+  /** Throws in a task. */
   readonly replayer: Replayer;
-  /** Returns the replayer, and marks the task type as a durable function. */
-  useReplayer(): Replayer;
   readonly activity: Activity;
   readonly undos: Undos;
   readonly payload: RunInput;
@@ -66,6 +66,7 @@ export interface CallSource {
   readonly stepTry: StepTry | undefined;
   /** What `ctx.stepKey` gives a task. */
   taskKey(): string;
+  publish(name: string, text: string): void;
 }
 
 interface SignalOptions {
@@ -130,7 +131,7 @@ function snapshotOf(body: RecordBody): RecordBody {
 /** Implements `ctx.restart`. `isOfEntity` is true if `ctx.serve` asks for the restart, and not the program. */
 export function beginRestart(source: CallSource, input: unknown, how: { isOfEntity: boolean }): Promise<never> {
   const { value, contentType = JSON_TYPE } = encode(input, "payload");
-  const replayer = source.useReplayer();
+  const { replayer } = source;
   const report = { restarted: { payload: value, content_type: contentType } };
   replayer.scopeFor("restart");
   checkNextInput(source.payload, input);
@@ -163,7 +164,7 @@ export class ContextCalls {
   }
 
   get #replayer(): Replayer {
-    return this.#source.useReplayer();
+    return this.#source.replayer;
   }
 
   /**
@@ -171,11 +172,11 @@ export class ContextCalls {
    * gets one key for all its attempts.
    */
   get stepKey(): string {
-    const { activity, policy, stepTry } = this.#source;
+    if (!this.#source.isWorkflow) return this.#source.taskKey();
+    const { activity, replayer, stepTry } = this.#source;
     const reader = currentScope()?.step;
-    if (reader && activity.isFollowed && activity.owner.isDurable) this.#source.replayer.steps.checkKeyRead(reader);
-    const key = stepTry?.stepKey;
-    if (key || !policy.isWorkflow) return key ?? this.#source.taskKey();
+    if (reader && activity.isFollowed) replayer.steps.checkKeyRead(reader);
+    if (stepTry) return stepTry.stepKey;
     const advice = "read it inside the step's function, as in ctx.step(name, () => pay(ctx.stepKey))";
     throw new HiveError("failed_precondition", `ctx.stepKey has no value outside a step; ${advice}`);
   }
@@ -399,7 +400,7 @@ export class ContextCalls {
    * The name `state` is reserved for `serve`.
    */
   publish(name: string, value: unknown): void {
-    const { replayer, stepTry } = this.#source;
+    const { stepTry } = this.#source;
     if (stepTry?.isRunning) {
       const message = `the step ${stepTry.name} calls ctx.publish, which a replay would skip`;
       throw new HiveError("failed_precondition", message, { nextStep: "publish its result after it, or use ctx.emit" });
@@ -409,9 +410,7 @@ export class ContextCalls {
     if (name === "state" && !(value instanceof Raw)) {
       throw invalid("name", '"state" is reserved for ctx.serve', 'publish under another name, such as "status"');
     }
-    const text = stringify(value, "value");
-    replayer.races.noteAction();
-    replayer.tell((machine) => machine.publish(name, text));
+    this.#source.publish(name, stringify(value, "value"));
   }
 
   /**
@@ -503,7 +502,7 @@ export class ContextCalls {
     const [call] = args;
     if (typeof call === "function") return startBranch(this.#replayer, call as () => unknown);
     if (!(call instanceof Promise)) return new Started(call instanceof Pending ? call : this.#call(args));
-    this.#source.replayer.strays.noteStart(call, undefined);
+    this.#replayer.strays.noteStart(call, undefined);
     return startPromise(this.#source.activity, call);
   }
 
@@ -549,10 +548,10 @@ export class ContextCalls {
     const calls = promises.filter((one) => this.#isCall(one));
     for (const promise of promises) batches.get(promise as object)?.noteAwaited();
     const siblings = returnExceptions ? undefined : new Siblings(promises);
-    if (this.#source.policy.isWorkflow) siblings?.open(this.#source.replayer);
+    siblings?.open(this.#replayer);
     const noteResult: OnEnd = (member, failure) => {
       siblings?.noteEnd(member, failure);
-      if (this.#source.activity.owner.isDurable) this.#source.replayer.races.noteCollected();
+      this.#replayer.races.noteCollected();
     };
     if (calls.length < promises.length) {
       return backdate(allOf(promises, returnExceptions, siblings, noteResult), beginningOf(promises));
@@ -687,7 +686,7 @@ export class ContextCalls {
     if (!Array.isArray(list)) throw invalid("list", "must be an array of calls or handles");
     if (list.some((member) => typeof member === "function")) {
       const problem = "ctx.all and ctx.first do not call a function in their list";
-      this.#source.replayer.findInCode("uncalled", `${problem}; call it, or pass it to ctx.start`);
+      this.#replayer.findInCode("uncalled", `${problem}; call it, or pass it to ctx.start`);
     }
     const promises = list.map((member) => (member instanceof Started ? member.result() : member));
     for (const promise of promises) if (promise instanceof Pending) promise.replayer.races.noteRead(promise.wait);

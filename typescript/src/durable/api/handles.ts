@@ -87,7 +87,7 @@ export function startPromise<Value>(activity: Activity, promise: Promise<Value>,
   const onResult = () => {
     isHandled = true;
     activity.noteHandled(promise);
-    if (activity.owner.isDurable) activity.owner.replayer.races.noteJoined();
+    activity.owner.replayer.races.noteJoined();
   };
   return new Started(promise, { onResult, cancel });
 }

@@ -4,11 +4,13 @@ import type { Link } from "../links/link.js";
 import type { Call } from "../machine/calls.js";
 import { STEP_ADVICE } from "../machine/changes.js";
 import type { Finding, FindingKind } from "../machine/findings.js";
-import { findingOf, type Policy } from "../machine/policy.js";
+import { findingOf } from "../machine/policy.js";
 import type { Decision, Objection, RivalTimers } from "../machine/protocol.js";
 import type { OutsideJob } from "./outside_waits.js";
 
 const LOOK_MS = 5;
+/** How long outside work may take. */
+const OUTSIDE_MS = 60_000;
 const UNKNOWN_WAIT_MS = 5000;
 const PAUSE_MS_MAX = 500; // a later timer of a plain task may be a deadline
 /** The decisions that hold up the function's calls while they are put off, so the calls could miss its deadline. */
@@ -16,11 +18,6 @@ const DELAYING: readonly Decision[] = ["guard", "match", "judge"];
 
 /** The topics of warnings about outside work. An attempt gets one warning about each. */
 type Subject = "known" | "unknown" | "late";
-
-/** How long outside work may take. It gets more time where a stall is a bug. */
-function outsideMsOf(policy: Policy): number {
-  return policy.bugs.includes("stall") ? 60_000 : 10_000;
-}
 
 function endsBefore(job: OutsideJob, time: number): boolean {
   return (job.dueAt?.() ?? 0) < time;
@@ -145,10 +142,9 @@ export class OutsideWork {
   }
 
   #waitsForKnown(jobs: readonly OutsideJob[], isBrief: boolean): boolean {
-    const outsideMs = outsideMsOf(this.link.policy);
-    const beganAt = this.#known.wait(outsideMs);
+    const beganAt = this.#known.wait(OUTSIDE_MS);
     if (beganAt === undefined) return false;
-    return jobs.some((job) => endsBefore(job, beganAt + (isBrief ? PAUSE_MS_MAX : outsideMs)));
+    return jobs.some((job) => endsBefore(job, beganAt + (isBrief ? PAUSE_MS_MAX : OUTSIDE_MS)));
   }
 
   /**
@@ -202,8 +198,7 @@ function causeOfStall({ activity }: Link, isCanceled: boolean): string {
 
 /** What to say of a function that has neither made nor awaited a journal call for so long, if that is too long. */
 export function stallOf(link: Link, idleMs: number, isCanceled: boolean): string | undefined {
-  const ms = outsideMsOf(link.policy);
-  if (idleMs < ms) return undefined;
+  if (idleMs < OUTSIDE_MS) return undefined;
   const cause = causeOfStall(link, isCanceled);
-  return `the function has neither made nor awaited a journal call for ${ms / 1000} s; ${cause}`;
+  return `the function has neither made nor awaited a journal call for ${OUTSIDE_MS / 1000} s; ${cause}`;
 }

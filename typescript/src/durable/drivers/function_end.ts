@@ -1,6 +1,7 @@
 // Finds the error, if any, with which a function ends, and decides which report ends its attempt. The error may be one
 // that no `await` of the function receives: that of another branch, an unawaited step or a shield.
 import { TaskStoppedError } from "../../base/errors.js";
+import { isWorkflow } from "../../base/target.js";
 import { type Failure, failureOf } from "../../reports/failures.js";
 import type { Body } from "../../reports/reporter.js";
 import { isBug, isFinalFailure, isMistake } from "../checks/bugs.js";
@@ -14,8 +15,8 @@ import { Restarting } from "./restarts.js";
 const ERRORS_MAX = 20;
 const RACE_ADVICE = "unless the code has handled that, use ctx.first, because Promise.race discards its losers' errors";
 
-function parks({ policy, task }: Link, error: unknown): boolean {
-  return policy.isWorkflow && isBug(error, task.config.retryIf);
+function parks({ task }: Link, error: unknown): boolean {
+  return isWorkflow(task) && isBug(error, task.config.retryIf);
 }
 
 function isFinal(link: Link, machine: Machine, error: unknown): boolean {
@@ -32,7 +33,7 @@ function resolveAdvice(machine: Machine | undefined): string {
   return `; to correct the result of the step ${Key.of(last)}, run hivectl task resolve --result again`;
 }
 
-/** The last report of a function that has thrown `error`. Only one that has used its journal has a machine. */
+/** The last report of a function that has thrown `error`. Only a workflow has a machine. */
 export function failureReport(link: Link, machine: Machine | undefined, error: unknown, failed: Failure): Body {
   const signal = misfitSignal(error);
   const note = signal && { rejected_signal: signal.toJSON() };

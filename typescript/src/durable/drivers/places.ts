@@ -11,7 +11,6 @@ import type * as Api from "../../generated/api.js";
 import { REQUEST_CHANNEL } from "../../http/lean.js";
 import { OutsideWaits } from "../checks/outside_waits.js";
 import type { Branch, Call, Place } from "../machine/calls.js";
-import type { Policy } from "../machine/policy.js";
 import { Restarting } from "./restarts.js";
 
 const SCOPE = Symbol("hive.scope");
@@ -116,9 +115,7 @@ export function currentScope(): Scope | undefined {
 /** The wait for the held end of the function that runs now. No step's body runs while an end is held. */
 export function awaitHeldEnd(): Promise<void> | undefined {
   const scope = currentScope();
-  return scope && !scope.step && scope.activity.owner.isDurable
-    ? scope.activity.owner.replayer.confirmHeldEnd()
-    : undefined;
+  return scope && !scope.step ? scope.activity.owner.replayer.confirmHeldEnd() : undefined;
 }
 
 /** A time that advances with each promise of a function, and with each reading. Without a working hook it stays 0. */
@@ -226,17 +223,14 @@ export class Scope implements Place {
   }
 }
 
-/** The attempts whose code began, or went on, while it was not followed. */
-const partlyFollowed = new Set<Activity>();
 const followedWithoutHook = new Set<Activity>();
 
-/** The durable functions to which a promise without a scope may belong. */
+/** The workflows to which a promise without a scope may belong. */
 export function suspects(): Activity[] {
-  const [late] = partlyFollowed;
-  return late ? [late] : [...followedWithoutHook].filter(({ owner }) => owner.isFunction);
+  return [...followedWithoutHook];
 }
 
-/** All that one attempt's code does beside its journal calls. */
+/** All that the code of a workflow's attempt does beside its journal calls. */
 export class Activity {
   readonly root: Scope = new Scope(this);
   readonly outsideWaits = new OutsideWaits(() => this.owner.noteHiddenTimer());
@@ -246,18 +240,11 @@ export class Activity {
 
   constructor(
     public owner: {
-      readonly policy: Policy;
-      /** Whether this attempt has a journal. */
-      readonly isDurable: boolean;
       readonly replayer: {
         bug(message: string): void;
         confirmHeldEnd(): Promise<void> | undefined;
         readonly races: { noteJoined(): void };
       };
-      /** Writes to the task's log. */
-      warn(message: string): void;
-      /** Whether the handler is known to be a durable function. */
-      readonly isFunction: boolean;
       /** Gets an error that cannot be passed to the function. */
       logBranchError(error: unknown): void;
       /** Whether the function has ended, and a branch's cleanup has then thrown this error. */
@@ -289,23 +276,21 @@ export class Activity {
   resume(owner: Activity["owner"]): void {
     this.owner = owner;
     this.#hasEnded = false;
-    this.follow(false);
+    this.follow();
     this.root.run(() => {}); // enables the storage, if it was disabled meanwhile
   }
 
-  /** Begins to track this code's scopes and outside work. `isLate` says that the handler is already running. */
-  follow(isLate: boolean): void {
+  /** Begins to track this code's scopes and outside work. */
+  follow(): void {
     if (this.isFollowed || this.#hasEnded) return;
     this.isFollowed = true;
     holdScopes();
-    if (isLate) partlyFollowed.add(this);
     if (!isHookWorking) followedWithoutHook.add(this);
   }
 
   unfollow(): void {
     if (!this.isFollowed) return;
     this.isFollowed = false;
-    partlyFollowed.delete(this);
     followedWithoutHook.delete(this);
     this.outsideWaits.clear();
     releaseScopes();

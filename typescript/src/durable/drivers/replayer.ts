@@ -102,15 +102,9 @@ export class Replayer {
 
   // For the function's calls
 
-  /**
-   * The scope of the code that makes the call `what`. Throws if the function may not use the journal, and in a step's
-   * body, because a replay would skip that call.
-   */
+  /** The scope of the code that makes the call `what`. Throws in a step's body, which a replay would skip. */
   scopeFor(what: string): Scope {
-    const { activity, policy } = this.link;
-    if (!policy.isWorkflow) {
-      this.refuse(`the task calls ${what}, but only a workflow can use the journal; declare it with app.workflow`);
-    }
+    const { activity } = this.link;
     const { scope } = activity;
     if (!scope.step?.isRunning) return scope.step ? activity.root : scope;
     const advice = scope.step.call.undoAfter === undefined ? "" : "; write the undo as { calls: () => ... }";

@@ -12,7 +12,7 @@ let holders = 0;
 function onRejection(reason: unknown, promise: object): void {
   if (isCancel(reason)) return;
   const scope = adopt(promise, reason);
-  if (scope && !scope.step && scope.activity.owner.isFunction) {
+  if (scope && !scope.step) {
     watchHandling(promise);
     scope.activity.noteRejection(promise, reason);
     return;

@@ -12,7 +12,7 @@ import { type Finding, type FindingKind, isRemark, publicMessage, misuse, YIELD_
 import { GuardOrder } from "./guards.js";
 import { HeldEnd } from "./held_end.js";
 import type { Page } from "./journal_copy.js";
-import { bugReport, findingOf, type Policy } from "./policy.js";
+import { findingOf, type Policy } from "./policy.js";
 import type { Decision, Deliver, Ending, Exit, Host, Idle, Send, Verdict } from "./protocol.js";
 import { Phase, TAKE_BRANCH_ERROR, WAKE } from "./protocol.js";
 import { Refusals } from "./refusals.js";
@@ -331,7 +331,7 @@ export class Machine extends MachineState {
     this.actions.push(isRemark(finding) ? { type: "warn", message: finding.message } : { type: "found", finding });
     if (!finding.isBug) return;
     if (finding.arguments) this.actions.push({ type: "warn", message: finding.message });
-    this.end(bugReport(this.policy, publicMessage(finding)));
+    this.end({ parked: finalFailure(publicMessage(finding)) });
   }
 
   /**

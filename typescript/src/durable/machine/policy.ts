@@ -1,23 +1,16 @@
 // What the options of a function, a run and a worker mean. The rest of the runtime never reads an option.
-import { finalFailure } from "../../reports/failures.js";
-import type { Body } from "../../reports/reporter.js";
 import { CHANGES, type Finding, type FindingKind } from "./findings.js";
 
 /**
- * The policy of a plain task on a worker. All behaviors that depend on the same rows share one field.
+ * The policy of a workflow on a worker, without any trait. All behaviors that depend on the same rows share one field.
  * docs/internals/workflow-policies.md lists them.
  */
 const PLAIN = {
   /** The kinds of finding that end the attempt. The others are warnings. */
   bugs: [
-    "foreign_key", "hidden_timer", "lazy_shield", "lost_signal", "misread", "missed_wait", "order", "prompt", "stray",
-    "uncalled", "usage", "withdrawal",
+    "foreign_key", "hidden_timer", "lazy_shield", "lost_signal", "misread", "missed_wait", "order", "prompt", "stall",
+    "stray", "uncalled", "usage", "withdrawal",
   ] as readonly FindingKind[],
-  /** A bug parks the task instead of failing it. */
-  parks: false,
-
-  /** The code is a workflow's. Otherwise any journal call is a bug. */
-  isWorkflow: false,
   /** The function owns its calls and branches, the task's cancel is final, and a restart lets cleanup run. */
   isStructured: false,
   /** Every recorded entry must be asked for, also before a return, a restart or a final failure. */
@@ -54,7 +47,6 @@ export type Policy = Readonly<typeof PLAIN>;
 
 /** What each trait changes. A later row overrides an earlier one, except that bugs add up. */
 const ROWS = {
-  workflow: { bugs: ["stall"], isWorkflow: true },
   structured: { bugs: ["lost_timer"], allowsDeadlines: false, isStructured: true, opensSteps: true },
   fail: { bugs: CHANGES, allowsDeadlines: false },
   strict: {
@@ -63,7 +55,6 @@ const ROWS = {
     isStrict: true,
     opensSteps: true,
   },
-  parks: { parks: true },
   limits: { lingers: false },
   kept_limits: { ownsChildren: true },
   serial_key: { ownsChildren: true },
@@ -102,8 +93,4 @@ export function findingOf(policy: Policy, kind: FindingKind, message: string): F
 export function changeFinding(policy: Policy, kind: FindingKind, message: string): Finding {
   const advice = 'with onChange: "strict", which is the default, the run would stop here';
   return findingOf(policy, kind, policy.bugs.includes(kind) ? message : `${message}; ${advice}`);
-}
-
-export function bugReport(policy: Policy, message: string): Body {
-  return policy.parks ? { parked: finalFailure(message) } : { failed: finalFailure(message) };
 }

@@ -16,10 +16,6 @@ export class Published {
   readonly #texts = new Map<string, string>();
   readonly #changed = new Set<string>();
 
-  get isUsed(): boolean {
-    return this.#texts.size > 0;
-  }
-
   get hasChanges(): boolean {
     return this.#changed.size > 0;
   }

@@ -173,7 +173,7 @@ export abstract class MachineState {
 
   /** Whether a cancel must abort the function's signal, because no call of the function could receive it. */
   get needsAbortForCancel(): boolean {
-    return this.calls.length === 0 && (this.policy.isStructured || this.published.isUsed);
+    return this.calls.length === 0;
   }
 
   // The end
