@@ -14,10 +14,11 @@ import { checkArguments, checkMethods, optionsOf, promises, takes } from "./base
 import { HiveError, invalid } from "./base/errors.js";
 import { parse } from "./base/json.js";
 import { type ReservedPort, reservePort } from "./base/ports.js";
-import { isWorkflow, type TaskRef } from "./base/target.js";
+import type { TaskRef } from "./base/target.js";
 import { encode } from "./base/values.js";
 import { Client } from "./client/client.js";
 import { pageOf, type SavedJournal } from "./durable/links/saved.js";
+import { withRunFields } from "./durable/old_runs.js";
 import { DryRun } from "./worker/dry_run.js";
 
 export { type DrillOptions, type DrillRun, drill } from "./worker/drill.js";
@@ -211,13 +212,7 @@ export async function replay<Input, Result>(
 ): Promise<Replay<Result>> {
   checkArguments("replay", arguments, promises("task", "journal", "input"));
   if (typeof task?.handler !== "function") throw invalid("task", "must be a task function with a handler");
-  const page = { ...pageOf(journal) };
-  if (page.is_structured === undefined) {
-    // A list of entries does not say which release began it.
-    const work = page.entries.filter(({ is_marker }) => !is_marker);
-    const isOld = work.some(({ key, digest }) => (key.kind === "step" || key.kind === "call") && !digest);
-    Object.assign(page, isOld ? {} : { step_key_prefix: "replay/0", is_structured: isWorkflow(task) });
-  }
+  const page = withRunFields({ ...pageOf(journal) });
   const { value, contentType } = encode(input, "input");
   const spec = { type: task.type, payload: value && parse(value.text), content_type: contentType };
   const { findings, thrown, awaited, ...end } = await new DryRun(task as TaskRef, { spec, journal: page }).check();

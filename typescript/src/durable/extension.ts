@@ -66,7 +66,7 @@ export class Runtime {
 
   /** Whether replays are worth avoiding by an early restart. False in tests and dry runs. */
   get areReplaysCostly(): boolean {
-    return this.machine.policy.hasNode && !this.machine.policy.replaysAlways;
+    return this.machine.policy.mode === "worker";
   }
 
   get seen(): SeenValues {
@@ -217,6 +217,6 @@ export class Runtime {
 
   /** Warns of the run's state, also in a replay. A dry run judges only the code, so it ignores this. */
   warn(message: string): void {
-    if (this.machine.policy.startsWork) this.#replayer.link.warn(message);
+    if (this.machine.policy.mode !== "dry") this.#replayer.link.warn(message);
   }
 }

@@ -4,7 +4,8 @@ import { limitUse, splitRetry } from "../base/options.js";
 import type { TaskRef } from "../base/target.js";
 import type * as Api from "../generated/api.js";
 import type { Link } from "./links/link.js";
-import { type Policy, policyOf } from "./machine/policy.js";
+import type { Mode, Policy } from "./machine/policy.js";
+import { factsOf } from "./old_runs.js";
 
 /** The journal protocol that this package implements, and the rules level that it needs of a cluster. */
 export const JOURNAL_LEVEL = 23;
@@ -17,26 +18,17 @@ export function waitMs(duration: Duration | undefined, field: string, least = 0)
   return Math.max(milliseconds(atLeastZero(duration), field), least);
 }
 
-/** Where an attempt runs: on a worker, which may replay always, in a direct call, or in a dry run. */
-export type Mode = "worker" | "replay_always" | "local" | "dry";
-
-/** Selects the rows of the table of policies. */
 export function policyFor(task: TaskRef, assignment: Api.TaskAssignment, mode: Mode): Policy {
   const { onChange, keepLimits } = task.config;
-  const hasLimits = Boolean(assignment.spec.limits?.length);
-  return policyOf({
-    structured: assignment.is_structured,
-    fail: onChange === "fail",
-    strict: onChange === "strict",
-    limits: hasLimits && !keepLimits,
-    kept_limits: hasLimits && keepLimits,
-    serial_key: assignment.spec.unique?.is_serial,
-    replay_always: mode === "replay_always",
-    unguarded: !assignment.is_guarded,
-    old_journal: !assignment.step_key_prefix,
-    local: mode === "local",
-    dry: mode === "dry",
-  });
+  const { limits = [], unique } = assignment.spec;
+  const hasLimits = limits.length > 0;
+  return {
+    mode,
+    acceptsChangedArguments: onChange === "fail",
+    ownsChildren: Boolean((hasLimits && keepLimits) || unique?.is_serial),
+    lingers: mode === "worker" && (!hasLimits || Boolean(keepLimits)),
+    ...factsOf(assignment),
+  };
 }
 
 /** The most attempts that the task may use, whatever its sender has chosen. */

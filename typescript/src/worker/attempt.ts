@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
+import { isDeepStrictEqual } from "node:util";
 import { Context } from "../authoring/context.js";
 import type { Handler } from "../authoring/task.js";
 import { HiveError, hasCode, TaskStoppedError } from "../base/errors.js";
@@ -19,7 +20,8 @@ import { followJoins } from "../durable/event_loop/joins.js";
 import type { Link } from "../durable/links/link.js";
 import type { Machine } from "../durable/machine/core.js";
 import { type Finding, misuse } from "../durable/machine/findings.js";
-import type { Policy } from "../durable/machine/policy.js";
+import { hasNode, type Policy } from "../durable/machine/policy.js";
+import { stepKeyPrefix } from "../durable/old_runs.js";
 import { attemptsCeiling, missingOptions, policyFor } from "../durable/rules.js";
 import { withFileNames } from "../files/names.js";
 import { dueIn, hasUploads } from "../files/renewal.js";
@@ -243,8 +245,7 @@ export class Attempt implements Link, Listed {
   }
 
   taskKey(): string {
-    const { step_key_prefix, task_id } = this.assignment;
-    return step_key_prefix || `${task_id}/0`;
+    return stepKeyPrefix(this.assignment);
   }
 
   /** Takes the JSON of a published value. */
@@ -433,11 +434,11 @@ export class Attempt implements Link, Listed {
   }
 
   #warnOnce(message: string): void {
-    if (this.policy.hasNode) warnOnce(this.services.connection.logger, message);
+    if (hasNode(this.services.mode)) warnOnce(this.services.connection.logger, message);
   }
 
   warnLate(message: string): void {
-    if (this.policy.hasNode) this.services.connection.logger.warn(`${message} ${describe(this.context)}`);
+    if (hasNode(this.services.mode)) this.services.connection.logger.warn(`${message} ${describe(this.context)}`);
   }
 
   logBranchError(error: unknown): void {
@@ -501,7 +502,7 @@ export class Attempt implements Link, Listed {
 
   #warnOfMissingOptions(): void {
     if (this.assignment.attempt !== 1 || Object.keys(this.task.options).length === 0) return;
-    for (const text of missingOptions(this)) if (this.policy.hasNode) this.log(text);
+    for (const text of missingOptions(this)) if (hasNode(this.services.mode)) this.log(text);
   }
 
   #needsPreparation(): boolean {
@@ -522,7 +523,7 @@ export class Attempt implements Link, Listed {
     const { replayer } = kept;
     // The node sends this number only to the session that has suspended the task, and only if no entry has changed.
     if (page?.cached_number !== replayer.machine.knownNumber || attempt !== kept.assignment.attempt + 1) return;
-    if (!this.canKeep || !kept.canKeep || this.policy !== kept.policy) return;
+    if (!this.canKeep || !kept.canKeep || !isDeepStrictEqual(this.policy, kept.policy)) return;
     const entries = page.entries.filter(({ number }) => !number || number > page.cached_number);
     if (!replayer.resume({ ...page, entries })) return;
     this.#invocation = kept.#invocation as Invocation;
@@ -620,7 +621,7 @@ export class Attempt implements Link, Listed {
    * undo its work. Only the node knows whether this is one; in doubt, a retry does no harm.
    */
   async #misfitError(error: UnfitPayload): Promise<Error> {
-    if (!this.policy.hasNode || this.isWorkflow) return error;
+    if (!hasNode(this.services.mode) || this.isWorkflow) return error;
     const path = `/tasks/${this.assignment.task_id}`;
     const task = await this.services.connection.json<Api.Task>("GET", path).catch(() => undefined);
     if (task && !task.status.parent?.is_persistent) return error;

@@ -1,12 +1,13 @@
 // An attempt whose journal is in memory. It waits in place, so only a drill replays the handler.
 import type { DirectOptions } from "../authoring/direct.js";
 import { HiveError } from "../base/errors.js";
-import { isWorkflow, type TaskRef } from "../base/target.js";
+import type { TaskRef } from "../base/target.js";
 import { roundTrip } from "../base/values.js";
 import { Client, clientOf } from "../client/client.js";
 import type { Delivery } from "../durable/api/messages.js";
 import type { Entry, Key } from "../durable/entries.js";
 import type { TryWatch } from "../durable/links/link.js";
+import { newRunFields } from "../durable/old_runs.js";
 import type { Files } from "../files/transfer.js";
 import type * as Api from "../generated/api.js";
 import { consoleLogger } from "../http/settings.js";
@@ -84,7 +85,7 @@ export class DirectAttempt extends Attempt implements Host {
   /** `replayed`: the suspended attempt whose journal this one takes over. Its timers last until this one ends. */
   constructor(family: Family, task: TaskRef, id: string, generation: number, given: Given, replayed?: DirectAttempt) {
     const { attempt = 1, item, itemIndex = 0, itemCount = item === undefined ? 0 : itemIndex + 1 } = given;
-    const page = { generation, step_key_prefix: `${id}/${generation}`, is_structured: isWorkflow(task) };
+    const keyPrefix = `${id}/${generation}`;
     const entries: Entry[] = [];
     const assignment = assignmentOf({
       task_id: id,
@@ -94,7 +95,8 @@ export class DirectAttempt extends Attempt implements Host {
       item_index: itemIndex,
       item_count: itemCount,
       journal: {
-        ...page,
+        generation,
+        ...newRunFields(keyPrefix),
         get entries() {
           return replayed?.memory.page() ?? entries;
         },
@@ -108,7 +110,7 @@ export class DirectAttempt extends Attempt implements Host {
     this.#replayed = replayed;
     this.#family = family;
     this.#given = given;
-    this.#audience = new Audience(given, page.step_key_prefix);
+    this.#audience = new Audience(given, keyPrefix);
   }
 
   /** Returns the last report, and what the handler has thrown. */

@@ -27,7 +27,7 @@ export interface Child {
   readonly id: string;
   /** Never rejects. */
   readonly ended: Promise<Outcome>;
-  /** Whether it is a plain task with the default attempts, and has failed with a retryable error. */
+  /** Whether it is a task with the default attempts, and has failed with a retryable error. */
   readonly wouldBeRetried?: boolean;
   signal(name: string, value: unknown): void;
   stop(): void;

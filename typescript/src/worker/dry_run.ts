@@ -7,8 +7,9 @@ import { decode } from "../base/values.js";
 import { isBug } from "../durable/checks/bugs.js";
 import { type Entry, Key } from "../durable/entries.js";
 import { tolerateJournalErrors } from "../durable/event_loop/rejections.js";
+import type { Mode } from "../durable/machine/policy.js";
+import { runFieldsOf } from "../durable/old_runs.js";
 import { misfitSignal } from "../durable/results/values.js";
-import { JOURNAL_LEVEL, type Mode } from "../durable/rules.js";
 import type * as Api from "../generated/api.js";
 import type { Connection } from "../http/connection.js";
 import type { Answer } from "../reports/advice.js";
@@ -69,12 +70,9 @@ export function servicesOf(mode: Mode, connection: () => Connection, around?: Ar
 
 /** Fills in what a node would add to an assignment. */
 export function assignmentOf(given: Given): Api.TaskAssignment {
-  const { step_key_prefix, is_structured } = given.journal;
-  const { is_guarded = is_structured } = given.journal;
   const journal = { ...given.journal, now_at: undefined }; // so that every retry is due
   const blank = { task_id: "", attempt: 1, inputs: [], inputs_omitted: 0, item_index: 0, item_count: 0 };
-  const run = { journal, journal_level: JOURNAL_LEVEL, step_key_prefix, is_structured, is_guarded };
-  return { ...blank, ...given, ...run } as Api.TaskAssignment;
+  return { ...blank, ...given, journal, ...runFieldsOf(journal) } as Api.TaskAssignment;
 }
 
 export class DryRun extends Attempt {
@@ -167,7 +165,7 @@ export class DryRun extends Attempt {
 
   /** Foresees what the next waking would find. */
   #judgeEnd(isFinished: boolean): void {
-    const { thrown, task, policy } = this;
+    const { thrown, task } = this;
     const { machine } = this.replayer;
     if (thrown) {
       const { message } = failureOf(thrown.error);
@@ -179,7 +177,7 @@ export class DryRun extends Attempt {
       }
     } else if (machine.hasUnasked && !this.#hasDiverged) {
       const message = `the code has changed: it does not ask for ${machine.passedBy().join(", ")}`;
-      const stops = machine.hasSkippedUndo || (policy.bugs.includes("unasked") && !isFinished);
+      const stops = machine.hasSkippedUndo || !isFinished;
       this.#findings.push({ message, isBug: stops });
     }
   }

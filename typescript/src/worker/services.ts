@@ -1,6 +1,6 @@
 import type { Context } from "../authoring/context.js";
 import type { TryWatch } from "../durable/links/link.js";
-import type { Mode } from "../durable/rules.js";
+import type { Mode } from "../durable/machine/policy.js";
 import type { Connection } from "../http/connection.js";
 import type { Outbox, Report } from "../reports/outbox.js";
 import type { Blockers } from "./blockers.js";

@@ -95,7 +95,7 @@ export class Conversation {
     watch: (_, ...handles) => this.#waits(handles).map((wait) => this.#machine.watch(wait)),
     unwatch: (_, ...handles) => this.#waits(handles).map((wait) => this.#machine.unwatch(wait)),
     cancel: ({ shield }, handle) => this.#machine.cancel(this.#wait(handle), [Number(shield)]),
-    restart: () => this.#restart(),
+    restart: () => this.#machine.restart(),
     function: (_, fate) => this.#endFunction(fate as Fate),
     conclude: () => this.#machine.conclude(false, hostOf()),
     rest: (options) => this.#print(this.#rest(hostOf(options))),
@@ -166,17 +166,11 @@ export class Conversation {
     if (!call.isAdmitted && call.droppedBy !== "restart") this.#print("refused");
   }
 
-  /** A restart in place never settles, so the function comes to rest with it. */
-  #restart(): void {
-    this.#machine.restart({ restarted: {} });
-    if (this.#machine.fate) this.#machine.atRest(this.#now, hostOf());
-  }
-
   #endFunction(fate: Fate): void {
     const report = this.#machine.phase === Phase.RESTARTING && { restarted: {} };
     const hasThrown = fate !== "returned";
     const act = fate === "returned" || fate === "final" ? "ends" : undefined;
-    this.#machine.functionEnded(report && !hasThrown ? restartExit(report) : { fate, act, hasThrown }, hostOf());
+    this.#machine.functionEnded(report && !hasThrown ? restartExit(report) : { fate, act, hasThrown });
     this.#machine.beginClosing(hostOf());
   }
 

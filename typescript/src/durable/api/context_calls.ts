@@ -342,7 +342,7 @@ export class ContextCalls {
     how: { schema?: Schema<unknown, Value>; timeout?: DurationText },
   ): Promise<Value>;
   signal(name: string, how: SignalOptions = {}): Promise<unknown> {
-    const { predatesEdition } = this.#source.policy;
+    const { isGuarded } = this.#source.policy;
     const { schema, timeout, default: fallback } = how;
     const throws = !("default" in how);
     const outcome = (entry: Entry) => {
@@ -352,7 +352,7 @@ export class ContextCalls {
         const problem = `the signal ${name} has no value, and so would read like the default false`;
         this.#replayer.noteMisreading(`${problem}; catch SignalTimeoutError instead of passing that default`);
       }
-      return predatesEdition ? value : (value ?? null); // an empty signal must not look like a timeout
+      return isGuarded ? (value ?? null) : value; // an empty signal must not look like a timeout
     };
     const call = this.#waitForSignal(name, timeout);
     if (throws) requiredSignals.add(call);
@@ -598,7 +598,7 @@ export class ContextCalls {
       const isThenable = member !== promise && !(promise instanceof Pending);
       const outcome = () => {
         if (!isThenable) return won(index, () => promise);
-        if (replayer.callCount === callsBefore || !this.#source.policy.predatesEdition) return won(index, () => member);
+        if (replayer.callCount === callsBefore || this.#source.policy.isGuarded) return won(index, () => member);
         // A lazy thenable starts again here. Stored journals have the calls of both starts, so that must stay.
         return this.#warnOfRepeat(won(index, () => promise));
       };
@@ -668,7 +668,7 @@ export class ContextCalls {
    * an app, the error counts as a bug instead: it parks the run, and undoes nothing.
    */
   #giveUp(entry: Entry, error: Error): never {
-    if (this.#source.policy.predatesEdition) throw error;
+    if (!this.#source.policy.isGuarded) throw error;
     return throwFor(entry, error);
   }
 

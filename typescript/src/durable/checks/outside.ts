@@ -3,8 +3,7 @@ import { failureOf } from "../../reports/failures.js";
 import type { Link } from "../links/link.js";
 import type { Call } from "../machine/calls.js";
 import { STEP_ADVICE } from "../machine/changes.js";
-import type { Finding, FindingKind } from "../machine/findings.js";
-import { findingOf } from "../machine/policy.js";
+import { type Finding, type FindingKind, findingOf } from "../machine/findings.js";
 import type { Decision, Objection, RivalTimers } from "../machine/protocol.js";
 import type { OutsideJob } from "./outside_waits.js";
 
@@ -12,9 +11,6 @@ const LOOK_MS = 5;
 /** How long outside work may take. */
 const OUTSIDE_MS = 60_000;
 const UNKNOWN_WAIT_MS = 5000;
-const PAUSE_MS_MAX = 500; // a later timer of a plain task may be a deadline
-/** The decisions that hold up the function's calls while they are put off, so the calls could miss its deadline. */
-const DELAYING: readonly Decision[] = ["guard", "match", "judge"];
 
 /** The topics of warnings about outside work. An attempt gets one warning about each. */
 type Subject = "known" | "unknown" | "late";
@@ -42,7 +38,6 @@ class Patience {
 }
 
 export class OutsideWork {
-  readonly #isBug: boolean;
   readonly #known = new Patience();
   readonly #unknown = new Patience();
   readonly #order = new Patience();
@@ -57,8 +52,10 @@ export class OutsideWork {
   constructor(
     private readonly link: Link,
     private readonly findOnce: (kind: FindingKind, message: string) => void,
-  ) {
-    this.#isBug = link.policy.bugs.includes("outside");
+  ) {}
+
+  get #isBug(): boolean {
+    return !this.link.policy.acceptsChangedArguments;
   }
 
   objection(decision: Decision): Objection | undefined {
@@ -73,11 +70,10 @@ export class OutsideWork {
   #objectionOfWork(decision: Decision): Objection | undefined {
     if (decision === "deliver") return this.#waitsForOrder() ? { ms: LOOK_MS } : undefined;
     if (decision === "judge") this.#rivals ??= new Set(this.#timers());
-    const isBrief = this.link.policy.allowsDeadlines && DELAYING.includes(decision);
     const jobs = this.link.activity.outsideWaits.pending();
-    if (jobs.length > 0 && this.#waitsForKnown(jobs, isBrief)) return { ms: LOOK_MS };
+    if (jobs.length > 0 && this.#waitsForKnown(jobs)) return { ms: LOOK_MS };
     this.#known.reset();
-    const unknown = this.#objectionOfUnknown(isBrief);
+    const unknown = this.#objectionOfUnknown();
     return { ms: unknown.ms, finding: (jobs[0] && this.#leave(jobs[0])) ?? unknown.finding };
   }
 
@@ -141,10 +137,10 @@ export class OutsideWork {
     return this.link.activity.outsideWaits.pending().filter((job) => Number.isFinite(job.dueAt?.()));
   }
 
-  #waitsForKnown(jobs: readonly OutsideJob[], isBrief: boolean): boolean {
+  #waitsForKnown(jobs: readonly OutsideJob[]): boolean {
     const beganAt = this.#known.wait(OUTSIDE_MS);
     if (beganAt === undefined) return false;
-    return jobs.some((job) => endsBefore(job, beganAt + (isBrief ? PAUSE_MS_MAX : OUTSIDE_MS)));
+    return jobs.some((job) => endsBefore(job, beganAt + OUTSIDE_MS));
   }
 
   /**
@@ -153,9 +149,9 @@ export class OutsideWork {
    */
   #waitsForOrder(): boolean {
     const { activity, policy } = this.link;
-    const hasUnknown = !policy.isLocal && activity.outsideWaits.unknown().length > 0;
+    const hasUnknown = policy.mode !== "local" && activity.outsideWaits.unknown().length > 0;
     if (!hasUnknown && activity.outsideWaits.pending().every((job) => job.dueAt)) return false;
-    return this.#order.wait(policy.allowsDeadlines ? PAUSE_MS_MAX : UNKNOWN_WAIT_MS) !== undefined;
+    return this.#order.wait(UNKNOWN_WAIT_MS) !== undefined;
   }
 
   #leave({ what }: OutsideJob): Finding | undefined {
@@ -165,14 +161,14 @@ export class OutsideWork {
   }
 
   /** Waits for open resources, and then warns once. The wait is short, because the function may not need them. */
-  #objectionOfUnknown(isBrief: boolean): Objection {
+  #objectionOfUnknown(): Objection {
     const { activity, policy } = this.link;
-    const [job] = policy.isLocal ? [] : activity.outsideWaits.unknown();
+    const [job] = policy.mode === "local" ? [] : activity.outsideWaits.unknown();
     if (!job) return {};
-    if (this.#unknown.wait(isBrief ? PAUSE_MS_MAX : UNKNOWN_WAIT_MS) !== undefined) return { ms: LOOK_MS };
+    if (this.#unknown.wait(UNKNOWN_WAIT_MS) !== undefined) return { ms: LOOK_MS };
     if (!this.#isFirst("unknown")) return {};
     const problem = `${job.what} outside steps is still open, and the function goes on without it`;
-    return { finding: findingOf(policy, "unknown_wait", `${problem}; ${STEP_ADVICE}`) };
+    return { finding: findingOf("unknown_wait", `${problem}; ${STEP_ADVICE}`) };
   }
 
   #isFirst(subject: Subject): boolean {
@@ -182,7 +178,7 @@ export class OutsideWork {
   }
 
   #finding(message: string): Finding {
-    return findingOf(this.link.policy, "outside", message);
+    return { kind: "outside", message, isBug: this.#isBug };
   }
 }
 

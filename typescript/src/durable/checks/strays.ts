@@ -1,8 +1,7 @@
 // Finds the branches that a return would cancel although the function has never given them up, as those of
 // `items.forEach(async ...)`. Awaiting them instead would never end a run that has a loop in the background.
 import type { Branch, Wait } from "../machine/calls.js";
-import type { Finding } from "../machine/findings.js";
-import { findingOf } from "../machine/policy.js";
+import { type Finding, findingOf } from "../machine/findings.js";
 import type { MachineState } from "../machine/state.js";
 
 const ADVICE =
@@ -29,7 +28,7 @@ export class Strays {
    * The finding for a branch that the end would cancel, if there is one. Call this at the first rest after a return or
    * restart. `losers` are the unfinished members of ended joins.
    */
-  judge({ awaited, policy, unfinishedCalls }: MachineState, losers: Iterable<object>): Finding | undefined {
+  judge({ awaited, unfinishedCalls }: MachineState, losers: Iterable<object>): Finding | undefined {
     const started = new Set(this.#started.values());
     const isStray = (wait: Wait) => !wait.isShielded && !this.#branches.get(wait)?.some((one) => started.has(one));
     const unfinished = [...awaited].filter(isStray).flatMap(unfinishedCalls);
@@ -40,6 +39,6 @@ export class Strays {
     const mayHaveLost = [...losers].some((one) => !this.#started.has(one));
     const mayBeMeant = call.isEndless || started.has(undefined) || mayHaveLost;
     const message = `the function ends while a branch still awaits ${call.title}; ${ADVICE}`;
-    return findingOf(policy, mayBeMeant ? "leftover" : "stray", message);
+    return findingOf(mayBeMeant ? "leftover" : "stray", message);
   }
 }

@@ -45,7 +45,7 @@ export function failureReport(link: Link, machine: Machine | undefined, error: u
   return { failed, journal: { ...note, failed_number: failedNumber(error, true) || undefined } };
 }
 
-/** Chooses the error that ends a function. Only a structured one takes over unawaited errors; others log them. */
+/** Chooses the error that ends a function. It may be one that nobody has awaited. */
 export class FunctionEnd {
   /** The error that the attempt ends with: the function's own, or one that has replaced its result. */
   thrown: Thrown | undefined;
@@ -70,7 +70,7 @@ export class FunctionEnd {
    */
   raiseMisfit(): boolean {
     const { link, machine } = this;
-    if (!link.policy.isStructured || machine.fate || machine.ending) return false;
+    if (machine.fate || machine.ending) return false;
     for (const [promise, error] of link.activity.unhandled) {
       if (machine.isBeforeLastSuspension) this.#logged.add(promise);
       if (!misfitSignal(error)) continue;
@@ -134,10 +134,10 @@ export class FunctionEnd {
 
   /** Takes over the first failure of unawaited work, once the end has settled. Returns whether there is one. */
   conclude(): boolean {
-    const { fate, policy } = this.machine;
+    const { fate } = this.machine;
     const [failed] = this.machine.failedWork();
     if (failed) this.thrown ??= { error: errorOfEntry(failed) };
-    if (policy.isStructured && fate !== "retried") this.#logHiddenErrors();
+    if (fate !== "retried") this.#logHiddenErrors();
     return failed !== undefined;
   }
 
@@ -154,7 +154,7 @@ export class FunctionEnd {
 
   /** What the node will do with the task after this error. */
   #fateAfter(error: unknown): Fate {
-    if (this.link.policy.isLocal) return "final"; // no other attempt follows a direct call, so it must clean up
+    if (this.link.policy.mode === "local") return "final"; // no attempt follows a direct call, so it must clean up
     if (this.passesCancel(error)) return "canceled";
     if (parks(this.link, error)) return "parked";
     if (this.machine.isCanceledForGood) return "canceled";

@@ -11,9 +11,8 @@ import { checkName } from "../entries.js";
 import type { Link } from "../links/link.js";
 import { type Branch, Call, type CallSpec, type Wait } from "../machine/calls.js";
 import { Machine } from "../machine/core.js";
-import type { FindingKind } from "../machine/findings.js";
+import { type FindingKind, findingOf, isBugKind } from "../machine/findings.js";
 import type { Page } from "../machine/journal_copy.js";
-import { findingOf } from "../machine/policy.js";
 import { type Action, type End, type Exit, type Host, type Idle, Phase, type Send } from "../machine/protocol.js";
 import { SeenValues } from "../results/seen_values.js";
 import type { Thrown } from "../results/values.js";
@@ -177,9 +176,9 @@ export class Replayer {
     throw new HiveError("failed_precondition", message);
   }
 
-  /** Warns, or ends the attempt if the policy counts this kind as a bug. */
+  /** Warns, or ends the attempt if this kind is a bug. */
   find(kind: FindingKind, message: string): void {
-    this.tell((machine) => machine.found(findingOf(machine.policy, kind, message)));
+    this.tell((machine) => machine.found(findingOf(kind, message)));
   }
 
   /** Like {@link find}, but only once for each kind in an attempt. */
@@ -191,7 +190,7 @@ export class Replayer {
 
   /** Like {@link find}, for a mistake that every attempt makes. A replay repeats the bug, but not the warning. */
   findInCode(kind: FindingKind, message: string): void {
-    if (!this.machine.isReplaying || this.machine.policy.bugs.includes(kind)) this.find(kind, message);
+    if (!this.machine.isReplaying || isBugKind(kind)) this.find(kind, message);
   }
 
   /** Reports a wrong idea of a signal or a state, unless an earlier attempt has gone on with it. */
@@ -209,7 +208,7 @@ export class Replayer {
 
   /** Tells the machine that the function has ended. In a restart, its code may still be running. */
   noteExit(exit: Exit): void {
-    this.tell((machine) => machine.functionEnded(exit, this.#host));
+    this.tell((machine) => machine.functionEnded(exit));
   }
 
   // For the attempt
@@ -272,7 +271,6 @@ export class Replayer {
   /** Ends the attempt, and returns its last report with the journal's note added. */
   close(report: Body): Body {
     const note = this.tell((machine) => machine.lastNote(report));
-    this.steps.close();
     return note ? { ...report, journal: { ...report.journal, ...note } } : report;
   }
 
@@ -425,7 +423,7 @@ export class Replayer {
   /** Whether the cancel has ended all calls, but not the function. It may await a promise of a canceled branch. */
   get #isStranded(): boolean {
     const { policy, metCancel, fate, ending, isInCall, hasBusyBranch } = this.machine;
-    return policy.isStructured && metCancel !== undefined && !(fate || ending || isInCall || hasBusyBranch);
+    return policy.hasFinalCancel && metCancel !== undefined && !(fate || ending || isInCall || hasBusyBranch);
   }
 
   async #readNews(): Promise<void> {

@@ -1,4 +1,4 @@
-// Takes a structured function from `ctx.restart` to its end, so that its `finally` blocks run.
+// Takes a function from `ctx.restart` to its end, so that its `finally` blocks run.
 import type { Body } from "../../reports/reporter.js";
 import { type Machine, restartExit } from "../machine/core.js";
 import type { Exit } from "../machine/protocol.js";
@@ -7,7 +7,6 @@ import { type Thrown, withdrawal } from "../results/values.js";
 
 /** What a restart needs of its replayer. The class Replayer describes these members. */
 interface RestartReplayer {
-  readonly machine: Machine;
   tell(input: (machine: Machine) => void): void;
   noteExit(exit: Exit): void;
   find(kind: "skipped", message: string): void;
@@ -48,8 +47,7 @@ export class Restart {
    * `catch` blocks. Returns undefined if the function ends where it stands, as a loop that catches everything must.
    */
   begin(report: Body, { isOfEntity }: { isOfEntity: boolean }): Promise<never> | undefined {
-    this.replayer.tell((machine) => machine.restart(report));
-    if (!this.replayer.machine.policy.isStructured) return undefined;
+    this.replayer.tell((machine) => machine.restart());
     const isRepeated = this.report !== undefined;
     this.report = report;
     this.#isOfEntity = isOfEntity;

@@ -12,6 +12,7 @@ import type { Call, StepEnd } from "../machine/calls.js";
 import type { Machine } from "../machine/core.js";
 import type { FindingKind } from "../machine/findings.js";
 import type { RunStep, StopStep } from "../machine/protocol.js";
+import { stepKeyPrefix } from "../old_runs.js";
 import { type ErrorClass, errorFields, isListed } from "../results/typed_errors.js";
 import { type Thrown, withdrawal } from "../results/values.js";
 import { captureContext, holdScopes, releaseScopes, Scope, type StepTry, unscoped } from "./places.js";
@@ -304,7 +305,7 @@ export class Steps {
     if (!own?.isRunning) {
       const message = describe(own ? "has ended" : "belongs to another attempt");
       this.replayer.findOnce("foreign_key", message);
-      if (this.link.policy.bugs.includes("foreign_key")) throw new HiveError("failed_precondition", message);
+      throw new HiveError("failed_precondition", message);
     } else if (++own.keyReads > 1 && own.hasYielded && this.#running.size > 1) {
       this.replayer.findOnce("shared_key", describe("has read it before, while other steps are running"));
     }
@@ -332,16 +333,9 @@ export class Steps {
     for (const one of this.listening) one.interrupt(reason);
   }
 
-  /** Passes a plain task's cancel on to what its earlier steps have left running. Call this after the cleanup. */
-  close(): void {
-    if (!this.#stopReason || this.link.policy.isStructured) return;
-    for (const one of this.listening) if (!one.call.isShielded) one.interrupt(this.#stopReason);
-  }
-
   #stepKeyOf({ name, ordinal }: Key): string {
-    const { step_key_prefix, task_id, journal } = this.link.assignment;
-    const prefix = step_key_prefix || `${task_id}/${journal?.generation ?? 0}`;
-    return `${prefix}/${name}#${ordinal}`;
+    const { assignment } = this.link;
+    return `${stepKeyPrefix(assignment, assignment.journal?.generation)}/${name}#${ordinal}`;
   }
 
   #isUnwanted(call: Call): boolean {

@@ -53,7 +53,7 @@ class Join {
     const { replayer, kind } = this;
     this.members.push(member);
     // In a journal that began outside an app, a losing call has taken its signal.
-    const unwatchesLosers = kind.endsAtValue && !replayer.link.policy.predatesEdition;
+    const unwatchesLosers = kind.endsAtValue && replayer.link.policy.isGuarded;
     if (unwatchesLosers && member instanceof Pending && member.replayer === replayer) {
       const group = new Group([member.wait], false); // other code may await the call too
       replayer.races.noteRead(member.wait);

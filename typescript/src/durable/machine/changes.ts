@@ -1,10 +1,10 @@
 // Compares the code with its journal: what lies ahead of a call, and whether the two have diverged.
 import { type Entry, Key } from "../entries.js";
 import type { Branch, Call, Origin } from "./calls.js";
-import { type Finding, misuse } from "./findings.js";
+import { type Finding, findingOf, misuse } from "./findings.js";
 import type { Page } from "./journal_copy.js";
 import { ADVICE, type Matcher } from "./matching.js";
-import { changeFinding, findingOf, type Policy } from "./policy.js";
+import type { Policy } from "./policy.js";
 import type { RivalTimers } from "./protocol.js";
 
 const NAMES_TOLD = 20;
@@ -33,7 +33,6 @@ export class Changes {
   #firstUnasked = 0;
   readonly #undos: readonly Entry[];
   readonly #repeatedUndoNumber: number;
-  readonly #lastWork: Entry | undefined;
   /** The true markers after which an attempt was lost before it had recorded anything else. */
   #lastOfLost: Entry[];
   /** The latest answers of guards, by message and name. */
@@ -51,7 +50,6 @@ export class Changes {
     const placed = policy.hasDigests ? [...matcher.unasked] : [];
     this.#byPosition = placed.sort((left, right) => positionOf(left) - positionOf(right));
     this.#workByPosition = placed.filter((entry) => !entry.is_marker);
-    this.#lastWork = this.#workByPosition.at(-1);
     const [lostAfter, highest] = [page.lost_after_number ?? 0, positionOf(placed.at(-1))];
     this.#lastOfLost = placed.filter((entry) => isTrue(entry) && entry.number <= lostAfter && entry.number > highest);
   }
@@ -169,8 +167,9 @@ export class Changes {
     const guard = this.#skippedGuard(this.matcher.unasked, position);
     if (guard) return this.#blameGuard(message, guard);
     // A timer that is still pending has not beaten a signal, because the function is suspended before it fires.
-    if (timers !== "none" && this.#mayFollowRace(timers === "fired")) return this.#blameTimer(message);
-    return changeFinding(policy, "unasked", policy.isStrict ? `${message}; ${ADVICE}` : message);
+    if (timers !== "none" && this.#mayFollowRace(timers === "fired"))
+      return findingOf("lost_timer", `${message}; a timer outside steps may have decided this; ${STEP_ADVICE}`);
+    return findingOf("unasked", policy.acceptsChangedArguments ? message : `${message}; ${ADVICE}`);
   }
 
   /**
@@ -180,7 +179,7 @@ export class Changes {
   judgeWithdrawal(entry: Entry): Finding {
     const problem = `an earlier attempt has canceled the ${entry.key.kind} ${Key.of(entry)}, but this one has not`;
     const advice = "the call stays canceled, so restore the code, or cancel this run and rerun it";
-    return findingOf(this.policy, "withdrawal", `${problem}; ${advice}`);
+    return findingOf("withdrawal", `${problem}; ${advice}`);
   }
 
   /** A guard that this run has passed as true, and that the code has skipped on its way to `position`. */
@@ -193,19 +192,7 @@ export class Changes {
 
   #blameGuard(message: string, guard: Key): Finding {
     const cause = `newer code has passed ctx.changed as true at ${guard}, so this run needs the code with that guard`;
-    return changeFinding(this.policy, "marker", `${message}; ${cause}`);
-  }
-
-  /**
-   * The finding for a divergence that a timer outside steps may have caused. It is a `missed_wait` if the journal ends
-   * with a sleep or an approval that the code has not reached, because the code is then on another path. An earlier
-   * wait does not count: it may belong to a reminder, which a task of release 1.1.0 could skip and still finish.
-   */
-  #blameTimer(divergence: string): Finding {
-    const message = `${divergence}; a timer outside steps may have decided this; ${STEP_ADVICE}`;
-    const last = this.#lastWork;
-    const missesLastWait = last && this.matcher.unasked.has(last) && ["sleep", "approval"].includes(last.key.kind);
-    return changeFinding(this.policy, missesLastWait ? "missed_wait" : "lost_timer", message);
+    return findingOf("marker", `${message}; ${cause}`);
   }
 
   /**

@@ -1,10 +1,10 @@
 // Which unfinished calls a function's end awaits, and which it cancels.
 import type { Entry, Key } from "../entries.js";
 import type { Call, Wait } from "./calls.js";
-import type { Finding } from "./findings.js";
+import { type Finding, findingOf } from "./findings.js";
 import type { JournalCopy } from "./journal_copy.js";
 import type { Matcher } from "./matching.js";
-import { findingOf, type Policy } from "./policy.js";
+import type { Policy } from "./policy.js";
 import type { Progress } from "./progress.js";
 import type { Exit } from "./protocol.js";
 import { countByName, type Signals } from "./signals.js";
@@ -86,8 +86,8 @@ class Leftovers {
 /**
  * Awaits or cancels the work that is unfinished at a function's end.
  *
- * Every end awaits shielded work. If the function owns its work, a return also awaits the steps that nobody has
- * awaited, and a final end cancels the other steps. An end that is retried leaves them for the next attempt.
+ * Every end awaits shielded work. A return also awaits the steps that nobody has awaited, and a final end cancels the
+ * other steps. An end that is retried leaves them for the next attempt.
  */
 export class Closing {
   /** Set if the end cancels the function's other branches. */
@@ -95,7 +95,7 @@ export class Closing {
   /** Whether the function may still be running, because a report has ended it. */
   readonly isImposed: boolean;
   readonly #returnsUncanceled: boolean;
-  /** Whether unshielded calls are still admitted. In a plain task they can be in any phase. */
+  /** Whether unshielded calls are still admitted. */
   takesCalls = true;
   /** An index into the matcher's calls. {@link takeOver} has handled those before it. */
   #searched = 0;
@@ -126,10 +126,10 @@ export class Closing {
 
   /** Decides whether the other branches are canceled. Returns whether they still get results. */
   begin(): boolean {
-    const { policy, progress } = this.machine;
+    const { progress } = this.machine;
     const isCanceled = this.exit.fate === "canceled";
     // A cancel that the function has not met may have come during the unwinding, which a replay must repeat.
-    const unwinds = policy.isStructured && (isCanceled ? !progress.hasMetCancel : this.exit.act);
+    const unwinds = isCanceled ? !progress.hasMetCancel : this.exit.act;
     // Promise.all passes a cancel on as soon as one branch has ended, so the others may first finish their cleanup.
     if (!unwinds) return isCanceled;
     this.leftovers = new Leftovers(this.machine);
@@ -142,11 +142,11 @@ export class Closing {
     const { policy, matcher } = this.machine;
     const calls = matcher.calls.slice(this.#searched);
     this.#searched = matcher.calls.length;
-    if (policy.isStructured) {
-      this.skipCalls();
-      if (!this.leftovers && this.exit.fate !== "retried") this.#takeOverSteps(calls);
-      if (policy.ownsChildren && this.exit.act) this.#takeOverChildren(calls);
-    }
+    this.skipCalls();
+    // Without a final cancel, a step that is still unfinished after the cancel may be cleanup.
+    const sparesSteps = this.exit.fate === "retried" || (this.exit.fate === "canceled" && !policy.hasFinalCancel);
+    if (!this.leftovers && !sparesSteps) this.#takeOverSteps(calls);
+    if (policy.ownsChildren && this.exit.act) this.#takeOverChildren(calls);
     for (const call of calls) if (call.isShielded && call.isOwnWork) this.#duties.push(call);
   }
 
@@ -172,10 +172,10 @@ export class Closing {
 
   /** Warns of the cancel, the signals or the children that the function has left unhandled at its end. */
   warnOfLosses(hasRestarted: boolean): void {
-    const { policy, journal, signals } = this.machine;
+    const { journal, signals } = this.machine;
     if (this.exit.fate === "retried") return;
     for (const loss of signals.lossesOfBatches()) this.#warn(loss);
-    if (!policy.isStructured || !this.#returnsUncanceled) return;
+    if (!this.#returnsUncanceled) return;
     if (journal.canceledNumber > 0) {
       this.#warn(MISSED_CANCEL);
     } else if (!this.exit.hasThrown && !this.isImposed) {
@@ -234,6 +234,6 @@ export class Closing {
   }
 
   #warn(message: string): void {
-    this.machine.found(findingOf(this.machine.policy, "leftover", message));
+    this.machine.found(findingOf("leftover", message));
   }
 }

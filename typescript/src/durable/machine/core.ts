@@ -8,11 +8,19 @@ import { finalFailure } from "../../reports/failures.js";
 import type { Body } from "../../reports/reporter.js";
 import { Branch, Call, needsNews, type Place, reaches, type StepEnd, type Wait } from "./calls.js";
 import { Closing } from "./closing.js";
-import { type Finding, type FindingKind, isRemark, publicMessage, misuse, YIELD_TO_CANCEL } from "./findings.js";
+import {
+  type Finding,
+  type FindingKind,
+  findingOf,
+  isRemark,
+  misuse,
+  publicMessage,
+  YIELD_TO_CANCEL,
+} from "./findings.js";
 import { GuardOrder } from "./guards.js";
 import { HeldEnd } from "./held_end.js";
 import type { Page } from "./journal_copy.js";
-import { findingOf, type Policy } from "./policy.js";
+import { hasNode, type Policy } from "./policy.js";
 import type { Decision, Deliver, Ending, Exit, Host, Idle, Send, Verdict } from "./protocol.js";
 import { Phase, TAKE_BRANCH_ERROR, WAKE } from "./protocol.js";
 import { Refusals } from "./refusals.js";
@@ -63,7 +71,7 @@ export class Machine extends MachineState {
     this.#page = page;
     // A repeated undo lies before the recorded blocks, and its success may lead past them.
     this.#blocks = new UndoBlocks(this.journal, !page.repeated_undo_number);
-    this.#horizon = policy.replaysAlways ? this.journal.knownNumber : Number.POSITIVE_INFINITY;
+    this.#horizon = policy.mode === "replay_always" ? this.journal.knownNumber : Number.POSITIVE_INFINITY;
     this.#turn = { firstKnownNumber: this.journal.knownNumber, beganAt: now };
     this.#activeAt = now;
   }
@@ -82,7 +90,7 @@ export class Machine extends MachineState {
     if (call.isMarker) this.changes.noteGuard(call, this.journal.closed.get(call.key.id));
     if (this.#guards.isOvertaken(call)) {
       const problem = `ctx.changed has put one branch behind another, which swaps the results of ${call.title}`;
-      this.found(findingOf(this.policy, "order", `${problem}; await the guard in every branch`));
+      this.found(findingOf("order", `${problem}; await the guard in every branch`));
     }
     if (!call.isDeferred) this.work.add(call);
     this.actions.push(WAKE);
@@ -136,13 +144,11 @@ export class Machine extends MachineState {
   }
 
   /**
-   * Notes that the function serves messages. After a request that expects a reply, each step is opened before it runs,
-   * because the node must learn that the request is taken before that has an effect. With `call`, this also closes the
-   * timeout of that wait, or a loop would pile up open timeouts, which every waking has to carry.
+   * Notes that the function serves messages. With `call`, this also closes the timeout of that wait, or a loop would
+   * pile up open timeouts, which every waking has to carry.
    */
   noteServing({ expectsReply, call }: { expectsReply?: boolean; call?: Call } = {}): void {
     if (this.#served !== "requests") this.#served = expectsReply ? "requests" : "signals";
-    if (expectsReply) this.work.openAllSteps();
     if (!call || !(this.work.isBusyWith(call) || this.journal.has(call.key))) return;
     this.work.withdraw(call, this.progress.origin);
     this.actions.push(WAKE);
@@ -150,7 +156,7 @@ export class Machine extends MachineState {
 
   /** Lets the function be suspended at once, and stay in memory, while `point.wait` is its only wait. */
   allowPause(point: PausePoint): void {
-    if (this.policy.keepsEntities) this.#pausePoint = point;
+    if (this.policy.mode === "worker") this.#pausePoint = point;
   }
 
   /**
@@ -162,13 +168,13 @@ export class Machine extends MachineState {
       this.#turn.beganAt = now; // a replay does not count
     } else if (now - this.#turn.beganAt >= TURN_MS && !this.work.isRunning && !this.journal.hasCancel) {
       this.#turn.beganAt = now;
-      if (this.policy.keepsEntities && isFull) this.#horizon = TURN_OVER;
+      if (this.policy.mode === "worker" && isFull) this.#horizon = TURN_OVER;
     }
   }
 
   /** Records a memo ahead of all later calls. Nothing awaits it, so it moves no position. */
   recordMemo(key: Api.JournalKey, value: unknown): void {
-    if (this.ending || !this.policy.startsWork) return;
+    if (this.ending || this.policy.mode === "dry") return;
     const record: Api.JournalRecord = { key, is_marker: true, is_memo: true, step: { outcome: "completed", value } };
     this.records.send(record, undefined, false, { hasNote: false }); // the node cannot reject a taken signal
   }
@@ -184,13 +190,9 @@ export class Machine extends MachineState {
     if (end !== "returned") this.actions.push(WAKE);
   }
 
-  /** Begins a restart. A structured function may clean up first, and any other ends where it stands. */
-  restart(report: Body): void {
+  /** Begins a restart. The function may clean up first. */
+  restart(): void {
     this.#pause?.disturb();
-    if (!this.policy.isStructured) {
-      this.#endInPlace(restartExit(report));
-      return;
-    }
     this.#enter(Phase.RESTARTING);
     // The next payload is fixed, so a signal that these waits took would be lost.
     for (const call of this.matcher.calls) {
@@ -202,13 +204,12 @@ export class Machine extends MachineState {
   }
 
   /** Notes how the function has ended. Only the first exit counts. */
-  functionEnded(exit: Exit, host: Host): void {
+  functionEnded(exit: Exit): void {
     this.actions.push(WAKE);
     if (exit.misfit) this.signals.noteMisfit(exit.misfit);
     if (this.closing) return;
     this.closing = this.#newClosing(exit);
     this.#enter(Phase.EXITED);
-    if (!this.policy.isStructured) this.beginClosing(host); // its branches cannot change its end
   }
 
   /** Moves on from EXITED, once the function's other branches are at rest. Does nothing in other phases. */
@@ -438,7 +439,7 @@ export class Machine extends MachineState {
 
   #matchDeferred(now: number, host: Host): Verdict | undefined {
     if (!this.matcher.hasDeferred) return undefined;
-    const earlier = (this.policy.isStrict && this.#deliver(now, host)) || this.#putOff("match", host);
+    const earlier = (!this.policy.acceptsChangedArguments && this.#deliver(now, host)) || this.#putOff("match", host);
     if (earlier) return earlier;
     for (const [call, interimKey] of this.matcher.decide()) {
       this.waits.review(interimKey.id);
@@ -451,7 +452,7 @@ export class Machine extends MachineState {
   /** Delivers results until one resumes the function. A result that only reaches an unfinished group does not. */
   #deliver(now: number, host: Host): Deliver | Idle | undefined {
     // A running step prevents a suspension, and the function may need a new result to cancel that step.
-    const horizon = this.policy.isStructured && this.work.isRunning ? Number.POSITIVE_INFINITY : this.#horizon;
+    const horizon = this.work.isRunning ? Number.POSITIVE_INFINITY : this.#horizon;
     for (let number = this.#nextNumber(); number; number = this.#nextNumber()) {
       if (this.lastHeldEnd?.isOrderUnknown) return UNTIL_WOKEN;
       if (number > horizon && !this.waits.isGuardNext) {
@@ -515,7 +516,7 @@ export class Machine extends MachineState {
     }
     if (!this.changes.areRepeatedUndos(due.map(({ call }) => call))) this.#judge(host, due);
     this.#recordBlocks({ awaitsAnswers: true });
-    if (!this.policy.startsWork) this.#suspend(new Suspension(due.map(({ call }) => call.key)));
+    if (this.policy.mode === "dry") this.#suspend(new Suspension(due.map(({ call }) => call.key)));
     if (this.ending) return UNTIL_WOKEN;
     this.#stagePublished();
     this.work.start(due, now);
@@ -549,7 +550,7 @@ export class Machine extends MachineState {
   }
 
   #judgeBlocks(): void {
-    const finding = this.#blocks.judge(this.policy);
+    const finding = this.#blocks.judge();
     if (finding) this.found(finding);
   }
 
@@ -559,7 +560,7 @@ export class Machine extends MachineState {
    */
   #recordBlocks({ awaitsAnswers }: { awaitsAnswers: boolean }): void {
     this.#judgeBlocks();
-    if (!this.#blocks.hasUnsent || this.ending || !this.policy.hasNode) return;
+    if (!this.#blocks.hasUnsent || this.ending || !hasNode(this.policy.mode)) return;
     if (this.changes.isInserted(this.progress.position + 1, false)) return;
     for (const record of this.#blocks.takeRecords()) {
       if (awaitsAnswers) this.records.send(record, undefined, true, { hasNote: false });
@@ -578,7 +579,7 @@ export class Machine extends MachineState {
    */
   #stagePublished(): void {
     const { policy, progress, published } = this;
-    if (!published.hasChanges || !policy.startsWork) return;
+    if (!published.hasChanges || policy.mode === "dry") return;
     this.records.stage(published.take(policy.hasDigests ? progress.position : progress.seenNumber));
   }
 
@@ -619,11 +620,11 @@ export class Machine extends MachineState {
     if (suspendsAt > now) return this.#idle(Math.min(suspendsAt, this.work.nextRetryAt) - now, true);
     const pause = this.#phase < Phase.CLOSING && this.#putOff("suspend", host);
     if (pause) return this.#idle(pause.ms, !this.#isWithholding);
-    const mistake = this.policy.isStructured && !this.closing && host.reportBranchErrors();
+    const mistake = !this.closing && host.reportBranchErrors();
     // A withheld result may still lead to a handler, and a cancel must get to its cleanup.
     if (mistake && !this.#isWithholding && !this.journal.hasCancel) {
       this.found(misuse(mistake));
-    } else if (!this.policy.isLocal) {
+    } else if (this.policy.mode !== "local") {
       this.#suspend(suspension);
     } else {
       this.#sendPublished();
@@ -680,8 +681,7 @@ export class Machine extends MachineState {
   #suspensionAt({ wait, reply }: PausePoint): Suspension | undefined {
     const { policy, journal } = this;
     if (!reply) return this.work.isBusy ? undefined : Suspension.of(this.waits, journal, [wait], []);
-    const nodeIgnoresAnswered = !policy.predatesEdition;
-    if (!nodeIgnoresAnswered || !this.#isResumed || !this.records.hasOnlyAnswers) return undefined;
+    if (!policy.isGuarded || !this.#isResumed || !this.records.hasOnlyAnswers) return undefined;
     const next = reply.names.map((name) => this.signals.next(name));
     return next.some((key) => journal.hasClosed(key)) ? undefined : new Suspension([...next, reply.request]);
   }
@@ -750,7 +750,7 @@ export class Machine extends MachineState {
   }
 
   #takeBranchError(closing: Closing, host: Host): void {
-    const exit = this.policy.isStructured && closing.exit.fate === "returned" && host.branchExit();
+    const exit = closing.exit.fate === "returned" && host.branchExit();
     if (exit) {
       closing.fail(exit);
       this.actions.push(TAKE_BRANCH_ERROR);
@@ -780,11 +780,7 @@ export class Machine extends MachineState {
   #settle(closing: Closing, host: Host): Verdict {
     const pause = this.openShields > 0 && this.#putOff("close", host);
     if (pause) return pause;
-    if (this.#phase === Phase.CLOSING) {
-      const hasRestartedInPlace = closing.isImposed && !this.policy.isStructured;
-      if (!hasRestartedInPlace) return { type: "settled" };
-      this.conclude(false, host);
-    }
+    if (this.#phase === Phase.CLOSING) return { type: "settled" };
     if (closing.exit.report) this.end(closing.exit.report);
     this.#enter(Phase.FINISHED);
     return UNTIL_WOKEN;

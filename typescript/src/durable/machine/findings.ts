@@ -2,13 +2,16 @@
 import { stringify } from "../../base/json.js";
 import type { Entry } from "../entries.js";
 
-export const CHANGES = ["unasked", "marker", "swapped", "ambiguous", "lost_timer"] as const;
+/** The kinds that end the attempt. The others are warnings. */
+const BUGS = [
+  "ambiguous", "arguments", "foreign_key", "hidden_timer", "lazy_shield", "lost_signal", "lost_timer", "marker",
+  "misread", "order", "outside", "prompt", "stray", "swapped", "unasked", "uncalled", "usage", "withdrawal",
+] as const;
 
 /** The kinds that only go to the task's log unless they are bugs, so a journal that passed a dry run still does. */
 const REMARKS = [
   "hidden_error", // shielded work has failed, and the function may not have seen that
   "hidden_timer", // an unreferenced timer has fired during a call
-  "lazy_shield", // a shield returns a thenable whose calls it would not cover
   "leftover", // the function's end drops a signal, a cancel or unfinished work
   "lost_signal", // a wait that the function has left behind has taken a signal
   "misread", // the function would go on with a wrong idea of a signal, or of an entity's state
@@ -16,25 +19,11 @@ const REMARKS = [
   "order", // outside work or a guard has decided which of two equal calls came first
   "overrun", // a step has finished after its timeout
   "repeated", // ctx.first has started a thenable twice
-  "uncalled", // a group has a function as a member
   "unknown_wait", // the function goes on while a resource is open
   "withdrawal", // only an earlier attempt has canceled a call
 ] as const;
 
-export type FindingKind =
-  | (typeof CHANGES)[number]
-  | (typeof REMARKS)[number]
-  | "abandoned"
-  | "arguments"
-  | "foreign_key"
-  | "missed_wait"
-  | "outside"
-  | "prompt"
-  | "shared_key"
-  | "skipped"
-  | "stall"
-  | "stray"
-  | "usage";
+export type FindingKind = (typeof BUGS)[number] | (typeof REMARKS)[number] | "abandoned" | "shared_key" | "skipped";
 
 /** The kinds that only warn once the task is canceled, so that the cancel reaches the function's cleanup. */
 export const YIELD_TO_CANCEL: readonly FindingKind[] = [
@@ -60,9 +49,17 @@ export function publicMessage({ message, arguments: shown }: Finding): string {
   return shown ? message.replace(shown, " (the task's log and a rehearsal show the arguments)") : message;
 }
 
-/** A finding that is a bug under every policy, because the function does what no replay could repeat. */
+export function isBugKind(kind: FindingKind): boolean {
+  return (BUGS as readonly FindingKind[]).includes(kind);
+}
+
+export function findingOf(kind: FindingKind, message: string): Finding {
+  return { kind, message, isBug: isBugKind(kind) };
+}
+
+/** The bug of a function that does what no replay could repeat. */
 export function misuse(message: string): Finding {
-  return { kind: "usage", message, isBug: true };
+  return findingOf("usage", message);
 }
 
 /** Shows an entry's stored arguments and the new ones, for a message. Either may be missing. */

@@ -2,8 +2,8 @@
 import { digestOf } from "../digests.js";
 import { type Entry, Key } from "../entries.js";
 import type { Call, CallSpec } from "./calls.js";
-import { difference, type Finding, type FindingKind } from "./findings.js";
-import { changeFinding, findingOf, type Policy } from "./policy.js";
+import { difference, type Finding, type FindingKind, findingOf } from "./findings.js";
+import type { Policy } from "./policy.js";
 
 export const ADVICE =
   "if the code has not changed, sort sets, read clocks inside steps, and do not change arguments inside steps";
@@ -207,25 +207,32 @@ export class Matcher {
   #comparePrompts({ key, spec }: Call, { prompt = "", outcome = "completed" }: Entry): void {
     if (spec.prompt === undefined || spec.prompt === prompt || outcome !== "completed") return;
     const problem = `the approval ${key} was asked as '${prompt}', but the code now asks '${spec.prompt}'`;
-    this.onFinding(findingOf(this.policy, "prompt", `${problem}; ${PROMPT_ADVICE}`));
+    this.onFinding(findingOf("prompt", `${problem}; ${PROMPT_ADVICE}`));
   }
 
   #find(kind: FindingKind, message: string): void {
-    this.onFinding(changeFinding(this.policy, kind, message));
+    this.onFinding(findingOf(kind, message));
   }
+}
+
+/** A bug, unless the workflow accepts changed arguments. The warning says which option would stop the run. */
+function changedArguments(policy: Policy, message: string): Finding {
+  if (!policy.acceptsChangedArguments) return findingOf("arguments", message);
+  const advice = 'with onChange: "strict", which is the default, the run would stop here';
+  return { kind: "arguments", message: `${message}; ${advice}`, isBug: false };
 }
 
 /** What to say of a call whose entry has another digest. */
 function mismatchOf(call: Call, recorded: Entry, policy: Policy): Finding {
   const entry = describe(call, recorded.key.count);
-  let advice = policy.bugs.includes("arguments") ? `${ADVICE}; ${ACCEPT_ADVICE}` : ADVICE;
+  let advice = policy.acceptsChangedArguments ? ADVICE : `${ADVICE}; ${ACCEPT_ADVICE}`;
   if (call.key.kind === "step" && !recorded.number) advice = `${ADVICE}; ${OPEN_ADVICE}`;
   const change = difference(recorded, call.spec.arguments?.());
   if (!call.spec.isAnswer) {
     const message = `${entry} was recorded with other arguments${change}; ${advice}`;
-    return { ...changeFinding(policy, "arguments", message), arguments: change };
+    return { ...changedArguments(policy, message), arguments: change };
   }
   const [now, before] = call.spec.fingerprint === "rejection" ? ["rejects", "accepted"] : ["accepts", "rejected"];
   const problem = `the code now ${now} a request that it had ${before}, at ${entry}`;
-  return changeFinding(policy, "arguments", `${problem}; ${ANSWER_ADVICE}`);
+  return changedArguments(policy, `${problem}; ${ANSWER_ADVICE}`);
 }

@@ -2,7 +2,7 @@
 import type { Branch, Call, DropCause } from "./calls.js";
 import { type Closing, REFUSALS_MAX } from "./closing.js";
 import { type Finding, misuse } from "./findings.js";
-import { findingOf, type Policy } from "./policy.js";
+import type { Policy } from "./policy.js";
 import { type Action, Phase } from "./protocol.js";
 
 export const SIGNAL_ADVICE = "after ctx.restart, only waits inside ctx.shield take signals";
@@ -31,7 +31,7 @@ function warningOf(call: Call, cause: DropCause): string {
 export class Refusals {
   /** The message about the first work that the task's cancel has refused. That may have been meant as cleanup. */
   skippedCleanup: string | undefined;
-  readonly #counts = new Map<DropCause | Branch | "skip", number>();
+  readonly #counts = new Map<DropCause | Branch, number>();
 
   /** `onIgnoredCancel` must end a function that goes on for ever after the task's cancel. */
   constructor(
@@ -44,19 +44,13 @@ export class Refusals {
     const { policy, metCancel, phase } = this.machine;
     const isExposed = shield === 0;
     const canceledBranch = branches.find((branch) => branch.refuses(shield));
-    if (isExposed && closing && !closing.takesCalls) this.#skip(call, closing);
-    else if (isExposed && policy.isStructured && metCancel) this.#drop(call, "cancel");
+    if (isExposed && closing && !closing.takesCalls) return false;
+    if (isExposed && policy.hasFinalCancel && metCancel) this.#drop(call, "cancel");
     else if (isExposed && closing?.leftovers) this.#drop(call, "end");
     else if (canceledBranch) this.#drop(call, "branch", canceledBranch);
     else if (isExposed && phase === Phase.RESTARTING && call.isSignal) this.#drop(call, "restart");
     else return true;
     return false;
-  }
-
-  #skip(call: Call, closing: Closing): void {
-    if (this.machine.policy.isStructured || !closing.isImposed || this.#count("skip") > 1) return;
-    const message = `${call.title} is skipped, because it comes after ctx.restart`;
-    this.machine.found(findingOf(this.machine.policy, "skipped", message));
   }
 
   #drop(call: Call, cause: DropCause, branch?: Branch): void {
@@ -79,7 +73,7 @@ export class Refusals {
     }
   }
 
-  #count(cause: DropCause | Branch | "skip"): number {
+  #count(cause: DropCause | Branch): number {
     const count = (this.#counts.get(cause) ?? 0) + 1;
     this.#counts.set(cause, count);
     return count;

@@ -9,7 +9,7 @@ import type { Finding } from "./findings.js";
 import { type HeldEnd, hasPlainValue, isOnlyOpen } from "./held_end.js";
 import { JournalCopy, type Page } from "./journal_copy.js";
 import { Matcher } from "./matching.js";
-import type { Policy } from "./policy.js";
+import { hasNode, type Policy } from "./policy.js";
 import { Progress } from "./progress.js";
 import type { Action, Ending, Fate, Host, Send } from "./protocol.js";
 import { Published } from "./published.js";
@@ -163,7 +163,7 @@ export abstract class MachineState {
 
   /** Whether the task ends as canceled, whatever its function returns. */
   get isCanceledForGood(): boolean {
-    return this.policy.isStructured && this.isCanceled;
+    return this.policy.hasFinalCancel && this.isCanceled;
   }
 
   /** The first canceled entry that the function has received. */
@@ -226,9 +226,7 @@ export abstract class MachineState {
   /** Whether the function awaits only this step, whose end is the only unanswered record. */
   protected canHold(step: Call, end: StepEnd): boolean {
     const { policy, work, waits, matcher } = this;
-    // Only the answer to the next step's `open` keeps its body back.
-    const isAllowed = policy.hasNode && policy.opensSteps;
-    if (!isAllowed) return false;
+    if (!hasNode(policy.mode)) return false;
     // A step with one try would be in doubt if its end were lost.
     if (step.spec.isSingle || step.isWithdrawn) return false;
     if (waits.roots.size > 1 || !waits.roots.has(step) || this.hasUnasked || matcher.hasDeferred) return false;
@@ -246,7 +244,8 @@ export abstract class MachineState {
 
   /** The exit's `act` if ending now counts as a divergence, because entries are still unasked. Otherwise undefined. */
   protected prematureAct({ exit }: Closing): string | undefined {
-    const isChecked = (this.policy.isStrict && !this.changes.areUnaskedObsolete) || this.changes.skippedUndo;
+    const { policy, changes } = this;
+    const isChecked = !(policy.acceptsChangedArguments || changes.areUnaskedObsolete) || changes.skippedUndo;
     return isChecked && this.hasUnasked ? exit.act : undefined;
   }
 

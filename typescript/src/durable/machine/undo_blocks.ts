@@ -2,10 +2,9 @@
 import type * as Api from "../../generated/api.js";
 import { digestOf } from "../digests.js";
 import { cutName, type Entry } from "../entries.js";
-import { difference, type Finding } from "./findings.js";
+import { difference, type Finding, findingOf } from "./findings.js";
 import type { JournalCopy } from "./journal_copy.js";
 import { ADVICE } from "./matching.js";
-import { changeFinding, type Policy } from "./policy.js";
 
 const PREFIX = "ctx.undo:";
 const BLOCK_ADVICE = "restore the block, or guard the change with ctx.changed";
@@ -82,7 +81,7 @@ export class UndoBlocks {
   }
 
   /** What is wrong with the code's blocks, if anything. Only the first call compares them. */
-  judge(policy: Policy): Finding | undefined {
+  judge(): Finding | undefined {
     const { missing } = this;
     this.#owed = [];
     if (!missing) return undefined;
@@ -90,11 +89,11 @@ export class UndoBlocks {
     const other = [...this.#unsent].find(({ name, recorded }) => name === missing.name && !recorded);
     if (!other) {
       const problem = `the run is inside ${undo}, but this code lacks or has left it`;
-      return changeFinding(policy, "unasked", `the code has changed: ${problem}; ${BLOCK_ADVICE}`);
+      return findingOf("unasked", `the code has changed: ${problem}; ${BLOCK_ADVICE}`);
     }
     const change = difference(missing.memo as Entry, other.arguments);
     const message = `${undo} was entered with other arguments${change}; ${ADVICE}; otherwise ${BLOCK_ADVICE}`;
-    return { ...changeFinding(policy, "unasked", message), arguments: change };
+    return { ...findingOf("unasked", message), arguments: change };
   }
 
   get hasUnsent(): boolean {

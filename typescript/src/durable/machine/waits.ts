@@ -267,7 +267,7 @@ export class Waits {
   #signalEntry(call: Call): Entry | undefined {
     const found = this.keysOf(call).flatMap(({ id }) => this.closed.get(id) ?? []);
     const cancel = call.isShielded ? undefined : this.closed.get(FIRST_CANCEL.id);
-    if (cancel && (this.policy.isStructured || cancel.number > call.origin.seenNumber)) found.push(cancel);
+    if (cancel && (this.policy.hasFinalCancel || cancel.number > call.origin.seenNumber)) found.push(cancel);
     return found.sort((left, right) => left.number - right.number)[0];
   }
 }

@@ -59,7 +59,6 @@ export class Work {
   /** The step of each try in an undo block that was recorded as timed out, but still runs. */
   readonly strays: Call[] = [];
   #hasStarted = false;
-  #opensSteps: boolean;
   readonly #queue = new Set<Job>();
   readonly #running = new Map<Call, Job>();
   /** The jobs whose records are unanswered, by the id of the Send. */
@@ -78,9 +77,7 @@ export class Work {
     private readonly changes: Changes,
     private readonly records: Records,
     private readonly actions: { push(action: Action): void },
-  ) {
-    this.#opensSteps = policy.opensSteps;
-  }
+  ) {}
 
   // The queue
 
@@ -213,11 +210,6 @@ export class Work {
 
   // Starting
 
-  /** From now on, each step has an entry before its body runs. */
-  openAllSteps(): void {
-    this.#opensSteps = true;
-  }
-
   /** Starts the jobs. Markers go first, or an attempt that is lost now could leave an entry that makes them false. */
   start(jobs: readonly Job[], now: number): void {
     for (const job of jobs) if (job.isMarker) this.#start(job, now);
@@ -248,8 +240,8 @@ export class Work {
   }
 
   /**
-   * Runs a try of a step, unless its entry must be opened first, or it must end without running. A shielded step is
-   * always opened, because the node must know of the shield before a cancel comes.
+   * Runs a try of a step, unless its entry must be opened first, or it must end without running. The open entry keeps
+   * changed code from overlooking a lost step, and tells the node of a shield or a taken request before any effect.
    */
   #beginTry(job: Job, now: number): void {
     const { call } = job;
@@ -257,7 +249,7 @@ export class Work {
     job.isInterrupted = false;
     if (this.#isReachedByCancel(call)) {
       this.#sendEnd(job, { outcome: "canceled" }, now);
-    } else if ((this.#opensSteps || call.isShielded || this.#runsOnce(call)) && !this.journal.has(call.key)) {
+    } else if (!this.journal.has(call.key)) {
       this.#send(job, OPEN);
     } else if (this.#runsOnce(call) && job.sent !== OPEN) {
       this.#sendEnd(job, OUTCOME_UNKNOWN, now);
@@ -270,12 +262,12 @@ export class Work {
 
   /**
    * Whether the task's cancel applies to this call. It spares shielded calls. Unless a new cancel is pending, it also
-   * spares cleanup, which is any call that an unstructured function has made after it met the cancel.
+   * spares the cleanup of a run without a final cancel, which is any call that it has made after it met the cancel.
    */
   #isReachedByCancel(call: Call): boolean {
     const { journal } = this;
     if (call.isShielded || !journal.hasCancel) return false;
-    const isCleanup = call.origin.seenNumber >= journal.firstCanceledNumber && !this.policy.isStructured;
+    const isCleanup = call.origin.seenNumber >= journal.firstCanceledNumber && !this.policy.hasFinalCancel;
     return journal.isCancelPending || !isCleanup;
   }
 

@@ -78,7 +78,7 @@ export class SeenValues {
   /** Records a memo before any later call, unless the journal has an equal one of this name. */
   add(name: string, memo: Memo = {}, field = name): void {
     const [memos, text] = [this.#read(name), JSON.stringify(memo)];
-    if (!this.link.policy.keepsValues || memos.some((earlier) => JSON.stringify(earlier) === text)) return;
+    if (!this.link.policy.hasDigests || memos.some((earlier) => JSON.stringify(earlier) === text)) return;
     this.store.write(new Key("step", MEMO_PREFIX + name, memos.length + 1), pack(text, field));
     memos.push(memo);
   }
@@ -90,7 +90,7 @@ export class SeenValues {
 
   /** Like `validate`. The fields that an earlier attempt has seen keep their values. */
   parse(schema: Schema, sent: unknown, source: Source): Promise<unknown> {
-    return this.link.policy.keepsValues ? this.#parse(schema, sent, source) : validate(schema, sent, source.field);
+    return this.link.policy.hasDigests ? this.#parse(schema, sent, source) : validate(schema, sent, source.field);
   }
 
   async #parse(schema: Schema, sent: unknown, { id, field, keepsRefusal }: Source): Promise<unknown> {
