@@ -6,7 +6,8 @@ from waiting_for import SECONDS
 
 
 def assignment(number):
-    return {"task_id": f"task-{number}", "attempt": 1, "spec": {"type": "job", "payload": {"number": number}}}
+    spec = {"type": "job", "payload": {"number": number}}
+    return {"task_id": f"task-{number}", "attempt": 1, "journal_level": 23, "spec": spec}
 
 
 class Script:

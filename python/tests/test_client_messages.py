@@ -21,7 +21,6 @@ from hive_orchestration import (
     DeadlineExceededError,
     FailedPreconditionError,
     File,
-    Handle,
     InvalidArgumentError,
     KeyedHandle,
     NotFoundError,
@@ -239,21 +238,6 @@ def test_a_nodes_refusal_that_quotes_a_proxys_error_is_final():
         client.get_cluster()
         with pytest.raises(InvalidArgumentError):
             client.get_cluster()
-
-
-def test_a_node_of_the_previous_release_gives_a_clear_error():
-    def answer_as_released(method, place, body):
-        if method == "GET":
-            return 404, {"code": "not_found", "detail": f"no such resource: /api/v1/{place}"}
-        field = next(name for name in body if name in ("is_request", "start"))
-        return 400, {"code": "invalid_argument", "detail": "unknown field", "field": field}
-
-    with FakeNode(answer_as_released) as node, closing(Client(node.url)) as client:
-        keyed, by_id = client.keyed("k", "counter"), Handle(TASK_ID, client)
-        calls = [lambda: keyed.signal("add"), lambda: by_id.request("add"), keyed.published, by_id.published_state]
-        for call in (*calls, lambda: next(keyed.stream()), lambda: next(keyed.watch())):
-            with pytest.raises(FailedPreconditionError, match=r"need release 1\.2\.0 or later"):
-                call()
 
 
 @pytest.mark.parametrize(

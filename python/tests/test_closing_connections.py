@@ -17,7 +17,7 @@ from hive_orchestration.transport.http_connection import HttpConnection
 from hive_orchestration.worker import engine as worker_engine
 
 SESSION = {"session_id": "s1", "grace_ms": 60_000}
-TASK = {"task_id": "task-0000000000001", "attempt": 1, "spec": {"type": "work"}}
+TASK = {"task_id": "task-0000000000001", "attempt": 1, "journal_level": 23, "spec": {"type": "work"}}
 
 
 @task("work")

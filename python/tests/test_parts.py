@@ -289,7 +289,9 @@ def test_the_end_of_a_stream_is_the_nodes_reason() -> None:
 
 def test_published_events_get_the_name_of_their_kind() -> None:
     expected: Dict[str, Any] = {"task": {"name": "task.started", "subject": "t", "data": {"a": 1}}}
-    assert published(TaskEvent(task_id="t", event_type="started", payload={"a": 1}), has_envelope=False) == expected
+    item = published(TaskEvent(task_id="t", event_type="started", payload={"a": 1}))
+    del item["task"]["metadata"]  # it has a random id and the time
+    assert item == expected
     assert published(WorkflowEvent("w", "mine.done"))["workflow"]["name"] == "mine.done"
 
 

@@ -7,14 +7,10 @@ import uuid
 from datetime import UTC, datetime
 
 import pytest
-from fake_node import FakeNode
 
 from hive_orchestration import (
     AgentEvent,
-    Client,
     Event,
-    EventBus,
-    FailedPreconditionError,
     InvalidArgumentError,
     SubTask,
     TaskEvent,
@@ -215,27 +211,3 @@ def test_the_bus_can_be_awaited_and_has_coroutines(hive_server):
 
     event = asyncio.run(main())
     assert (event.agent_id, event.payload, event.message) == ("planner", {"for": 5}, "nothing to do")
-
-
-def test_a_cluster_that_is_being_upgraded_gets_plain_events_without_the_envelope():
-    bodies = []
-
-    def answer(_action, _place, body):
-        bodies.append(body["task"])
-        return (412, {"code": "failed_precondition"}) if "metadata" in bodies[-1] else (200, {})
-
-    with FakeNode(answer) as node:
-        client = Client(node.url)
-        EventBus(client).publish(TaskEvent("task-0000000000001", "noted"))
-        assert bodies[-1] == {"name": "task.noted", "task_id": "task-0000000000001"}
-        with pytest.raises(FailedPreconditionError):
-            EventBus(client).publish(TaskEvent("task-0000000000001", "noted", source="ci"))
-        client.close()
-
-
-def test_a_node_of_the_last_release_still_lists_queued_tasks():
-    answers = [(400, {"code": "invalid_argument", "field": "with_payload"}), (200, {"tasks": [{"id": "task-1"}]})]
-    with FakeNode(lambda *_: answers.pop(0)) as node:
-        client = Client(node.url)
-        assert [(one.id, one.payload) for one in client.get_queued_tasks()] == [("task-1", None)]
-        client.close()

@@ -112,9 +112,10 @@ def test_a_task_runs_again_while_its_run_from_before_the_restore_has_not_stopped
 
 
 def test_a_worker_does_not_report_the_result_of_a_run_that_its_new_session_has_not_kept():
-    """A node of release 1.1.0 would take it for a new lease with the same attempt number."""
     stubborn, started, released = stubborn_task()
-    assignments = [{"task_id": "task-1", "attempt": 1, "spec": {"type": "stubborn", "payload": {}}}]
+    assignments = [
+        {"task_id": "task-1", "attempt": 1, "journal_level": 23, "spec": {"type": "stubborn", "payload": {}}}
+    ]
     sessions, ends, ended = [], [], threading.Event()
 
     def answer(_, place, body):
@@ -138,7 +139,7 @@ def test_a_worker_does_not_report_the_result_of_a_run_that_its_new_session_has_n
 
     with FakeNode(answer) as fake, Worker(tasks=[stubborn], url=fake.url, token=""):
         assert ended.wait(SECONDS)
-    assert [report.keys() - {"task_id", "attempt"} for report in ends] == [{"returned"}]
+    assert [report.keys() - {"task_id", "attempt"} for report in ends] == [{"returned", "ran_ms"}]
 
 
 @pytest.mark.parametrize("options", [(), ("--paused",)])

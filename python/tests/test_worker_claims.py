@@ -25,10 +25,10 @@ def test_a_long_list_is_sent_first_then_once_a_second_and_after_a_failure(monkey
         if failures:
             raise failures.pop()
         asked = ["running" in json.loads(request.body), request.path.rpartition("=")[2]]
-        return Reply(200, "application/json", json.dumps(asked).encode())
+        return Reply(200, "application/json", json.dumps({"asked": asked}).encode())
 
     session = Session(SimpleNamespace(send_to=echo), "", {"session_id": "s", "grace_ms": 2000}, {})
-    listed, unlisted = [True, "10s"], [False, "1s"]
+    listed, unlisted = {"asked": [True, "10s"]}, {"asked": [False, "1s"]}
     assert [session.claim(1, HELD, 10) for _ in range(3)] == [listed, unlisted, unlisted]
     assert session.claim(1, HELD[:8], 10) == listed
     now = 1.0

@@ -6,10 +6,11 @@ import pytest
 from fake_node import FakeNode
 from scripted_node import Script, assignment
 from unprefixed import task
-from waiting_for import eventually
+from waiting_for import SECONDS, eventually
 
-from hive_orchestration import Worker
+from hive_orchestration import Worker, get_task
 from hive_orchestration.errors import UnavailableError
+from hive_orchestration.worker import offer
 
 
 def next_in_chain(length):
@@ -63,13 +64,21 @@ def test_a_question_follows_earlier_reports_and_gets_its_own_answer():
         engine.ask(run, run.progress_report(0, "too late"))
 
 
-def test_a_worker_keeps_registering_while_the_rules_level_is_too_low():
+@pytest.mark.parametrize(
+    "refusal",
+    [
+        {"code": "invalid_argument", "detail": "not yet", "field": "rules_level"},
+        {"code": "invalid_argument", "detail": "unknown field", "field": "workflows[0].is_guarded"},
+        {"code": "failed_precondition", "detail": "not yet", "field": "spec.workflows.is_guarded"},
+    ],
+)
+def test_a_worker_keeps_registering_while_the_rules_level_is_too_low(refusal, caplog):
     script, refused = Script(), threading.Event()
 
     def answer(action, place, body):
         if place == "sessions" and not refused.is_set():
             refused.set()
-            return 400, {"code": "invalid_argument", "detail": "not yet", "field": "rules_level"}
+            return 400, refusal
         return script(action, place, body)
 
     def job(number):
@@ -78,3 +87,21 @@ def test_a_worker_keeps_registering_while_the_rules_level_is_too_low():
     with FakeNode(answer) as node, Worker(tasks=[task(job)], url=node.url):
         script.claims.put([assignment(1)])
         assert eventually(script.completed, "the task has ended") == ["task-1"]
+    assert "waits until all nodes run release 1.4.0" in caplog.text
+
+
+def test_a_worker_leaves_the_tasks_of_an_older_cluster_untouched_until_it_is_upgraded(hive_server, monkeypatch, caplog):
+    ran = []
+
+    @task(max_attempts=1)
+    def pay():
+        ran.append(True)
+
+    handle = pay.submit()
+    monkeypatch.setattr(offer, "JOURNAL_LEVEL", 22)  # the node then assigns tasks as a cluster of that level does
+    with Worker(tasks=[pay]) as worker:
+        eventually(lambda: get_task(handle.task_id).attempt > 1, "the worker has tried twice")
+        assert not ran
+        worker._engine._registration._spec["journal_level"] = 23
+        handle.result(SECONDS)
+    assert (ran, caplog.text.count("waits until all nodes run release 1.4.0")) == ([True], 1)

@@ -14,7 +14,7 @@ from hive_orchestration import Worker
 SECONDS = 5.0  # less than a claim waits
 GRACE_SECONDS = 60
 
-TASK = {"task_id": "task-0000000000001", "attempt": 1, "spec": {"type": "work"}}
+TASK = {"task_id": "task-0000000000001", "attempt": 1, "journal_level": 23, "spec": {"type": "work"}}
 
 
 class Scene:

@@ -6,10 +6,8 @@ Catch :class:`HiveError` for all of them, or the one that you can do something a
 
 from __future__ import annotations
 
-import re
 from typing import Any, ClassVar, Dict, Mapping, Optional, Type
 
-from .newer_fields import FIELD_LEVELS
 
 
 class HiveError(Exception):
@@ -215,22 +213,6 @@ _CODE_BY_STATUS = {
 _PROXY_REFUSALS = {400: InvalidArgumentError, 401: PermissionDeniedError, 403: PermissionDeniedError}
 
 
-def release_of_level(level: int) -> str:
-    """The release that introduced a rules level. Each release has one."""
-    return f"1.{level - 19}.0"
-
-
-def _level_of_field(path: str) -> int:
-    """The rules level of the field that a refusal names; 0 unless it is a newer field."""
-    *_, holder, name = "", *re.sub(r"\[\d+\]", "[]", path).split(".")
-    return FIELD_LEVELS.get(holder, {}).get(name, 0)
-
-
-def is_newer_field(failure: HiveError) -> bool:
-    """Whether an older node has refused a field of a later release. Only its words tell that from an invalid value."""
-    return "unknown field" in failure.message and _level_of_field(failure.field) != 0
-
-
 def cache_remedy(message: str) -> str:
     """What to do if the node's message refuses a cache outside a plan; otherwise empty."""
     if not message.endswith("only the steps of a plan can have a cache"):
@@ -261,8 +243,4 @@ def error_of(problem: Mapping[str, Any], http_status: int = 0, retry_after: floa
     )
     if kind is DeadlineExceededError and not problem.get("code"):
         failure.is_from_proxy = True
-    elif is_newer_field(failure):
-        release = release_of_level(_level_of_field(failure.field))
-        subject = "in an app, a unique key without a prefix" if field.endswith("is_type_checked") else "this option"
-        failure.next_step = f"{subject} needs release {release} or later on all nodes"
     return failure

@@ -218,7 +218,7 @@ class PlanBuilder:
         return with_need_sources(plan_document({**self._head, "steps": steps}), self._sources)
 
     def _document_with_modules(self) -> Document:
-        """:meth:`document` has no modules, because older nodes refuse them and a program may send it by itself."""
+        """:meth:`document` has no modules, because a program may store it or send it by itself."""
         return with_step_modules(self.document(), self._modules)
 
     def submit(self, parent_task_id: str = "", client: Optional[Client] = None) -> PlanCreated:

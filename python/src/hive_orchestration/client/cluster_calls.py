@@ -145,7 +145,7 @@ class ClusterCalls(Calls):
         for field, names in (("task_types", task_types), ("queues", queues)):
             if isinstance(names, str):
                 raise InvalidArgumentError("must be a list of strings", field=field, next_step=f"write [{names!r}]")
-            if names:  # a node of release 1.1.0 refuses these fields
+            if names:
                 spec[field] = list(names)
         return self.ask(
             change("POST", "/tokens", spec), lambda answer: Token.of(answer["token"], answer.get("secret", ""))

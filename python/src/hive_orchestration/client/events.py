@@ -10,12 +10,12 @@ import threading
 from types import TracebackType
 from typing import Any, AsyncIterator, Callable, Dict, Generator, Iterator, List, Optional, Sequence, Type, Union
 
-from ..errors import FailedPreconditionError, HiveError, InvalidArgumentError, UnavailableError
+from ..errors import HiveError, InvalidArgumentError, UnavailableError
 from ..messages.event_models import AgentEvent as AgentEvent  # noqa: PLC0414
 from ..messages.event_models import Event, OwnEvent, is_own_id, published
 from ..messages.event_models import TaskEvent as TaskEvent  # noqa: PLC0414
 from ..messages.event_models import WorkflowEvent as WorkflowEvent  # noqa: PLC0414
-from ..messages.exchange import API, QueryValue, Request, Steps, change, get, once, query_text
+from ..messages.exchange import API, QueryValue, Steps, change, get, once, query_text
 from ..messages.records import Awaited, Items, Record
 from ..transport.retries import Nodes, pause_after
 from . import Client, get_client
@@ -42,7 +42,7 @@ class EventBus(Awaited):
 
         An ``event_type`` without a dot gets ``task.``, ``workflow.`` or ``agent.`` before it.
         """
-        return self.client.run(_publish(change("POST", "/events", published(event)), event))
+        return self.client.ask(change("POST", "/events", published(event)), Record)
 
     async def publish_async(self, event: OwnEvent) -> Record:
         """The same as a coroutine function."""
@@ -107,17 +107,6 @@ class EventBus(Awaited):
             return False
         subscription_id.close()
         return True
-
-
-def _publish(request: Request, event: OwnEvent) -> Steps[Record]:
-    try:
-        return Record((yield from once(request)))
-    except (FailedPreconditionError, InvalidArgumentError) as refusal:
-        is_too_old = isinstance(refusal, FailedPreconditionError) or refusal.field.endswith("metadata")
-        if not is_too_old or event.source or event.metadata or event.correlation_id:
-            raise
-    # A cluster that is not fully upgraded has no metadata, and this event needs none.
-    return Record((yield from once(change("POST", "/events", published(event, has_envelope=False)))))
 
 
 def _names(patterns: Union[str, Sequence[str]]) -> List[str]:

@@ -206,7 +206,7 @@ def _question_of(task_id: str, name: str, timeout: float | None) -> Steps[Record
 
 
 def _default_id(key: Key) -> str:
-    """Only approvals have an id, and only from release 1.3.0. A signal is sent by its name."""
+    """The id of an entry that the node gives none. A signal is sent by its name."""
     return f"{key.name}#{key.ordinal}" if key.kind == APPROVAL else key.name
 
 

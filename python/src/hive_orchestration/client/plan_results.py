@@ -144,7 +144,7 @@ def _before_unused_handlers(name: str, views: list[dict[str, Any]]) -> str:
 
 
 def _failed_step_by_released_words(plan: Task) -> Steps[str | None]:
-    """The failed step that the plan's message names. Nodes up to release 1.1.0 have no field for it."""
+    """The failed step that the plan's message names. Release 1.1.0 and earlier stored no other trace of it."""
     steps = yield from steps_of(plan.id)
     return next((one.id for one in steps if one.state == "failed" and f"step {one.name} " in plan.message), None)
 

@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from ..base import providers
-from ..errors import DeadlineExceededError, FailedPreconditionError, HiveError, InvalidArgumentError, NotFoundError
+from ..errors import DeadlineExceededError, FailedPreconditionError, InvalidArgumentError
 from ..messages.answers import Task
 from ..messages.durations import Duration
 from ..messages.exchange import QueryValue, Request, Steps, get, in_path, milliseconds, once, seconds_text, text_of
@@ -19,7 +19,6 @@ LATE_SECONDS = 2.0
 
 _KEY_BYTES_MAX = 128
 _NODE_TIMEOUTS_MAX = 3
-_NEWER_FIELDS = ("start", "is_request", "wait")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -97,20 +96,6 @@ def ask(new_request: Callable[[], Request]) -> Steps[Any]:
             timeouts += 1
             if timeouts == _NODE_TIMEOUTS_MAX or failure.__cause__ is not None:  # with a cause, it is the caller's
                 raise
-        except (InvalidArgumentError, NotFoundError) as failure:
-            if _is_from_older_node(failure):
-                raise FailedPreconditionError(
-                    "this node has no keyed signals, requests, published state or streams",
-                    next_step="they need release 1.2.0 or later on all nodes",
-                ) from failure
-            raise
-
-
-def _is_from_older_node(failure: HiveError) -> bool:
-    """Only its words tell a released node's unknown route or field from a missing task or a bad value."""
-    if isinstance(failure, NotFoundError):
-        return failure.message.startswith("no such resource")
-    return failure.field in _NEWER_FIELDS and "unknown field" in failure.message
 
 
 def decoder(result_type: Any, field: str) -> Callable[[Any], Any]:

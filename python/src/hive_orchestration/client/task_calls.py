@@ -497,13 +497,8 @@ def _get_or_none(read: Steps[Task]) -> Steps[Optional[Task]]:
 
 
 def list_with_payloads(query: Mapping[str, QueryValue], limit: int, page_token: str = "") -> Steps[Items[Task]]:
-    """The tasks that match a query of the API. A node of release 1.0.0 lists them without payloads."""
-    try:
-        return (yield from _list_tasks({**query, "with_payload": True}, limit, page_token, False))
-    except (InvalidArgumentError, FailedPreconditionError) as refusal:
-        if isinstance(refusal, InvalidArgumentError) and refusal.field != "with_payload":
-            raise
-    return (yield from _list_tasks(query, limit, page_token, False))
+    """The tasks that match a query of the API."""
+    return _list_tasks({**query, "with_payload": True}, limit, page_token, False)
 
 
 def _list_tasks(query: Mapping[str, QueryValue], limit: int, page_token: str, with_counts: bool) -> Steps[Items[Task]]:

@@ -82,7 +82,7 @@ def defer(spec: Spec, aliases: Sequence[str], send: Callable[[Spec], object], ed
         if home:
             submitting.submit_spec(connections[home], spec, key=key, has_edition=True)
         else:
-            send({**spec, "labels": {**spec.get("labels", {}), KEY_LABEL: key}})  # an older node finds it by this label
+            send({**spec, "labels": {**spec.get("labels", {}), KEY_LABEL: key}})  # marks it as an outbox's task
 
     if home and len(aliases) == 1:
         deliver()

@@ -157,11 +157,6 @@ class Runtime:
         return self._replayer.policy.has_edition
 
     @property
-    def journal_level(self) -> int:
-        """The journal protocol that the node has agreed to; 0 without a node."""
-        return int(self.context._assignment.get("journal_level", 0))
-
-    @property
     def is_version_draining(self) -> bool:
         """Whether the run keeps a worker version alive that is to be retired."""
         return bool(self.context._assignment.get("is_version_draining"))

@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 
 from ..authoring.durable_options import DurableOptions
 from ..authoring.tasks import TaskFunction
-from ..messages.entries import JOURNAL_LEVEL, UNDO_LEVEL, WORKFLOW_LEVEL, has_history
+from ..messages.entries import has_history
 from .checks.bugs import Foreseen
 from .machine.policy import Policy, policy_of
 
@@ -26,7 +26,6 @@ class Rules(NamedTuple):
     def of(cls, assignment: Mapping[str, Any], function: TaskFunction[Any, Any, Any], **more: bool) -> Rules:
         """The rules of an attempt that a node has assigned. ``more``: further traits."""
         options, prefix = function.durable, assignment.get("step_key_prefix", "")
-        level = assignment.get("journal_level", 0)
         spec = assignment.get("spec", {})
         has_limits = bool(spec.get("limits"))
         policy = _policy_of(
@@ -38,9 +37,6 @@ class Rules(NamedTuple):
             serial_key=spec.get("unique", {}).get("is_serial"),
             unguarded=not assignment.get("is_guarded"),
             old_journal=not prefix,
-            level_22=level < JOURNAL_LEVEL,
-            level_21=level < UNDO_LEVEL,
-            old_node=level < WORKFLOW_LEVEL,
             **more,
         )
         return cls(policy, prefix, function.no_retry_on, function._declared.retry)

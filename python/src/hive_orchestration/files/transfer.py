@@ -43,7 +43,6 @@ Progress = Callable[[int, int], None]
 """Gets the bytes that are done, and the total."""
 
 _THREADS = 3
-_OLDER_NODE_PIECES_MAX = 1000
 _REQUEST_SECONDS = 30.0
 _PAUSE_SECONDS_MAX = 2.0
 _LIMITED_PAUSE_SECONDS_MAX = 0.25  # a longer pause would leave much of a short time limit unused
@@ -135,12 +134,7 @@ class Transfer:
 
     def look_up(self, tree: str) -> dict[str, Any]:
         """The ``entries`` of a tree, or the ``parts`` of a large folder. Each part is a tree with entries."""
-        try:
-            reply = self._read(f"/files/{tree}")
-        except FailedPreconditionError as failure:
-            if failure.field != "accepts_parts":
-                raise
-            reply = self._read(f"/files/{tree}", accepts_parts=True)  # a node of release 1.1.0 refuses this field
+        reply = self._read(f"/files/{tree}", accepts_parts=True)
         listing: dict[str, Any] = {"entries": [], "parts": [], **reply.json()}
         check_listing(listing["entries"])
         return listing
@@ -221,13 +215,7 @@ class Transfer:
         if not pieces:
             return []
         wanted = {"pieces": [{"hash": piece.name, "bytes": piece.size} for piece in pieces]}
-        try:
-            return list(self._send(change("POST", "/pieces", wanted)).json().get("missing", ()))
-        except InvalidArgumentError:
-            if len(pieces) <= _OLDER_NODE_PIECES_MAX:
-                raise
-        starts = range(0, len(pieces), _OLDER_NODE_PIECES_MAX)  # as many as a node of release 1.1.0 takes
-        return [name for at in starts for name in self._announce(pieces[at : at + _OLDER_NODE_PIECES_MAX])]
+        return list(self._send(change("POST", "/pieces", wanted)).json().get("missing", ()))
 
     def _store(self, piece: _Piece) -> None:
         self._send(Request("PUT", f"{API}/pieces/{piece.name}", piece.read()))
@@ -325,7 +313,7 @@ class Transfer:
             raise
 
     def _tell(self, failure: HiveError | None) -> None:
-        message = f"waiting for the file store: {failure.message}" if failure else ""  # 1.1.0 nodes match these words
+        message = f"waiting for the file store: {failure.message}" if failure else ""
         if self._task is not None and bool(message) != bool(self._told):
             self._told = message
             self._task.progress(0.0, message)

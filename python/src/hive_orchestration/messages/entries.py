@@ -16,11 +16,7 @@ ASK = "ask"
 COMPLETED, FAILED, TIMED_OUT, CANCELED, WITHDRAWN = "completed", "failed", "timed_out", "canceled", "withdrawn"
 
 JOURNAL_LEVEL = 23
-"""The journal protocol that this package implements."""
-UNDO_LEVEL = 22
-"""The first level with undos, persistent steps and messages between runs."""
-WORKFLOW_LEVEL = 21
-"""The first level with digests, shields and parking."""
+"""The journal protocol that this package implements, and the rules level that it needs of a cluster."""
 DEFAULT_ATTEMPTS = 3
 """The node writes this into the spec of a task whose sender has chosen no number."""
 

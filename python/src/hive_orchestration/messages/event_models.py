@@ -212,7 +212,7 @@ def is_own_id(subject: object) -> bool:
     return is_task_id(str(subject).lower()) or (str(subject).isdigit() and 15 <= len(str(subject)) < 20)
 
 
-def published(event: OwnEvent, has_envelope: bool = True) -> Dict[str, Any]:
+def published(event: OwnEvent) -> Dict[str, Any]:
     """The item of a request that publishes ``event``."""
     if not isinstance(event, OwnEvent):
         raise InvalidArgumentError(
@@ -236,15 +236,14 @@ def published(event: OwnEvent, has_envelope: bool = True) -> Dict[str, Any]:
         body["data"] = event.payload
     if event.get("message"):
         body["message"] = event["message"]
-    if has_envelope:
-        envelope = {
-            "id": event.event_id,
-            "time": event.timestamp.isoformat(),
-            "kind": kind,
-            "source": event.source,
-            "correlation_id": event.correlation_id,
-        }
-        body["metadata"] = {**event.metadata, _ENVELOPE: {key: value for key, value in envelope.items() if value}}
+    envelope = {
+        "id": event.event_id,
+        "time": event.timestamp.isoformat(),
+        "kind": kind,
+        "source": event.source,
+        "correlation_id": event.correlation_id,
+    }
+    body["metadata"] = {**event.metadata, _ENVELOPE: {key: value for key, value in envelope.items() if value}}
     return {"workflow" if kind == "workflow" else "task": body}
 
 

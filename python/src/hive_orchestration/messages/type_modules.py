@@ -2,20 +2,14 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Mapping
 from typing import Any, Union
-
-from .exchange import API, Request, encode
-from .older_nodes import without_fields
 
 FIELD = "type_module"
 MODULE_BYTES_MAX = 256
 
 StepModules = Mapping[str, Union[str, "StepModules"]]
 """By the name of a step: its function's module, or the modules of the plan that it runs."""
-
-_PATHS = (f"{API}/tasks", f"{API}/plans", f"{API}/schedules")
 
 
 def with_module(spec: dict[str, Any], module: str) -> dict[str, Any]:
@@ -38,10 +32,3 @@ def with_step_modules(document: dict[str, Any], modules: StepModules) -> dict[st
         return {**step, "sub_plan": {**step["sub_plan"], "document": inner}}
 
     return {**document, "steps": [completed(step) for step in document["steps"]]} if modules else document
-
-
-def body_without_modules(request: Request) -> bytes | None:
-    """The request's body for a node of release 1.1.0 or older, which refuses the field."""
-    if request.path not in _PATHS or request.body is None or FIELD.encode() not in request.body:
-        return request.body
-    return encode(without_fields(json.loads(request.body), [FIELD]))

@@ -8,7 +8,7 @@ from ..authoring import tasks
 from ..authoring.tasks import TaskFunction
 from ..client import Client, get_client
 from ..client.handles import Handle
-from ..errors import FailedPreconditionError, InvalidArgumentError, NotFoundError
+from ..errors import FailedPreconditionError, NotFoundError
 from ..messages.exchange import Steps, get, once
 from ..messages.records import EAGER_PREFIX
 from .connections import Rows, Sql, execute, execute_async
@@ -65,10 +65,7 @@ def task_of_key(key: str, *, with_values: bool = False, shares_key: bool = False
     """The task of a row's key, as the API has it. Raises NotFoundError. With ``shares_key``, the task can also be that
     of a direct submit."""
     parts = {"with_payload": with_values, "with_result": with_values}
-    try:
-        found = (yield from once(get("/tasks", {"idempotency_key": key, **parts})))["tasks"]
-    except InvalidArgumentError, FailedPreconditionError:  # a node is older than release 1.3.0
-        found = yield from _tasks_by_label(key)
+    found = (yield from once(get("/tasks", {"idempotency_key": key, **parts})))["tasks"]
     if not found or not (shares_key or _is_from_outbox(found[0]["spec"], key)):
         raise NotFoundError(
             f"no outbox row or task has the key {key!r}",
@@ -81,17 +78,3 @@ def task_of_key(key: str, *, with_values: bool = False, shares_key: bool = False
 def _is_from_outbox(spec: dict[str, Any], key: str) -> bool:
     """A direct submit can use the same idempotency key. A task with another key is one that the row was merged into."""
     return KEY_LABEL in spec.get("labels", {}) or spec.get("idempotency_key") != key
-
-
-def _tasks_by_label(key: str) -> Steps[list[Any]]:
-    query: dict[str, Any] = {"label": f"{KEY_LABEL}={key}", "newest_first": True, "limit": 1}
-    while True:
-        page = yield from once(get("/tasks", query))
-        for task in page["tasks"]:
-            # A rerun copies the labels of its original, but not the idempotency key.
-            if task["spec"].get("idempotency_key") == key:
-                task_id = task.get("array_task_id") or task["id"]  # an item has its array's labels and key
-                return [(yield from once(get(f"/tasks/{task_id}")))]
-        query["page_token"] = page.get("next_page_token")
-        if not query["page_token"]:
-            return []

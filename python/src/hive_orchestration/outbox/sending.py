@@ -14,12 +14,12 @@ from ..errors import (
     InvalidArgumentError,
     PermissionDeniedError,
     error_of,
-    is_newer_field,
 )
 from ..messages.exchange import API, Request, get
 from ..transport.blocking import BlockingConnections
 from ..transport.retries import Nodes, Tries
 from ..transport.settings import Settings
+from .spec_rules import SPEC_RULES
 from .stores import LOCK_SECONDS, Outcomes, Row
 from .table import REQUEST_BYTES_MAX
 
@@ -101,7 +101,10 @@ def _is_invalid_item(refusal: HiveError) -> bool:
 
 def _blames_only_row(refusal: HiveError) -> bool:
     """For the refusal of a whole list. A node names the item at fault, while a proxy's 400 or 413 names nothing."""
-    return isinstance(refusal, InvalidArgumentError) and refusal.field.startswith("[0]") and not is_newer_field(refusal)
+    name = refusal.field.rpartition(".")[2]
+    if "unknown field" in refusal.message and any(name in fields for fields in SPEC_RULES.values()):
+        return False  # the row is valid, and waits until the node has been upgraded
+    return isinstance(refusal, InvalidArgumentError) and refusal.field.startswith("[0]")
 
 
 def _refuse_constant(name: str) -> NoReturn:

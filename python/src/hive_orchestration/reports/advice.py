@@ -1,4 +1,4 @@
-"""What to do about a refused report. The node says so, and :func:`advice_for` stands in for nodes that do not."""
+"""What to do about a refused report. The node says so, unless the request was refused as a whole."""
 
 from __future__ import annotations
 
@@ -11,12 +11,10 @@ SEND_AGAIN, SEND_WITHOUT, DROP = "send_again", "send_without", "drop"
 FAIL_STEP, FAIL_ATTEMPT, STOP_ATTEMPT = "fail_step", "fail_attempt", "stop_attempt"
 REPLAY = "replay"
 
-DETAILS = ("error", "retry_after_ms")
-"""The fields of a failure report that nodes below rules level 20 refuse."""
-
+_DETAILS = ("error", "retry_after_ms")
 _ACTIONS = (SEND_AGAIN, SEND_WITHOUT, DROP, FAIL_STEP, FAIL_ATTEMPT, STOP_ATTEMPT, REPLAY)
 _PASSING = ("unavailable", "not_leader", "deadline_exceeded")
-_OMISSIBLE = (*DETAILS, "files", "hold_limits_ms")  # this worker's failures have no result
+_OMISSIBLE = (*_DETAILS, "files", "hold_limits_ms")  # this worker's failures have no result
 _KEY = re.compile(r"^\w+")
 
 
@@ -27,7 +25,7 @@ def advice_for(text: bytes, item: Mapping[str, Any]) -> Mapping[str, Any]:
 
 
 def _fallback(report: Mapping[str, Any], status: Mapping[str, Any]) -> Mapping[str, Any]:
-    """For nodes up to release 1.1.0, and for a request that was refused as a whole."""
+    """The advice for a refusal that has none."""
     code, field = status.get("code"), status.get("field", "").removeprefix("reports[0].")
     if code in _PASSING or (code == "resource_exhausted" and field != "journal"):
         return {"action": SEND_AGAIN}
@@ -40,7 +38,7 @@ def _fallback(report: Mapping[str, Any], status: Mapping[str, Any]) -> Mapping[s
     if code == "invalid_argument":
         if step and (step.get("outcome") != "failed" or step.get("is_retryable")):
             return {"action": FAIL_STEP, "message": message}
-        for key in _KEY.findall(field.removeprefix("failed.")) or DETAILS:
+        for key in _KEY.findall(field.removeprefix("failed.")) or _DETAILS:
             if key in failed and key in _OMISSIBLE:
                 return {"action": SEND_WITHOUT, "omit": key}
     is_retryable = field.startswith("completed.files") or failed.get("is_retryable", False)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import dataclasses
-import json
 import logging
 import re
 import time
@@ -13,17 +12,12 @@ from ..base.time_limit import current_deadline, seconds_until
 from ..errors import (
     DeadlineExceededError,
     HiveError,
-    InvalidArgumentError,
     NotLeaderError,
     PermissionDeniedError,
     ResourceExhaustedError,
     UnavailableError,
-    is_newer_field,
 )
-from ..messages import type_modules
-from ..messages.exchange import Request, encode, new_call_id, seconds_text
-from ..messages.older_nodes import fit_to_level
-from ..newer_fields import DROPPED_FIELDS
+from ..messages.exchange import Request, new_call_id, seconds_text
 
 _log = logging.getLogger("hive_orchestration")
 
@@ -31,7 +25,6 @@ _PAUSE_FIRST = 0.05
 _PAUSE_MAX = 0.8
 _TRY_TIMEOUT = 10.0
 _WARN_AFTER = 3.0
-_OMIT_MODULES_SECONDS = 60.0  # the nodes can be upgraded at any time
 _LATE_SECONDS = 0.1  # the answer that there is nothing yet comes just after the caller's time
 _RETRY_WAIT_SECONDS = 1.0
 _WAIT_PARAMETER = re.compile(r"(?<=[?&]wait=)\d+ms")
@@ -67,8 +60,6 @@ class Nodes:
     def __init__(self, urls: Sequence[str]) -> None:
         self.urls = tuple(urls)
         self._current = 0
-        self.omits_modules_until = 0.0
-        """By ``time.monotonic()``. Set when a node has refused ``type_module``."""
 
     @property
     def current(self) -> str:
@@ -108,8 +99,6 @@ class Tries:
         self._warns_at = time.monotonic() + request.wait + _WARN_AFTER
         self._has_lost_answer = False
         self.url = nodes.current
-        if nodes.omits_modules_until and time.monotonic() < nodes.omits_modules_until:
-            self._omit_modules()
 
     def seconds(self) -> float:
         """How long this try may take: never 0, and not all that is left if another node could be asked instead."""
@@ -123,12 +112,6 @@ class Tries:
         DeadlineExceededError if that was the caller's.
         """
         failure._note_earlier_tries(has_lost_answer=self._has_lost_answer)
-        is_module = isinstance(failure, InvalidArgumentError) and failure.field.endswith(type_modules.FIELD)
-        if is_module and self._omit_modules():
-            self._nodes.omits_modules_until = time.monotonic() + _OMIT_MODULES_SECONDS
-            return 0.0
-        if is_newer_field(failure) and self._omit_field(failure.field):
-            return 0.0
         if not self._may_repeat(failure):
             raise failure
         if isinstance(failure, (UnavailableError, NotLeaderError)):
@@ -159,23 +142,6 @@ class Tries:
         if self.request.wait > _RETRY_WAIT_SECONDS:
             path = _WAIT_PARAMETER.sub(seconds_text(_RETRY_WAIT_SECONDS, "wait"), self.request.path)
             self.request = dataclasses.replace(self.request, path=path)
-
-    def _omit_modules(self) -> bool:
-        """Whether that has changed the request."""
-        return self._replace_body(type_modules.body_without_modules(self.request))
-
-    def _omit_field(self, field: str) -> bool:
-        """The refusal is not remembered, so that the first request after an upgrade has all its fields."""
-        dropped = DROPPED_FIELDS.get(field.rpartition(".")[2])
-        if dropped is None:
-            return False
-        return self._replace_body(encode(fit_to_level(json.loads(self.request.body or b"{}"), dropped["since"] - 1)))
-
-    def _replace_body(self, body: bytes | None) -> bool:
-        if body == self.request.body:
-            return False
-        self.request = dataclasses.replace(self.request, body=body)
-        return True
 
     def _may_repeat(self, failure: HiveError) -> bool:
         if isinstance(failure, ResourceExhaustedError) and failure.field:

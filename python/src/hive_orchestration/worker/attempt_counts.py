@@ -23,7 +23,7 @@ class CountingContext(Context):
         return int(self._assignment["spec"].get("retry", {}).get("max_attempts") or DEFAULT_ATTEMPTS)
 
     def _attempts_left_by_node(self) -> int:
-        """How many more attempts may fail, as the node last said. 0 if a node is older than 1.2.0."""
+        """How many more attempts may fail, as the node last said. 0 without a node."""
         told = self._durable.replayer.attempts_left if self._durable is not None else 0
         return int(told or self._assignment.get("attempts_left", 0))
 

@@ -24,6 +24,7 @@ from ..durable.api.context_calls import ContextCalls
 from ..durable.drivers.replayer import Replayer
 from ..durable.links.link import Link
 from ..durable.links.local import LocalLink, WouldParkError
+from ..durable.machine.policy import Policy
 from ..durable.rules import Rules
 from ..errors import AlreadyExistsError, HiveError, InvalidArgumentError
 from ..messages.answers import JSON_TYPE, Task
@@ -65,6 +66,9 @@ class _EagerRun(Run):
         super().__init__(assignment, function, Host())
         self.link = link
         self.status = status
+
+    def policy(self) -> Policy:
+        return Rules.local(self.function).policy
 
     def _new_link(self) -> Link:
         self.link.begin_attempt(self._suspend)

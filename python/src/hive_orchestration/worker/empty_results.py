@@ -58,7 +58,7 @@ def _completed_types(assignment: Mapping[str, Any], names: set[str]) -> Steps[di
                 task = yield from once(get(f"/tasks/{one['task_id']}", {"with_payload": "false"}))
                 if task["status"]["state"] == "completed" and "items" not in task:
                     types[one["step_name"]] = task["spec"].get("type", "")
-    except PermissionDeniedError:  # a worker with a scope reads only its own task; older nodes lack `completed_type`
+    except PermissionDeniedError:  # a worker with a scope reads only its own task
         inputs = yield from inputs_of(assignment["task_id"], attempt=0)
         return {one["step_name"]: one.get("completed_type", "") for one in inputs if one["step_name"] in names}
     return types

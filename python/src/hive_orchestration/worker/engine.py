@@ -166,7 +166,7 @@ class Engine:
                 processes = Processes(self._functions, self._hooks, options, self._fail, recipe, gpus=self._gpus)
                 if processes.limits_memory:
                     self._unenforced.note_memory_limits()
-                    self._registration.offer.add_feature("memory_limits")
+                    self._registration.add_feature("memory_limits")
             holds = self._registration.holds_leases
             count, ahead = options.slot_count, options.prefetch_max
             slots = Slots(count, self._ended, ahead, processes, shares, may_go_on=holds, handlers=self._handlers)
@@ -367,8 +367,7 @@ class Engine:
                     self._schedules.start()
                 self.active.set()
             asked_at = time.monotonic()
-            is_hurried = self.is_ending or self._registration.offer.seconds_to_retry() < _CLAIM_SECONDS
-            wait = _LAST_CLAIM_SECONDS if is_hurried else _CLAIM_SECONDS
+            wait = _LAST_CLAIM_SECONDS if self.is_ending else _CLAIM_SECONDS
             self._released = set()
             try:
                 answer = session.claim(_CLAIM_MAX, self._held, wait)

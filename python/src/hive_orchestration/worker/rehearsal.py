@@ -103,15 +103,9 @@ class Rehearser:
     def _unfinished(self, task_type: str, version: str | None) -> Iterator[tuple[str, str, str]]:
         """The id, type and version of each run."""
         query: dict[str, QueryValue] = {"type": task_type, "state": _UNFINISHED, "limit": _PAGE_MAX}
-        newer: dict[str, QueryValue] = {"has_journal": True, "version": version or ""}
+        query.update(has_journal=True, version=version or "")
         while True:
-            try:
-                page = self._get("/tasks", {**query, **newer})
-            except (InvalidArgumentError, FailedPreconditionError) as refusal:
-                if refusal.field not in newer:
-                    raise
-                newer = {}  # a node of release 1.1.0
-                continue
+            page = self._get("/tasks", query)
             for task in page["tasks"]:
                 pin = task["status"].get("run", {}).get("version", "")
                 if "journal" in task["status"] and version in (None, pin):
@@ -142,7 +136,7 @@ class Rehearser:
         """Judges a run that fits the code. A deployment does not wake it, even if the code has dropped its wait."""
         asked = []
         if run.unawaited_signals:  # a wait that has timed out also leaves an open entry
-            with suppress(NotFoundError, InvalidArgumentError, FailedPreconditionError):  # purged, or release 1.1.0
+            with suppress(NotFoundError):  # the run was purged
                 page = self._get(f"/tasks/{assignment['task_id']}/journal", {"only_asked": True}).get("journal", {})
                 asked = [Key.of(entry["key"]) for entry in page.get("entries", ())]
         if not (missed := run.unawaited_signals.intersection(asked)):

@@ -57,7 +57,6 @@ _log = logging.getLogger("hive_orchestration.worker")
 
 LEASE_POLL_SECONDS = 0.02
 _SWALLOWED: Any = object()
-_NEWER_REPORTS_LEVEL = 22
 _NO_RESULT = Report("completed", {})
 _UNCHANGED = nullcontext()
 _DOWNLOAD_FIELDS = frozenset({"inputs", "inputs_omitted", "journal"})
@@ -245,14 +244,10 @@ class Run(CountingContext):
     def _with_cache_notes(self, report: Report) -> Report:
         if "cache" not in self._assignment["spec"]:
             return report
-        if self._cache_warning and report.kind == "completed" and self._takes_newer_reports():
+        if self._cache_warning and report.kind == "completed":
             report = report.replace(body={**report.body, "cache_warning": self._cache_warning})
         source_hash = self._source_hash()
         return report.replace(source_hash=source_hash) if source_hash else report
-
-    def _takes_newer_reports(self) -> bool:
-        """An older node refuses a report with ``ran_ms`` or ``cache_warning``."""
-        return bool(self._assignment.get("journal_level", 0) >= _NEWER_REPORTS_LEVEL)
 
     def _source_hash(self) -> str:
         cache = self._assignment["spec"].get("cache")
@@ -714,8 +709,8 @@ class Run(CountingContext):
         return not (self.has_ended or (self._link is not None and self._link.has_reported))
 
     def ran_ms(self) -> int:
-        """The run time for the last report, rounded up. 0 if the attempt has not begun, or a node is too old for it."""
-        if not self.began_at or not self._takes_newer_reports():
+        """The run time for the last report, rounded up. 0 if the attempt has not begun."""
+        if not self.began_at:
             return 0
         return int((time.monotonic() - self.began_at) * 1000) + 1
 

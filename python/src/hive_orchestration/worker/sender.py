@@ -7,7 +7,6 @@ results travel on a thread and connection of their own, so that a slow upload do
 from __future__ import annotations
 
 import functools
-import logging
 import time
 from collections.abc import Callable, Mapping, Sequence
 from threading import Lock
@@ -17,11 +16,9 @@ from ..base.running_loop import running_loop
 from ..durable.event_loop.turns import call_after_turns
 from ..errors import HiveError, InvalidArgumentError
 from ..messages.exchange import Request
-from ..reports.advice import DETAILS, SEND_AGAIN, SEND_WITHOUT, advice_for
+from ..reports.advice import SEND_AGAIN, SEND_WITHOUT, advice_for
 from .outbox import Batch, Outbox, Queued
 from .session import Registration, Session
-
-_log = logging.getLogger("hive_orchestration.worker")
 
 _SESSION_WAIT_SECONDS = 0.05
 _RESEND_SECONDS = 0.05
@@ -61,7 +58,6 @@ class Sender:
         self.outbox = Outbox(self._large_ends)
         self._sending = Lock()  # one batch of reports at a time, so that they stay in order
         self._unanswered: Batch | None = None  # left by an event loop for the next thread that sends
-        self._has_omitted_details = False
 
     def send_waiting(self) -> None:
         """Sends one batch, if there is one."""
@@ -185,14 +181,6 @@ class Sender:
         if advice["action"] == SEND_AGAIN:
             return [report]
         if advice["action"] == SEND_WITHOUT and end is not None and key in end.body:
-            if key in DETAILS and not self._has_omitted_details:
-                self._has_omitted_details = True
-                _log.warning(
-                    "the node refuses tracebacks and retry_after, which need rules level 20, so a failure is reported"
-                    " without them %s: %s",
-                    report.run.describe(),
-                    item["status"].get("message"),
-                )
             end = end.replace(body={name: value for name, value in end.body.items() if name != key})
             return [report._replace(text=end.encode(report.run.name), end=end)]
         self._worker.heed_answer(report, {**item, "advice": advice})

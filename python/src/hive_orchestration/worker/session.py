@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import logging
 import math
+import secrets
 import threading
 import time
 from contextlib import suppress
@@ -14,6 +15,7 @@ from typing import Any, Callable, Collection, Dict, List, Mapping, Optional, Seq
 from ..context import Context
 from ..errors import (
     AlreadyExistsError,
+    FailedPreconditionError,
     HiveError,
     InternalError,
     InvalidArgumentError,
@@ -22,13 +24,13 @@ from ..errors import (
     ResourceExhaustedError,
     UnavailableError,
 )
+from ..messages.entries import JOURNAL_LEVEL
 from ..messages.exchange import API, Reply, Request, Steps, encode, get, in_path, once
 from ..messages.long_integers import why_unreadable
 from ..reports.encoding import name_of
 from ..transport.blocking import BlockingConnections, Opened
 from ..transport.retries import Nodes, NotReachedError
 from ..transport.settings import Settings
-from .offer import Offer
 from .routing import Routing
 
 _log = logging.getLogger("hive_orchestration")
@@ -44,6 +46,12 @@ _LIST_SECONDS = 1.0
 _PAUSE_FIRST = 0.05
 _PAUSE_MAX = 0.8
 _WARN_AFTER_SECONDS = 3.0
+_UPGRADE_PAUSE_FIRST = 0.5  # short, because a new cluster also needs a moment to agree on its level
+_UPGRADE_PAUSE_MAX = 30.0
+
+
+class _OlderClusterError(UnavailableError):
+    """The cluster's rules level is below the one that this package needs."""
 
 
 class Session:
@@ -100,7 +108,11 @@ class Session:
         else:
             wait = min(wait, _LIST_SECONDS)
             body = b'{"max":%d}' % most
-        return _read_claim(self._send(self._post(f"/claim?wait={wait:g}s", body), wait))
+        answer = _read_claim(self._send(self._post(f"/claim?wait={wait:g}s", body), wait))
+        # A worker's token may not read the cluster's status, so only an assignment shows the level.
+        if any(task.get("journal_level", 0) < JOURNAL_LEVEL for task in answer.get("tasks", ())):
+            raise _OlderClusterError(f"its rules level is below {JOURNAL_LEVEL}")
+        return answer
 
     def note_claimed(self, answer: Mapping[str, Any]) -> None:
         """Call once the worker holds the tasks of a claim's answer. Any sooner, it could end without them."""
@@ -108,7 +120,7 @@ class Session:
 
     def report_request(self, reports: Sequence[bytes], prefetch: int, claim: int) -> Request:
         """Reports, and how many tasks beyond its slots the worker wants. The answer has the outcome of each report in
-        ``items``, and up to ``claim`` new ``tasks``. Release 1.0.0 ignores ``claim``."""
+        ``items``, and up to ``claim`` new ``tasks``."""
         body = b'{"reports":[%b],"prefetch":%d}' % (b",".join(reports), prefetch)
         return self._post(f"/reports?claim={claim}" if claim else "/reports", body)
 
@@ -190,7 +202,9 @@ class Registration:
         self._connections = BlockingConnections(settings, self._nodes, allows_slow_link=True)
         self._reads = BlockingConnections(settings, self._nodes, allows_slow_link=True)
         self._timeouts: Dict[str, float] = {}
-        self.offer = Offer(spec)
+        self._spec = dict(spec)
+        self._logged: Set[str] = set()  # the node's warnings
+        self._upgrade_pause = 0.0
         self._routing = Routing()
         self._lifetime_ms: int = spec.get("lifetime_ms", 0)
         self._began_at = time.monotonic()
@@ -207,19 +221,21 @@ class Registration:
         self.is_closed = False
         """Whether no session will be opened any more."""
 
+    def add_feature(self, name: str) -> None:
+        """Declares one more feature. Call it before the first registration."""
+        self._spec["features"] = [*self._spec.get("features", ()), name]
+
     def open(self) -> Session:
         """The session; a new one, however long that takes, if there is none.
 
         Raises what the nodes refuse the worker for, and UnavailableError once this is closed.
         """
-        session = self._session
-        if session is None:
-            session = self._open_checked()
-        elif (upgraded := self._upgrade(session)) is None:
+        if (session := self._session) is not None:
             return session
-        else:
-            session = upgraded
-        self.offer.note_accepted(session.warnings)
+        session = self._open_checked()
+        for text in sorted(set(session.warnings) - self._logged):
+            self._logged.add(text)
+            _log.warning("the worker may not get the tasks that it is meant for: %s", text)
         self._on_opened(session.kept)
         with self._changed:
             if not self.is_closed:
@@ -269,7 +285,11 @@ class Registration:
         """A request of ``session`` failed. Returns after a pause if it may still live, as while a cluster elects a
         leader; else another one is to be opened."""
         is_gone = isinstance(failure, (NotFoundError, NotReachedError)) or session.is_silent()
-        if is_gone:
+        if isinstance(failure, _OlderClusterError):
+            self._deregister(session)  # the node queues the tasks again, for the workers of its own release
+            self._leave(session, failure)
+            self._await_upgrade(failure)
+        elif is_gone:
             self._leave(session, failure)
         else:
             self.pause_within(session, failure.retry_after or _PAUSE_FIRST)
@@ -410,22 +430,13 @@ class Registration:
         finally:
             session.abandon()
 
-    def _upgrade(self, session: Session) -> Optional[Session]:
-        """Offers the workflows that the cluster has refused before, if it is time. A refusal leaves ``session`` in
-        use."""
-        if self.offer.seconds_to_retry() > 0:
-            return None
-        self.offer.postpone_retry()
-        if session.is_draining or session.is_drained:
-            return None
-        self.offer.restore()
-        try:
-            upgraded = self._open_at(session.url, self._patience_now())
-        except HiveError as failure:
-            _log.debug("the cluster still refuses the worker's workflows or version: %s", failure)
-            return None
-        self._leave(session, NotFoundError("the cluster has been upgraded"))
-        return upgraded
+    def _await_upgrade(self, failure: HiveError) -> None:
+        """Pauses before the next registration, a little longer each time."""
+        if not self._upgrade_pause:
+            _log.warning("the worker waits until all nodes run release 1.4.0 or later: %s", failure)
+        self._upgrade_pause = min(max(2 * self._upgrade_pause, _UPGRADE_PAUSE_FIRST), _UPGRADE_PAUSE_MAX)
+        with self._changed:
+            self._changed.wait_for(lambda: self.is_closed, self._upgrade_pause)
 
     def _open_checked(self) -> Session:
         """Opens sessions until the worker's requests reach one."""
@@ -434,14 +445,13 @@ class Registration:
             with self._changed:
                 self._changed.wait_for(lambda: self.is_closed, self._routing.pause(holds_tasks=holds_tasks))
             if self._routing.needs_new_incarnation(holds_tasks=holds_tasks):
-                self.offer.renew_incarnation()
+                self._spec["incarnation"] = secrets.randbits(62)  # the node takes this for a restarted worker
             session = self._open()
             if self._routing.check(session.url, partial(session.heartbeat, self._patience_now())):
                 return session
             session.abandon()
 
     def _open(self) -> Session:
-        self.offer.restore()
         began = time.monotonic()
         pause = 0.0
         patience = self._patience_now()
@@ -453,10 +463,9 @@ class Registration:
             try:
                 return self._open_at(url, patience)
             except HiveError as failure:
-                if self.offer.reduce(failure):
-                    continue
-                if self.offer.awaits_upgrade(failure):
-                    is_warned = True  # the offer has said why
+                if _is_from_older_cluster(failure):
+                    is_warned = True
+                    self._await_upgrade(failure)
                 elif _is_name_in_use(failure):
                     if not is_name_warned:
                         _log.warning("the worker waits until its name is free: %s", failure)
@@ -480,7 +489,7 @@ class Registration:
         connections = BlockingConnections(self._settings, self._nodes, connect_seconds, allows_slow_link=True)
         try:
             probe_seconds = self._probe(connections, url, patience) if self.can_move else 0.0
-            spec = self.offer.spec()
+            spec = dict(self._spec)
             if self._lifetime_ms:  # the node counts from the registration
                 spec["lifetime_ms"] = max(1, self._lifetime_ms - int(self.age * 1000))
             body = encode({**spec, "running": json.loads(held_text(self._held()))})
@@ -527,11 +536,16 @@ def _is_name_in_use(failure: HiveError) -> bool:
     return isinstance(failure, PermissionDeniedError) and failure.field in ("name", "spec.name")
 
 
+def _is_from_older_cluster(failure: HiveError) -> bool:
+    """Whether a registration was refused for a field that the node lacks, or that its cluster's level forbids."""
+    if isinstance(failure, FailedPreconditionError):
+        return failure.field.endswith(("workflows", "version", "is_guarded"))
+    return failure.field == "rules_level" or "unknown field" in failure.message
+
+
 def _is_refused_for_good(failure: HiveError) -> bool:
     if isinstance(failure, ResourceExhaustedError):
         return failure.field == "quota"  # otherwise the node is only busy or full
-    if failure.field == "rules_level":
-        return False  # until all members are upgraded, or a new cluster has agreed on its level
     return isinstance(failure, (InvalidArgumentError, PermissionDeniedError, AlreadyExistsError))
 
 

@@ -34,7 +34,6 @@ from ...messages.entries import (
     time_of,
 )
 from ...messages.exchange import encode, signed_milliseconds
-from ...messages.older_nodes import fit_to_level
 from ...messages.specs import _names, _put_payload, _time_text
 from ...reports.failures import sendable
 from ...values.losses import check_losses
@@ -157,7 +156,7 @@ class ContextCalls:
         call = Call(STEP, name, arguments, records_digest=records_digest, mismatch=mismatch, tries_max=tries_max)
         if not self.caller.begin(driver, call, spellings_of(replayer, function, args, kwargs)):
             return self.caller.give(driver, call, None, outcome, waits=waits)
-        if replayer.policy.has_edition_2028 and replayer.policy.has_level_23:
+        if replayer.policy.has_edition_2028:
             call.arguments = shown_arguments(function, args, kwargs)
         is_exposed = driver is not None or not waits
         turns = None if driver is None else driver.turns
@@ -169,7 +168,6 @@ class ContextCalls:
 
     def undo(self, name: str, function: Callable[..., Any], args: Sequence[Any], kwargs: dict[str, Any]) -> Undo:
         """See :meth:`Context.undo`."""
-        self.replayer.require_level("ctx.undo()", "1.3.0")
         self.caller.driver()  # it must see the tasks that the block starts
         check_name(name)
         context, keywords = self.replayer.context, dict(kwargs)
@@ -192,7 +190,6 @@ class ContextCalls:
 
     def send(self, target: Any, name: str, value: Any = None, *, delay: Duration | None = None, waits: bool) -> Any:
         """See :meth:`Context.send`."""
-        self.replayer.require_level("ctx.send()", "1.3.0")
         timing = {} if delay is None else {"delay_ms": _milliseconds(delay, "delay")}
         if timing.get("delay_ms") and self.replayer.policy.is_local:
             problem = f"the signal {name!r} has a delay, which needs a node"
@@ -210,7 +207,6 @@ class ContextCalls:
         waits: bool,
     ) -> Any:
         """See :meth:`Context.ask`."""
-        self.replayer.require_level("ctx.ask()", "1.3.0")
         timing = {} if timeout is None else {"timeout_ms": max(_milliseconds(timeout, "timeout"), 1)}
         if self.replayer.policy.has_persistent_calls:
             timing["is_persistent"] = True
@@ -261,7 +257,6 @@ class ContextCalls:
 
     def request(self, name: str, *, timeout: Duration | None = None, result_type: Any = None, waits: bool) -> Any:
         """See :meth:`Context.request`."""
-        self.replayer.require_level("ctx.request()")
         call = Call(TIMEOUT, name, is_endless=timeout is None)
         outcome = functools.partial(self._receive, call, self._reader(result_type, None))
         return self.caller.wait(call, _timeout_of(timeout), outcome, waits=waits)
@@ -295,7 +290,6 @@ class ContextCalls:
     def publish(self, name: str, value: Any) -> None:
         """See :meth:`Context.publish`."""
         replayer = self.replayer
-        replayer.require_level("ctx.publish()")
         if self.is_in_step():
             raise FailedPreconditionError(
                 "ctx.publish was called inside a step, where a replay would not repeat it",
@@ -311,7 +305,6 @@ class ContextCalls:
 
     def emit(self, value: Any) -> None:
         """See :meth:`Context.emit`."""
-        self.replayer.require_level("ctx.emit()")
         if (step := step_here(self.replayer)) is None:
             raise FailedPreconditionError(
                 "ctx.emit was called outside a step, where each replay would repeat it",
@@ -340,7 +333,7 @@ class ContextCalls:
         body = None
         if self.caller.begin(driver, call, spellings_of(replayer, target, *child.arguments)):
             try:
-                body = {"call": _snapshot(fit_to_level(child.call(), replayer.policy.node_level), replayer)}
+                body = {"call": _snapshot(child.call(), replayer)}
                 if replayer.policy.has_persistent_calls and not child.is_detached:
                     body["call"]["is_persistent"] = True
             except Exception:
@@ -353,7 +346,6 @@ class ContextCalls:
     def send_to_child(self, child: Call, signal: str | None, value: Any) -> Any:
         """``signal()`` of a child's handle, or ``id()`` if ``signal`` is None."""
         replayer, driver = self.replayer, self.caller.driver()
-        replayer.require_level("id() and signal() of a child's handle")
         body: dict[str, Any] = {}
         if signal is not None:
             check_name(signal)
@@ -386,7 +378,6 @@ class ContextCalls:
 
     def shield(self) -> Shield:
         """See :meth:`Context.shield`."""
-        self.replayer.require_level("ctx.shield()")
         driver = self.caller.driver()
         with self.replayer as machine:
             return Shield(machine, None if driver is None else driver.branches.held_cancels, self.replayer.note)
@@ -424,13 +415,11 @@ class ContextCalls:
 
     def batch(self, name: str, **options: Any) -> Any:
         """See :meth:`Context.batch`."""
-        self.replayer.require_level("ctx.batch()")
         self.replayer.refuse_in_fork()
         return batch(self.runtime, name, **options)
 
     def serve(self, state: Any, handlers: Mapping[str, Callable[..., Any]], **options: Any) -> Any:
         """See :meth:`Context.serve`."""
-        self.replayer.require_level("ctx.serve()")
         self.replayer.refuse_in_fork()
         self.undos.refuse_serving()
         is_first, self._has_served = not self._has_served, True

@@ -70,10 +70,10 @@ class StepOptions:
         self, name: str, function: Callable[..., Any], kwargs: dict[str, Any], scope: Scope | None
     ) -> Options:
         policy = self._replayer.policy
-        persists = scope is not None and scope.persists and policy.has_undo
+        persists = scope is not None and scope.persists
         retry = self._take_retry(name, function, kwargs) if kwargs else {}
         has_own_rule = persists or retry.get("max_attempts")
-        keeps_trying = policy.has_edition and policy.has_undo and not has_own_rule and self._has_default_attempts()
+        keeps_trying = policy.has_edition and not has_own_rule and self._has_default_attempts()
         if policy.step_attempts:
             retry = {**self._inherited_retry(persists=persists), **retry}
         timeout = self._take_timeout(name, function, kwargs) if "step_timeout" in kwargs else 0.0
@@ -120,7 +120,6 @@ class StepOptions:
         """Removes ``raises`` from ``kwargs``, and returns its classes."""
         if (raises := self._take("raises", name, function, kwargs)) is None:
             return ()
-        self._replayer.require_level("raises=")
         return classes_of(raises)
 
     def _take(self, option: str, name: str, function: Callable[..., Any], kwargs: dict[str, Any]) -> Any:

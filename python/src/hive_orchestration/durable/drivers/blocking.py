@@ -39,7 +39,6 @@ class Started(Handle):
         """Cancels the step, wait or child, without waiting. If it ends first, :meth:`result` still gives its result."""
         replayer = self.replayer
         replayer.refuse_in_fork()
-        replayer.require_level("cancel() of a handle")
         with replayer.lock:
             replayer.check_call("cancel of another entry")
             self.withdraw()

@@ -146,14 +146,6 @@ class Replayer:
                 next_step="make the call in the parent process; to wait in the child, use time.sleep",
             )
 
-    def require_level(self, feature: str, release: str = "1.2.0") -> None:
-        """Raises FailedPreconditionError unless the cluster knows ``feature``, which came with this release."""
-        if not (self.policy.has_level if release == "1.2.0" else self.policy.has_undo):
-            raise FailedPreconditionError(
-                f"{feature} needs a cluster in which all members run release {release} or later",
-                next_step="upgrade the cluster",
-            )
-
     def check_call(self, what: str) -> None:
         """Raises if the attempt is over, or a restart unwinds the caller. Ends the attempt if a step makes the call."""
         step: Any = in_step.get()

@@ -481,7 +481,7 @@ class Step:
             is_retryable = not isinstance(failure, replayer.foreseen)
         report = failure_report(failure, text, is_retryable)
         report.pop("hold_limits_ms", None)
-        may_be_marked = self._step.options.persists or (replayer.policy.has_edition_2028 and replayer.policy.has_undo)
+        may_be_marked = self._step.options.persists or replayer.policy.has_edition_2028
         if may_be_marked and not report["is_retryable"] and isinstance(failure, (TaskError, replayer.foreseen)):
             report["error_fields"] = {"is_final": True}  # an entity must tell this from used-up tries
         if self._step.options.raises:
@@ -580,7 +580,7 @@ class Step:
             error = {"type": "StepTimeout"}
             end = {"outcome": FAILED, "message": message, "error": error, "is_retryable": True, **self._retry_fields()}
             policy = self.replayer.policy
-            if policy.has_persistent_calls or (policy.has_level_23 and self._outlasts_attempts()):
+            if policy.has_persistent_calls or self._outlasts_attempts():
                 end["has_timed_out"] = True
         fields = dict(end)
         outcome = fields.pop("outcome")

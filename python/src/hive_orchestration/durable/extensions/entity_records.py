@@ -14,7 +14,6 @@ from ..extension import Call, Request, Runtime, Script, entry_of, json_of
 from .entity_state import EntityState
 
 _STATE_SUFFIX = re.compile(r"\.state:\d+$")
-_DROPPED_MESSAGE_LEVEL = 22
 _MESSAGE_MAX = 1000  # characters, which fit the node's 4 KiB
 
 
@@ -77,8 +76,7 @@ class EntityRecords:
         else:
             self._adopt(saved, state.adopt)
         dropped = ""
-        is_listed = text is None and (remark or not request.expects_reply)
-        if is_listed and self._runtime.journal_level >= _DROPPED_MESSAGE_LEVEL:
+        if text is None and (remark or not request.expects_reply):
             title = f"{'request' if request.expects_reply else 'signal'} {entry_of(request).key}"
             dropped = sendable(f"{title} ({remark}): {rejection}" if remark else f"{title}: {rejection}")[:_MESSAGE_MAX]
         # An attempt can be lost before its reply, and new code must then not give the opposite answer.

@@ -12,7 +12,7 @@ from typing import Any, Protocol
 
 from ...base.running_loop import separate_loop
 from ...errors import HiveError
-from ...messages.entries import WORKFLOW_LEVEL, Key, page_request, with_later_pages
+from ...messages.entries import Key, page_request, with_later_pages
 from ...messages.exchange import QueryValue, Steps, once
 from ...reports.advice import REPLAY, STOP_ATTEMPT
 from ...reports.encoding import Report
@@ -158,7 +158,7 @@ class NodeLink:
         """Whether the link has sent a report. Any report starts the attempt, if the node accepts it."""
         self._is_whole = False
         self._collector: Collector | None = None
-        if services.cache is not None and run._assignment.get("journal_level", 0) >= WORKFLOW_LEVEL:
+        if services.cache is not None:
             self._collector = Collector(services.cache, run._assignment)
 
     def ask(self, report: bytes) -> Item:

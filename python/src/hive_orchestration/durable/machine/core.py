@@ -343,7 +343,7 @@ class Machine(MachineState):
         # The node fails a run that has recorded nothing, instead of parking it. An entity would then give up its key.
         if kind == "parked" and self._has_requests and not has_begun_work:
             self._records.tell({"is_quiet": True})
-        if kind not in ("failed", "parked") or not policy.has_level:
+        if kind not in ("failed", "parked"):
             rejected = None
         # Code that has left the recorded path has wrong values.
         has_diverged = self._matcher.unasked and self.ending is not None and self.ending.kind == "parked"
@@ -550,7 +550,7 @@ class Machine(MachineState):
         is_behind = self._changes.is_inserted(self._progress.position + 1, is_marker=False)
         if self.ending is not None or is_behind or not policy.has_node:
             return
-        for record in self._blocks.take_records(is_threaded=is_threaded, has_arguments=policy.has_level_23):
+        for record in self._blocks.take_records(is_threaded=is_threaded):
             if awaits_answers:
                 self._records.send(record, None, None, is_quiet=True)
             else:

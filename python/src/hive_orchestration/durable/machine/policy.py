@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import functools
-import math
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
@@ -54,12 +53,6 @@ class Policy(NamedTuple):
     has_node: bool = True
     is_local: bool = False
     """Work really runs, but without a node."""
-    has_level: bool = True
-    """The node takes shields, withdrawals, sends and parking."""
-    has_undo: bool = True
-    """The node takes undo entries, persistent steps, and messages to other runs."""
-    has_level_23: bool = True
-    """The node takes the arguments of steps, persistent calls, and the mark of a try that has timed out."""
     lingers: bool = True
     """A function that only waits may keep its slot for a moment."""
     keeps_entities: bool = False
@@ -78,18 +71,13 @@ class Policy(NamedTuple):
     @property
     def has_persistent_calls(self) -> bool:
         """Whether children and asks outlast an outage, and the node counts the tries that have timed out."""
-        return self.has_edition_2028 and self.has_level_23
+        return self.has_edition_2028
 
     @property
     def holds_ends(self) -> bool:
         """Whether a step's end can travel with the next report. Only the next step's ``open`` holds its body back."""
-        has_mark = self.has_edition_2028 and self.has_level_23 and self.has_node
+        has_mark = self.has_edition_2028 and self.has_node
         return has_mark and self.opens_steps and not self.replays_always
-
-    @property
-    def node_level(self) -> float:
-        """The cluster's rules level, if the journal shows it to be an older one. Otherwise infinite."""
-        return math.inf if self.has_undo else 21 if self.has_level else 20
 
 
 class Owner:
@@ -155,18 +143,8 @@ _ROWS: dict[str, dict[str, Any]] = {
     "replay_always": {"keeps_entities": False, "lingers": False, "replays_always": True},
     "unguarded": {"predates_edition": True},
     "old_journal": {"has_digests": False, "keeps_values": False, "follows_changed_arguments": False},
-    "level_22": {"has_level_23": False},
-    "level_21": {"has_undo": False},
-    "old_node": {"has_level": False, "has_undo": False, "opens_steps": False, "parks": False},
     "local": {"has_node": False, "is_local": True, "parks": False},
-    "dry": {
-        "has_level": True,
-        "has_undo": True,
-        "has_level_23": True,
-        "has_node": False,
-        "parks": False,
-        "starts_work": False,
-    },
+    "dry": {"has_node": False, "parks": False, "starts_work": False},
 }
 
 

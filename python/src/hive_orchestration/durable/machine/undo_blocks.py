@@ -100,9 +100,9 @@ class UndoBlocks:
         message = f"{undo} was entered with other arguments{change}; {UNCHANGED_ADVICE}; otherwise {_ADVICE}"
         return policy.finding(UNASKED, message)._replace(arguments=change)
 
-    def take_records(self, *, is_threaded: bool, has_arguments: bool) -> Iterator[dict[str, Any]]:
+    def take_records(self, *, is_threaded: bool) -> Iterator[dict[str, Any]]:
         """The memos that bring the journal up to date. Threads reach their blocks in no fixed order, so with threads
-        no block counts as open. ``has_arguments``: the node takes that field."""
+        no block counts as open."""
         unsent, self.unsent = self.unsent, {}
         for block, arguments in unsent.items():
             count = 0 if is_threaded else self._open.get(block, 0)
@@ -114,5 +114,5 @@ class UndoBlocks:
             self._ordinals[block.name] += 1
             key = Key(STEP, block.name, self._ordinals[block.name])
             step = {"outcome": COMPLETED, "value": {"open": count, **({"gaps": self._gaps} if self._gaps else {})}}
-            shown = {"arguments": arguments} if count and arguments and has_arguments else {}
+            shown = {"arguments": arguments} if count and arguments else {}
             yield {"key": key.json(), "step": step, "digest": block.digest, "is_marker": True, "is_memo": True, **shown}

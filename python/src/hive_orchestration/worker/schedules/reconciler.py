@@ -115,18 +115,16 @@ class Reconciler:
             self._log_once(logging.WARNING, "a switched-off schedule may still be active", name, details)
 
     def _retire(self, name: str) -> bool:
-        """Returns whether to look again: an old worker may resume the schedule, or old nodes may be upgraded."""
+        """Returns whether to look again, because an old worker may resume the schedule."""
         stored = self._read(name)
         if stored is None or (mark := Mark.of(stored.spec)) is None or not self._is_removed(mark):
             return False
         may_pause = self._may_pause(mark)
-        if (may_pause and stored.is_paused) or (worker := self._worker_with(mark)):
+        if (may_pause and stored.is_paused) or self._worker_with(mark):
             return True
         command = f"hivectl schedule delete {shlex.quote(name)}"
         may_pause = may_pause and self.may("PauseSchedule")
-        paused = (
-            self._switch(name, "pause", message="no running worker declares it") if may_pause and worker == "" else None
-        )
+        paused = self._switch(name, "pause", message="no running worker declares it") if may_pause else None
         if paused is None:
             details = f"{mark.origin} declared it, and it stays until you run: {command}"
             self._log_once(logging.WARNING, "a declared schedule is no longer in the code", name, details)
@@ -164,14 +162,6 @@ class Reconciler:
         if own.app:
             advice = 'if that is another function, give each its own name with schedule={"name": ...}'
         worker = "" if is_newer else self._worker_with(other)
-        if worker is None:
-            details = (
-                f"it has another declaration, from {other.origin}, and a token with a scope cannot see whether that "
-                f"code still runs; once it has stopped, run: hivectl schedule delete {shlex.quote(own.name)}"
-            )
-            self._settled.discard(own.name)  # so that this worker then creates it
-            self._log_once(logging.WARNING, "a declared schedule is not in effect", own.name, details)
-            return
         if worker:
             if is_same_code:
                 advice = f"this is expected during a deployment or a rollback; {advice}"
@@ -200,26 +190,18 @@ class Reconciler:
             _log.info("a declared schedule was resumed name=%s", stored.name)
 
     def _switch(self, name: str, action: str, **fields: str) -> Schedule | None:
-        """Begins or ends an automatic pause. None if the schedule is gone, or a node is older than release 1.3.0."""
+        """Begins or ends an automatic pause. None if the schedule is gone."""
         path = f"/schedules/{in_path(name, 'name')}/{action}"
         request = change("POST", path, {**fields, "is_automatic": True}, is_repeatable=True)
-        with suppress(NotFoundError, InvalidArgumentError, FailedPreconditionError):
+        with suppress(NotFoundError):
             return self._client.ask(request, Schedule.of)
         return None
 
     def _store(self, declaration: Declaration, history: Sequence[str], stored: Schedule | None) -> Schedule:
-        def send(spec: Mapping[str, Any]) -> Schedule:
-            revision = "" if stored is None else stored.revision
-            request = set_schedule_request(spec, is_new=stored is None, expected_revision=revision)
-            return self._client.ask(request, Schedule.of)
-
-        spec = declaration.marked_spec(history)
-        try:
-            schedule = send({**spec, "apply_set": APPLY_SET})
-        except (InvalidArgumentError, FailedPreconditionError) as refusal:
-            if not refusal.field.endswith("apply_set"):
-                raise
-            schedule = send(spec)  # a member of the cluster runs release 1.1.0, which has no sets
+        spec = {**declaration.marked_spec(history), "apply_set": APPLY_SET}
+        revision = "" if stored is None else stored.revision
+        request = set_schedule_request(spec, is_new=stored is None, expected_revision=revision)
+        schedule = self._client.ask(request, Schedule.of)
         self._settled.add(schedule.name)
         self._logged.pop(schedule.name, None)
         self._resume(schedule)
@@ -230,24 +212,22 @@ class Reconciler:
             return self._client.get_schedule(name, next_count=0)
         return None
 
-    def _worker_with(self, mark: Mark) -> str | None:
-        """A running worker with this declaration as the log names it, or ""; None if that is unknown. A list
-        from before the schedule was read can lack the worker that wrote it, so only a hit is taken from there."""
+    def _worker_with(self, mark: Mark) -> str:
+        """A running worker with this declaration as the log names it, or "". A list from before the schedule was
+        read can lack the worker that wrote it, so only a hit is taken from there."""
         if self._running is None or mark.digest not in self._running:
             if not self.may("ListWorkers"):
                 return self._unlisted_worker_with(mark)
             self._running = workers_by_digest(self._client.get_active_workers())
         return f"the worker {self._running[mark.digest]}" if mark.digest in self._running else ""
 
-    def _unlisted_worker_with(self, mark: Mark) -> str | None:
-        """The same for a token with a scope, which learns no worker's name."""
+    def _unlisted_worker_with(self, mark: Mark) -> str:
+        """As :meth:`_worker_with`, for a token with a scope, which learns no worker's name."""
         request = get(f"/schedules/{in_path(mark.name, 'name')}", {"declaration": mark.digest})
         try:
             return self._client.ask(request, lambda answer: "a worker" if answer["is_declared"] else "")
         except NotFoundError:
             return ""
-        except InvalidArgumentError, FailedPreconditionError:  # a node is older than release 1.3.0
-            return None
 
     def _log_once(self, level: int, problem: str, name: str, details: str) -> None:
         if self._logged.get(name) != problem:
