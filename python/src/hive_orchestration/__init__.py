@@ -19,7 +19,6 @@ from .authoring.plan_builder import PlanBuilder
 from .authoring.submission import Submission
 from .authoring.tasks import TaskFunction, task, workflow
 from .base import providers
-from .base.moved_modules import keep_old_paths
 from .client import Client, KeyedHandle, OrchestrationClient, client_at, get_client, set_client
 from .client.definition_answers import Definition, DefinitionRun, PlanChecked, PlanStarted
 from .client.events import EventBus, Subscription, get_async_event_bus, get_event_bus
@@ -111,7 +110,6 @@ providers.supply(
     local_calls=_new_local_calls,
     eager_test=lambda: _tasks.submit_hook is not None,
 )
-keep_old_paths()
 
 logger = logging.getLogger(__name__)
 """The logger of the whole package."""

@@ -8,7 +8,6 @@ from contextlib import suppress
 from types import FrameType
 from typing import Any
 
-from ..base.moved_modules import PACKAGE, released_path
 from ..context import TaskError
 from ..errors import (
     AlreadyExistsError,
@@ -25,6 +24,15 @@ _TRACEBACK_BYTES_MAX = 8000
 _WAITS_MS_MAX = {"hold_limits": 3_600_000, "retry_after": 30 * 86_400_000}
 
 # Failures of calls within a function after which the same input would fail again.
+# Journals and failure groups have stored the exceptions of these modules under their first paths.
+_STORED_MODULES = {
+    "__mp_main__": "__main__",  # a spawned child imports the main script under this name
+    "hive_orchestration.authoring.task_options": "hive_orchestration.task_options",
+    "hive_orchestration.durable.links.local": "hive_orchestration.durable.local",
+    "hive_orchestration.durable.links.saved": "hive_orchestration.durable.saved",
+    "hive_orchestration.transport.retries": "hive_orchestration.retries",
+    "hive_orchestration.values.codec": "hive_orchestration.codec",
+}
 _FINAL_FAILURES = (
     InvalidArgumentError,
     NotFoundError,
@@ -55,8 +63,7 @@ def failure_report(failure: BaseException, traceback_text: str, is_retryable: bo
 
 def type_name(kind: type) -> str:
     """An exception's class as reports name it, such as ``ValueError`` or ``app.BillingError``."""
-    # A spawned child imports the main script under another name.
-    module = "__main__" if kind.__module__ == "__mp_main__" else released_path(kind.__module__)
+    module = _STORED_MODULES.get(kind.__module__, kind.__module__)
     return sendable(kind.__qualname__ if module == "builtins" else f"{module}.{kind.__qualname__}")
 
 
@@ -99,7 +106,7 @@ def as_message(value: object) -> str:
 
 
 def _is_own(frame: FrameType) -> bool:
-    return str(frame.f_globals.get("__package__")).partition(".")[0] == PACKAGE
+    return str(frame.f_globals.get("__package__")).partition(".")[0] == "hive_orchestration"
 
 
 def _seconds(value: Any) -> float:
