@@ -40,7 +40,6 @@ def test_the_models_are_importable_beside_the_records():
     assert (models.Task, models.Worker, models.Run, models.SubTask) == (Task, Worker, Run, SubTask)
     top = hive_orchestration
     assert (top.Run, top.ExecutionPlan, top.SubTask) == (Run, ExecutionPlan, SubTask)
-    assert (models.Plan, models.PlanCreated, models.WorkerInfo) == (top.Plan, top.PlanCreated, top.WorkerInfo)
     record = models.Task.of({"id": "task-0000000000001"})
     assert (type(record), isinstance(record, models.Task), isinstance({}, models.Task)) == (top.Task, True, False)
     for built in (models.Task({"status": "running"}), models.Task(id=record.id, status="running")):

@@ -18,7 +18,7 @@ INNER |= {"submit_spec", "submit_spec_async"}
 MADE_BY_OTHERS = {"Context", "KeyedHandle", "Request", "StepResult", "Subscription", "TaskFunction"}
 PASSED_ON_TO = {"new_app": ("Hive", "Worker"), "app_of": ("Worker",), "Hive": ("Worker",)}
 PASSED_ON_TO |= {"new_plan": ("PlanBuilder",)}
-FOR_OLD_PROGRAMS = {"HiveExecutor", "PlanBuilder(strict=)", "Worker(app=)", "Worker(check_modules=)"}
+FOR_OLD_PROGRAMS = {"PlanBuilder(strict=)", "Worker(app=)", "Worker(check_modules=)"}
 
 
 def calls() -> Iterator[ast.Call]:

@@ -64,7 +64,7 @@ def test_an_unknown_option_fails_where_it_is_written():
     assert refused.value.field == "max_atempts"
     with pytest.raises(TypeError, match="did you mean backoff_jitter"):
         task(lambda: None).with_options(jitter=0.1)
-    with pytest.raises(InvalidArgumentError, match="pass it to @task"):
+    with pytest.raises(InvalidArgumentError, match="pass it to the function's decorator"):
         task(lambda: None).with_options(retry_on=OSError)
     with pytest.raises(InvalidArgumentError, match="must be exception types"):
         task(retry_on="OSError")(lambda: None)

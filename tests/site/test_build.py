@@ -100,7 +100,7 @@ def test_the_python_reference_has_every_export(site):
     for path in {*PACKAGE.glob("*.py"), *PACKAGE.rglob("__init__.py"), PACKAGE / "django/outbox.py"}:
         module = ".".join(path.relative_to(PACKAGE.parent).with_suffix("").parts).removesuffix(".__init__")
         expected |= {f"{module}.{name}" for name in python_exports(path)}
-    assert "hive_orchestration.workflow" in expected
+    assert "hive_orchestration.Hive" in expected
     assert not expected - shown
 
 

@@ -13,11 +13,10 @@ import logging
 from typing import TYPE_CHECKING, Any
 
 from .authoring import tasks as _tasks
-from .authoring.executor import HiveExecutor
 from .authoring.file import File
 from .authoring.plan_builder import PlanBuilder
 from .authoring.submission import Submission
-from .authoring.tasks import TaskFunction, task, workflow
+from .authoring.tasks import TaskFunction
 from .base import providers
 from .client import Client, KeyedHandle, OrchestrationClient, client_at, get_client, set_client
 from .client.definition_answers import Definition, DefinitionRun, PlanChecked, PlanStarted
@@ -89,6 +88,7 @@ from .messages.answers import (
 from .messages.event_models import AgentEvent, Event, TaskEvent, WorkflowEvent
 from .messages.forecasts import CacheForecast
 from .messages.records import Id, Items, Record
+from .messages.removed import missing_name
 from .messages.statuses import PlanStatus, RunStatus, TaskStatus, WorkerStatus
 from .messages.streams import PublishedState, StreamItem, StreamView
 from .messages.task_tokens import TaskToken
@@ -123,7 +123,7 @@ else:
 
     def __getattr__(name: str) -> Any:
         if name not in ("ExecutionPlan", "Run", "SubTask"):
-            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+            raise missing_name(__name__, name)
         from . import models
 
         return getattr(models, name)
@@ -150,7 +150,6 @@ __all__ = [
     "Handle",
     "Hive",
     "HiveError",
-    "HiveExecutor",
     "Id",
     "InternalError",
     "InvalidArgumentError",
@@ -233,12 +232,10 @@ __all__ = [
     "set_client",
     "set_submit_timeout",
     "submit_plan",
-    "task",
     "unregister_worker",
     "update_task_status",
     "update_worker_heartbeat",
     "wait_all",
     "wait_first",
     "wait_first_async",
-    "workflow",
 ]

@@ -1,4 +1,4 @@
-"""The options of ``@task`` that declare a schedule."""
+"""The options of ``@app.task`` that declare a schedule."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Checks the options of ``@task`` and ``with_options`` where they are written."""
+"""Checks the options of ``@app.task`` and ``with_options`` where they are written."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def split_options(options: Mapping[str, Any]) -> tuple[dict[str, Any], dict[str,
         similar = difflib.get_close_matches(name, _KNOWN, n=1, cutoff=0.5)
         hint = f"did you mean {similar[0]}?" if similar else "see help(create_task) for the options"
         if name == "name":
-            hint = 'pass the task type first, as in @task("resize")'
+            hint = 'pass the task type first, as in @app.task("resize")'
         raise UnknownOptionError("unknown task option", field=name, next_step=celery_hint(name, OPTIONS) or hint)
     of_task = {name: value for name, value in options.items() if name not in _WORKER_OPTIONS}
     if isinstance(of_task.get("items"), Iterator):  # It would be empty from the second call on.

@@ -1,4 +1,4 @@
-"""Functions as tasks: ``@task`` makes one that can be called here, or run by a worker somewhere."""
+"""Functions as tasks: ``@app.task`` makes one that can be called here, or run by a worker somewhere."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ from ..values.set_order import with_sorted_sets
 from . import edition
 from .app_link import AppHandle, AppKeyedHandle, AppLink
 from .declared import Declared
-from .durable_options import WORKFLOW_DEFAULTS, DurableOptions
+from .durable_options import DurableOptions
 from .function_source import FunctionSource
 from .schedule_options import ScheduleOptions
 from .signatures import ITEM_MARKER, Signature
@@ -89,7 +89,7 @@ def submitting_to(
 
 
 class TaskFunction(Generic[P, Returned, Result]):
-    """A function that is also a type of task. Made by :func:`task` or :func:`workflow`.
+    """A function that is also a type of task. Made by :meth:`Hive.task` or :meth:`Hive.workflow`.
 
     Called, it runs here and now. :meth:`submit` makes a task of the call, which a worker that has the function runs.
     Arguments and results travel as JSON, and are rebuilt by their annotations.
@@ -266,7 +266,7 @@ class TaskFunction(Generic[P, Returned, Result]):
         """This function with other settings for its tasks: ``priority``, ``labels`` and what else ``create_task``
         takes, or another ``client`` than the default one. ``name`` names the journal entry of ``ctx.call`` or
         ``ctx.start``, or a plan's step, which are otherwise named after the task type. ``submit_timeout`` is as in
-        :func:`task`. In an app, an option such as ``resources`` or ``limits`` replaces only the entries that it names.
+        :meth:`Hive.task`. An option such as ``resources`` or ``limits`` replaces only the entries that it names.
 
         With ``items``, each item goes to the one required parameter that the call leaves out, and never to one with a
         default. If the call leaves out only parameters with defaults, it logs a warning, unless the function reads
@@ -277,7 +277,7 @@ class TaskFunction(Generic[P, Returned, Result]):
             raise UnknownOptionError(
                 "cannot be changed for one call, because the worker applies it",
                 field=min(own),
-                next_step="pass it to @task",
+                next_step="pass it to the function's decorator",
             )
         if self.durable.has_edition:
             edition.check_options(options)
@@ -449,9 +449,9 @@ def _unpickled(
 
 
 class TaskMaker:
-    """What ``@task(...)`` is before it meets its function."""
+    """What ``@app.task(...)`` is before it meets its function."""
 
-    def __init__(self, task_type: str, options: Dict[str, Any], made: Callable[[Any], None] = lambda _: None) -> None:
+    def __init__(self, task_type: str, options: Dict[str, Any], made: Callable[[Any], None]) -> None:
         self._task_type = task_type
         self._options = options
         self._made = made
@@ -474,76 +474,3 @@ class TaskMaker:
         made: TaskFunction[Any, Any, Any] = TaskFunction(function, self._task_type, **self._options)
         self._made(made)
         return made
-
-
-@overload
-def task(  # type: ignore
-    function: Callable[Concatenate[Context, P], Coroutine[Any, Any, Result]], /
-) -> TaskFunction[P, Coroutine[Any, Any, Result], Result]: ...
-@overload
-def task(function: Callable[Concatenate[Context, P], Result], /) -> TaskFunction[P, Result, Result]: ...
-@overload
-def task(  # type: ignore
-    function: Callable[P, Coroutine[Any, Any, Result]], /
-) -> TaskFunction[P, Coroutine[Any, Any, Result], Result]: ...
-@overload
-def task(function: Callable[P, Result], /) -> TaskFunction[P, Result, Result]: ...
-@overload
-def task(task_type: str = "", /, **options: Any) -> TaskMaker: ...
-def task(function: Union[Callable[..., Any], str] = "", /, **options: Any) -> Any:
-    """Makes a function a type of task: ``@task``, ``@task("resize")`` or ``@task(max_attempts=5)``.
-
-    The type is the function's name unless given. ``options``: what its tasks have unless told otherwise, as for
-    ``create_task``: ``priority``, ``max_attempts``, ``run_timeout``, ... They apply to ``submit`` and plans, but not to
-    ``create_task("name")``, which never sees the function. An unknown option raises here.
-
-    ``submit_timeout`` limits how long ``submit`` or ``map`` takes, with all uploads and retries. They then raise
-    UnavailableError, and the task may have been created. :func:`set_submit_timeout` sets the default.
-
-    ``cron`` (with ``time_zone``) or ``every`` declares a schedule, which workers create or update when they start.
-    ``schedule`` is a dict of its other settings; see docs/reference/options.md.
-
-    These options apply on the worker. ``retry_on``: only these exception types are retried. ``no_retry_on``: these
-    are not. ``strict``: plain JSON arguments and results are checked against their annotations too, and a
-    field of a typed value that would change on the way raises instead of logging a warning.
-    The options of :func:`workflow` work here too, with the defaults ``on_change="warn"``, ``on_bug="fail"``,
-    ``structured=False`` and ``keep_limits=False``.
-
-    A parameter annotated as :class:`Context`, or a first one named ``ctx``, gets the context.
-    """
-    if callable(function):
-        return TaskFunction(function, **options)
-    return TaskMaker(function, options)
-
-
-@overload
-def workflow(  # type: ignore
-    function: Callable[Concatenate[Context, P], Coroutine[Any, Any, Result]], /
-) -> TaskFunction[P, Coroutine[Any, Any, Result], Result]: ...
-@overload
-def workflow(function: Callable[Concatenate[Context, P], Result], /) -> TaskFunction[P, Result, Result]: ...
-@overload
-def workflow(  # type: ignore
-    function: Callable[P, Coroutine[Any, Any, Result]], /
-) -> TaskFunction[P, Coroutine[Any, Any, Result], Result]: ...
-@overload
-def workflow(function: Callable[P, Result], /) -> TaskFunction[P, Result, Result]: ...
-@overload
-def workflow(task_type: str = "", /, **options: Any) -> TaskMaker: ...
-def workflow(function: Union[Callable[..., Any], str] = "", /, **options: Any) -> Any:
-    """Makes a function a workflow: a :func:`task` that either does what its code says, once, or stops and says why.
-
-    It takes the options of :func:`task`, and has other defaults for four of them:
-
-    - ``on_change="strict"``: any difference between the code and the journal is a bug. ``"fail"`` accepts changed
-      arguments, and ``"warn"`` only logs differences.
-    - ``on_bug="park"``: a run that meets a bug keeps its children, and is retried until the code is fixed. With
-      ``"fail"``, it fails.
-    - ``structured=True``: a cancel ends the run even if it is caught, so cleanup needs ``ctx.shield()``. The run's
-      end awaits or cancels its unfinished steps.
-    - ``keep_limits=True``: the run keeps its units of concurrency limits while it waits.
-    """
-    options = {**WORKFLOW_DEFAULTS, **options}
-    if callable(function):
-        return TaskFunction(function, **options)
-    return TaskMaker(function, options)

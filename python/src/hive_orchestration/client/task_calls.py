@@ -88,7 +88,7 @@ class TaskCalls(Calls):
         ``worker_selector``, gets it. Times are seconds, a ``timedelta``, or a text such as "30s":
         ``delay`` before it may start, ``run_timeout`` for one attempt, ``total_timeout`` for all.
         ``max_attempts``: 1 to 1000, default 3. The same ``idempotency_key`` creates once; by
-        default each call has its own. The options of ``@task`` do not apply here, only to ``submit``.
+        default each call has its own. The options of ``@app.task`` do not apply here, only to ``submit``.
 
         ``start_at`` is the earliest start; a ``datetime`` without a zone is local time. ``queue_timeout`` bounds each
         wait in the queue. The first retry waits ``backoff`` seconds, and each later one ``backoff_multiplier`` times

@@ -33,7 +33,7 @@ def find_worker(targets: Sequence[str]) -> Worker:
             raise InvalidArgumentError(
                 f"{name} has no Worker and no task functions",
                 field="MODULE",
-                next_step="decorate a function with @task",
+                next_step="decorate a function with @app.task",
             )
         found.append((module, worker))
     return _combine(found, ())

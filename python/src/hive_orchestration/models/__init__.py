@@ -1,4 +1,4 @@
-"""The platform's in-memory models, which need pydantic 2 (the extra ``models``), and the records of the client.
+"""The platform's in-memory models, which need pydantic 2 (the extra ``models``), and its status enums.
 
 The models never talk to a node. ``Task`` names both a model and a record: here it is the model, or the record if
 pydantic 2 is not installed. ``hive_orchestration.Task`` is always the record.
@@ -9,26 +9,8 @@ from __future__ import annotations
 import importlib
 from typing import TYPE_CHECKING, Any
 
-from ..client.plan_results import PlanCreated
 from ..messages import answers
-from ..messages.answers import (
-    JSON_TYPE,
-    Dependencies,
-    Explanation,
-    Plan,
-    Schedule,
-    ScheduleFiring,
-    Step,
-    TaskChange,
-    TaskCounts,
-    Token,
-    WorkerChange,
-    WorkerInfo,
-    decoded,
-    result_of,
-)
-from ..messages.records import Id, Record
-from ..messages.states import FINAL_STATES, status_of
+from ..messages.removed import missing_name
 from ..messages.statuses import PlanStatus, RunStatus, TaskStatus, WorkerStatus
 
 if TYPE_CHECKING:
@@ -37,36 +19,7 @@ if TYPE_CHECKING:
     from .task import Task
     from .worker import Worker
 
-__all__ = [
-    "FINAL_STATES",
-    "JSON_TYPE",
-    "Dependencies",
-    "ExecutionPlan",
-    "Explanation",
-    "Id",
-    "Plan",
-    "PlanCreated",
-    "PlanStatus",
-    "Record",
-    "Run",
-    "RunStatus",
-    "Schedule",
-    "ScheduleFiring",
-    "Step",
-    "SubTask",
-    "Task",
-    "TaskChange",
-    "TaskCounts",
-    "TaskStatus",
-    "Token",
-    "Worker",
-    "WorkerChange",
-    "WorkerInfo",
-    "WorkerStatus",
-    "decoded",
-    "result_of",
-    "status_of",
-]
+__all__ = ["ExecutionPlan", "PlanStatus", "Run", "RunStatus", "SubTask", "Task", "TaskStatus", "Worker", "WorkerStatus"]
 
 _MODULE_OF_MODEL = {"ExecutionPlan": "plan", "SubTask": "plan", "Run": "run", "Task": "task", "Worker": "worker"}
 
@@ -75,7 +28,7 @@ if not TYPE_CHECKING:
     def __getattr__(name: str) -> Any:
         """Imports a model, and with it pydantic, at its first use."""
         if name not in _MODULE_OF_MODEL:
-            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+            raise missing_name(__name__, name)
         try:
             return getattr(importlib.import_module(f"{__name__}.{_MODULE_OF_MODEL[name]}"), name)
         except ImportError:

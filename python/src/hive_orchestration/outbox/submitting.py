@@ -88,7 +88,7 @@ def checked_key(key: object, field: str) -> str:
 def _request_of_call(function: object, args: Any, kwargs: Any, *, is_eager: bool = False) -> tuple[str, str]:
     if not isinstance(function, TaskFunction):
         raise InvalidArgumentError(
-            f"must be a function with @task or @workflow, got {function!r:.200}",
+            f"must be a function with @app.task or @app.workflow, got {function!r:.200}",
             field="function",
             next_step="pass the function itself, followed by its arguments",
         )

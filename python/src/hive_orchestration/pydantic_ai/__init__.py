@@ -2,7 +2,7 @@
 
 agent = Agent(model, name="support", capabilities=[HiveDurability()])
 
-@workflow
+@app.workflow
 async def answer(ctx: Context, question: str) -> str:
     return (await agent.run(question)).output
 """

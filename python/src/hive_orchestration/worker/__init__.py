@@ -33,6 +33,7 @@ from ..context import Context
 from ..errors import HiveError, InvalidArgumentError
 from ..messages.durations import Duration, seconds_of
 from ..messages.exchange import milliseconds
+from ..messages.removed import removal_of
 from ..resources import amount_texts
 from .engine import Engine
 from .exiting import limit_exit
@@ -48,13 +49,9 @@ from .stderr_logging import LOG_FORMAT as LOG_FORMAT
 from .stderr_logging import logging_to_stderr
 
 if TYPE_CHECKING:
-    from typing import Concatenate, ParamSpec
-
     from ..outbox import Database, Relay
     from .rehearsal import Rehearsal
 
-    P = ParamSpec("P")
-Result = TypeVar("Result")
 Hook = TypeVar("Hook", bound=Callable[[], Any])
 AroundHook = TypeVar("AroundHook", bound=Callable[[Context], Any])
 FailureHook = TypeVar("FailureHook", bound=Callable[[Context, Any], Any])
@@ -67,12 +64,10 @@ class Worker:
 
     ::
 
-        worker = Worker(capabilities=["python"], slots=8)
+        with Worker(tasks=[analyze], slots=8):  # a function of an app
+            analyze.submit("report.py").result()
 
-        @worker.task("analysis")
-        def analyse(ctx: Context, script: str) -> int: ...
-
-        worker.run()  # until SIGTERM or Ctrl-C
+    A :class:`Hive` is a worker for all of its functions. Use this class to run some of them with other options.
 
     Plain functions run on threads, ``async def`` on an event loop of the worker. Tasks outlive a lost connection and
     the death of a node: functions run on, and what they report is told to the next node. The same task may run again
@@ -119,8 +114,8 @@ class Worker:
         combine_mig_slices: bool = False,
     ) -> None:
         """``name``: the same name is the same worker; default: one of its own, which it gets at the start. ``slots``:
-        tasks at a time, 1 to 4,096. ``queues``: it takes tasks of these alone; none: of all. ``tasks``: functions made
-        with :func:`hive_orchestration.task`. ``url``, ``token``:
+        tasks at a time, 1 to 4,096. ``queues``: it takes tasks of these alone; none: of all. ``tasks``: functions of
+        an app. ``url``, ``token``:
         default: those of the client given to ``set_client``, else of the environment, when the worker starts.
         ``drain_timeout``: seconds that running tasks get to end when the worker is to stop.
         ``prefetch_max``: tasks of a few milliseconds that it may hold beyond its slots, 0 to 1,000.
@@ -201,59 +196,24 @@ class Worker:
         self.add(*tasks)
 
     def add(self, *functions: Callable[..., Any]) -> None:
-        """Takes on task functions, before the start. A plain function is the type of its name."""
-        for function in functions:
-            known = function if isinstance(function, TaskFunction) else TaskFunction(function)
+        """Takes on task functions, before the start."""
+        for known in functions:
+            if not isinstance(known, TaskFunction):
+                raise InvalidArgumentError(removal_of("Worker.add(plain function)"), field="tasks")
             if known.task_type in self._functions:
                 modules = " and ".join(sorted({self._functions[known.task_type].__module__, known.__module__}))
                 raise InvalidArgumentError(
                     f"two functions are registered for {known.task_type!r}",
                     field="tasks",
-                    next_step=f'they are in {modules}; give one another type with @task("NAME")',
+                    next_step=f'they are in {modules}; give one another type with @app.task("NAME")',
                 )
             self._functions[known.task_type] = known
 
-    @overload
-    def task(  # type: ignore
-        self, function: Callable[Concatenate[Context, P], Coroutine[Any, Any, Result]], /
-    ) -> TaskFunction[P, Coroutine[Any, Any, Result], Result]: ...
-    @overload
-    def task(self, function: Callable[Concatenate[Context, P], Result], /) -> TaskFunction[P, Result, Result]: ...
-    @overload
-    def task(  # type: ignore
-        self, function: Callable[P, Coroutine[Any, Any, Result]], /
-    ) -> TaskFunction[P, Coroutine[Any, Any, Result], Result]: ...
-    @overload
-    def task(self, function: Callable[P, Result], /) -> TaskFunction[P, Result, Result]: ...
-    @overload
-    def task(self, task_type: str = "", /, **options: Any) -> TaskMaker: ...
-    def task(self, task_type: Union[Callable[..., Any], str] = "", /, **options: Any) -> Any:
-        """Makes a function a task function of this worker: ``@worker.task`` or ``@worker.task("resize")``.
-        ``options``: as for :func:`hive_orchestration.task`."""
-        if callable(task_type):
-            return TaskMaker("", options, self.add)(task_type)
-        if not isinstance(task_type, str):
-            raise InvalidArgumentError("must be a string", field="task_type", next_step='write @worker.task("name")')
-        return TaskMaker(task_type, options, self.add)
+    if not TYPE_CHECKING:  # A type checker would accept every attribute.
 
-    @overload
-    def workflow(  # type: ignore
-        self, function: Callable[Concatenate[Context, P], Coroutine[Any, Any, Result]], /
-    ) -> TaskFunction[P, Coroutine[Any, Any, Result], Result]: ...
-    @overload
-    def workflow(self, function: Callable[Concatenate[Context, P], Result], /) -> TaskFunction[P, Result, Result]: ...
-    @overload
-    def workflow(  # type: ignore
-        self, function: Callable[P, Coroutine[Any, Any, Result]], /
-    ) -> TaskFunction[P, Coroutine[Any, Any, Result], Result]: ...
-    @overload
-    def workflow(self, function: Callable[P, Result], /) -> TaskFunction[P, Result, Result]: ...
-    @overload
-    def workflow(self, task_type: str = "", /, **options: Any) -> TaskMaker: ...
-    def workflow(self, task_type: Union[Callable[..., Any], str] = "", /, **options: Any) -> Any:
-        """Makes a function a workflow of this worker: ``@worker.workflow`` or ``@worker.workflow("order")``.
-        ``options``: as for :func:`hive_orchestration.workflow`."""
-        return self.task(task_type, **{**WORKFLOW_DEFAULTS, **options})
+        def __getattr__(self, name: str) -> Any:
+            missing = f"{type(self).__name__!r} object has no attribute {name!r}"
+            raise AttributeError(removal_of(f"Worker.{name}") or missing, name=name, obj=self)
 
     def on_start(self, hook: Hook) -> Hook:
         """Decorator: call a function, plain or async, before the first task; in process mode, once in each child.
@@ -368,7 +328,7 @@ class Worker:
     def _check_functions(self) -> None:
         if not self._functions:
             raise InvalidArgumentError(
-                "the worker has no task functions", field="tasks", next_step="decorate one with @worker.task(...)"
+                "the worker has no task functions", field="tasks", next_step="declare one with @app.task"
             )
 
     def _prepare(self) -> Engine:

@@ -81,7 +81,7 @@ class Hive(Worker):
         unless the app has its own ``url``, ``token`` or ``submitter_token``."""
         return self._link.client()
 
-    @overload  # type: ignore[override]
+    @overload
     def task(  # type: ignore
         self, function: Callable[Concatenate[Context, P], Coroutine[Any, Any, Result]], /
     ) -> TaskFunction[P, Coroutine[Any, Any, Result], Result]: ...
@@ -118,8 +118,19 @@ class Hive(Worker):
         queue sets ``max_attempts``; ``TaskError(message, is_retryable=False)`` fails it at once. A ``unique`` key
         is sent as ``TYPE:KEY``. For ``ctx.step`` and other journal calls, use :meth:`workflow`.
 
-        With ``prefix=False``, a function that moves into the app keeps its type, keys and schedule. The other options
-        are those of :func:`hive_orchestration.task`.
+        With ``prefix=False``, a function that moves into the app keeps its type, keys and schedule.
+
+        The other options are the defaults of its tasks, as for ``create_task``: ``priority``, ``labels`` and so on.
+        They apply to ``submit`` and plans, but not to ``create_task("name")``, which never sees the function. An
+        unknown option raises here. A parameter annotated as :class:`Context`, or a first one named ``ctx``, gets the
+        context.
+
+        ``submit_timeout`` limits how long ``submit`` or ``map`` takes, with all uploads and retries. They then raise
+        UnavailableError, and the task may have been created. ``retry_on``: only these exception types are retried.
+        ``no_retry_on``: these are not.
+
+        ``cron`` (with ``time_zone``) or ``every`` declares a schedule, which workers create or update when they start.
+        ``schedule`` is a dict of its other settings; see docs/reference/options.md.
 
         A worker is refused if a live worker of the same queues has a function of the same type from another module. A
         worker also fails an attempt if the call names another module than that of its function.
@@ -130,9 +141,9 @@ class Hive(Worker):
         none of them.
         """
         _refuse_options(options, DURABLE_OPTIONS, "declare the function with @app.workflow")
-        return super().task(name, **options, _app=self._link)
+        return self._declare(name, options)
 
-    @overload  # type: ignore[override]
+    @overload
     def workflow(  # type: ignore
         self, function: Callable[Concatenate[Context, P], Coroutine[Any, Any, Result]], /
     ) -> TaskFunction[P, Coroutine[Any, Any, Result], Result]: ...
@@ -165,8 +176,11 @@ class Hive(Worker):
         """Makes a function a workflow of this app. It records its steps, and continues after a crash or a long wait.
 
         Put every effect into ``ctx.step``, and every compensation into ``ctx.undo``. The options are those of
-        :meth:`task`, and ``on_change`` and ``keep_limits`` of :func:`hive_orchestration.workflow`. The retry options
-        apply to each step, and a unique key gets no prefix.
+        :meth:`task`. The retry options apply to each step, and a unique key gets no prefix.
+
+        Any difference between the code and a run's journal parks the run. With ``on_change="fail"``, changed
+        arguments are accepted. A run keeps its units of concurrency limits while it waits, unless it has
+        ``keep_limits=False``.
 
         A workflow that calls ``ctx.serve`` is an entity; reach it with ``function.keyed(key)``. An existing entity that
         moves into the app needs ``prefix=False``, because its runs keep their type.
@@ -205,7 +219,14 @@ class Hive(Worker):
         branch that catches ``BaseException`` in an endless loop keeps the run from ending. A completed run's message
         names the entries that were still open."""
         _refuse_options(options, ("on_bug", "structured"), "remove it; an app's workflow is structured, and parks")
-        return super().task(name, **{**WORKFLOW_DEFAULTS, **options}, _app=self._link)
+        return self._declare(name, {**WORKFLOW_DEFAULTS, **options})
+
+    def _declare(self, name: Any, options: dict[str, Any]) -> Any:
+        """``name`` is the function itself if the decorator has no parentheses."""
+        if not (callable(name) or isinstance(name, str)):
+            raise InvalidArgumentError("must be a string", field="task_type", next_step='write @app.task("name")')
+        maker = TaskMaker("" if callable(name) else name, {**options, "_app": self._link}, self.add)
+        return maker(name) if callable(name) else maker
 
     def add(self, *functions: Callable[..., Any]) -> None:
         """Lets the app's worker run more functions. A plain function becomes a :meth:`task`. A task function, such as

@@ -121,8 +121,8 @@ def eager() -> Iterator[None]:
     - Every failed attempt of a workflow counts toward ``max_attempts``, even after new work.
     - ``b""`` as a result or a whole payload stays ``b""``, and the task sees the caller's context variables.
     - Results, signals and rules that involve several fields are not checked. A child follows its parent's edition.
-    - ``list_tasks`` finds only the items of an array, by ``array_id``. ``HiveExecutor`` needs a node, and so do
-      ``watch`` and ``stream`` of a keyed handle.
+    - ``list_tasks`` finds only the items of an array, by ``array_id``. A keyed handle's ``watch`` and ``stream``
+      need a node.
     - Only the newest tasks are kept. For an older one, ``get_task`` returns None and a new handle raises
       NotFoundError, but the handle that ``submit`` returned keeps its result.
 

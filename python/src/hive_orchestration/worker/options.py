@@ -82,7 +82,7 @@ class WorkerOptions:
         check_app(self.app, "app")
         if not isinstance(self.schedules, bool):
             raise InvalidArgumentError(
-                "must be True or False", field="schedules", next_step="declare schedules with @task(cron=...)"
+                "must be True or False", field="schedules", next_step="declare schedules with @app.task(cron=...)"
             )
         if not isinstance(self.sentry, bool):
             raise InvalidArgumentError(

@@ -57,7 +57,7 @@ def child_of(target: Any, args: Sequence[Any], kwargs: dict[str, Any]) -> Child:
     raise InvalidArgumentError(
         f"must be a task function, a task type, a plan without arguments, or definition=, got {target!r:.200}",
         field="child",
-        next_step="decorate the function with @task, or run it with ctx.step",
+        next_step="decorate the function with @app.task, or run it with ctx.step",
     )
 
 
