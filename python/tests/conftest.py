@@ -30,7 +30,7 @@ LONG_FILES = {
 def patient_apps(request):
     """On a busy machine, a node can need longer than the 5 seconds that an app's submit waits."""
     defaults = {"submit_timeout": None} if "hive_server" in request.fixturenames else {}
-    with patch.dict("hive_orchestration.authoring.edition.FUNCTION_DEFAULTS", defaults):
+    with patch.dict("hive_orchestration.authoring.defaults.FUNCTION_DEFAULTS", defaults):
         yield
 
 

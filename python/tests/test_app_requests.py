@@ -18,7 +18,7 @@ from hive_orchestration import (
     UnavailableError,
     get_client,
 )
-from hive_orchestration.authoring import edition
+from hive_orchestration.authoring import defaults
 from hive_orchestration.client import submit_timeout
 from hive_orchestration.client.task_calls import task_spec
 from hive_orchestration.testing import eager
@@ -145,7 +145,7 @@ def test_a_submit_waits_five_seconds_only_outside_tasks(app, monkeypatch):
 
 
 def test_plans_and_messages_to_a_run_have_the_submit_timeout(monkeypatch):
-    monkeypatch.setitem(edition.FUNCTION_DEFAULTS, "submit_timeout", 0.1)
+    monkeypatch.setitem(defaults.FUNCTION_DEFAULTS, "submit_timeout", 0.1)
     with socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))
         app = new_app("shop", url=f"http://127.0.0.1:{closed.getsockname()[1]}")
@@ -173,7 +173,7 @@ def test_a_pickle_keeps_the_app_and_has_no_token():
     data = pickle.dumps(keyed)
     again = pickle.loads(data)
     assert b"secret" not in data
-    assert (request_of(again), again.durable, again.declared.retry) == (
+    assert (request_of(again), again.durable, again._declared.retry) == (
         request_of(keyed),
         ship.durable,
         {"max_attempts": 2},

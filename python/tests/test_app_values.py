@@ -329,7 +329,7 @@ def decoded(memo, kind, data):
         memo.update({**fields, **memo})
         return memo
 
-    return with_first_defaults(data, Codec.of(kind, "value", is_strict=True).decode, remember, has_edition_2028=True)
+    return with_first_defaults(data, Codec.of(kind, "value", is_strict=True).decode, remember)
 
 
 def test_a_recorded_default_gains_and_loses_fields():

@@ -33,7 +33,7 @@ def decode(hint, data, memo):
         return memo
 
     codec = Codec.of(hint, "value", is_strict=True)
-    return with_first_defaults(data, codec.decode, remember, has_edition_2028=True)
+    return with_first_defaults(data, codec.decode, remember)
 
 
 class Size(NamedTuple):

@@ -57,7 +57,7 @@ def run(scenario, host="127.0.0.1"):
         server = Server()
         listener = await asyncio.start_server(server.serve, "127.0.0.1", 0)
         server.url = f"http://{host}:{listener.sockets[0].getsockname()[1]}"
-        server.connections = Client(server.url, token="").here(has_edition=True).connections
+        server.connections = Client(server.url, token="").here().connections
         try:
             await asyncio.wait_for(scenario(server), SECONDS)
         finally:
@@ -295,7 +295,7 @@ client, loops = Client(token=""), weakref.WeakSet()
 
 async def ask():
     loops.add(asyncio.get_running_loop())
-    part = client.here(has_edition=True)
+    part = client.here()
     await part.connections.send(Request("GET", "/"))
     return weakref.ref(part)
 
@@ -322,7 +322,7 @@ from hive_orchestration.messages.exchange import Request
 client = Client(token="")
 
 async def ask():
-    await client.here(has_edition=True).connections.send(Request("GET", "/"))
+    await client.here().connections.send(Request("GET", "/"))
 
 loop = asyncio.new_event_loop()
 loop.run_until_complete(ask())

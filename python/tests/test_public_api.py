@@ -18,7 +18,6 @@ INNER |= {"submit_spec", "submit_spec_async"}
 MADE_BY_OTHERS = {"Context", "KeyedHandle", "Request", "StepResult", "Subscription", "TaskFunction"}
 PASSED_ON_TO = {"new_app": ("Hive", "Worker"), "app_of": ("Worker",), "Hive": ("Worker",)}
 PASSED_ON_TO |= {"new_plan": ("PlanBuilder",)}
-FOR_OLD_PROGRAMS = {"PlanBuilder(strict=)", "Worker(app=)", "Worker(check_modules=)"}
 
 
 def calls() -> Iterator[ast.Call]:
@@ -33,8 +32,6 @@ def offered() -> Iterator[Tuple[str, Any]]:
     """What the package offers: functions, classes that are made by hand, and their methods, by the last name."""
     for name in [*hive_orchestration.__all__, "Server", "find_program"]:
         thing = getattr(hive_orchestration, name, None) or getattr(testing, name)
-        if name in FOR_OLD_PROGRAMS:
-            continue
         if not inspect.isclass(thing):
             yield name, thing
         elif not issubclass(thing, (BaseException, str, dict, list)):
@@ -66,5 +63,4 @@ def test_every_call_and_keyword_is_used_by_a_test() -> None:
             by_place = one.kind != one.KEYWORD_ONLY and positions.get(name, 0) > place
             if one.default is not one.empty and not by_place and one.name not in keywords[name]:
                 unused.append(f"{name}({one.name}=)")
-    unused = [one for one in unused if one not in FOR_OLD_PROGRAMS]
     assert not unused, ", ".join(unused)

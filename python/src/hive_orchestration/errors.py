@@ -177,7 +177,7 @@ class RequestTimeoutError(RequestError, DeadlineExceededError):
 
 
 class SignalTimeoutError(HiveError):
-    """In an app's workflow, ``ctx.signal`` has reached its timeout, and the call has no ``default``. Unless it is
+    """In a workflow, ``ctx.signal`` has reached its timeout, and the call has no ``default``. Unless it is
     caught, it triggers ``ctx.undo``, and fails the run without a retry."""
 
     code = "signal_timeout"

@@ -90,6 +90,12 @@ def test_a_task_gets_its_arguments_unchanged_and_has_a_result(worker, heard):
     assert len({(one.id, one.enqueued_at) for one in heard}) == 1
 
 
+def test_a_dict_key_that_is_no_string_arrives_as_one(worker):
+    result = tasks.echo.enqueue({1: "one"})
+    finish(worker, result)
+    assert result.return_value == [[{"1": "one"}], {}]
+
+
 def test_an_async_task_keeps_its_queue_and_priority(worker, heard):
     result = asyncio.run(tasks.double.aenqueue(21))
     assert [task.id for task in hive.get_client().list_tasks(queue="mail")] == [result.id]

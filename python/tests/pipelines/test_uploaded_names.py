@@ -38,7 +38,7 @@ def test_a_file_keeps_its_name_as_an_argument_an_item_a_parameter_and_a_result(r
 def test_a_download_takes_only_a_safe_name_and_only_in_the_plans_of_an_app() -> None:
     reference = File(__file__).reference()
     assert File.of({**reference, "name": "a.csv"}).path().name == "content"
-    with naming_files(is_active=True):
+    with naming_files():
         for name in ("..", ".", "a\0", "a" * 256, "\udc80", "${{ 1 }}", 7):
             assert File.of({**reference, "name": name}).path().name == "content"
         path = File.of({**reference, "name": "../up"}).path()

@@ -18,18 +18,14 @@ from ..messages.specs import Spec
 from ..values.codec import Codec
 from ..values.losses import check_losses
 from ..values.references import FilesAt
-from .edition import FIRST_EDITION
 from .submission import SubmitHook
 
 
 class AppLink:
-    """An app's name and edition, and the way to its nodes. It opens nothing until :meth:`client` is used."""
+    """An app's name, and the way to its nodes. It opens nothing until :meth:`client` is used."""
 
-    def __init__(
-        self, name: str, url: str | Sequence[str] | None = None, worker: object = None, edition: int = FIRST_EDITION
-    ) -> None:
+    def __init__(self, name: str, url: str | Sequence[str] | None = None, worker: object = None, *_: int) -> None:
         self.name = name
-        self.edition = edition
         self.worker = worker
         """The ``Hive``; None after unpickling."""
         self.submit_hooks: list[SubmitHook] = []
@@ -52,9 +48,8 @@ class AppLink:
         return own
 
     def __reduce__(self) -> tuple[Any, ...]:
-        """Tokens are never pickled. Edition 2027 is left out, because its cache keys hash this form."""
-        later = () if self.edition == FIRST_EDITION else (None, self.edition)
-        return AppLink, (self.name, self._url, *later)
+        """Tokens are never pickled. Cache keys hash this form, so it must keep the number of edition 2028."""
+        return AppLink, (self.name, self._url, None, 2028)
 
     def __deepcopy__(self, _memo: object) -> AppLink:
         return self
@@ -70,27 +65,16 @@ class _OwnClient(Client):
 class _CheckedMessaging(Messaging):
     """Refuses the values that ``ctx.send`` refuses."""
 
-    _has_edition = True
-    _edition = FIRST_EDITION
-
     def _message(self, name: str, value: Any, idempotency_key: str, *, is_request: bool) -> Message:
-        sent = check_losses(value, f"the message {name}", keeps_zones=self._edition >= 2028)
+        sent = check_losses(value)
         return super()._message(name, sent, idempotency_key, is_request=is_request)
 
 
 class AppHandle(_CheckedMessaging, Handle[Any]):
     """The handle of a task of an app's function, whose ``submit_timeout`` also limits the sending of messages."""
 
-    def __init__(
-        self,
-        task_id: str,
-        client: Client,
-        codec: Codec | None,
-        submit_timeout: float | None,
-        edition: int = FIRST_EDITION,
-    ) -> None:
+    def __init__(self, task_id: str, client: Client, codec: Codec | None, submit_timeout: float | None) -> None:
         super().__init__(task_id, client, codec)
-        self._edition = edition
         self._submit_timeout = submit_timeout
 
     def signal(self, name: str, value: Any = None, *, idempotency_key: str = "") -> Record:
@@ -99,11 +83,11 @@ class AppHandle(_CheckedMessaging, Handle[Any]):
 
     def approve(self, name: str = "", *, reject: bool = False, data: Any = None, message: str = "") -> Record:
         """Answers an open approval; see :meth:`Handle.approve`."""
-        check_losses(data, f"the answer to {name}", "data")
+        check_losses(data, "data", keeps_zones=False)
         return super().approve(name, reject=reject, data=data, message=message)
 
     def _of_other_task(self, task_id: str) -> AppHandle:
-        return AppHandle(task_id, self.client, self._codec, self._submit_timeout, self._edition)
+        return AppHandle(task_id, self.client, self._codec, self._submit_timeout)
 
 
 class AppKeyedHandle(_CheckedMessaging, KeyedHandle):
@@ -116,9 +100,7 @@ class AppKeyedHandle(_CheckedMessaging, KeyedHandle):
         find_client: Callable[[], Client],
         new_spec: Callable[[], Spec],
         submit_timeout: float | None,
-        edition: int,
     ) -> None:
-        self._edition = edition
         self.key = checked_key(key, "key")
         self._find_client = find_client
         self._new_spec = new_spec

@@ -1,59 +1,36 @@
-"""The four options in which ``@workflow`` differs from ``@task``."""
+"""The options that only a workflow has."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from functools import cached_property
 from typing import Any
 
 from ..errors import InvalidArgumentError
+from ..messages.removed import refuse_removed
+
+WORKFLOW_DEFAULTS: Mapping[str, Any] = {"on_change": "strict", "keep_limits": True}
+DURABLE_OPTIONS = frozenset(WORKFLOW_DEFAULTS)
 
 
 @dataclass(frozen=True)
 class DurableOptions:
-    """How a durable function treats changed code, bugs, cancels and limits. The defaults are those of ``@task``.
+    """Whether a function is a workflow, and how it then treats changed code and limits. Raises InvalidArgumentError
+    for a wrong value."""
 
-    ``structured`` and ``keep_limits`` only go into the worker's registration. A run keeps the values with which it
-    began, so an attempt reads them from its assignment. Raises InvalidArgumentError for a wrong value.
-    """
-
-    on_change: str = "warn"
-    on_bug: str = "fail"
-    structured: bool = False
+    is_workflow: bool = False
+    on_change: str = "strict"
     keep_limits: bool = False
-    edition: int = 0
-    """The edition of the function's app or Django backend, or 0 without one. It is no option."""
 
     def __post_init__(self) -> None:
-        if self.on_change not in ("warn", "fail", "strict"):
-            raise InvalidArgumentError(f'must be "warn", "fail" or "strict", got {self.on_change!r}', field="on_change")
-        if self.on_bug not in ("fail", "park"):
-            raise InvalidArgumentError(f'must be "fail" or "park", got {self.on_bug!r}', field="on_bug")
-        for name in ("structured", "keep_limits"):
-            if not isinstance(getattr(self, name), bool):
-                raise InvalidArgumentError(f"must be True or False, got {getattr(self, name)!r}", field=name)
+        if self.on_change not in ("strict", "fail"):
+            refuse_removed([f'on_change="{self.on_change}"'])
+            raise InvalidArgumentError(f'must be "strict" or "fail", got {self.on_change!r}', field="on_change")
+        if not isinstance(self.keep_limits, bool):
+            raise InvalidArgumentError(f"must be True or False, got {self.keep_limits!r}", field="keep_limits")
 
     @classmethod
-    def among(cls, options: Mapping[str, Any], *, edition: int = 0) -> DurableOptions:
-        """Picks these options from all that a decorator got."""
-        return cls(**{name: options[name] for name in DURABLE_OPTIONS & options.keys()}, edition=edition)
-
-    @cached_property
-    def has_edition(self) -> bool:
-        """Whether the rules that all editions share apply. For a later rule, compare :attr:`edition`."""
-        return self.edition != 0
-
-    @cached_property
-    def is_workflow(self) -> bool:
-        """Whether the function needs a cluster that supports workflows."""
-        return self.on_change == "strict" or self.on_bug == "park" or self.structured or self.keep_limits
-
-
-WORKFLOW_DEFAULTS: Mapping[str, Any] = {
-    "on_change": "strict",
-    "on_bug": "park",
-    "structured": True,
-    "keep_limits": True,
-}
-DURABLE_OPTIONS = frozenset(WORKFLOW_DEFAULTS)
+    def among(cls, options: Mapping[str, Any]) -> DurableOptions:
+        """Picks these options from all that a decorator got. A workflow has all of them, and a task has none."""
+        chosen = {name: options[name] for name in DURABLE_OPTIONS & options.keys()}
+        return cls(is_workflow=bool(chosen), **chosen)

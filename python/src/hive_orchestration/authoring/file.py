@@ -35,7 +35,7 @@ class File(Referable):
     ``File(path)`` is uploaded when it is first passed on, with the content that it has then. Whoever receives it under
     the annotation ``File`` downloads a copy of their own with :meth:`path` or :meth:`open`. A file lives as long as a
     task that names it, and for at least a day. If it has been removed when it is passed on again, it is uploaded again;
-    InvalidArgumentError is raised if its local content is gone or has changed. In an app's plans, it keeps its name.
+    InvalidArgumentError is raised if its local content is gone or has changed. In a plan, it keeps its name.
 
     Transfers block. In ``async def``, await :meth:`upload` before you pass a file on, and :meth:`download` to read one.
     """

@@ -87,7 +87,7 @@ class FunctionSource:
         return {**policy, "source_hash": expected} if expected else policy
 
     def hermetic_option(self, cache: Any, task_type: str) -> dict[str, Any]:
-        """The ``cache`` option under the edition: the values and the variables that the source names count."""
+        """The ``cache`` option of a plan's step: the values and the variables that the source names count."""
         policy = {} if cache is True else dict(cache)
         if named := [variable for name, variable in _VARIABLES.items() if name in self._names()]:
             policy["vary"] = list(dict.fromkeys([*(policy.get("vary") or ()), *named]))

@@ -11,6 +11,7 @@ from ..client.submit_timeout import SubmitClock
 from ..errors import InvalidArgumentError
 from ..messages.durations import Duration
 from ..messages.exchange import milliseconds, text_of
+from ..messages.removed import refuse_removed
 from ..messages.type_modules import StepModules, with_step_modules
 from ..values.codec import Codec
 from ..values.references import naming_files
@@ -28,7 +29,7 @@ from ..values.step_refs import (
     without_templates,
 )
 from .app_link import AppLink
-from .edition import FUNCTION_DEFAULTS, check_options
+from .defaults import FUNCTION_DEFAULTS, check_options
 from .need_sources import digest_of, with_item_only_prefix, with_need_sources, with_unread_inputs_prefix
 from .tasks import TaskFunction
 
@@ -38,7 +39,7 @@ __all__ = ["PlanBuilder", "StepRef"]
 class PlanBuilder:
     """Puts a plan together::
 
-        plan = PlanBuilder("report")
+        plan = app.plan("report")
         pages = [plan.call(fetch, url) for url in urls]
         plan.call(summarize, first=pages[0], second=pages[1])
         summary = plan.submit().result()
@@ -50,23 +51,26 @@ class PlanBuilder:
         self,
         name: str = "",
         *,
-        failure_policy: str = "fail_fast",
+        failure_policy: Optional[str] = None,
         deadline: Duration = 0.0,
-        strict: bool = False,
         **document: Any,
     ) -> None:
         """``failure_policy``: ``fail_fast``, or ``continue``, with which only what needs a failed step is skipped.
+        Its default is that of a plan file.
         ``deadline``: seconds from the submission to the end; 0: none. ``document``: further fields as the API has
         them: ``parameters``, ``arguments``, ``targets``, ``result``, ``max_parallel``, ``finally_timeout_ms``,
-        ``description``, ``labels``, ``outputs``. ``strict``: shell code stops at its first failing command, values in
-        it are literal, and warnings about wrong results are errors."""
+        ``description``, ``labels``, ``outputs``."""
+        refuse_removed(document)
         self._app: Optional[AppLink] = document.pop("_app", None)
         self._head: Dict[str, Any] = {
             "name": name,
             "failure_policy": failure_policy,
             "deadline_ms": milliseconds(deadline, "deadline"),
-            **({"is_strict": True} if strict else {}),
+            "is_strict": True,
+            "has_guarded_steps": True,
+            "has_hermetic_cache": True,
             **document,
+            "has_guarded_inputs": True,
         }
         self._steps: List[Dict[str, Any]] = []
         self._names: Dict[str, int] = {}
@@ -74,10 +78,6 @@ class PlanBuilder:
         self._modules: Dict[str, Union[str, StepModules]] = {}
         self._sources: Dict[str, str] = {}
         self._sorted_payloads: Dict[str, Any] = {}  # kept apart, because journals have digests of those in _steps
-
-    def __setstate__(self, state: Dict[str, Any]) -> None:
-        """A pickle of release 1.1.0 lacks the newer attributes."""
-        vars(self).update({"_app": None, "_modules": {}, "_sources": {}, "_sorted_payloads": {}, **state})
 
     def step(
         self,
@@ -96,9 +96,8 @@ class PlanBuilder:
         if name in self._names:
             raise InvalidArgumentError(f"duplicate step name {name!r}", field="name")
         check_plain_payload(payload)
-        if self._app is not None:
-            check_options(options)
-        if options.get("is_finally") and self._head.get("has_guarded_steps"):
+        check_options(options)
+        if options.get("is_finally"):
             options.setdefault("fails_plan", True)
         needed = _names_of(needs)
         if options.get("items") is not None:
@@ -117,13 +116,11 @@ class PlanBuilder:
         ``needs=`` names more steps to wait for. If the function itself takes ``needs``, pass them to ``with_options``.
         """
         needs = [] if function.signature.accepts("needs") else _names_of(kwargs.pop("needs", ()))
-        # An app's function also gets this in a plain builder, which may become a sub-plan of the app's plan.
-        has_edition = bool(self._head.get("has_hermetic_cache") or function._app)
-        if function.options.get("cache") and has_edition:
+        if function.options.get("cache"):
             cache = function._source.hermetic_option(function.options["cache"], function.task_type)
             function = function.with_options(cache=cache or True)
         uploading = self._app.client()._with_files() if self._app else function._with_files()
-        with uploading, naming_files(is_active=has_edition):
+        with uploading, naming_files():
             payload, options = function._parts_to_send(args, kwargs, is_step=True)
         payload, options = with_markers(payload), dict(options)
         options.pop("retention", None)  # a step is purged with its plan
@@ -226,10 +223,8 @@ class PlanBuilder:
         def``."""
         parent = {"parent_task_id": text_of(parent_task_id, "parent_task_id")} if parent_task_id else {}
         client = client or (self._app.client() if self._app else get_client())
-        with client._with_files(), naming_files(is_active=bool(self._head.get("has_guarded_steps"))):
+        with client._with_files(), naming_files():
             steps = client._submission(parent, self._document_with_modules(), "", dict(self._codecs))
-        if self._app is None:
-            return client.run(steps)
         clock = SubmitClock(FUNCTION_DEFAULTS["submit_timeout"], "the plan", "check whether it was created")
         created: PlanCreated = client._run_limited(clock, steps, if_dropped=steps)
         return created

@@ -19,7 +19,7 @@ from ..context import Context
 from ..errors import InvalidArgumentError
 from ..messages.entries import has_history
 from ..values.codec import Codec, codec_of_class
-from ..values.defaults import REPLAY_ADVICE, survives_json, with_first_defaults
+from ..values.defaults import REPLAY_ADVICE, completed, survives_json, with_first_defaults
 from ..values.dict_keys import check_keys
 from ..values.hints import Hints, signature_of, text_of_annotation
 from ..values.set_order import with_sorted_sets
@@ -43,19 +43,13 @@ _EMPTY = inspect.Parameter.empty
 
 
 class Signature:
-    """That of one task function. Raises InvalidArgumentError for a function that cannot be called by names.
+    """That of one task function. Raises InvalidArgumentError for a function that cannot be called by names."""
 
-    With ``is_strict``, plain JSON values are checked against their annotations too.
-    """
-
-    def __init__(self, function: Callable[..., Any], is_strict: bool = False, *, edition: int = 0) -> None:
+    def __init__(self, function: Callable[..., Any]) -> None:
         signature = signature_of(function)
         self._function = function
         self._hints = Hints(function)
         self._warned: Set[FrozenSet[str]] = set()
-        self._is_strict = is_strict
-        self._has_edition = edition != 0
-        self._has_edition_2028 = edition >= 2028
         self._name: str = getattr(function, "__name__", "")
         parameters = list(signature.parameters.values())
         self._context = next((one for place, one in enumerate(parameters) if self._is_context(place, one)), None)
@@ -151,24 +145,22 @@ class Signature:
     def call_arguments(
         self, context: Context, payload: Any, inputs: Mapping[str, Any], *, is_workflow: bool = False
     ) -> Dict[str, Any]:
-        """The keyword arguments that run a task: those of :meth:`arguments_of`, the item and the context. An app's
-        workflow gets the same defaults in every replay."""
+        """The keyword arguments that run a task: those of :meth:`arguments_of`, the item and the context. A workflow
+        gets the same defaults in every replay."""
         item = (context.item,) if context._assignment.get("item_count") else ()
         if (inputs or item) and not context._assignment.get("is_payload_resolved"):
             for warning in incomplete_values(payload, context._assignment.get("inputs", ()), inputs):
-                if self._has_edition:
-                    raise InvalidArgumentError(warning, field="payload")
-                context.log(f"hive: {warning}", "stderr")
+                raise InvalidArgumentError(warning, field="payload")
             payload = self._with_values(payload, inputs, item, context)
         if is_workflow and not self.is_whole and isinstance(payload, dict) and KEPT_DEFAULTS in payload:
             payload = self._take_kept_defaults(payload, context)
         fields = self._checked(payload)
-        arguments = self._as_first_seen(fields, context) if is_workflow and self._has_edition else self._decoded(fields)
+        arguments = self._as_first_seen(fields, context) if is_workflow else self._decoded(fields)
         return arguments if self._context is None else {**arguments, self._context.name: context}
 
     def first_defaults(self, context: Context, args: Tuple[Any, ...], kwargs: Mapping[str, Any]) -> Dict[str, Any]:
-        """The defaults that an app's run has seen for the parameters that this call leaves out."""
-        return self._as_first_seen({}, context, self._bind(args, kwargs)) if self._has_edition else {}
+        """The defaults that a run has seen for the parameters that this call leaves out."""
+        return self._as_first_seen({}, context, self._bind(args, kwargs))
 
     def steps_for_bytes(self, payload: Any) -> Set[str]:
         """The steps whose results a payload passes to parameters that must be bytes."""
@@ -185,13 +177,13 @@ class Signature:
         if codec is not None and type(value) in codec.unchanged_types:
             return value
         self._check_losses(value, "result", codec)
-        if codec is None or (isinstance(value, (bytes, bytearray)) and (codec.is_binary or not self._is_strict)):
+        if codec is None or (isinstance(value, (bytes, bytearray)) and codec.is_binary):
             return value
         return codec.encode_result(value)
 
     def check_no_result(self) -> None:
-        """Raises InvalidArgumentError if the task is strict, and its function must not return None."""
-        if self._is_strict and self.result_codec is not None:
+        """Raises InvalidArgumentError if the function must not return None."""
+        if self.result_codec is not None:
             self.result_codec.check(None)
 
     def decode_result(self, plain: Any) -> Any:
@@ -223,16 +215,14 @@ class Signature:
         return code is not None and _names_item(code)
 
     def _check_losses(self, value: Any, field: str, codec: Optional[Codec]) -> None:
-        if codec is not None and self._has_edition:
+        if codec is not None:
             check_zones(value, field, codec.received)
         if isinstance(value, (dict, list, tuple)):
-            check_keys(value, field, self._name, is_error=self._has_edition, rebuild=codec.received if codec else None)
+            check_keys(value, field, rebuild=codec.received if codec else None)
 
     def _codec_for(self, hint: Any, field: str) -> Optional[Codec]:
-        codec = Codec.of(hint, field, is_strict=self._is_strict, function=self._name)
-        if codec is not None:
-            codec.allows_stamps = not self._has_edition
-        return codec.keeping_zones if codec is not None and self._has_edition_2028 else codec
+        codec = Codec.of(hint, field, is_strict=True, function=self._name)
+        return None if codec is None else codec.keeping_zones
 
     def _codec_of(self, name: str) -> Optional[Codec]:
         return self._codecs.get(name if name in self._names else self._rest)
@@ -301,10 +291,9 @@ class Signature:
         return rest
 
     def _as_first_seen(self, fields: Dict[str, Any], context: Any, others: Iterable[str] = ()) -> Dict[str, Any]:
-        """A default that no payload could carry, such as a client, counts as code. From edition 2028, so does every
-        default of a parameter that is not yet recorded. ``others`` need no default."""
+        """A default that no payload could carry, such as a client, counts as code. So does every default of a
+        parameter, unless an old run has recorded it. ``others`` need no default."""
         replayer = context._hive_calls().replayer
-        has_edition_2028 = self._has_edition_2028 and replayer.policy.keeps_values
         left_out = self._names.difference(fields, others, self._required)
         defaults = {name: self._signature.parameters[name].default for name in left_out}
         codecs = {name: self._codec_of(name) or _default_codec(name, one, context) for name, one in defaults.items()}
@@ -318,11 +307,13 @@ class Signature:
             return arguments
 
         def remember(filled: Mapping[str, Any]) -> Any:
-            constants = {f"/{name}" for name in left_out} if has_edition_2028 else ()
+            constants = {f"/{name}" for name in left_out}
             return replayer.remember("input", {path: one for path, one in filled.items() if path not in constants})
 
         try:
-            return dict(with_first_defaults(fields, rebuild, remember, has_edition_2028=has_edition_2028))
+            if not replayer.policy.keeps_values:
+                return dict(completed(rebuild(fields)))
+            return dict(with_first_defaults(fields, rebuild, remember))
         except InvalidArgumentError as failure:
             if has_history(context._assignment):
                 failure._reword(next_step=failure.next_step or REPLAY_ADVICE)
@@ -339,13 +330,11 @@ ITEM_MARKER = {ITEM: True}
 
 
 def _default_codec(name: str, default: Any, context: Any) -> Optional[Codec]:
-    """The codec for a parameter without an annotation. Only its default shows the type, so that must stay the same."""
+    """The codec for a parameter without an annotation. If an old run has recorded its default, the type of that
+    default must stay the same."""
     kind, field = default.__class__, f"payload.{name}"
     codec = codec_of_class(kind, field)
-    replayer = context._hive_calls().replayer
-    is_recorded = codec and not replayer.policy.has_edition_2028 and survives_json(default, codec)
-    types = {f"type:{name}": kind.__name__} if is_recorded else {}
-    first = replayer.remember("input", types).get(f"type:{name}", kind.__name__)
+    first = context._hive_calls().replayer.remember("input", {}).get(f"type:{name}", kind.__name__)
     if first != kind.__name__:
         problem = f"got a default of the type {first} earlier in this run, and now has no such type"
         raise InvalidArgumentError(problem, field=field, next_step=f"give it an annotation that accepts a {first}")

@@ -11,12 +11,13 @@ from ..client.plan_document import RULE_KEYS
 from ..client.task_calls import TASK_OPTIONS
 from ..errors import InvalidArgumentError
 from ..messages.celery_hints import OPTIONS, celery_hint
+from ..messages.removed import refuse_removed
 from .durable_options import DURABLE_OPTIONS
 from .schedule_options import SCHEDULE_OPTIONS
 
 _EXCEPTION_OPTIONS = ("retry_on", "no_retry_on")
 _KEY_OPTIONS = ("unique", "idempotency_key", "fair_key")
-_WORKER_OPTIONS = frozenset(("strict", *DURABLE_OPTIONS, *SCHEDULE_OPTIONS, *_EXCEPTION_OPTIONS))
+_WORKER_OPTIONS = frozenset((*DURABLE_OPTIONS, *SCHEDULE_OPTIONS, *_EXCEPTION_OPTIONS))
 _KNOWN = TASK_OPTIONS | _WORKER_OPTIONS | {"needs", "submit_timeout", *RULE_KEYS}
 
 
@@ -27,6 +28,7 @@ class UnknownOptionError(InvalidArgumentError, TypeError):
 def split_options(options: Mapping[str, Any]) -> tuple[dict[str, Any], dict[str, Any]]:
     """The options of the task or step, and those that the worker applies. Raises InvalidArgumentError."""
     for name in sorted(options.keys() - _KNOWN):
+        refuse_removed([name])
         similar = difflib.get_close_matches(name, _KNOWN, n=1, cutoff=0.5)
         hint = f"did you mean {similar[0]}?" if similar else "see help(create_task) for the options"
         if name == "name":

@@ -47,7 +47,7 @@ from ..messages.specs import Spec, spec_like
 from ..messages.type_modules import MODULE_BYTES_MAX, with_module
 from ..values.references import Referable
 from ..values.set_order import with_sorted_sets
-from . import edition
+from . import defaults
 from .app_link import AppHandle, AppKeyedHandle, AppLink
 from .declared import Declared
 from .durable_options import DurableOptions
@@ -101,6 +101,7 @@ class TaskFunction(Generic[P, Returned, Result]):
     __qualname__: str
 
     def __init__(self, function: Callable[..., Any], task_type: str = "", **options: Any) -> None:
+        """Not for programs. Only Django's backend and replay tests make a function without an app."""
         if not callable(function) and hasattr(function, "get_backend"):
             raise InvalidArgumentError(
                 "is already a Django task",
@@ -113,25 +114,23 @@ class TaskFunction(Generic[P, Returned, Result]):
         self._source = FunctionSource(function, options.get("cache"))
         self._app: Optional[AppLink] = options.pop("_app", None)
         self._has_prefix = self._app is not None and _checked_prefix(options.pop("prefix", True))
-        if has_edition := self._app is not None:
-            edition.check_options(options)
-            options = {**edition.FUNCTION_DEFAULTS, **edition.with_short_keys(options)}
+        defaults.check_options(options)
+        options = {**(defaults.FUNCTION_DEFAULTS if self._app else {}), **defaults.with_short_keys(options)}
         self._name: str = task_type or function.__name__
         self.task_type = f"{self._app.name}.{self._name}" if self._app and self._has_prefix else self._name
-        """The type of its tasks, by which lists and ``create_task`` name it. In an app, this is ``APP.NAME`` unless it
-        has ``prefix=False``."""
+        """The type of its tasks, by which lists and ``create_task`` name it. It is ``APP.NAME`` unless it has
+        ``prefix=False``."""
         self.is_default_type = not task_type
         self.type_module = "" if task_type else _module_of(function)
         """The module that tells this function from others of its name; empty if it matches any."""
         self.submit_timeout = checked_timeout(options.pop("submit_timeout", None), "submit_timeout")
         """In seconds; None for the default."""
         self.options, self._own_options = split_options(options)
-        self.durable = DurableOptions.among(self._own_options, edition=self._app.edition if self._app else 0)
-        self._declared = Declared(self.options if has_edition else {})
-        self.declared = self._declared  # never read here, because a program may have its own attribute of this name
+        self.durable = DurableOptions.among(self._own_options)
+        self._declared = Declared(self.options)
         self.schedule = ScheduleOptions.among(self._own_options)
         """The schedule that it declares, if any."""
-        self.signature = Signature(function, self._own_options.get("strict", False), edition=self.durable.edition)
+        self.signature = Signature(function)
         self.no_retry_on = self._own_options.get("no_retry_on", ())
         self.has_used_journal = False
         """Whether a worker in this process has seen the function make a journal call."""
@@ -184,7 +183,7 @@ class TaskFunction(Generic[P, Returned, Result]):
         if submit_hook_async is not None:
             return await submit_hook_async(self, spec)
         client = self._sender()
-        part = client.here(has_edition=self.durable.has_edition)
+        part = client.here()
         with clock or SubmitClock(self.submit_timeout):
             return self.handle((await part.creator.create(spec))["task_id"], client)
 
@@ -210,7 +209,7 @@ class TaskFunction(Generic[P, Returned, Result]):
         if submit_hook_async is not None:
             return [await submit_hook_async(self, spec) for spec in specs]
         client = self._sender()
-        part = client.here(has_edition=self.durable.has_edition)
+        part = client.here()
         with clock:
             return await part.run(handles_of(specs, functools.partial(self.handle, client=client)))
 
@@ -220,7 +219,7 @@ class TaskFunction(Generic[P, Returned, Result]):
             client = client or self._sender()
             joined = framework.installed.joined_handle(self, task_id, client) if framework.installed else None
             codec = self.signature.result_codec
-            return joined or AppHandle(task_id, client, codec, self.submit_timeout, self._app.edition)
+            return joined or AppHandle(task_id, client, codec, self.submit_timeout)
         return Handle(task_id, client or self._sender(), self.signature.result_codec)
 
     def find(self, key: str, /) -> Optional[Handle[Result]]:
@@ -257,7 +256,7 @@ class TaskFunction(Generic[P, Returned, Result]):
         self._refuse_call_name()
         new_spec = functools.partial(self._start_spec, args, kwargs)
         if self._app is not None:
-            return AppKeyedHandle(key, self._sender, new_spec, self.submit_timeout, self._app.edition)
+            return AppKeyedHandle(key, self._sender, new_spec, self.submit_timeout)
         return KeyedHandle(key, self._sender(), new_spec, self.submit_timeout)
 
     def with_options(
@@ -279,14 +278,9 @@ class TaskFunction(Generic[P, Returned, Result]):
                 field=min(own),
                 next_step="pass it to the function's decorator",
             )
-        if self.durable.has_edition:
-            edition.check_options(options)
-            self._declared.check_attempts(options)
-            options = edition.with_declared(edition.with_short_keys(options), self.options)
-        else:
-            edition.warn_of_replaced_limits(self.task_type, options.get("limits"), self.options.get("limits"))
-            # No program relies on replacing this option, which came with the edition.
-            options = edition.with_declared(options, {"retention": self.options.get("retention")})
+        defaults.check_options(options)
+        self._declared.check_attempts(options)
+        options = defaults.with_declared(defaults.with_short_keys(options), self.options)
         other: TaskFunction[P, Returned, Result] = object.__new__(type(self))
         vars(other).update(vars(self), options={**self.options, **options}, _client=client or self._client)
         other.submit_timeout, other._model = submit_timeout, None
@@ -311,17 +305,15 @@ class TaskFunction(Generic[P, Returned, Result]):
         return self._client or (self._app.client() if self._app else get_client())
 
     def _find(self, key: str) -> Steps[Optional[Handle[Result]]]:
-        unique = self._with_edition({"unique": {"key": text_of(key, "key")}})["unique"]
+        unique = self._with_defaults({"unique": {"key": text_of(key, "key")}})["unique"]
         holder = yield from holder_of(unique["key"])
         return self.handle(holder.id) if holder is not None and holder.task_type == self.task_type else None
 
-    def _with_edition(self, options: Dict[str, Any]) -> Dict[str, Any]:
-        if not self.durable.has_edition:
-            return options
+    def _with_defaults(self, options: Dict[str, Any]) -> Dict[str, Any]:
         # Anybody can send a workflow a message by its key, so that key must stay as its senders know it.
         is_task = not self.durable.is_workflow
         prefix = f"{self.task_type}:" if self._has_prefix and is_task else ""
-        return edition.options_of_call(options, prefix, hashes_key=is_task, edition=self.durable.edition)
+        return defaults.options_of_call(options, prefix, hashes_key=is_task)
 
     def _parts_to_send(self, args: Any, kwargs: Any, *, is_step: bool = False) -> Tuple[Any, Dict[str, Any]]:
         """As :meth:`parts_of`, after the app's submit hooks."""
@@ -362,7 +354,7 @@ class TaskFunction(Generic[P, Returned, Result]):
             payload = self.signature.payload_of(args, kwargs)
             if Referable.is_in_use:  # checking the arguments has made this process's first File
                 return self._spec(args, kwargs)
-            self._model = self._model or task_spec(self.task_type, **self._with_edition(self.options))
+            self._model = self._model or task_spec(self.task_type, **self._with_defaults(self.options))
             spec = spec_like(self._model, payload)
         else:
             with self._sender()._with_files():
@@ -380,7 +372,7 @@ class TaskFunction(Generic[P, Returned, Result]):
 
     def parts_of(self, args: Any, kwargs: Any, is_step: bool = False) -> Tuple[Any, Dict[str, Any]]:
         """The payload and the options of a call. In an array, the one argument that the call lacks is the item."""
-        options, items = self._with_edition(self.options), self.options.get("items")
+        options, items = self._with_defaults(self.options), self.options.get("items")
         if is_step and options.get("cache"):
             options = {**options, "cache": self._source.cache_option(options["cache"], self.task_type) or True}
         is_array = items is not None or options.get("items_of")
@@ -411,7 +403,8 @@ class TaskFunction(Generic[P, Returned, Result]):
         if self._app and self.submit_timeout is None:  # or the copy would get the app's default
             state = {**(state or {}), "submit_timeout": None}
         of_app = {"_app": self._app, "prefix": self._has_prefix} if self._app else {}
-        return _unpickled, (source, task_type, {**self.options, **self._own_options, **of_app}, urls), state
+        options = {**self.options, "strict": True, **self._own_options, **of_app}  # cache keys hash this form
+        return _unpickled, (source, task_type, options, urls), state
 
     def __copy__(self) -> TaskFunction[P, Returned, Result]:
         return self.with_options()
@@ -419,8 +412,8 @@ class TaskFunction(Generic[P, Returned, Result]):
     def _specs(self, iterables: Iterable[Iterable[Any]], clock: SubmitClock) -> List[Spec]:
         specs: List[Spec] = []
         for args in zip(*iterables):  # The caller's generators run outside the time limit.
-            if len(specs) == 1 and self.durable.has_edition:
-                edition.check_map(self.options)
+            if len(specs) == 1:
+                defaults.check_map(self.options)
             specs.append(self._timed_spec(args, {}, clock))
         return specs
 
@@ -441,10 +434,11 @@ def _unpickled(
     source: Any, task_type: str, options: Dict[str, Any], urls: Sequence[str]
 ) -> TaskFunction[Any, Any, Any]:
     function = source.function if isinstance(source, TaskFunction) else source
+    options = {name: value for name, value in options.items() if name != "strict"}
     made: TaskFunction[Any, Any, Any] = TaskFunction(function, task_type, **options)
     if isinstance(source, TaskFunction):
         made._source = source._source  # a version from with_options is not the declared one
-        made._app, made._declared, made.declared = source._app, source._declared, source.declared
+        made._app, made._declared = source._app, source._declared
     return made.with_options(client=client_at(urls)) if urls else made
 
 

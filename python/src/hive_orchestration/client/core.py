@@ -37,8 +37,8 @@ class ClientCore(Calls):
         """If true, calls block and return their values also inside ``async def``. The event loop stands still
         meanwhile."""
         self._nodes = Nodes(self.settings.urls)
-        self._loops: dict[tuple[asyncio.AbstractEventLoop, bool], LoopPart] = {}
-        self._handed_over: WeakValueDictionary[tuple[int, bool], LoopPart] = WeakValueDictionary()  # by the loop's id
+        self._loops: dict[asyncio.AbstractEventLoop, LoopPart] = {}
+        self._handed_over: WeakValueDictionary[int, LoopPart] = WeakValueDictionary()  # by the loop's id
         self._begin()
         renew_in_children(self)
 
@@ -52,29 +52,28 @@ class ClientCore(Calls):
         """Closes the connections of blocking calls. Those of an event loop close when it ends."""
         self.blocking.close()
 
-    def here(self, *, has_edition: bool = False) -> LoopPart:
-        """The part of this client that belongs to the running event loop. The calls of apps have their own."""
-        key = asyncio.get_running_loop(), has_edition
-        part = self._loops.get(key)
+    def here(self) -> LoopPart:
+        """The part of this client that belongs to the running event loop."""
+        loop = asyncio.get_running_loop()
+        part = self._loops.get(loop)
         if part is None:
-            part = self._loops[key] = self._handed_over.get((id(key[0]), has_edition)) or self._new_part(key)
+            part = self._loops[loop] = self._handed_over.get(id(loop)) or self._new_part(loop)
         return part
 
-    def _new_part(self, key: tuple[asyncio.AbstractEventLoop, bool]) -> LoopPart:
+    def _new_part(self, loop: asyncio.AbstractEventLoop) -> LoopPart:
         """A part keeps its loop alive. So each stopped loop now holds its own, and gives it back if it runs again."""
         for known, part in self._loops.copy().items():
-            loop, has_edition = known
-            if not loop.is_running():
-                self._handed_over[id(loop), has_edition] = part
+            if not known.is_running():
+                self._handed_over[id(known)] = part
                 self._loops.pop(known, None)
                 with suppress(RuntimeError):  # it was closed without having closed its connections
-                    loop.call_soon_threadsafe(self._loops.setdefault, known, part, context=contextvars.Context())
+                    known.call_soon_threadsafe(self._loops.setdefault, known, part, context=contextvars.Context())
 
         def forget() -> None:
-            self._loops.pop(key, None)
-            self._handed_over.pop((id(key[0]), key[1]), None)
+            self._loops.pop(loop, None)
+            self._handed_over.pop(id(loop), None)
 
-        return LoopPart(self.settings, self._nodes, forget, has_edition=key[1])
+        return LoopPart(self.settings, self._nodes, forget)
 
     def run(self, steps: Steps[T]) -> T:
         if self._blocks():
@@ -91,8 +90,6 @@ class ClientCore(Calls):
         steps: Steps[Any],
         then: Callable[[Any], Steps[Any]] | None = None,
         if_dropped: Steps[Any] | None = None,
-        *,
-        has_edition: bool = False,
     ) -> Any:
         """Like :meth:`run`, with ``steps`` inside a time limit. ``then`` continues with their value, outside it.
 
@@ -104,7 +101,7 @@ class ClientCore(Calls):
                 return self.blocking.run(limited)
 
         async def run_here() -> Any:
-            connections = self.here(has_edition=has_edition).connections
+            connections = self.here().connections
             with limit:
                 value = await connections.run(steps)
             return value if then is None else await connections.run(then(value))

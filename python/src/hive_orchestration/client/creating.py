@@ -191,13 +191,13 @@ class AsyncCreator:
     """The same for the coroutines of an event loop.
 
     Creates under a time limit stay out of the line. Those that start together with nearly the same deadline have a
-    sender of their own, which inherits the limit of the first. With ``sends_inline``, one such create at a time is sent
-    by its caller. That saves a task and two rounds of the loop, but a cancel of the caller also ends the request.
-    It would also split a group into two requests, so it is not done while creates come in groups.
+    sender of their own, which inherits the limit of the first. One such create at a time is sent by its caller. That
+    saves a task and two rounds of the loop, but a cancel of the caller also ends the request. It would also split a
+    group into two requests, so it is not done while creates come in groups.
     """
 
-    def __init__(self, run: Callable[[Steps[None]], Awaitable[None]], *, sends_inline: bool = False) -> None:
-        self._may_send_inline = sends_inline
+    def __init__(self, run: Callable[[Steps[None]], Awaitable[None]]) -> None:
+        self._may_send_inline = True
         self._last_group_size = 1
         self._run = run
         self._warned: Set[str] = set()

@@ -56,8 +56,8 @@ class Handle(Messaging, Generic[T]):
         with the result of each item, or None for an item that did not complete.
 
         Raises :class:`TaskFailedError` or :class:`TaskCanceledError` if there is no result, and
-        :class:`DeadlineExceededError` after ``timeout`` seconds; the task goes on then. In a task of edition 2028,
-        waiting for one that the same worker could run raises :class:`TaskError`; use ``ctx.call`` in a workflow.
+        :class:`DeadlineExceededError` after ``timeout`` seconds; the task goes on then. In a task, waiting for one that
+        the same worker could run raises :class:`TaskError`; use ``ctx.call`` in a workflow.
         """
         if self._may_be_retried():
             self.client.blocking.run(self._notice_retry())
@@ -76,7 +76,7 @@ class Handle(Messaging, Generic[T]):
         if self._may_be_retried():
             await self.client.here().run(self._notice_retry())
         if (task := self.ended) is None:
-            task_id, part = self._hive_id(), self.client.here(has_edition=self._has_edition)
+            task_id, part = self._hive_id(), self.client.here()
             await part.run(check_wait(self.client.settings, [task_id], timeout))
             try:
                 with counted_wait(self.client.settings, [task_id]):

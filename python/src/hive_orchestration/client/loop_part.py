@@ -7,7 +7,6 @@ from typing import Callable, TypeVar
 from ..context.held_end import wait_for_held_end
 from ..files.renewal import renewal_for
 from ..messages.exchange import Request, Steps
-from ..transport.asynchronous import AsyncConnections
 from ..transport.direct import DirectConnections
 from ..transport.retries import Nodes
 from ..transport.settings import Settings
@@ -36,10 +35,9 @@ def preparation_for(settings: Settings, request: Request) -> Callable[[], None] 
 class LoopPart:
     """What a client has on one event loop: connections, creates and waits that travel together."""
 
-    def __init__(self, settings: Settings, nodes: Nodes, closed: Callable[[], object], *, has_edition: bool) -> None:
-        kind = DirectConnections if has_edition else AsyncConnections
-        self.connections = kind(settings, nodes, closed, preparation=preparation_for)
-        self.creator = AsyncCreator(self.connections.run, sends_inline=has_edition)
+    def __init__(self, settings: Settings, nodes: Nodes, closed: Callable[[], object]) -> None:
+        self.connections = DirectConnections(settings, nodes, closed, preparation=preparation_for)
+        self.creator = AsyncCreator(self.connections.run)
         self.waiter = Waiter(self.connections.run)
 
     async def run(self, steps: Steps[T]) -> T:

@@ -27,7 +27,6 @@ class Messaging:
     client: ClientCore
     """The :class:`Client` whose nodes, credentials and timeout this handle's calls use."""
     _submit_timeout: float | None = None
-    _has_edition = False
 
     def request(
         self,
@@ -104,7 +103,6 @@ class Messaging:
             is_request=is_request,
             new_start=self._new_start,
             submit_timeout=self._submit_timeout,
-            has_edition=self._has_edition,
         )
 
 

@@ -1,6 +1,6 @@
 """A task that waits for another keeps its slot meanwhile, so the two can deadlock.
 
-From edition 2028, such a wait is an error if the worker could run the other task. Before, the worker only counts it.
+Such a wait is an error if the worker could run the other task. Otherwise the worker only counts it.
 """
 
 from __future__ import annotations
@@ -28,7 +28,6 @@ class Waits(NamedTuple):
 
     urls: frozenset[str]
     """Only a wait at one of these nodes can be for a task of this worker."""
-    is_strict: bool
     could_run: Callable[[Mapping[str, Any]], bool]
     """Whether the worker could run the task with this spec."""
     on_change: Callable[[tuple[str, ...], bool], None]
@@ -58,7 +57,7 @@ def counted_wait(settings: Settings, task_ids: Iterable[str]) -> Iterator[None]:
 
 def check_wait(settings: Settings, task_ids: Iterable[str], timeout: Duration | None) -> Steps[None]:
     """Raises TaskError if the calling task must not wait for one of these. Sends nothing outside such a task."""
-    if not (waits := _strict_waits(settings, timeout)):
+    if not (waits := _checked_waits(settings, timeout)):
         return
     ends_at = Deadline(timeout).ends_at
     for task_id in task_ids:
@@ -72,7 +71,7 @@ def check_wait(settings: Settings, task_ids: Iterable[str], timeout: Duration | 
 def check_request(settings: Settings, target: Target, start: Spec | None, timeout: Duration | None) -> Steps[None]:
     """Raises TaskError if a request's receiver may need the caller's slot. ``start`` is the task that the request
     creates if its key is free."""
-    if not _strict_waits(settings, timeout):
+    if not _checked_waits(settings, timeout):
         return
     if start is not None:
         check_spec(settings, start, str(target))
@@ -97,14 +96,14 @@ def unfinished_of(task_id: str, ends_at: float) -> Steps[list[Mapping[str, Any]]
 
 def check_spec(settings: Settings, spec: Mapping[str, Any], name: str) -> None:
     """Raises TaskError if this unfinished task may need the caller's slot. The message calls it ``name``."""
-    if (waits := _strict_waits(settings, None)) and waits.could_run(spec):
+    if (waits := _checked_waits(settings, None)) and waits.could_run(spec):
         problem = f"the task waits for {name} ({spec['type']}), which may need the slot that it holds"
         raise TaskError(f"{problem}; use ctx.call in a workflow", is_retryable=False)
 
 
-def _strict_waits(settings: Settings, timeout: Duration | None) -> Waits | None:
+def _checked_waits(settings: Settings, timeout: Duration | None) -> Waits | None:
     waits = _waits_at(settings)
-    return waits if waits and waits.is_strict and seconds_of(timeout) != 0 else None
+    return waits if waits and seconds_of(timeout) != 0 else None
 
 
 def _waits_at(settings: Settings) -> Waits | None:

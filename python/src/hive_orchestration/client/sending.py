@@ -46,12 +46,10 @@ class Message:
         is_request: bool,
         new_start: Callable[[], Spec | None] = lambda: None,
         submit_timeout: float | None = None,
-        has_edition: bool = False,
     ) -> None:
         """``new_start`` gives the task to create if none holds the key."""
         check_name(name)
         self.client = client
-        self.has_edition = has_edition
         self.target = target
         self.key = checked_key(idempotency_key, "idempotency_key") if idempotency_key else new_key()
         self.subject = f"the {'request' if is_request else 'signal'} {name!r}"
@@ -105,16 +103,14 @@ def send_signal(message: Message) -> Record:
         return Record(signaled(answer), has_started=answer.get("has_started", False))
 
     steps = send()
-    sent = message.client._run_limited(message.clock, steps, if_dropped=steps, has_edition=message.has_edition)
+    sent = message.client._run_limited(message.clock, steps, if_dropped=steps)
     return cast(Record, sent)
 
 
 def send_request(message: Message, timeout: Duration | None, result_type: Any) -> Any:
     """The reply's value, or an awaitable of it where an event loop runs."""
     exchange = _Exchange(message, seconds_of(checked_wait(timeout)), decoder(result_type, "reply"))
-    return message.client._run_limited(
-        message.clock, exchange.send(), exchange.reply, if_dropped=message.post(), has_edition=message.has_edition
-    )
+    return message.client._run_limited(message.clock, exchange.send(), exchange.reply, if_dropped=message.post())
 
 
 class _Exchange:

@@ -87,7 +87,7 @@ class SubmitClock:
     @property
     def reply_seconds_max(self) -> float:
         """How long a node may delay its confirmation of a request, to send the reply along. A timeout that the program
-        has chosen is all for the sending; only the edition's default has time to spare."""
+        has chosen is all for the sending; only an app's default has time to spare."""
         if self._seconds is None:
             return math.inf
         return _QUICK_REPLY_SECONDS if isinstance(self._seconds, OutsideTasks) else 0.0

@@ -423,7 +423,7 @@ TASK_OPTIONS = frozenset((*dict(_DEFAULTS), "files", "outputs", "cache", "items_
 """The keywords of :meth:`TaskCalls.create_task`, and those that only task functions and steps use."""
 
 SPEC_OPTIONS = TASK_OPTIONS | {"_fallback_attempts", "_context_labels"}
-"""Also those that only the edition and submit hooks set."""
+"""Also those that only an app's defaults and submit hooks set."""
 
 _MAP_OPTIONS = frozenset(("labels", "worker_selector", "prefer"))
 

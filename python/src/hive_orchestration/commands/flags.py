@@ -8,7 +8,16 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
+from ..messages.removed import removal_of
+
 _UNITS = {"": 1, "K": 1 << 10, "M": 1 << 20, "G": 1 << 30}
+
+
+class _Removed(argparse.Action):
+    """A flag that only gives its upgrade step."""
+
+    def __call__(self, parser: argparse.ArgumentParser, _: object, __: object, flag: str | None = None) -> None:
+        parser.error(removal_of(str(flag).removeprefix("--").replace("-", "_")))
 
 
 def add_worker_flags(parser: argparse.ArgumentParser, version_flag: str = "--version") -> None:
@@ -51,10 +60,8 @@ def add_shared_flags(parser: argparse.ArgumentParser) -> None:
     add_mode("--processes", type=int, metavar="N", help="run N tasks at a time, in child processes")
     start_help = "with spawn, each process imports MODULE and shares no connection (default: fork; in a Hive, spawn)"
     add("--start-method", choices=("fork", "spawn"), help=start_help)
-    check_help = "fail an attempt that was submitted for another module's function of the same name"
-    add("--check-modules", action="store_true", help=check_help)
     add("--capture-output", action="store_true", help="copy print and logging to the task's log")
-    add("--app", metavar="NAME", help="prefix for the names of declared schedules, if applications share a cluster")
+    add("--app", "--check-modules", action=_Removed, nargs="?", help=argparse.SUPPRESS)
     add("--no-schedules", dest="schedules", action="store_false", help="do not create or update declared schedules")
     add("--no-sentry", dest="sentry", action="store_false", help="do not report failed tasks to Sentry")
     levels = ("debug", "info", "warning", "error")

@@ -54,9 +54,7 @@ def run_worker(find: Callable[[], Worker], chosen: Mapping[str, Any], *, is_comm
         worker._override(**options, resources={**worker._options.resources, **resources})
         version = worker._options.version if watcher is None else ""  # a reloading worker is meant to run new code
         check_code(version)
-        is_first = (
-            is_command_line and supervisor is None and not is_detecting and worker._settled_options().needs_monitor
-        )
+        is_first = is_command_line and supervisor is None and not is_detecting and worker._options.needs_monitor
         worker._hive_supervisor = first.prepare(version) if is_first else supervisor
         return worker
 

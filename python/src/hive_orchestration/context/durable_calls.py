@@ -35,7 +35,7 @@ class DurableCalls:
 
     step_key = _StepKey()
     """Inside a step: an idempotency key that is the same for all its tries. Elsewhere, a workflow raises
-    FailedPreconditionError. A plain task gets one key for all its attempts, or before edition 2028 an empty string.
+    FailedPreconditionError. A task gets one key for all its attempts.
 
     The key consists of the run, the step's name and its count, and differs between clusters. An undo step has a key
     of its own. A rerun, another round of a plan's repeated step, and a child that a retry creates again get new
@@ -53,7 +53,7 @@ class DurableCalls:
 
     def step(self, name: str, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
         """Calls ``function`` unless its result is recorded, and returns the result. That is durable before the next
-        step or a client's change begins. Before edition 2028, or with ``max_attempts=1``, it is durable on return.
+        step or a client's change begins. With ``max_attempts=1``, it is durable on return.
 
         The result travels as JSON, and is rebuilt by the function's return annotation or by ``result_type=``. An
         exception is retried by the task's policy, or by ``max_attempts``, ``backoff``, ``backoff_multiplier``,
@@ -66,13 +66,13 @@ class DurableCalls:
         instead of StepFailed, with the arguments and JSON fields that it had, up to 16 KiB. To control the retries,
         ``raise TaskError(...) from`` such an exception.
 
-        A function that declares ``step_timeout`` or ``raises`` gets that keyword instead, and in a plain task so does
-        one with ``**kwargs``. All other keywords go to the function.
+        A function that declares ``step_timeout`` or ``raises`` gets that keyword instead. All other keywords go to the
+        function.
 
-        In an app, a step has 10 tries by default, and gets copies of plain lists and dicts. With ``max_attempts=1`` it
-        runs at most once: if its worker is lost, this raises StepFailed with the ``error_type`` ``OutcomeUnknown``.
-        From edition 2028, a step that has used up the default tries parks the run and keeps trying, unless ``raises``
-        lists its error. A try can then also succeed up to a minute after its timeout.
+        A step has 10 tries by default, and gets copies of plain lists and dicts. With ``max_attempts=1`` it runs at
+        most once: if its worker is lost, this raises StepFailed with the ``error_type`` ``OutcomeUnknown``. A step that
+        has used up the default tries parks the run and keeps trying, unless ``raises`` lists its error. A try can then
+        also succeed up to a minute after its timeout.
 
         **Arguments in a replay.** A replay compares JSON values, dates and times, enums, decimals, UUIDs, ranges and
         bytes by value, and ignores the order of dicts and sets. A list or tuple counts by its length and its last
@@ -87,11 +87,10 @@ class DurableCalls:
 
         Objects other than plain lists and dicts are shared with the step. The worker warns if the step modifies one.
 
-        **Arguments in the journal.** From edition 2028, the journal shows up to 1 KiB of the arguments, and cuts
-        long texts, long lists and deep levels. It leaves out private and excluded fields, and those with
-        ``repr=False``. Bytes and other objects appear as their type, as in ``<SecretStr>``. If a replay finds other
-        arguments, the task's log and a rehearsal show both versions, but the run's message, events and webhooks do
-        not.
+        **Arguments in the journal.** The journal shows up to 1 KiB of the arguments, and cuts long texts, long lists
+        and deep levels. It leaves out private and excluded fields, and those with ``repr=False``. Bytes and other
+        objects appear as their type, as in ``<SecretStr>``. If a replay finds other arguments, the task's log and a
+        rehearsal show both versions, but the run's message, events and webhooks do not.
 
         The journal masks a parameter, field or key whose name has the word ``key``, ``token``, ``secret``,
         ``password``, ``passphrase``, ``pwd``, ``credential``, ``cookie`` or ``authorization``. It masks the value
@@ -132,7 +131,7 @@ class DurableCalls:
         failures are TaskError, ``no_retry_on``, and the errors of journal calls. A bug undoes nothing. The block's end
         waits for the steps and children that it has started and not awaited.
 
-        It first stops and awaits the block's work. No cancel interrupts it, and in an app it retries until it succeeds,
+        It first stops and awaits the block's work. No cancel interrupts it, and it retries until it succeeds,
         unless it has ``max_attempts``. The exception then goes on, and the run is not retried automatically. Nested
         blocks undo in reverse order; in a loop, enter them with an ``ExitStack`` or ``AsyncExitStack``.
 
@@ -141,10 +140,10 @@ class DurableCalls:
         The undo's result is dropped. It reads a list or dict among its arguments only when it runs, and warns if the
         block has changed it.
 
-        From edition 2028, the journal records the open blocks. New code that lacks such a block, ends it earlier or
-        enters it with other arguments parks the run, so restore the block or guard the change. A block that has
-        ended may change freely. A function that has made calls from several threads is not checked, and neither is a
-        run in which a retry has repeated an undo that other work had followed.
+        The journal records the open blocks. New code that lacks such a block, ends it earlier or enters it with other
+        arguments parks the run, so restore the block or guard the change. A block that has ended may change freely. A
+        function that has made calls from several threads is not checked, and neither is a run in which a retry has
+        repeated an undo that other work had followed.
 
         A bug during the cleanup parks the run. A bug that hive detects, such as changed code, runs no cleanup steps."""
         return self._hive_calls().undo(name, function, args, kwargs)
@@ -176,11 +175,11 @@ class DurableCalls:
         """Sends a request as :meth:`send` does, and returns the reply as ``result_type``. It holds no slot meanwhile.
 
         Raises RequestRejectedError if the target rejects it, RequestUnansweredError if the target ends without a reply,
-        and RequestTimeoutError after ``timeout``. Neither a timeout nor a cancel takes the request back. Before edition
-        2028, it raises StepFailed instead of waiting for a target that is full, is stopping, or needs an operator.
+        and RequestTimeoutError after ``timeout``. Neither a timeout nor a cancel takes the request back.
 
-        Waiting for such a target counts toward ``timeout``, and the error says whether the request was delivered. A
-        run cannot ask itself, or a run that needs a concurrency limit that the asker keeps."""
+        Waiting for a target that is full, is stopping, or needs an operator counts toward ``timeout``, and the error
+        says whether the request was delivered. A run cannot ask itself, or a run that needs a concurrency limit that
+        the asker keeps."""
         return self._hive_calls().ask(target, name, value, timeout=timeout, result_type=result_type, waits=True)
 
     def sleep(self, name: str, duration: Duration | datetime) -> Any:
@@ -194,10 +193,10 @@ class DurableCalls:
     ) -> Any:
         """Takes the next signal of this name and returns its value, or ``default`` after ``timeout``.
 
-        Without a ``default``, an app's workflow then raises SignalTimeoutError, and any other function gets None.
+        Without a ``default``, it then raises SignalTimeoutError.
 
         A signal without a value gives None. With ``default=False`` and no ``result_type``, that would read like the
-        timeout, so from edition 2028 it parks the run. Catch SignalTimeoutError instead.
+        timeout, so it parks the run. Catch SignalTimeoutError instead.
 
         If the value does not fit ``result_type``, this raises. Unless you catch that error, the journal shows the
         signal as rejected, and the run continues without it. The run is parked instead if an earlier replay had
@@ -212,8 +211,8 @@ class DurableCalls:
 
     def publish(self, name: str, value: Any) -> None:
         """Shows clients a copy of ``value``, from when the function next waits, starts work or ends. None removes the
-        name. A task has at most 32 names, with 1 MiB in all. It is not awaited, and raises inside a step.
-        In an app, the name ``"state"`` is reserved for :meth:`serve`."""
+        name. A task has at most 32 names, with 1 MiB in all. It is not awaited, and raises inside a step. The name
+        ``"state"`` is reserved for :meth:`serve`."""
         self._hive_calls().publish(name, value)
 
     def emit(self, value: Any) -> None:
@@ -249,8 +248,8 @@ class DurableCalls:
         ``max_wait`` seconds have passed since the first. Returns their values: none if no first one has come within
         ``timeout`` seconds.
 
-        In a workflow, a value that does not fit ``result_type`` is skipped and logged. A batch that is canceled, or
-        loses :meth:`first`, takes no signal."""
+        A value that does not fit ``result_type`` is skipped and logged. A batch that is canceled, or loses
+        :meth:`first`, takes no signal."""
         return self._hive_calls().batch(
             name, max_wait=max_wait, quiet=quiet, max_size=max_size, timeout=timeout, result_type=result_type
         )
@@ -269,7 +268,7 @@ class DurableCalls:
         A TaskError, an error in ``no_retry_on``, a failed step or child, or a value or new state that does not fit its
         annotation rejects that message and restores the state. Objects inside the state are rebuilt from JSON after
         each message, so keep no references to them. A rejection does not take back the handler's steps and messages;
-        use :meth:`undo` for those. In an app, only a TaskError or an error in ``no_retry_on`` rejects a signal. In the
+        use :meth:`undo` for those. Only a TaskError or an error in ``no_retry_on`` rejects a signal. In the
         other cases, the entity keeps the signal, and its run fails or is parked.
 
         The function needs a parameter ``state``, with which this restarts it: when :attr:`should_restart` is true, and
@@ -313,7 +312,7 @@ class DurableCalls:
         ``params``. An array returns its counts and ``task_id``. With ``detach=True``, the child goes on when this task
         ends; a function that has a parameter of that name gets the keyword instead.
 
-        In an app, an array or a plan without a result needs ``result=False``, which says that none is expected.
+        An array or a plan without a result needs ``result=False``, which says that none is expected.
 
         The journal entry is named after the child's type. To choose another name, pass
         ``child.with_options(name="tax")``, because a keyword ``name`` goes to the child. A replay compares the
@@ -344,13 +343,13 @@ class DurableCalls:
         return calls.start(child.__name__, args, kwargs)
 
     def all(self, handles: Iterable[Any], /, *, return_exceptions: bool = False) -> Any:
-        """Waits until all have ended, and returns their results in order. Raises the earliest failure, or before
-        edition 2028 the first in the list, unless ``return_exceptions`` puts failures among the results.
+        """Waits until all have ended, and returns their results in order. Raises the earliest failure, unless
+        ``return_exceptions`` puts failures among the results.
 
-        From edition 2028, a member that has failed for good ends the parked work of the others, also in nested groups.
-        A signal or an ask that raises at its timeout counts as such a member. A parked step, send or undelivered ask
-        then raises StepFailed, and a parked child is canceled and raises TaskFailedError. Work keeps trying in a
-        shield or an undo, and with ``return_exceptions``. A child workflow stays parked too."""
+        A member that has failed for good ends the parked work of the others, also in nested groups. A signal or an ask
+        that raises at its timeout counts as such a member. A parked step, send or undelivered ask then raises
+        StepFailed, and a parked child is canceled and raises TaskFailedError. Work keeps trying in a shield or an undo,
+        and with ``return_exceptions``. A child workflow stays parked too."""
         return self._hive_calls().all(list(handles), return_exceptions=return_exceptions)
 
     def first(self, *handles: Any) -> Any:
@@ -382,17 +381,17 @@ class DurableCalls:
     def changed(self, name: str) -> Any:
         """False in runs that had passed this point before the call was added. True in all others.
 
-        In an app, later calls with this name give the same answer until the run restarts. An entity's handlers get a
-        new answer for each message.
+        Later calls with this name give the same answer until the run restarts. An entity's handlers get a new answer
+        for each message.
 
         If you delete the call at which a run is waiting, later guards can stay false for that run."""
         return self._hive_calls().changed(name)
 
     def restart(self, payload: Any = None, /, **arguments: Any) -> NoReturn:
         """Begins again under the same id, with an empty journal and this payload or these arguments. Signals that were
-        not taken move over. In a workflow, the cleanup around this call runs first, as for a ``return``.
+        not taken move over. The cleanup around this call runs first, as for a ``return``.
 
-        In an app, pass every argument that this run was given. A restart inside :meth:`undo` is a bug.
+        Pass every argument that this run was given. A restart inside :meth:`undo` is a bug.
 
         From this call on, only shielded waits take signals. A cancel that the function has not met yet reaches the
         first unshielded call after the restart, so put that call inside the undo block. If the function has made

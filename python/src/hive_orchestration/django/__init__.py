@@ -3,7 +3,7 @@
 ::
 
     INSTALLED_APPS += ["hive_orchestration.django"]
-    TASKS = {"default": {"BACKEND": "hive_orchestration.django.HiveBackend", "OPTIONS": {"edition": 2028}}}
+    TASKS = {"default": {"BACKEND": "hive_orchestration.django.HiveBackend"}}
 """
 
 from __future__ import annotations

@@ -9,7 +9,7 @@ from typing import Any
 from asgiref.sync import sync_to_async
 from django.core.exceptions import ImproperlyConfigured
 
-from ..authoring import edition, tasks
+from ..authoring import tasks
 from ..authoring.tasks import TaskFunction
 from ..base.time_limit import time_limit
 from ..client import get_client
@@ -17,6 +17,7 @@ from ..client.submit_timeout import or_default
 from ..errors import InvalidArgumentError, NotFoundError, PermissionDeniedError
 from ..messages.durations import seconds_of
 from ..messages.exchange import Steps, get, in_path, once
+from ..messages.removed import check_edition
 from ..messages.specs import Spec
 from ..outbox.finding import task_of_key
 from .declared import TYPE_BYTES_MAX, declare, find_task
@@ -27,7 +28,6 @@ from .tasks_api import BaseTaskBackend, InvalidTask, Task, TaskResult, TaskResul
 from .transactions import atomic_aliases, check_enclosing_transaction, check_outer_transaction
 
 _OPTIONS = (
-    "edition",
     *("max_attempts", "backoff", "backoff_multiplier", "backoff_max", "backoff_jitter"),
     *("run_timeout", "queue_timeout", "total_timeout", "submit_timeout", "retention"),
     *("labels", "limits", "resources", "required_capabilities", "worker_selector"),
@@ -37,7 +37,7 @@ _OPTIONS = (
 class HiveBackend(BaseTaskBackend):
     """Sends Django's tasks to the default client's node. ``OPTIONS`` has hive's options for all of these tasks.
 
-    With ``"OPTIONS": {"edition": 2028}``, a task that is enqueued inside ``atomic`` starts only after the commit.
+    A task that is enqueued inside ``atomic`` starts only after the commit.
     """
 
     supports_defer = True
@@ -51,7 +51,6 @@ class HiveBackend(BaseTaskBackend):
 
     def __init__(self, alias: str, params: Mapping[str, Any]) -> None:
         super().__init__(alias, params)
-        self._edition: int = self.options.get("edition", 0)
         try:
             _check_options(self.options)
         except (InvalidArgumentError, TypeError) as failure:
@@ -67,9 +66,9 @@ class HiveBackend(BaseTaskBackend):
     def enqueue(self, task: Task, args: Sequence[Any], kwargs: Mapping[str, Any]) -> TaskResult:
         """Returns when the task is on disk. Raises UnavailableError if the submit timeout passes first.
 
-        With an edition, a call inside ``atomic`` needs no node: the task is committed or rolled back with the block.
-        Its payload is then limited to 1 MiB. A read-only PostgreSQL transaction, as on a replica, has no outbox, and
-        does not count if a writable one is open too.
+        A call inside ``atomic`` needs no node: the task is committed or rolled back with the block. Its payload is then
+        limited to 1 MiB. A read-only PostgreSQL transaction, as on a replica, has no outbox, and does not count if a
+        writable one is open too.
 
         On a database without an outbox, such as MySQL, the task is sent after the commit. Rolling back an ``atomic``
         block drops it, but ``savepoint_rollback`` does not. If sending fails, the error is raised at the end of the
@@ -81,9 +80,9 @@ class HiveBackend(BaseTaskBackend):
     async def aenqueue(self, task: Task, args: Sequence[Any], kwargs: Mapping[str, Any]) -> TaskResult:
         """Like :meth:`enqueue`. Concurrent calls are sent in batches."""
         spec = self.spec_of(task, args, kwargs)
-        if self._edition and tasks.submit_hook is None:
-            check_enclosing_transaction(spec["type"], self._edition, "aenqueue")
-        if self._edition and (result := await sync_to_async(self._join_transaction)(task, spec)):
+        if tasks.submit_hook is None:
+            check_enclosing_transaction(spec["type"], "aenqueue")
+        if result := await sync_to_async(self._join_transaction)(task, spec):
             return result
         handle = await self._function_of(task).submit_spec_async(spec)
         return await sync_to_async(self._enqueued)(task, spec, handle)
@@ -134,12 +133,12 @@ class HiveBackend(BaseTaskBackend):
 
     def _join_transaction(self, task: Task, spec: Spec) -> TaskResult | None:
         """Returns None if the task is to be sent at once."""
-        if not self._edition or tasks.submit_hook is not None:
+        if tasks.submit_hook is not None:
             return None
-        check_outer_transaction(spec["type"], self._edition, "aenqueue")
+        check_outer_transaction(spec["type"], "aenqueue")
         if not (aliases := atomic_aliases()):
             return None
-        return self._announce(task, spec, defer(spec, aliases, self._function_of(task).submit_spec, self._edition))
+        return self._announce(task, spec, defer(spec, aliases, self._function_of(task).submit_spec))
 
     def _function_of(self, task: Task) -> TaskFunction[Any, Any, Any]:
         options: dict[str, Any] = {"max_attempts": 1, **_task_options(self.options)}
@@ -181,7 +180,8 @@ def _task_options(options: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _check_options(options: Mapping[str, Any]) -> None:
-    for name in options:
+    check_edition(options.get("edition", 2028))
+    for name in _task_options(options):
         if name in _OPTIONS:
             continue
         similar = difflib.get_close_matches(name.lower(), _OPTIONS, n=1)
@@ -189,8 +189,5 @@ def _check_options(options: Mapping[str, Any]) -> None:
         if name.lower() in ("url", "token"):
             hint = f"set the environment variable HIVE_{name.upper()}"
         raise InvalidArgumentError("unknown option", field=name, next_step=hint)
-    if "edition" in options:
-        edition.check_edition(options["edition"], "write it as a number")
-        edition.check_options(options)
     if task_options := _task_options(options):
         TaskFunction(lambda: None, idempotency_key="never sent", **task_options).spec_of((), {})

@@ -10,7 +10,7 @@ from django.conf import settings
 from django.core import checks
 from django.core.exceptions import ImproperlyConfigured
 
-_SETTING = 'TASKS = {"default": {"BACKEND": "hive_orchestration.django.HiveBackend", "OPTIONS": {"edition": 2027}}}'
+_SETTING = 'TASKS = {"default": {"BACKEND": "hive_orchestration.django.HiveBackend"}}'
 _TASKS_API = re.compile(rb"\bdjango(\.|_| import )tasks\b")
 
 

@@ -18,7 +18,6 @@ from django.db import connections, transaction
 
 from ..errors import FailedPreconditionError
 from ..messages.exchange import encode
-from ..messages.node_warnings import warn_once
 from ..messages.specs import Spec
 from ..outbox import submitting
 from ..outbox.connections import Sql, execute
@@ -33,7 +32,7 @@ _READ_ONLY = Sql("SHOW transaction_read_only", has_rows=True)
 
 _migrated: set[tuple[str, str]] = set()
 # Only Django's on_commit lists keep an entry alive, so a rollback removes it.
-_uncommitted: weakref.WeakValueDictionary[str, _Countdown] = weakref.WeakValueDictionary()
+_uncommitted: weakref.WeakValueDictionary[str, _AfterCommit] = weakref.WeakValueDictionary()
 
 
 class Unsent(NamedTuple):
@@ -43,52 +42,39 @@ class Unsent(NamedTuple):
     refusal: str = ""
 
 
-class _Countdown:
-    """Calls ``deliver`` when the last of the open transactions of ``aliases`` has committed."""
+class _AfterCommit:
+    """Sends a task when the open transaction of a database without an outbox has committed."""
 
-    def __init__(self, deliver: Callable[[], object], aliases: Sequence[str], spec: Spec) -> None:
+    def __init__(self, send: Callable[[Spec], object], alias: str, spec: Spec) -> None:
         self.spec = spec
-        self._deliver = deliver
-        self.transactions_left = len(aliases)
-        for alias in aliases:
-            transaction.on_commit(self._note_commit, using=alias)
+        self.has_committed = False
+        self._send = send
+        transaction.on_commit(self._note_commit, using=alias)
 
     def _note_commit(self) -> None:
-        self.transactions_left -= 1
-        if self.transactions_left == 0:
-            self._deliver()
+        self.has_committed = True
+        self._send({**self.spec, "labels": {**self.spec.get("labels", {}), KEY_LABEL: self.spec["idempotency_key"]}})
 
 
-def defer(spec: Spec, aliases: Sequence[str], send: Callable[[Spec], object], edition: int) -> str:
+def defer(spec: Spec, aliases: Sequence[str], send: Callable[[Spec], object]) -> str:
     """Creates the task if the open transactions of all ``aliases`` commit, and returns its key.
 
     ``send`` takes it to the node if none of these databases has an outbox. No row can depend on two commits, so several
-    transactions raise FailedPreconditionError, or before edition 2028 cause a warning.
+    transactions raise FailedPreconditionError.
     """
     home, aliases = choose_outbox(aliases)
     if len(aliases) > 1:
         problem = f"{spec['type']} is enqueued while transactions are open on both {aliases[0]!r} and {aliases[1]!r}"
         advice = "enqueue it inside only one of them, or call submit_on_commit_of from hive_orchestration.django"
-        if edition >= 2028:
-            raise FailedPreconditionError(f"{problem}, and cannot join both", next_step=advice)
-        warn_once(
-            f"{problem}, so it is saved only after the commits: a crash or a failing on_commit callback loses it, and"
-            f" savepoint_rollback does not drop it; {advice}"
-        )
+        raise FailedPreconditionError(f"{problem}, and cannot join both", next_step=advice)
     key = key_prefix(home) + secrets.token_hex(16)
     spec = snapshot({**spec, "idempotency_key": key})
 
-    def deliver() -> None:
-        if home:
-            submitting.submit_spec(connections[home], spec, key=key, has_edition=True)
-        else:
-            send({**spec, "labels": {**spec.get("labels", {}), KEY_LABEL: key}})  # marks it as an outbox's task
-
-    if home and len(aliases) == 1:
-        deliver()
-    else:  # with several transactions, a row in one of them could be relayed before the others commit
+    if home:
+        submitting.submit_spec(connections[home], spec, key=key)
+    else:
         check_request(encode(spec))
-        _uncommitted[key] = _Countdown(deliver, aliases, spec)
+        _uncommitted[key] = _AfterCommit(send, aliases[0], spec)
     return key
 
 
@@ -112,9 +98,8 @@ def result_id_of(task_id: str, spec: Mapping[str, Any]) -> str:
 
 def find_unsent(key: str) -> Unsent | None:
     """Call this before asking the node, because a row is deleted only after its task exists."""
-    countdown = _uncommitted.get(key)
-    if countdown is not None and countdown.transactions_left:
-        return Unsent(countdown.spec)
+    if (waiting := _uncommitted.get(key)) is not None and not waiting.has_committed:
+        return Unsent(waiting.spec)
     for alias in connections:
         if key.startswith(key_prefix(alias)) and has_outbox(alias):
             for request, due_ms, error in execute(connections[alias], _ROW_OF_KEY, key=key):

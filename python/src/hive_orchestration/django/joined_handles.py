@@ -81,9 +81,7 @@ def joined_handle(function: TaskFunction[Any, Any, Any], task_id: str, client: C
     """The handle for an id from :func:`new_key` or :func:`shared_id`; None for any other id."""
     if not isinstance(task_id, str) or not _ID.fullmatch(task_id):
         return None
-    return JoinedHandle(
-        task_id, client, function.signature.result_codec, function.submit_timeout, function.durable.edition
-    )
+    return JoinedHandle(task_id, client, function.signature.result_codec, function.submit_timeout)
 
 
 class JoinedHandle(AppHandle):
@@ -110,7 +108,7 @@ class JoinedHandle(AppHandle):
 
     def __reduce__(self) -> tuple[Any, ...]:
         arguments = str(self.task_id), self.client.settings.urls, self._codec, self._submit_timeout
-        return _unpickled, arguments, {"ended": self.ended, "_found_id": self._found_id, "_edition": self._edition}
+        return _unpickled, arguments, {"ended": self.ended, "_found_id": self._found_id}
 
     def _hive_id(self) -> str:
         return self._look_up(sends=True)

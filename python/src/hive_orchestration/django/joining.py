@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any
 
-from asgiref.sync import AsyncToSync, sync_to_async
+from asgiref.sync import sync_to_async
 from django.db import DatabaseError, connections, transaction
 
 from ..authoring import tasks
@@ -17,7 +17,6 @@ from ..authoring.tasks import TaskFunction
 from ..client.handles import Handle
 from ..context import context_for_call
 from ..errors import FailedPreconditionError, InvalidArgumentError
-from ..messages.node_warnings import warn_once
 from ..messages.specs import Spec
 from ..outbox import maintenance, submitting
 from .deferred import choose_outbox
@@ -39,7 +38,7 @@ def join(function: Function, specs: Sequence[Spec]) -> list[Handle[Any]] | None:
 
     Checks all calls before it saves one, and raises FailedPreconditionError if the outbox cannot take them."""
     if tasks.submit_hook is None:
-        check_outer_transaction(function.task_type, function.durable.edition, "submit_async or map_async")
+        check_outer_transaction(function.task_type, "submit_async or map_async")
     aliases: Sequence[str] = _transactions_to_join()
     if not aliases or not specs:
         return None
@@ -60,26 +59,18 @@ def join(function: Function, specs: Sequence[Spec]) -> list[Handle[Any]] | None:
 
 
 async def join_async(function: Function, specs: Sequence[Spec]) -> list[Handle[Any]] | None:
-    """:func:`join` for the transaction that the ORM's async methods use. Edition 2027 only warns of it."""
+    """:func:`join` for the transaction that the ORM's async methods use."""
     if tasks.submit_hook is None:
-        check_enclosing_transaction(function.task_type, function.durable.edition, "submit_async or map_async")
-    joins, aliases = function.durable.edition >= 2028, []
-    if joins or getattr(AsyncToSync.executors, "current", None):  # a warning is not worth a thread for every call
-        with suppress(RuntimeError):  # this asyncio task has outlived its blocking caller, and so its transaction
-            aliases = await sync_to_async(_transactions_to_join)()
-    if aliases and joins and specs and tasks.submit_hook is not None:
+        check_enclosing_transaction(function.task_type, "submit_async or map_async")
+    aliases: Sequence[str] = ()
+    with suppress(RuntimeError):  # this asyncio task has outlived its blocking caller, and so its transaction
+        aliases = await sync_to_async(_transactions_to_join)()
+    if aliases and specs and tasks.submit_hook is not None:
         # In the thread of sync_to_async, a workflow's async step could not call sync_to_async itself.
         _, _, rows = await sync_to_async(_checked_rows)(function, specs, aliases)
         return [await function.submit_spec_async(json.loads(request)) for _, request in rows]
-    if aliases and joins:
-        handles: list[Handle[Any]] | None = await sync_to_async(join)(function, specs)
-        return handles
-    if aliases:
-        warn_once(
-            f"{function.task_type} is submitted by async code inside a transaction, so it can start before the commit,"
-            " and runs even after a rollback; use edition 2028, or outbox.submit_async"
-        )
-    return None
+    handles: list[Handle[Any]] | None = await sync_to_async(join)(function, specs) if aliases else None
+    return handles
 
 
 def _transactions_to_join() -> list[str]:
@@ -107,9 +98,7 @@ def _row_of(function: Function, spec: Spec, home: str) -> tuple[str, tuple[str, 
         raise _refusal(function, home, "the call has its own client, but the outbox's relay chooses the node")
     chosen_key = function.options.get("idempotency_key", "")
     try:
-        key, request = submitting.request_of(
-            spec, chosen_key or new_key(home), has_edition=True, shares_key=bool(chosen_key)
-        )
+        key, request = submitting.request_of(spec, chosen_key or new_key(home), shares_key=bool(chosen_key))
     except InvalidArgumentError as failure:
         if failure.field != "unique.on_conflict":
             raise

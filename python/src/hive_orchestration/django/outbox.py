@@ -62,7 +62,7 @@ class Outbox:
         if self.is_alias_implied:
             check_default_is_meant("outbox.using({}).submit(...)")
         connection = _connection(self.alias)
-        if tasks.submit_hook is not None and isinstance(function, TaskFunction) and function.durable.has_edition:
+        if tasks.submit_hook is not None and isinstance(function, TaskFunction):
             return submitting.submit_eagerly(function, args, kwargs)
         if isinstance(function, TaskFunction) or not hasattr(function, "get_backend"):
             return submitting.submit(connection, function, *args, **kwargs)

@@ -1,4 +1,4 @@
-"""The outboxes that a backend with an edition writes to, and that ``hive_worker`` therefore relays."""
+"""The outboxes that hive's backend writes to, and that ``hive_worker`` therefore relays."""
 
 from __future__ import annotations
 
@@ -27,18 +27,13 @@ def outbox_aliases() -> list[str]:
     ]
 
 
-def edition_of(backend: object) -> int:
-    """The edition in a HiveBackend's ``OPTIONS``; 0 without one, and for other backends."""
-    return getattr(backend, "_edition", 0)
-
-
 def required_aliases() -> list[str]:
     """The databases that need a relay even without ``--outbox``."""
     try:
         from .tasks_api import task_backends
     except ImportError:  # Django's tasks API is not installed, and the system check says so
         return []
-    return outbox_aliases() if any(map(edition_of, task_backends.all())) else []
+    return outbox_aliases() if any(hasattr(backend, "enqueue_spec") for backend in task_backends.all()) else []
 
 
 def require_rights(relay: Relay) -> None:

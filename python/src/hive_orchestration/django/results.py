@@ -6,6 +6,7 @@ The payload of a Django task has the optional fields ``args``, ``kwargs``, ``bac
 from __future__ import annotations
 
 import dataclasses
+import json
 import pkgutil
 from collections.abc import Mapping, Sequence
 from datetime import datetime
@@ -16,6 +17,7 @@ from django.utils import timezone
 
 from ..errors import InvalidArgumentError
 from ..messages.answers import result_of
+from ..messages.exchange import encode
 from .deferred import Unsent, result_id_of
 from .tasks_api import Task, TaskError, TaskResult, TaskResultStatus, normalize_json
 
@@ -52,7 +54,9 @@ def payload_of(task: Task, args: Sequence[Any], kwargs: Mapping[str, Any]) -> di
         "backend": "" if task.backend == _DEFAULT else task.backend,
         "enqueued_at": aware(timezone.now()).isoformat(timespec="milliseconds"),  # an assignment does not have it
     }
-    return {name: value for name, value in fields.items() if value}
+    # Django accepts dict keys that JSON turns into strings, and a task function would refuse them.
+    payload: dict[str, Any] = json.loads(encode({name: value for name, value in fields.items() if value}))
+    return payload
 
 
 def ready_result(declared: Task, task_id: str, spec: Mapping[str, Any]) -> TaskResult:

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-import dataclasses
 import functools
 import importlib
+import json
 from collections.abc import Callable
 from typing import Any
 
@@ -22,7 +22,6 @@ from ..worker.run import TIMED_OUT, Run
 from .connections import inner_scope
 from .declared import tasks_to_run
 from .deferred import result_id_of
-from .relaying import edition_of
 from .results import error_of, ready_result, set_fields
 from .tasks_api import Task, TaskContext, TaskResultStatus, normalize_json, signals, task_backends
 from .transactions import open_transactions, raise_if_rolled_back, roll_back_since
@@ -40,8 +39,6 @@ class DjangoFunction(TaskFunction[Any, Any, Any]):
 
         super().__init__(run_async if iscoroutinefunction(task.func) else run, task.module_path)
         self.task = task
-        if task.backend in task_backends:
-            self.durable = dataclasses.replace(self.durable, edition=edition_of(task.get_backend()))
 
     def __reduce__(self) -> tuple[Any, ...]:
         """For the worker's spawned children."""
@@ -146,6 +143,5 @@ class _Attempt:
 
 
 def _as_json(value: Any) -> Any:
-    plain = normalize_json(value)
-    to_json(plain)  # raises for NaN, before receivers hear of a success
-    return plain
+    """The value as it is stored, with strings as its keys. Raises for NaN, before receivers hear of a success."""
+    return json.loads(to_json(normalize_json(value)))

@@ -15,7 +15,6 @@ from django.db.transaction import TransactionManagementError
 from ..base.interpreter import set_thread_loop
 from ..base.running_loop import running_loop
 from ..errors import FailedPreconditionError
-from ..messages.node_warnings import warn_once
 
 _log = logging.getLogger("hive_orchestration.django")
 
@@ -62,22 +61,22 @@ def atomic_aliases() -> list[str]:
     ]
 
 
-def check_outer_transaction(name: str, edition: int, async_call: str) -> None:
+def check_outer_transaction(name: str, async_call: str) -> None:
     """Refuses a blocking submit in async code that runs inside its caller's ``atomic`` block, as an async signal
-    receiver does. The transaction belongs to the caller's thread. Before edition 2028, it only warns."""
-    check_enclosing_transaction(name, edition, async_call)
+    receiver does. The transaction belongs to the caller's thread."""
+    check_enclosing_transaction(name, async_call)
     caller, aliases = getattr(AsyncToSync.executors, "current", None), []
     if caller is not None and running_loop() is not None:
         with suppress(RuntimeError, futures.TimeoutError):  # the caller has returned, or waits for this event loop
             aliases = caller.submit(atomic_aliases).result(_CALLER_SECONDS)
     problem = f"{name} is submitted by a blocking call in async code, which cannot join the open transaction"
     if aliases:
-        _refuse_escape(problem, f"await {async_call}", edition)
+        raise FailedPreconditionError(problem, next_step=f"await {async_call}")
 
 
-def check_enclosing_transaction(name: str, edition: int, async_call: str) -> None:
+def check_enclosing_transaction(name: str, async_call: str) -> None:
     """Refuses a submit on an event loop that runs inside its own thread's ``atomic`` block, as with ``asyncio.run``.
-    Django gives such code other connections. Before edition 2028, it only warns."""
+    Django gives such code other connections."""
     if (loop := running_loop()) is None:
         return
     set_thread_loop(None)  # Django hides the thread's connections while a loop runs
@@ -87,13 +86,7 @@ def check_enclosing_transaction(name: str, edition: int, async_call: str) -> Non
         set_thread_loop(loop)
     if aliases:
         problem = f"{name} is submitted under asyncio.run, whose code cannot join the open transaction"
-        _refuse_escape(problem, f"await {async_call} under async_to_sync instead", edition)
-
-
-def _refuse_escape(problem: str, advice: str, edition: int) -> None:
-    if edition >= 2028:
-        raise FailedPreconditionError(problem, next_step=advice)
-    warn_once(f"{problem}, so it runs even after a rollback; use edition 2028, and {advice}")
+        raise FailedPreconditionError(problem, next_step=f"await {async_call} under async_to_sync instead")
 
 
 def check_default_is_meant(explicit_call: str) -> None:

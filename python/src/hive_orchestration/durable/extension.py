@@ -125,9 +125,9 @@ class Runtime:
     def as_first_seen(self, entry: Entry, rebuild: Callable[[Any], Any]) -> Any:
         """Calls ``rebuild`` with the entry's JSON value, so that its result has the same defaults in every replay."""
         data, remember = entry.fields.get("value"), functools.partial(self.remember, str(entry.number))
-        if not (policy := self._replayer.policy).keeps_values:
+        if not self._replayer.policy.keeps_values:
             return rebuild(data)
-        return with_first_defaults(data, rebuild, remember, has_edition_2028=policy.has_edition_2028)
+        return with_first_defaults(data, rebuild, remember)
 
     def allow_unasked_copies(self) -> None:
         """Lets the entries that a rerun has copied stay unasked, as they may after a new approval."""
@@ -150,11 +150,6 @@ class Runtime:
     def foreseen(self) -> Foreseen:
         """The function's ``no_retry_on``."""
         return self._replayer.foreseen
-
-    @property
-    def has_edition(self) -> bool:
-        """Whether the function belongs to an app."""
-        return self._replayer.policy.has_edition
 
     @property
     def is_version_draining(self) -> bool:

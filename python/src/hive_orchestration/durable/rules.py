@@ -14,9 +14,9 @@ from .machine.policy import Policy, policy_of
 
 
 class Rules(NamedTuple):
-    """One attempt's policy and its function's settings. The defaults are those of a plain task without a node."""
+    """One attempt's policy and its function's settings. The defaults are those of a context without a task."""
 
-    policy: Policy = policy_of("local")
+    policy: Policy = policy_of("local", "workflow", "structured", "strict")
     key_prefix: str = ""
     foreseen: Foreseen = ()
     retry: Mapping[str, int] = {}
@@ -31,7 +31,7 @@ class Rules(NamedTuple):
         policy = _policy_of(
             options,
             structured=assignment.get("is_structured"),
-            parks=options.on_bug == "park" or (options.has_edition and not options.is_workflow and _is_run(assignment)),
+            parks=options.is_workflow or _is_run(assignment),
             limits=has_limits,
             kept_limits=has_limits and options.keep_limits,
             serial_key=spec.get("unique", {}).get("is_serial"),
@@ -44,7 +44,7 @@ class Rules(NamedTuple):
     @classmethod
     def local(cls, function: TaskFunction[Any, Any, Any], key_prefix: str = "") -> Rules:
         """The rules of a function that runs without a node."""
-        policy = _policy_of(function.durable, structured=function.durable.structured, local=True)
+        policy = _policy_of(function.durable, structured=function.durable.is_workflow, local=True)
         return cls(policy, key_prefix, function.no_retry_on, function._declared.retry)
 
 
@@ -55,6 +55,5 @@ def _is_run(assignment: Mapping[str, Any]) -> bool:
 
 @functools.cache
 def _policy_of(options: DurableOptions, **traits: bool | None) -> Policy:
-    traits.update(workflow=options.is_workflow, edition=options.has_edition, edition_2028=options.edition >= 2028)
-    traits.update(app_workflow=options.is_workflow and options.has_edition)
+    traits.update(workflow=options.is_workflow)
     return policy_of(options.on_change, *(trait for trait, applies in traits.items() if applies))

@@ -44,11 +44,6 @@ def check_request(request: bytes, *, only_types_and_sizes: bool = False) -> None
         check_array(spec)
 
 
-def is_adjustable(refusal: InvalidArgumentError) -> bool:
-    """Whether a node with a higher limit accepts the task."""
-    return refusal.next_step == _SIZE_ADVICE
-
-
 def _check_message(message: dict[str, Any], rules: Mapping[str, Rule], prefix: str) -> None:
     for name, rule in rules.items():
         if message.get(name) is not None or rule.get("min", 0) > 0:

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import functools
 import json
-import logging
 import re
 import secrets
 from datetime import UTC, datetime, timedelta
@@ -18,13 +16,10 @@ from ..context.held_end import confirm_held_end, confirm_held_end_async
 from ..errors import InvalidArgumentError
 from ..messages.specs import Spec
 from .connections import Sql, execute, execute_async
-from .spec_check import check_request, is_adjustable
+from .spec_check import check_request
 from .table import KEY_BYTES_MAX, KEY_LABEL, REQUEST_BYTES_MAX, now_ms
 
-_log = logging.getLogger("hive_orchestration.outbox")
-
 _ORDER_ADVICE = 'set lasting to "waiting" instead, and let the task read the current data'
-_WARNINGS_MAX = 1000
 _LABELS_MAX = 31  # the key takes the last of the node's 32
 _DELAY_MS_MAX = 3650 * 86_400_000
 _CONTROL_CHARACTER = re.compile("[\x00-\x1f\x7f\ud800-\udfff]")
@@ -58,9 +53,9 @@ async def submit_async[**P](
     return key
 
 
-def submit_spec(connection: Any, spec: Spec, *, key: str = "", has_edition: bool = False) -> str:
+def submit_spec(connection: Any, spec: Spec, *, key: str = "") -> str:
     """:func:`submit` for a spec, whose generated idempotency key is replaced by ``key`` or a new one."""
-    return insert(connection, *request_of(spec, key, has_edition=has_edition))
+    return insert(connection, *request_of(spec, key))
 
 
 def submit_eagerly(function: TaskFunction[Any, Any, Any], args: Any, kwargs: Any) -> str:
@@ -101,34 +96,26 @@ def _request_of_call(function: object, args: Any, kwargs: Any, *, is_eager: bool
     with time_limit(or_default(function.submit_timeout)):  # for the upload of File arguments
         spec = function.spec_of(args, kwargs)
         chosen_key = function.options.get("idempotency_key", "")
-        return request_of(spec, chosen_key, has_edition=function.durable.has_edition, is_eager=is_eager)
+        return request_of(spec, chosen_key, is_eager=is_eager)
 
 
-def request_of(
-    spec: Spec, chosen_key: str, *, has_edition: bool, shares_key: bool = False, is_eager: bool = False
-) -> tuple[str, str]:
+def request_of(spec: Spec, chosen_key: str, *, shares_key: bool = False, is_eager: bool = False) -> tuple[str, str]:
     """The key and the request of a row. Changes ``spec``. Raises InvalidArgumentError.
 
     With ``shares_key``, a direct submit of the same call with this key gives the same task. With ``is_eager``, all
-    but types and sizes are left to eager mode, whose refusals depend on the edition."""
-    _check_on_conflict(spec, has_edition)
+    but types and sizes are left to eager mode."""
+    _check_on_conflict(spec)
     # A node that needs room first purges tasks whose keys look generated. The prefix makes this one count as chosen.
     key = checked_key(chosen_key or f"outbox-{secrets.token_hex(16)}", "idempotency_key")
     _check_labels({**spec.get("context_labels", {}), **spec.get("labels", {})})
     labels = "context_labels" if shares_key else "labels"  # the former are no part of the content that a key stands for
     spec.update({"idempotency_key": key, labels: {**spec.get(labels, {}), KEY_LABEL: key}})
-    if has_edition and "unique" in spec:
+    if "unique" in spec:
         spec["keeps_merged_key"] = True
     if not shares_key:  # a start time would differ between repeated calls
         _make_start_absolute(spec)
     request = Creation(spec).spec
-    try:
-        check_request(request, only_types_and_sizes=is_eager)
-    except InvalidArgumentError as refusal:
-        if has_edition:
-            raise
-        if not is_adjustable(refusal):
-            _warn_once(f"{spec['type']}: the outbox row will be set aside: {refusal.field} {refusal.message}")
+    check_request(request, only_types_and_sizes=is_eager)
     if len(request) > REQUEST_BYTES_MAX:
         raise InvalidArgumentError(
             f"makes a request of {len(request)} bytes, and the outbox takes at most {REQUEST_BYTES_MAX}",
@@ -145,20 +132,13 @@ def _check_labels(labels: dict[str, object]) -> None:
         )
 
 
-def _check_on_conflict(spec: Spec, has_edition: bool) -> None:
+def _check_on_conflict(spec: Spec) -> None:
     """Rows reach the node in any order, so the last one to arrive need not be the newest."""
     choice = spec.get("unique", {}).get("on_conflict")
     if not isinstance(choice, str) or choice.lower() not in ("replace", "restart"):
         return
     problem = f'"{choice}" can cancel the task of a later commit, because the outbox does not keep the order of commits'
-    if has_edition:
-        raise InvalidArgumentError(problem, field="unique.on_conflict", next_step=_ORDER_ADVICE)
-    _warn_once(f"{spec['type']}: unique.on_conflict: {problem}; {_ORDER_ADVICE}")
-
-
-@functools.lru_cache(_WARNINGS_MAX)
-def _warn_once(message: str) -> None:
-    _log.warning("%s", message)
+    raise InvalidArgumentError(problem, field="unique.on_conflict", next_step=_ORDER_ADVICE)
 
 
 def _make_start_absolute(spec: Spec) -> None:

@@ -1,4 +1,4 @@
-"""Carries an app's async requests on the package's own connections, which take less CPU time than aiohttp's."""
+"""Carries async requests on the package's own connections, which take less CPU time than aiohttp's."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ Opened = tuple[LoopConnection, Credentials]
 
 
 class DirectConnections(AsyncConnections):
-    """Only for the edition, because released programs may mock or trace aiohttp."""
+    """Leaves only event streams, and URLs with a login, to aiohttp."""
 
     _cookies: aiohttp.CookieJar | None = None
     _is_closed = False

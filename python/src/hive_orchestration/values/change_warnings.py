@@ -17,15 +17,11 @@ _warned: dict[tuple[Any, ...], object] = {}
 def warn_once(difference: Difference, field: str, function: str) -> None:
     """Logs a difference, once per process for each field of a class and each ``field`` of a ``function``."""
     key = (function, field, *(difference.field[:2] if difference.field else (difference.given, difference.rebuilt)))
-    warn_of_change(key, field + difference.path(with_keys=False), function, *_explanation(difference))
-
-
-def warn_of_change(key: tuple[Any, ...], path: str, function: str, problem: str, advice: str) -> None:
-    """Logs that the value at ``path`` changes, once per process for each ``key``."""
     if len(_warned) >= _WARNED_MAX:
         _warned.clear()
     token = object()
     if _warned.setdefault(key, token) is token:
+        path, (problem, advice) = field + difference.path(with_keys=False), _explanation(difference)
         _log.warning("%s changes on the way: %s; %s", f"{path} of {function}" if function else path, problem, advice)
 
 

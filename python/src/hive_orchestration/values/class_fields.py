@@ -23,8 +23,6 @@ class ClassField(NamedTuple):
     is_private: bool = False
     """Whether it is excluded from the JSON form, or private."""
     exclude_if: Callable[[Any], bool] | None = None
-    is_compared: bool = True
-    """False if the class leaves it out of ``==``, as with ``compare=False``."""
 
 
 def _read_fields(kind: Any) -> dict[str, ClassField] | None:
@@ -36,14 +34,11 @@ def _read_fields(kind: Any) -> dict[str, ClassField] | None:
             for name, info in infos.items()
         }
         return {**fields, **{name: ClassField(kind, name, is_private=True) for name in kind.__private_attributes__}}
-    uncompared: set[str] = set()
     if dataclasses.is_dataclass(kind):
         infos = getattr(kind, "__pydantic_fields__", {})
         defaults = {one.name: infos.get(one.name, one.default) for one in dataclasses.fields(kind)}
-        uncompared = {one.name for one in dataclasses.fields(kind) if not one.compare}
     elif hasattr(kind, "__attrs_attrs__"):
         defaults = dict.fromkeys(one.name for one in kind.__attrs_attrs__)
-        uncompared = {one.name for one in kind.__attrs_attrs__ if not one.eq}
     elif is_struct(kind):
         defaults = dict.fromkeys(kind.__struct_fields__)
     else:
@@ -52,11 +47,10 @@ def _read_fields(kind: Any) -> dict[str, ClassField] | None:
         hints = get_type_hints(kind, include_extras=True)
     except NameError, TypeError:
         hints = {}
-    fields = {
+    return {
         name: _field(kind, name, hints.get(name, Any), [default, *getattr(hints.get(name), "__metadata__", ())])
         for name, default in defaults.items()
     }
-    return {name: field._replace(is_compared=name not in uncompared) for name, field in fields.items()}
 
 
 fields_of: Callable[[Any], dict[str, ClassField] | None] = functools.lru_cache(maxsize=1024)(_read_fields)

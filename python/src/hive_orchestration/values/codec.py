@@ -37,8 +37,6 @@ class Codec:
         self._is_strict = is_strict
         self._function = function
         self._restores_keys = not is_checked and has_scalar_keys(hint)
-        self.allows_stamps = False
-        """Whether even a strict codec only warns of a changed field that its class does not compare."""
         self._keeps_zones = False
         self.unchanged_types = scalar_types(hint)
         """A value of exactly such a type fits, and is its own JSON form."""
@@ -67,8 +65,8 @@ class Codec:
 
     def encode(self, value: Any, *, may_have_steps: bool = False) -> Any:
         """The JSON form of an argument. Raises InvalidArgumentError if it does not fit, or would arrive as another
-        type. A field that would arrive with another value logs a warning. A strict task raises instead, unless the
-        field's class only normalizes it, or :attr:`allows_stamps` applies.
+        type. A field that would arrive with another value logs a warning. A strict codec raises instead, unless the
+        field's class only normalizes it.
 
         With ``may_have_steps``, a value that contains steps or templates is left for the worker to validate.
         """
@@ -96,7 +94,7 @@ class Codec:
             return self._with_keys(data)
 
     def encode_result(self, value: Any) -> Any:
-        """The JSON form of a result. Only a strict task fails for one that does not fit: the work is already done."""
+        """The JSON form of a result. Only a strict codec raises for one that does not fit."""
         if self._is_strict:
             return self.encode(value)
         if not self._is_checked:
@@ -116,7 +114,7 @@ class Codec:
             self._from_plain(data)
 
     def decode_result(self, data: Any) -> Any:
-        """Rebuilds a result. Unless the task is strict, one that does not fit stays plain JSON, with a warning."""
+        """Rebuilds a result. Unless the codec is strict, one that does not fit stays plain JSON, with a warning."""
         if data is None and not self._is_strict and not self.is_binary:
             return None
         try:
@@ -148,7 +146,7 @@ class Codec:
     def _differences(self, given: Any, rebuilt: Any) -> list[Difference]:
         """Pass a value that was rebuilt from a copy of the JSON: ``__post_init__`` may change its input in place."""
         found = differences(given, rebuilt, Any if self._unsupported else self._hint, self._to_plain)
-        if found and not is_typed(self._hint):  # Only a strict task gets here, and only types matter in plain JSON.
+        if found and not is_typed(self._hint):  # Only a strict codec gets here, and only types matter in plain JSON.
             return [one for one in found if one.field is not None or one.severity is Severity.SUBMIT]
         return found
 
@@ -172,7 +170,7 @@ class Codec:
 
     def _report(self, found: list[Difference], field: str, rejected: Severity | None) -> None:
         """Raises for a difference that is at least as severe as ``rejected``, and otherwise warns."""
-        worst = next((one for one in found if not (self.allows_stamps and one.is_stamp)), None)
+        worst = next(iter(found), None)
         if worst and rejected is not None and worst.severity >= rejected:
             raise error_of(worst, field, self._unsupported)
         for difference in found:

@@ -47,11 +47,6 @@ class Difference(NamedTuple):
         keeps_type = self.given is self.rebuilt or type(None) in (self.given, self.rebuilt)
         return keeps_type and self.severity is Severity.STRICT_TASK
 
-    @property
-    def is_stamp(self) -> bool:
-        """Whether the innermost field gets another value, such as a time, which its class leaves out of ``==``."""
-        return self.may_normalize and self.field is not None and not self.field.is_compared
-
     def path(self, *, with_keys: bool) -> str:
         """As in ``.items[0].price``. The keys of a dict are data, so they appear only on request."""
         return "".join(_text_of(step, with_keys) for step in self.steps)

@@ -48,16 +48,14 @@ def completed(value: Any) -> Any:
     return value
 
 
-def with_first_defaults(
-    data: Any, rebuild: Callable[[Any], Any], remember: Remember, *, has_edition_2028: bool = False
-) -> Any:
-    """``rebuild(data)``, with the defaults that it had the first time. Calls ``remember`` only if there are any. From
-    edition 2028, a field's constant default counts only if it is already recorded.
+def with_first_defaults(data: Any, rebuild: Callable[[Any], Any], remember: Remember) -> Any:
+    """``rebuild(data)``, with the defaults that it had the first time. Calls ``remember`` only if there are any. A
+    field's constant default counts only if an old run has recorded it.
 
-    Raises InvalidArgumentError if the type does not take them back, or from edition 2028 if one cannot be recorded."""
-    value = _restored(data, rebuild, remember, has_edition_2028)
-    if has_edition_2028 and any(_has_unwritten_parts(kind) for kind, _ in objects_in(value)):
-        replayed = _restored(data, rebuild, remember, has_edition_2028)
+    Raises InvalidArgumentError if the type does not take them back, or if one cannot be recorded."""
+    value = _restored(data, rebuild, remember)
+    if any(_has_unwritten_parts(kind) for kind, _ in objects_in(value)):
+        replayed = _restored(data, rebuild, remember)
         if found := differences(value, replayed, Any, _written):
             raise InvalidArgumentError(
                 "gets another default each time, which cannot be recorded because it is private, excluded or secret",
@@ -72,14 +70,14 @@ def _has_unwritten_parts(kind: Any) -> bool:
     return hasattr(kind, "get_secret_value") or any(field.is_private for field in (fields_of(kind) or {}).values())
 
 
-def _restored(data: Any, rebuild: Callable[[Any], Any], remember: Remember, has_edition_2028: bool) -> Any:
+def _restored(data: Any, rebuild: Callable[[Any], Any], remember: Remember) -> Any:
     value = rebuild(data)
     if _SCALARS.issuperset(map(type, value.values() if type(value) is dict else (value,))) and value == data:
         return value
     first = completed(value)
     restored: dict[Path, Any] = {}
     while (output := _written(value)) != data:
-        output = with_sorted_sets(with_zones(output, value) if has_edition_2028 else output, value)
+        output = with_sorted_sets(with_zones(output, value), value)
         for path, wanted in restored.items():
             _check_restored(output, path, wanted)
         if not (filled := dict(_filled(data, output, ()))):
@@ -88,7 +86,7 @@ def _restored(data: Any, rebuild: Callable[[Any], Any], remember: Remember, has_
         earlier = {path: known.get(_pointer(path), part) for path, part in filled.items()}
         changed = {path: part for path, part in earlier.items() if path not in restored and _differ(part, filled[path])}
         if not changed:
-            constants = set(_constants(data, output, value, ()) if has_edition_2028 else ())
+            constants = set(_constants(data, output, value, ()))
             remember({_pointer(path): part for path, part in filled.items() if path not in constants})
             break
         changed.update(item for item in earlier.items() if isinstance(item[0][-1], int))  # a list can have no gaps
@@ -195,7 +193,7 @@ def _constant_defaults(kind: Any) -> dict[Any, Any]:
 
 
 def _differ(recorded: Any, current: Any) -> bool:
-    """Only edition 2028 records the names of time zones, so those do not count."""
+    """The names of time zones do not count, because old runs have not recorded them."""
     return bool(recorded != current and without_zones(recorded) != without_zones(current))
 
 

@@ -7,18 +7,15 @@ import json
 from collections import Counter, abc
 from collections.abc import Callable
 from contextlib import suppress
-from itertools import islice
 from typing import Annotated, Any, Literal, get_args, get_origin
 
 from ..errors import InvalidArgumentError
-from .change_warnings import warn_of_change
 from .value_types import is_union
 
 _NONE = type(None)
 _KEY_TYPES = frozenset((int, float, bool, _NONE))
 _TEXT = frozenset((str,))
 _SCALARS = _KEY_TYPES | _TEXT
-_WARNING_ITEMS_MAX = 20
 
 
 def has_scalar_keys(hint: Any) -> bool:
@@ -46,36 +43,23 @@ def with_scalar_keys(value: Any, hint: Any) -> Any:
     return value
 
 
-def check_keys(
-    value: Any, field: str, function: str, *, is_error: bool, rebuild: Callable[[Any], Any] | None = None
-) -> None:
-    """Warns once, or raises InvalidArgumentError, if a key in the value's dicts and lists would arrive as a string.
-    ``rebuild`` gives the value that arrives, if it has an annotation.
-
-    A warning looks only at the first 20 items of each list and dict, so that a large value costs no more."""
-    is_small_dict = type(value) is dict and len(value) <= _WARNING_ITEMS_MAX
-    if is_small_dict and _TEXT.issuperset(map(type, value)) and _SCALARS.issuperset(map(type, value.values())):
+def check_keys(value: Any, field: str, *, rebuild: Callable[[Any], Any] | None = None) -> None:
+    """Raises InvalidArgumentError if a key in the value's dicts and lists would arrive as a string. ``rebuild`` gives
+    the value that arrives, if it has an annotation."""
+    if type(value) is dict and _TEXT.issuperset(map(type, value)) and _SCALARS.issuperset(map(type, value.values())):
         return
     try:
-        value = value if is_error else _first_items(value)
         lost = _count_other_keys(value)
         if lost and rebuild is not None:
             lost = _count_lost_keys(value, rebuild(value))
     except Exception:  # The value cannot be sent at all, and its encoding will say why.
         return
-    if not lost:
-        return
-    problem = "a dict has a key that is no string, and that would arrive as one"
-    advice = "use strings as keys, or annotate the type, as in dict[int, str]"
-    if is_error:
-        raise InvalidArgumentError(problem, field=field, next_step=advice)
-    warn_of_change((function, field), field, function, problem, advice)
-
-
-def _first_items(value: Any) -> Any:
-    if isinstance(value, dict):
-        return {key: _first_items(part) for key, part in islice(value.items(), _WARNING_ITEMS_MAX)}
-    return list(map(_first_items, value[:_WARNING_ITEMS_MAX])) if isinstance(value, (list, tuple)) else value
+    if lost:
+        raise InvalidArgumentError(
+            "a dict has a key that is no string, and that would arrive as one",
+            field=field,
+            next_step="use strings as keys, or annotate the type, as in dict[int, str]",
+        )
 
 
 def _count_other_keys(value: Any) -> int:

@@ -18,16 +18,12 @@ def with_named_zones(value: Any, field: str) -> Any:
     return with_zones(to_plain(value, field), value)
 
 
-def check_losses(
-    value: Any, subject: str, field: str = "value", *, is_error: bool = True, keeps_zones: bool = False
-) -> Any:
-    """Returns the value to send. Raises InvalidArgumentError if JSON would drop a time zone or change a key. Without
-    ``is_error``, it only warns of the key."""
+def check_losses(value: Any, field: str = "value", *, keeps_zones: bool = True) -> Any:
+    """Returns the value to send. Raises InvalidArgumentError if JSON would drop a time zone or change a key."""
     sent = with_named_zones(value, field) if keeps_zones else value
-    if is_error:
-        check_zones(value, field, None if sent is value else lambda _: with_datetimes(sent, field))
+    check_zones(value, field, None if sent is value else lambda _: with_datetimes(sent, field))
     try:
-        check_keys(value, field, subject, is_error=is_error)
+        check_keys(value, field)
     except InvalidArgumentError as failure:
         failure._reword(next_step="use strings as keys")
         raise

@@ -36,10 +36,10 @@ names_files: ContextVar[bool] = ContextVar("hive_names_files", default=False)
 
 
 @contextmanager
-def naming_files(*, is_active: bool) -> Iterator[None]:
-    """Inside an active block, the JSON form of a file has its name. Only the plans of an app use this, because that
-    form is part of the cache keys and journals of earlier programs."""
-    token = names_files.set(is_active)
+def naming_files() -> Iterator[None]:
+    """Inside the block, the JSON form of a file has its name. Only plans use this, because the form without a name is
+    part of the digests in journals."""
+    token = names_files.set(True)
     try:
         yield
     finally:

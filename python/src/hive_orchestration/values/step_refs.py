@@ -259,7 +259,7 @@ def with_values(payload: Any, inputs: Mapping[str, Any], item: tuple[Any, ...] =
 
 
 def incomplete_values(payload: Any, inputs: Sequence[Mapping[str, Any]], results: Mapping[str, Any]) -> Iterator[str]:
-    """A warning for each truncated stdout that a payload takes without a value that says so, and for each omitted
+    """A message for each truncated stdout that a payload takes without a value that says so, and for each omitted
     result of a sub-plan. ``inputs`` are those of the assignment, and ``results`` their values by name."""
     for one in inputs:
         content_type = one.get("result", {}).get("content_type")

@@ -1,7 +1,6 @@
 """JSON keeps only the offset of a datetime, so arithmetic on the result would ignore daylight saving time.
 
-From edition 2028, the zone's name follows the offset, as in RFC 9557: ``2027-03-27T09:00:00+01:00[Europe/Oslo]``. Every
-edition reads that form."""
+So the zone's name follows the offset, as in RFC 9557: ``2027-03-27T09:00:00+01:00[Europe/Oslo]``."""
 
 from __future__ import annotations
 

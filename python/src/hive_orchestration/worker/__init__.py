@@ -13,27 +13,25 @@ from typing import (
     TYPE_CHECKING,
     Any,
     Callable,
-    Coroutine,
     Dict,
     Iterable,
     List,
     Mapping,
+    Never,
     Optional,
     Sequence,
     Type,
     TypeVar,
     Union,
-    overload,
 )
 
-from ..authoring.durable_options import WORKFLOW_DEFAULTS
-from ..authoring.tasks import TaskFunction, TaskMaker
+from ..authoring.tasks import TaskFunction
 from ..client.worker_calls import own_name
 from ..context import Context
 from ..errors import HiveError, InvalidArgumentError
 from ..messages.durations import Duration, seconds_of
 from ..messages.exchange import milliseconds
-from ..messages.removed import removal_of
+from ..messages.removed import refuse_removed, removal_of
 from ..resources import amount_texts
 from .engine import Engine
 from .exiting import limit_exit
@@ -41,8 +39,8 @@ from .greenlets import as_signal_handler
 from .hooks import Hooks
 from .monitor import Supervisor
 from .monitor_process import HUNG_STATUS
-from .offer import check_queues, features_of_functions, spec_of_functions
-from .options import JOURNAL_CACHE_BYTES, WorkerOptions, check_version
+from .offer import spec_of_functions
+from .options import JOURNAL_CACHE_BYTES, WorkerOptions, check_queues, check_version
 from .signals import ending_by_signals, wait_handling_signals
 from .spawning import Recipe, check_not_importing
 from .stderr_logging import LOG_FORMAT as LOG_FORMAT
@@ -102,16 +100,15 @@ class Worker:
         lifetime: Duration = 0.0,
         cgroup: str = "auto",
         start_method: str = "fork",
-        check_modules: bool = False,
         version: str = "",
         submitter_token: Optional[str] = None,
         outbox: Database | list[Database] | None = None,
-        app: str = "",
         schedules: bool = True,
         sentry: bool = True,
         journal_cache_bytes: int = JOURNAL_CACHE_BYTES,
         cuda_indexes: bool = False,
         combine_mig_slices: bool = False,
+        **unknown: Never,
     ) -> None:
         """``name``: the same name is the same worker; default: one of its own, which it gets at the start. ``slots``:
         tasks at a time, 1 to 4,096. ``queues``: it takes tasks of these alone; none: of all. ``tasks``: functions of
@@ -127,13 +124,11 @@ class Worker:
         ``start_method``: with "fork", children are copies of this program, and share the connections that it has open.
         With "spawn", each child imports the program itself.
         ``kill_grace``: seconds that a task gets to stop when asked; then its process is killed, or its thread logged.
-        A thread is hung once the node's grace period is over too; under edition 2028, it then gives its slot back.
+        A thread is hung once the node's grace period is over too, and then gives its slot back.
         ``capture_output``: copy what functions print and log to their task's log.
         ``replay_always``: for tests; workflows are suspended and replayed after every entry.
         ``journal_cache_bytes``: memory for the journals of suspended functions, which then wake without fetching them;
         default: 64 MiB; 0: none, and no entity is kept in memory.
-        ``check_modules``: fail an attempt that was submitted for a function of the same name in another module, instead
-        of running it with a warning.
         ``sentry``: if the program has set up Sentry, send it the final failures that the program does not report.
         ``version``: the version of this code, at most 64 bytes. A workflow that the worker begins then runs
         only on workers of that version.
@@ -148,9 +143,11 @@ class Worker:
 
         ``outbox``: a database whose outbox the worker relays, as for :class:`hive_orchestration.outbox.Relay`.
         With a list, it runs one relay for each database.
-        ``schedules``: create and update the schedules that the functions declare. ``app``: a prefix for their names,
-        which keeps the applications of one cluster apart. ``submitter_token``: the token for the relay and the
-        schedules; default: ``HIVE_SUBMITTER_TOKEN``, else the worker's own credentials."""
+        ``schedules``: create and update the schedules that the functions declare. ``submitter_token``: the token for
+        the relay and the schedules; default: ``HIVE_SUBMITTER_TOKEN``, else the worker's own credentials."""
+        refuse_removed(unknown)
+        if unknown:
+            raise TypeError(f"{type(self).__name__}() got an unexpected keyword argument {min(unknown)!r}")
         self.name = name
         """The name under which the worker registers. If it is empty, the start takes ``HIVE_WORKER_NAME`` or generates
         one."""
@@ -177,10 +174,8 @@ class Worker:
             lifetime=seconds_of(lifetime, "lifetime"),
             cgroup=cgroup,
             start_method=start_method,
-            check_modules=check_modules,
             version=version,
             submitter_token=submitter_token,
-            app=app,
             schedules=schedules,
             sentry=sentry,
             journal_cache_bytes=journal_cache_bytes,
@@ -228,8 +223,8 @@ class Worker:
 
     def around_task(self, hook: AroundHook) -> AroundHook:
         """Decorator: run each task inside a generator that takes the :class:`Context` and yields once, or inside the
-        context manager that a function returns. The task's exception is raised at the ``yield``. A hook that
-        does not raise it again completes the task, and the worker logs a warning.
+        context manager that a function returns. The task's exception is raised at the ``yield``. The task fails even
+        if the hook does not raise it again.
 
         Either can be async, and then runs on the worker's event loop, also around a plain function."""
         if inspect.iscoroutinefunction(hook):
@@ -263,9 +258,9 @@ class Worker:
         """Works until SIGTERM or Ctrl-C, or :meth:`drain`: then takes nothing new, lets what runs end, and returns. A
         second signal cancels what runs. Raises what the nodes refuse the worker for.
 
-        Under edition 2028, a worker that cannot get rid of its hung handlers drains, and exits the process with status
-        75. If one blocks the whole process, that is killed. On another thread than the main one, this method
-        behaves like :meth:`start` and :meth:`wait` instead.
+        A worker that cannot get rid of its hung handlers drains, and exits the process with status 75. If one blocks
+        the whole process, that is killed. On another thread than the main one, this method behaves like :meth:`start`
+        and :meth:`wait` instead.
 
         Logs to stderr, unless the program has configured ``logging``."""
         with logging_to_stderr():
@@ -296,8 +291,8 @@ class Worker:
         """Runs the start hooks, then begins to connect and to work; does not wait. A worker that has ended can start
         again.
 
-        Such a worker never ends its process. Under edition 2028, it drains if it cannot get rid of its hung handlers,
-        and :meth:`wait` then raises FailedPreconditionError."""
+        Such a worker never ends its process. It drains if it cannot get rid of its hung handlers, and :meth:`wait` then
+        raises FailedPreconditionError."""
         self._prepare().start()
 
     def rehearse(
@@ -321,8 +316,7 @@ class Worker:
         if milliseconds(timeout, "timeout") <= 0:
             raise InvalidArgumentError(f"must be more than 0, got {timeout!r}", field="timeout")
         with started(self._hooks if with_hooks else Hooks()):
-            options = self._options
-            rehearser = Rehearser(self._functions, options.settings(), seconds_of(timeout), options.check_modules)
+            rehearser = Rehearser(self._functions, self._options.settings(), seconds_of(timeout))
             return rehearser.run(version, progress)
 
     def _check_functions(self) -> None:
@@ -348,8 +342,8 @@ class Worker:
             "name": self.name,
             "incarnation": secrets.randbits(62),  # tells a worker that comes back from one that was started anew
         }
-        spec["features"] += [*gpus.features, *features_of_functions(self._functions)]
-        check_queues(options.queues, options.edition)
+        spec["features"] += [*gpus.features, "declared_workflows", "strict_calls"]
+        check_queues(options.queues)
         recipe = None
         if self._options.start_method == "spawn":
             recipe = Recipe(self, self._functions, self._hooks, options, self._imports)
@@ -358,12 +352,13 @@ class Worker:
         return self._engine
 
     def _settled_options(self) -> WorkerOptions:
-        """The options with the worker's edition, and with the lifetime that earlier processes have left."""
+        """The options with the name of the functions' app, and with the lifetime that earlier processes have left."""
         options = self._options
-        edition = max((one.durable.edition for one in self._functions.values()), default=0)
+        apps = {one._app.name for one in self._functions.values() if one._app is not None}
+        app = options.app or (apps.pop() if len(apps) == 1 else "")
         age = self._hive_supervisor.age if self._hive_supervisor else 0.0
         left = max(options.lifetime - age, 0.001)
-        return dataclasses.replace(options, edition=edition, lifetime=left if options.lifetime else 0.0)
+        return dataclasses.replace(options, app=app, lifetime=left if options.lifetime else 0.0)
 
     def _new_relays(self) -> tuple[Relay, ...]:
         if self._outbox is None:

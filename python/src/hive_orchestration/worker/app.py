@@ -1,14 +1,13 @@
-"""``Hive``: an application, whose functions all have the defaults of one edition."""
+"""``Hive``: an application, with its functions, its client and its worker."""
 
 from __future__ import annotations
 
-import dataclasses
 from collections.abc import Callable, Coroutine, Iterable, Sequence
 from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
 
 from ..authoring.app_link import AppLink
+from ..authoring.defaults import START_METHOD
 from ..authoring.durable_options import DURABLE_OPTIONS, WORKFLOW_DEFAULTS
-from ..authoring.edition import PLAN_DEFAULTS, START_METHOD, WORKER_DEFAULTS, check_edition
 from ..authoring.plan_builder import PlanBuilder
 from ..authoring.submission import SubmitHook, check_hook
 from ..authoring.tasks import TaskFunction, TaskMaker
@@ -16,9 +15,10 @@ from ..client import Client
 from ..context import Context
 from ..errors import InvalidArgumentError
 from ..messages.durations import Duration
+from ..messages.removed import check_edition
 from ..messages.specs import Limits
 from . import Worker
-from .options import WorkerOptions, check_app
+from .options import check_app
 
 if TYPE_CHECKING:
     from typing import Concatenate, ParamSpec
@@ -33,7 +33,7 @@ class Hive(Worker):
 
     ::
 
-        app = Hive("shop", edition=2028)
+        app = Hive("shop")
 
         @app.task
         def ship(item: str) -> str: ...
@@ -48,7 +48,7 @@ class Hive(Worker):
         self,
         name: str,
         *,
-        edition: Literal[2027, 2028],
+        edition: Literal[2028] = 2028,
         url: str | Sequence[str] | None = None,
         token: str | None = None,
         slots: int = 1,
@@ -58,21 +58,21 @@ class Hive(Worker):
         **options: Any,
     ) -> None:
         """``name`` begins the names of the app's task types and schedules, as in ``shop.ship``. It has 1 to 64 letters,
-        digits, ``-`` and ``_``. ``edition`` chooses the defaults, which later releases do not change.
+        digits, ``-`` and ``_``. ``edition`` has no effect; programs for release 1.4.0 pass it.
 
         ``url`` and ``token`` serve both the worker and :attr:`client`; default: ``HIVE_URL`` and ``HIVE_TOKEN``.
-        ``worker_name`` is the ``name`` of a :class:`Worker`, which describes all other options. An app has
-        ``check_modules=True``, and with ``processes`` it has ``start_method="spawn"``."""
+        ``worker_name`` is the ``name`` of a :class:`Worker`, which describes all other options. With
+        ``processes``, an app has ``start_method="spawn"``."""
         check_edition(edition)
         if not name:
             raise InvalidArgumentError("must not be empty", field="name", next_step='name the app, as in "shop"')
         check_app(name, "name")
         of_subclass = set(vars(self))
-        self._link = AppLink(name, worker=self, edition=edition)
+        self._link = AppLink(name, worker=self)
         self._start_method = options.get("start_method", START_METHOD)
         options.update(url=url, token=token, slots=slots, processes=processes, queues=queues)
-        super().__init__(worker_name, **self._completed({**WORKER_DEFAULTS, **options}))
-        self._point_link()
+        super().__init__(worker_name, **self._completed(options))
+        self._override(app=name)
         self._own_attributes = {"_own_attributes", *vars(self)} - of_subclass
 
     @property
@@ -140,7 +140,9 @@ class Hive(Worker):
         A call's module is not part of its payload, its idempotency check or its cache key, so moving a function changes
         none of them.
         """
-        _refuse_options(options, DURABLE_OPTIONS, "declare the function with @app.workflow")
+        if given := options.keys() & DURABLE_OPTIONS:
+            advice = "declare the function with @app.workflow"
+            raise InvalidArgumentError("is not an option here", field=min(given), next_step=advice)
         return self._declare(name, options)
 
     @overload
@@ -192,9 +194,8 @@ class Hive(Worker):
         recorded, and must get the same value each time. A default that a payload could not carry, such as a client, is
         not recorded either. Any other generated default is recorded as a whole.
 
-        From edition 2028, a parameter's default and a field's constant are code, so a new value reaches the open
-        runs. That parks a run whose finished step got the old value as an argument, also inside an object that the
-        workflow has built.
+        A parameter's default and a field's constant are code, so a new value reaches the open runs. That parks a run
+        whose finished step got the old value as an argument, also inside an object that the workflow has built.
 
         **Threads.** The end of a plain ``def`` neither cancels nor awaits its threads, so join them. A thread that
         you start in a ``ctx.undo`` block must end inside it, and each thread must enter its own shield. If several
@@ -218,7 +219,6 @@ class Hive(Worker):
         cancels have ended. A step in an asyncio task with a done callback is canceled 5 seconds after the end. A
         branch that catches ``BaseException`` in an endless loop keeps the run from ending. A completed run's message
         names the entries that were still open."""
-        _refuse_options(options, ("on_bug", "structured"), "remove it; an app's workflow is structured, and parks")
         return self._declare(name, {**WORKFLOW_DEFAULTS, **options})
 
     def _declare(self, name: Any, options: dict[str, Any]) -> Any:
@@ -249,12 +249,7 @@ class Hive(Worker):
         return hook
 
     def plan(self, name: str = "", **options: Any) -> PlanBuilder:
-        """A :class:`PlanBuilder` with these options, which submits through :attr:`client`. The plan follows the rules
-        of a plan file with the app's edition, unless you pass ``strict=False``."""
-        if options.get("strict", True):
-            options = {**PLAN_DEFAULTS, **options}
-            if self._link.edition >= 2028 and options["has_hermetic_cache"]:
-                options.setdefault("has_guarded_inputs", True)
+        """A :class:`PlanBuilder` with these options, which submits through :attr:`client`."""
         return PlanBuilder(name, **options, _app=self._link)
 
     def __enter__(self) -> Hive:
@@ -266,16 +261,10 @@ class Hive(Worker):
         self._point_link()
 
     def _completed(self, options: dict[str, Any]) -> dict[str, Any]:
-        """The worker's options with those that follow from them, or from the app's name."""
-        name = self._link.name
-        if options.get("app", name) != name:
-            raise InvalidArgumentError(f"cannot rename the app {name!r}", field="app", next_step="omit it")
+        """The worker's options with those that follow from them."""
         if "processes" in options:
             options = {"start_method": self._start_method if options["processes"] else "fork", **options}
-        return {**options, "app": name}
-
-    def _settled_options(self) -> WorkerOptions:
-        return dataclasses.replace(super()._settled_options(), edition=self._link.edition)
+        return options
 
     def _state_for_cache(self) -> list[Any]:
         """What counts if a cached function names the app: its name, and what the program has stored on it."""
@@ -284,8 +273,3 @@ class Hive(Worker):
     def _point_link(self) -> None:
         options = self._options
         self._link.point_to(options.url, options.submitter_token or options.token)
-
-
-def _refuse_options(options: dict[str, Any], names: Iterable[str], advice: str) -> None:
-    if given := options.keys() & names:
-        raise InvalidArgumentError("is not an option here", field=min(given), next_step=advice)

@@ -107,7 +107,7 @@ class _ChildRun(Run):
             self.child.forward(self, WAITING, task_ids, is_waiting)
 
     def _hive_note_step(self, name: str, seconds: float) -> None:
-        if self._tell is not None and self._host.options is not None and self._host.options.abandons_hung:
+        if self._tell is not None:
             self.child.forward(self, STEP, name, seconds)
 
     def progress(self, fraction: float, message: str = "") -> None:
@@ -234,7 +234,7 @@ class Child:
             run.log_late_warnings()
             count += 1
             is_last = is_for_one_task or self._is_used_up(count)
-            if self._handlers.running and self._options.abandons_hung:  # only this process's end stops such a thread
+            if self._handlers.running:  # only this process's end stops such a thread
                 is_last = is_last or self._handlers.has_leftovers()
             end = run.pack_end(report, with_failure=bool(self._hooks.failure))
             flush_streams()  # a later task may get this process killed

@@ -12,13 +12,13 @@ _STAMPED_PATH = re.compile(r"^(/[^\t\n]*)\t.*\n= ([0-9a-f]{8})\b( guarded)?", re
 
 
 def read_change_marks(checked_inputs: str) -> dict[str, int]:
-    """For each path of edition 2028, a number that also moves with a write that keeps a file's size and time."""
+    """For each guarded path, a number that also moves with a write that keeps a file's size and time."""
     return {path: _read_stamps(path.encode())[1] for path, _, guard in _STAMPED_PATH.findall(checked_inputs) if guard}
 
 
 def check_inputs(checked_inputs: str, marks: dict[str, int]) -> dict[str, str]:
-    """The fields of a completed report that name a path in a spec's ``checked_inputs`` which has changed. Before
-    edition 2028, a worker need not see the path, so finding no file there only causes a warning. ``marks`` are from
+    """The fields of a completed report that name a path in a spec's ``checked_inputs`` which has changed. A
+    worker need not see an unguarded path, so finding no file there only causes a warning. ``marks`` are from
     before the run."""
     fields = {}
     for path, expected, is_guarded in _STAMPED_PATH.findall(checked_inputs):

@@ -174,7 +174,7 @@ class _Trial:
         self._is_running = True
         link = _DrillLink(self, "", workflow, _as_stored(spec), **given)
         try:
-            task = _run(workflow, _attempts(workflow, spec, None, lambda *_: link))
+            task = _run(workflow, _attempts(workflow, spec, lambda *_: link))
         except WouldParkError as parking:
             self.note_stuck(str(parking), parking)
             task = Task.of({"status": {"state": FAILED}})
@@ -270,7 +270,7 @@ class _DrillLink(EagerLink):
     def around_task(self, run: Run, body: Callable[[], Any], /) -> Any:
         self._trial.attempts.append(run)
         self._attempt = run
-        if self._durable.is_workflow or not self._durable.has_edition:  # it may have steps, which a repeat would skip
+        if self._durable.is_workflow:  # it may have steps, which a repeat would skip
             return body()
         self._trial.offer(self._name, _TWICE, _BEFORE, _AFTER)
         return self._trial.strike(self._name, body, repeats=True)
@@ -278,7 +278,7 @@ class _DrillLink(EagerLink):
     def around_try(self, call: Call, body: Callable[[], Any]) -> Any:
         """Calls the body of a step. An undo is retried until it succeeds, so it does not fail."""
         name = self._prefix + str(call.key)
-        if call.tries_max != 1 or not self._durable.has_edition:
+        if call.tries_max != 1:
             self._trial.offer(name, _TWICE)
         if call.undo_after is None:
             self._trial.offer(name, _BEFORE, _AFTER)
@@ -322,17 +322,15 @@ class _DrillLink(EagerLink):
 
     def _close(self, key: Key, **fields: Any) -> dict[str, Any]:
         """Lets the cancel arrive just before an entry's outcome, so that a step has had its effect."""
-        if key.kind == SIGNAL and self._durable.structured and not self._name:
+        if key.kind == SIGNAL and not self._name:
             self._trial.offer(name := f"the signal {key}", _CANCEL)
             if self._trial.take(name, _CANCEL) or any(one.name == key.name for one, _ in self._withheld):
                 self._withheld.append((key, fields))
                 return {}
         opened = self._entries.get(key, {})
-        if "undo" in opened and fields.get("is_retryable") and self._durable.edition < 2028:  # no WouldParkError
-            self._trial.note_stuck(f"the undo {key} keeps failing: {fields['message']}")
         is_point = key.kind in (SLEEP, APPROVAL, TIMEOUT) or _AFTER.format(key) in self._trial.offered
         is_spared = self._name or fields["outcome"] == WITHDRAWN or opened.get("is_shielded")
-        if is_point and self._durable.structured and not is_spared:
+        if is_point and not is_spared:
             self._trial.offer(str(key), _CANCEL)
             if self._trial.take(str(key), _CANCEL):
                 self.is_canceled, fields = True, {"outcome": CANCELED}
@@ -340,7 +338,7 @@ class _DrillLink(EagerLink):
 
     def _drill_child(self, function: TaskFunction[Any, Any, Any], spec: Spec) -> Task:
         new_link = functools.partial(_DrillLink, self._trial, self._trial.next_name(self._prefix, function))
-        return _run(function, _attempts(function, spec, self._durable.edition, new_link))
+        return _run(function, _attempts(function, spec, new_link, is_child=True))
 
 
 class _ReceiverLink(_DrillLink, MailboxLink):
@@ -351,7 +349,7 @@ def _is_stuck(run: Run) -> bool:
     """Whether a node would park this attempt, or the attempt waits for something that the drill has not given."""
     if (ending := run._durable and run._durable.replayer.machine.ending) and ending.is_bug:
         return True
-    parks = run.function.durable.on_bug == "park"
+    parks = run.function.durable.is_workflow
     return parks and run.failure is not None and is_bug(run.failure, run.function.no_retry_on)
 
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import contextvars
-import functools
 import itertools
 import json
 import logging
@@ -34,7 +33,7 @@ from ..messages.records import EAGER_PREFIX
 from ..messages.specs import Spec
 from ..reports.encoding import Report
 from ..reports.failures import as_message
-from .eager_checks import check_fields, follows_node, holder_for
+from .eager_checks import check_fields, holder_for
 from .eager_keys import EagerLink, MailboxLink, Resume, SentMessage
 from .eager_lines import Line, Waiting, serial_key_of
 from .eager_store import EagerStore
@@ -100,12 +99,12 @@ def eager() -> Iterator[None]:
     """Inside the block, ``submit`` and ``map`` of task functions run at once and return finished handles.
 
     Arguments and results still travel as JSON, failures are retried without a delay, and ``result()`` raises
-    TaskFailedError. Delays, timeouts, limits and a worker's hooks do not apply. From edition 2028, the call itself
-    raises TaskError if a step or child keeps failing, so that a node would park the run.
+    TaskFailedError. Delays, timeouts, limits and a worker's hooks do not apply. The call itself raises TaskError if a
+    step or child keeps failing, so that a node would park the run.
 
     Until the block ends, ``get_task``, handles, ``get_journal`` and ``get_task_logs`` find these tasks by their ids,
-    and a handle has the published state and the stream of an ended task. Only an app honors idempotency keys.
-    Edition 2028 also honors unique keys, and refuses the options and sizes that a node with default limits refuses.
+    and a handle has the published state and the stream of an ended task. Eager mode honors idempotency keys and
+    unique keys, and refuses the options and sizes that a node with default limits refuses.
 
     A ``keyed`` handle of an app's workflow has ``signal``, ``request`` and ``published``. Each message runs the
     workflow until it waits for the next one, and no time passes in that wait. Other calls still need a node.
@@ -120,7 +119,7 @@ def eager() -> Iterator[None]:
     - ``items=[]`` completes with the result ``[]``, which a node refuses.
     - Every failed attempt of a workflow counts toward ``max_attempts``, even after new work.
     - ``b""`` as a result or a whole payload stays ``b""``, and the task sees the caller's context variables.
-    - Results, signals and rules that involve several fields are not checked. A child follows its parent's edition.
+    - Results, signals and rules that involve several fields are not checked.
     - ``list_tasks`` finds only the items of an array, by ``array_id``. A keyed handle's ``watch`` and ``stream``
       need a node.
     - Only the newest tasks are kept. For an older one, ``get_task`` returns None and a new handle raises
@@ -144,8 +143,8 @@ async def _submit_async(function: TaskFunction[Any, Any, Any], spec: Spec) -> Ha
     return _handle(function, await _run_async(function, _attempts(function, spec)))
 
 
-def _new_mailbox_link(function: TaskFunction[Any, Any, Any], spec: Spec, waiting: list[SentMessage]) -> MailboxLink:
-    return MailboxLink(waiting, **_link_options(function, spec))
+def _new_mailbox_link(_: TaskFunction[Any, Any, Any], spec: Spec, waiting: list[SentMessage]) -> MailboxLink:
+    return MailboxLink(waiting, **_link_options(spec))
 
 
 def _expect_messages(
@@ -154,7 +153,7 @@ def _expect_messages(
     def start(spec: Spec, waiting: list[SentMessage]) -> tuple[MailboxLink, Resume]:
         spec = _as_stored(spec)
         link = new_link(function, spec, waiting)
-        task, current_spec = _begin(spec, {}, function.durable.edition), dict(spec)
+        task, current_spec = _begin(spec, {}), dict(spec)
 
         def resume() -> Task:
             attempts = _attempts_until_rest(function, task, link, {}, current_spec)
@@ -171,23 +170,21 @@ def _expect_messages(
 
 def local_calls(context: Context, signals: Any = None, approvals: Any = None) -> ContextCalls:
     """The journal calls of a context that has no worker. Its children run in place."""
-    link = LocalLink(signals, approvals, run_in_place=lambda *child: _run_child(calls.direct.edition, *child))
-    calls: ContextCalls = ContextCalls(Replayer(context, link, link.page(), Rules()))
-    return calls
+    link = LocalLink(signals, approvals, run_in_place=_run_child)
+    return ContextCalls(Replayer(context, link, link.page(), Rules()))
 
 
-def _link_options(function: TaskFunction[Any, Any, Any], spec: Spec) -> dict[str, Any]:
-    run_child = functools.partial(_run_child, function.durable.edition)
-    return {"max_attempts": _attempts_max(spec), "run_in_place": run_child}
+def _link_options(spec: Spec) -> dict[str, Any]:
+    return {"max_attempts": _attempts_max(spec), "run_in_place": _run_child}
 
 
-def _new_link(function: TaskFunction[Any, Any, Any], spec: Spec) -> EagerLink:
-    return EagerLink(**_link_options(function, spec))
+def _new_link(_: TaskFunction[Any, Any, Any], spec: Spec) -> EagerLink:
+    return EagerLink(**_link_options(spec))
 
 
-def _run_child(parent_edition: int, function: TaskFunction[Any, Any, Any], spec: Spec) -> Task:
+def _run_child(function: TaskFunction[Any, Any, Any], spec: Spec) -> Task:
     try:
-        return _run(function, _attempts(function, spec, parent_edition))
+        return _run(function, _attempts(function, spec, is_child=True))
     except HiveError as failure:  # the parent then ends as canceled, without a message
         _log.error("eager mode cannot run the child %s, and stops its parent: %s", function.task_type, failure)
         raise
@@ -241,29 +238,28 @@ def _handle(function: TaskFunction[Any, Any, Any], task: Task) -> Handle[Any]:
 def _attempts(
     function: TaskFunction[Any, Any, Any],
     spec: Spec,
-    parent_edition: int | None = None,
     new_link: NewLink = _new_link,
+    *,
+    is_child: bool = False,
 ) -> Attempts:
-    """A child is checked under its parent's edition. If a node would refuse it, it fails without an id."""
-    is_child = parent_edition is not None
-    edition = function.durable.edition if parent_edition is None else parent_edition
+    """If a node would refuse a child, it fails without an id."""
     sent = encode(_as_stored(spec))
     stored = json.loads(sent)
     fan_out, key = stored.get("fan_out"), serial_key_of(stored)
     with _store.lock:  # so that two threads cannot both find a key free
         try:
-            check_fields(function.task_type, sent, edition)
-            if earlier := _task_of_key(function, stored) or holder_for(stored, _store, edition, is_child=is_child):
+            check_fields(sent)
+            if earlier := _task_of_key(stored) or holder_for(stored, _store, is_child=is_child):
                 return earlier
             line = _lines.get(key)
             if line and (holder := line.holder_for(stored, is_child=is_child)):
                 return Task.of(holder)
         except (AlreadyExistsError, InvalidArgumentError) as refusal:
-            if not (is_child and follows_node(edition)):
+            if not is_child:
                 raise
             return Task.of({"status": {"state": "failed", "reason_text": str(refusal)}})
         items = [] if fan_out is None else _items_of(fan_out)
-        new = Waiting(_begin(json.loads(sent), {}, edition), sent, items)
+        new = Waiting(_begin(json.loads(sent), {}), sent, items)
         if spec.get("is_persistent"):
             new.task["status"]["parent"] = {"is_persistent": True}
         if line:
@@ -271,9 +267,9 @@ def _attempts(
         if key:
             _lines[key] = Line(stored["type"])
     try:
-        ended = yield from _attempts_of_all(function, new, edition, new_link)
+        ended = yield from _attempts_of_all(function, new, new_link)
         while key and (following := _next_in_line(key)):
-            yield from _attempts_of_all(function, following, edition, _new_link)
+            yield from _attempts_of_all(function, following, _new_link)
     except BaseException:
         _lines.pop(key, None)
         raise
@@ -300,7 +296,7 @@ def _next_in_line(key: str) -> Waiting | None:
         return following
 
 
-def _attempts_of_all(function: TaskFunction[Any, Any, Any], new: Waiting, edition: int, new_link: NewLink) -> Attempts:
+def _attempts_of_all(function: TaskFunction[Any, Any, Any], new: Waiting, new_link: NewLink) -> Attempts:
     """The attempts of a task, or of the items of an array."""
 
     def attempts_of(task: dict[str, Any], place: Mapping[str, Any]) -> Attempts:
@@ -315,7 +311,7 @@ def _attempts_of_all(function: TaskFunction[Any, Any, Any], new: Waiting, editio
     ended = []
     for index, item in enumerate(items):
         place = {"item": item, "item_index": index, "item_count": len(items), "array_task_id": created["id"]}
-        ended.append((yield from attempts_of(_begin(item_spec, place, edition), place)))
+        ended.append((yield from attempts_of(_begin(item_spec, place), place)))
     failed = [task for task in ended if task.state != "completed"]
     counts = {"total": len(items), "completed": len(items) - len(failed), "failed": len(failed)}
     if len(failed) > fan_out.get("max_failures", len(items) * fan_out.get("max_failures_percent", 0) // 100):
@@ -326,13 +322,10 @@ def _attempts_of_all(function: TaskFunction[Any, Any, Any], new: Waiting, editio
     return completed
 
 
-def _task_of_key(function: TaskFunction[Any, Any, Any], spec: Spec) -> Task | None:
+def _task_of_key(spec: Spec) -> Task | None:
     """The task that an earlier call with the same idempotency key has created."""
     earlier = _store.task_of_key(spec.get("idempotency_key", ""))
     if earlier is None:
-        return None
-    if not function.durable.has_edition:
-        _log.warning("eager mode runs a task that a node would not create: %s has its idempotency key", earlier["id"])
         return None
     if _content_of(earlier["spec"]) == _content_of(spec):
         return Task.of(earlier)
@@ -408,12 +401,12 @@ def _attempts_until_rest(
     return ended
 
 
-def _begin(spec: Spec, place: Mapping[str, Any], edition: int) -> dict[str, Any]:
+def _begin(spec: Spec, place: Mapping[str, Any]) -> dict[str, Any]:
     """A new task in the form of the API."""
     now = _now()
     status = {"state": "running", "created_at": now, "started_at": now}
     task = {"id": f"{EAGER_PREFIX}{next(_numbers)}", "spec": spec, "status": status, **place}
-    _store.add(task, honors_unique_key=follows_node(edition))
+    _store.add(task)
     return task
 
 

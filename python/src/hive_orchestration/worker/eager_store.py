@@ -60,8 +60,6 @@ class _Hold(NamedTuple):
     task_id: str
     outlasts_task: bool
     expires_at: float
-    is_honored: bool
-    """Whether a lookup by the key finds the task. That is so from edition 2028."""
 
 
 class EagerStore:
@@ -108,7 +106,7 @@ class EagerStore:
             self._warned.clear()
             self._bytes = 0
 
-    def add(self, task: Mapping[str, Any], *, honors_unique_key: bool) -> None:
+    def add(self, task: Mapping[str, Any]) -> None:
         """Keeps a new task, given in the form of the API. An array is dropped before any of its items."""
         with self.lock:
             if self._blocks:
@@ -122,7 +120,7 @@ class EagerStore:
                 if "key" in unique and lasting != "waiting":  # an eager task never waits
                     kept.unique_key = str(unique["key"])
                     expires_at = time.time() + for_ms / 1000 if for_ms and type(for_ms) in (int, float) else math.inf
-                    self._holds[kept.unique_key] = _Hold(task["id"], lasting == "always", expires_at, honors_unique_key)
+                    self._holds[kept.unique_key] = _Hold(task["id"], lasting == "always", expires_at)
                 self.update(task)
 
     def task_of_key(self, idempotency_key: str) -> dict[str, Any] | None:
@@ -252,7 +250,7 @@ class EagerStore:
     def _list(self, query: Query) -> Reply | None:
         if self._blocks and "unique_key" in query:
             key = query["unique_key"][0]
-            if (hold := self._holds.get(key)) and hold.is_honored and (held_by := self.holder_of(key)):
+            if held_by := self.holder_of(key):
                 return _reply({"tasks": [held_by]})
             mailbox = self._mailboxes.get(key)
             holder = mailbox.holder() if mailbox else None

@@ -32,7 +32,7 @@ from .handlers import Handlers
 from .held_ends import HeldEnds
 from .hooks import Hooks
 from .host import Host
-from .modules import ModuleCheck
+from .modules import module_conflict
 from .monitor import Monitor, Supervisor
 from .monitor_process import BLOCKED_REASON, STEP_FAILURE
 from .options import WorkerOptions
@@ -102,7 +102,6 @@ class Engine:
         if self._schedules is not None:
             spec = {**spec, "labels": {**spec["labels"], **self._schedules.labels}}
         self._hooks = hooks.with_builtins(options)
-        self._modules = ModuleCheck(functions, is_enforced=options.check_modules)
         self._stop_seconds = max(_STOP_SECONDS, options.kill_grace + 1) if options.processes else _STOP_SECONDS
         self._held: Dict[str, Run] = {}  # by Run.name: all that the node has not acknowledged the end of
         self._released: Set[str] = set()  # what has left _held since the current claim was sent
@@ -201,7 +200,7 @@ class Engine:
     @property
     def leaves_handlers(self) -> bool:
         """Once it has ended: whether handlers still run that must not keep the process from exiting."""
-        return self._options.abandons_hung and self._handlers.has_leftovers()
+        return self._handlers.has_leftovers()
 
     def renew(self) -> None:
         """In a forked process: the worker is the parent's, and over here."""
@@ -323,10 +322,7 @@ class Engine:
 
     def guard(self, work: Callable[[], None]) -> None:
         """A fault in here must not leave a worker that looks alive."""
-        if self._options.abandons_hung or work == self._watch_handlers:
-            background_log.cover(self._guard, work)
-        else:
-            self._guard(work)
+        background_log.cover(self._guard, work)
 
     def _guard(self, work: Callable[[], None]) -> None:
         try:
@@ -435,7 +431,7 @@ class Engine:
             self._unenforced.warn_of(assignment, self._name)
             if "unreadable" in assignment:
                 self._ended(run, run.refused(f"the task's data cannot be read: {assignment['unreadable']}"))
-            elif conflict := self._modules.find_conflict(assignment["spec"]):
+            elif conflict := module_conflict(self._functions, assignment["spec"]):
                 self._ended(run, run.misplaced(conflict))
             elif run.has_grant and (refusal := self._gpus.find_refusal(assignment)):
                 self._ended(run, Report("returned", {"why": refusal}))

@@ -55,19 +55,17 @@ class WorkerOptions:
     cgroup: str
     replay_always: bool = False
     start_method: str = "fork"
-    check_modules: bool = False
     version: str = ""
     submitter_token: str | None = field(default=None, repr=False)
-    app: str = ""
     schedules: bool = True
     sentry: bool = True
     journal_cache_bytes: int = JOURNAL_CACHE_BYTES
     cuda_indexes: bool = False
     combine_mig_slices: bool = False
+    app: str = ""
+    """Not an argument: the name of the worker's app, or of the one app that its functions belong to."""
     project: str = ""
     """Not an argument. A framework gives the same text to all workers that find their functions in the same way."""
-    edition: int = 0
-    """Not an argument: that of the worker's app, or else the highest of its functions."""
 
     def __post_init__(self) -> None:
         _check_range("slots", self.slots, 1, _SLOTS_MAX)
@@ -79,7 +77,6 @@ class WorkerOptions:
             if not isinstance(value, (int, float)) or not 0 <= value < math.inf:
                 raise InvalidArgumentError(f"must be a number from 0, got {value!r}", field=name)
         check_version(self.version)
-        check_app(self.app, "app")
         if not isinstance(self.schedules, bool):
             raise InvalidArgumentError(
                 "must be True or False", field="schedules", next_step="declare schedules with @app.task(cron=...)"
@@ -114,14 +111,9 @@ class WorkerOptions:
         return self.processes or self.slots
 
     @property
-    def abandons_hung(self) -> bool:
-        """Whether hung handlers give their slots back, and can end the process that they run in."""
-        return self.edition >= 2028
-
-    @property
     def needs_monitor(self) -> bool:
         """In process mode, no task can hold the worker's interpreter lock."""
-        return self.abandons_hung and not self.processes
+        return not self.processes
 
     def could_run(self, types: Collection[str], spec: Mapping[str, Any]) -> bool:
         """Whether a worker for these task types has the type, queue, capabilities, labels and pools of a task."""
@@ -179,6 +171,17 @@ def _check_system_has_processes() -> None:
         raise InvalidArgumentError("needs an operating system that can fork", field="processes", next_step=advice)
     if system.IS_MACOS and not hasattr(select, "poll"):
         raise InvalidArgumentError("needs a build of Python that has select.poll", field="processes", next_step=advice)
+
+
+def check_queues(queues: Collection[str]) -> None:
+    """Raises InvalidArgumentError for a list or a pattern in place of a queue's name."""
+    for name in queues:
+        if "," in name or "*" in name:
+            raise InvalidArgumentError(
+                f"cannot be a list or a pattern, got {name!r}",
+                field="queues",
+                next_step="give each queue separately, as in --queue mail --queue default",
+            )
 
 
 def check_app(app: str, field: str) -> None:

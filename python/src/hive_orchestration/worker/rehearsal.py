@@ -24,7 +24,7 @@ from ..transport.retries import Nodes
 from ..transport.settings import Settings
 from .empty_results import with_empty_bytes
 from .hooks import Hooks
-from .modules import ModuleCheck
+from .modules import module_conflict
 from .session import inputs_of
 
 BUG, WARNING, UNCHECKED, UNCONFIRMED = "bug", "warning", "unchecked", "unconfirmed"
@@ -73,13 +73,11 @@ class Rehearser:
         functions: Mapping[str, TaskFunction[Any, Any, Any]],
         settings: Settings,
         timeout: float,
-        checks_modules: bool,
     ) -> None:
         """``timeout``: the seconds that the replay of one run may take."""
         self._functions = functions
         self._settings = settings
         self._timeout = timeout
-        self._modules = ModuleCheck(functions, is_enforced=checks_modules)
         self._node = BlockingConnections(settings, Nodes(settings.urls))
 
     def run(self, version: str | None, progress: Progress | None) -> Rehearsal:
@@ -141,9 +139,7 @@ class Rehearser:
                 asked = [Key.of(entry["key"]) for entry in page.get("entries", ())]
         if not (missed := run.unawaited_signals.intersection(asked)):
             return "", ()
-        app = self._functions[assignment["spec"]["type"]]._app
-        is_warning = run.is_finished and app is not None and app.edition >= 2028
-        return WARNING if is_warning else UNCONFIRMED, (
+        return WARNING if run.is_finished else UNCONFIRMED, (
             f"the run waits for the signal {min(missed).name!r}, but the replay does not end at that wait;"
             " if the code has dropped it, the run still waits, so send the signal or restore the wait",
         )
@@ -162,9 +158,9 @@ class Rehearser:
         """Why the child cannot start. Empty if it can, or if its code is elsewhere."""
         spec, app = child["spec"], parent._app
         if (function := self._functions.get(spec["type"])) is None:
-            is_own = app is not None and app.edition >= 2028 and spec["type"].startswith(f"{app.name}.")
+            is_own = app is not None and spec["type"].startswith(f"{app.name}.")
             return f"the app no longer has {spec['type']}" if is_own else ""
-        if conflict := self._modules.find_conflict(spec):
+        if conflict := module_conflict(self._functions, spec):
             return conflict
         if "items" in child or "journal" in child["status"]:  # an item adds an argument, and a run has its own replay
             return ""

@@ -33,7 +33,6 @@ from ..durable.rules import Rules
 from ..errors import InvalidArgumentError
 from ..files.attempt import AttemptFiles
 from ..messages.entries import has_history
-from ..messages.node_warnings import warn_once
 from ..reports.encoding import Report, log_pieces, name_of, to_json
 from ..reports.failures import as_message, failure_report, printable, sendable, traceback_of
 from ..values.references import naming_files
@@ -153,10 +152,8 @@ class Run(CountingContext):
         self._log_lock = threading.Lock()
 
     def isolate(self, execute: Callable[[Run], Report], *, inherits: bool = False) -> Report:
-        """Calls ``execute``. Under the edition it has its own context variables, which are unset unless it
+        """Calls ``execute``. It has its own context variables, which are unset unless it
         ``inherits`` the caller's. A forked child or a thread can have those of a request that started the worker."""
-        if not self.function.durable.has_edition:
-            return execute(self)
         own = contextvars.copy_context() if inherits else contextvars.Context()
         own.run(current.set, self)
         return own.run(execute, self)
@@ -174,7 +171,7 @@ class Run(CountingContext):
             if self._host.around:
                 value = _SWALLOWED  # a hook may swallow the exception
                 with ExitStack() as hooks:
-                    enter_hooks(hooks, self._host.around, self, self._warn_of_swallowed)
+                    enter_hooks(hooks, self._host.around, self, self._raise_swallowed)
                     hooks.enter_context(self._function_code())
                     if self._host.has_program_hooks:  # they may act on the outcome
                         hooks.callback(confirm_held_end)
@@ -207,7 +204,7 @@ class Run(CountingContext):
             if self._host.around:
                 value = _SWALLOWED
                 async with AsyncExitStack() as hooks:
-                    await enter_hooks_async(hooks, self._host.around, self, self._warn_of_swallowed)
+                    await enter_hooks_async(hooks, self._host.around, self, self._raise_swallowed)
                     hooks.enter_context(self._function_code())
                     if self._host.has_program_hooks:
                         hooks.push_async_callback(confirm_held_end_async)
@@ -253,18 +250,14 @@ class Run(CountingContext):
         cache = self._assignment["spec"].get("cache")
         return self.function._source.reported_hash(cache, self._read_mark) if cache else ""
 
-    def _warn_of_swallowed(self, failure: BaseException) -> None:
-        """The exceptions that stop or suspend a function do not count: its report does not depend on them."""
+    def _raise_swallowed(self, failure: BaseException) -> None:
+        """Raises an exception again that a hook has swallowed. Those that stop or suspend a function do not count: its
+        report does not depend on them."""
         replayer = None if self._durable is None else self._durable.replayer
         is_suspended = replayer is not None and bool(replayer.machine.ending or replayer.restart)
         if is_suspended or (self._is_canceled and isinstance(failure, STOPS)):
             return
-        if self.function.durable.has_edition:
-            raise failure
-        template = (
-            "an around_task hook swallowed an exception, so the task completes; raise it again to fail the task %s: %s"
-        )
-        _log.warning(template, self.describe(), type(failure).__name__, exc_info=printable(failure))
+        raise failure
 
     def attempt_files(self) -> Optional[AttemptFiles]:
         if (latest := self._latest()) is not self:
@@ -275,8 +268,7 @@ class Run(CountingContext):
             return self._files
 
     def _naming_files(self) -> AbstractContextManager[None]:
-        is_step_of_app = self.function.durable.has_edition and self._assignment.get("step_name")
-        return naming_files(is_active=True) if is_step_of_app else _UNCHANGED
+        return naming_files() if self._assignment.get("step_name") else _UNCHANGED
 
     def _declares_files(self) -> bool:
         spec = self._assignment["spec"]
@@ -354,13 +346,9 @@ class Run(CountingContext):
         return calls
 
     def _hive_step_key(self) -> str:
-        options = self.function.durable
-        if (self._durable is not None or options.is_workflow) and (key := super()._hive_step_key()):
-            return key
-        if options.edition >= 2028:
-            return str(self._assignment.get("step_key_prefix") or f"{self.task_id}/0")
-        warn_once(f"{self.task_type} reads ctx.step_key outside a step, where it is empty before edition 2028")
-        return ""
+        if self.function.durable.is_workflow:
+            return super()._hive_step_key()
+        return str(self._assignment.get("step_key_prefix") or f"{self.task_id}/0")
 
     def _hive_handler(self, step: Any, *, is_async: bool) -> AbstractContextManager[None]:
         if self._host.handlers is None:
@@ -373,7 +361,7 @@ class Run(CountingContext):
             return None
         if run._waits is None:
             urls, could_run = frozenset(settings.urls), functools.partial(options.could_run, self._host.functions)
-            run._waits = Waits(urls, self.function.durable.edition >= 2028, could_run, run.note_wait, set())
+            run._waits = Waits(urls, could_run, run.note_wait, set())
         return run._waits
 
     def note_wait(self, task_ids: tuple[str, ...], is_waiting: bool) -> None:
@@ -443,8 +431,7 @@ class Run(CountingContext):
             except InvalidArgumentError:
                 self._has_misfit = True
                 raise
-        # Only a plan with the edition withholds variables.
-        if "cache" in spec and (function.durable.has_edition or self._assignment.get("withheld_variables")):
+        if "cache" in spec:
             self._cache_warning = check_paths({"ctx.item": self.item, **arguments}, spec)
         called = function.function(**arguments)
         if is_workflow and KeptEntity.may_be(self, called):
@@ -577,7 +564,7 @@ class Run(CountingContext):
             return self._bad_result(
                 "the function returned a coroutine: declare it as async def, or await what it calls"
             )
-        if type(value) is Approval and self.policy().has_edition and self.function.signature.result_codec is None:
+        if type(value) is Approval and self.function.signature.result_codec is None:
             return self._bad_result("an Approval would arrive as a dict, which is always true: return its .approved")
         try:
             if value is None:
@@ -607,8 +594,7 @@ class Run(CountingContext):
     def misplaced(self, message: str) -> Report:
         """The report of a task that was meant for another function. With an error, it is no crash, and so uses up none
         of a persistent child's attempts."""
-        error = {"error": {"type": "ModuleConflict"}} if self.function.durable.edition >= 2028 else {}
-        return self._failed({"message": message, "is_retryable": True, **error})
+        return self._failed({"message": message, "is_retryable": True, "error": {"type": "ModuleConflict"}})
 
     def failed(self, failure: BaseException) -> Report:
         """The report of an end by ``failure``; its traceback goes into the task's log. Does not raise."""

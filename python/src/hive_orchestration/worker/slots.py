@@ -355,7 +355,7 @@ class Slots:
 
 
 def _execute(run: Run) -> Report:
-    return run.isolate(Run.execute) if run.function.durable.has_edition else run.execute()
+    return run.isolate(Run.execute)
 
 
 def _give_up_waiting(run: Run) -> Optional[Report]:

@@ -1,7 +1,7 @@
 """Finds the handlers that hang or block others, names them, and contains them.
 
-A handler is hung when it still runs after the grace period that follows its timeout or cancel. Every edition logs it
-and tells the node. From edition 2028, it also gives its slot back, and too many of them end the worker.
+A handler is hung when it still runs after the grace period that follows its timeout or cancel. The worker logs it,
+tells the node, and takes its slot back. Too many of them end the worker.
 """
 
 from __future__ import annotations
@@ -123,11 +123,11 @@ class Watchdog:
         blockers, is_certain = self._look_at_loop(running, blocked_seconds)
         self._find_hung(running, blockers)
         hung = [one in self._hung for one in blockers]
-        self._is_loop_lost = self._options.abandons_hung and (any(hung) if is_certain else bool(hung) and all(hung))
+        self._is_loop_lost = any(hung) if is_certain else bool(hung) and all(hung)
         tasks = {one.run.task_id for one in blockers}
         self.blocker = tasks.pop() if self._is_loop_lost and is_certain and len(tasks) == 1 else ""
         listed = {(one.run, one.step_name): one.entry(keeps_slot=keeps) for one, keeps in self._hung.items()}
-        reason = self._reason_to_end(held) if self._options.abandons_hung else ""
+        reason = self._reason_to_end(held)
         is_full = self._name_waiters(running, is_loop_blocked=blocked_seconds > 0)
         is_blocked = self.is_paused or is_full or (self._needs_loop and blocked_seconds > 0)
         self.news = {
@@ -140,7 +140,7 @@ class Watchdog:
     def cannot_end(self, run: Run) -> bool:
         """Whether a drain must not wait for this attempt. A workflow that waits for its hung step must stay here as
         long as that step can run, or another worker's undo could overtake it."""
-        if not self._options.abandons_hung or run.has_ended:
+        if run.has_ended:
             return False
         if self._is_loop_lost and run.function.is_async:
             return True
@@ -195,17 +195,17 @@ class Watchdog:
         for handler, keeps_slot in self._hung.copy().items():
             if not handler.is_function:
                 self._hung[handler] = handler.is_awaited()
-            elif keeps_slot and self._options.abandons_hung and ended is not None and freed < self._bound:
+            elif keeps_slot and ended is not None and freed < self._bound:
                 self._slots.free_slot_of(handler.run)
                 self._hung[handler] = False
                 freed += 1
-        if self._options.abandons_hung and self._hung:
+        if self._hung:
             self._slots.thread_jobs.make_room(sum(not one.is_function and one.task is None for one in self._hung))
 
     def _add_hung(self, handler: Handler, *, is_blocker: bool) -> None:
         self._hung[handler], self._found_at[handler] = True, time.monotonic()
         _warn_with_stack(HUNG_LINE, handler, is_blocker=is_blocker)
-        if handler.step is not None and self._options.abandons_hung:
+        if handler.step is not None:
             handler.step.abandon()
 
     def _replace_slots_of(self, late: Collection[Handler]) -> None:
@@ -234,7 +234,7 @@ class Watchdog:
     def _name_waiters(self, running: Collection[Handler], *, is_loop_blocked: bool) -> bool:
         """Logs each long task without a timeout once the hung handlers should be gone. It may be waiting for their lock
         or pool, but a healthy task looks the same, so it runs on. Returns whether such tasks leave no slot free."""
-        if not (self._options.abandons_hung and (self._is_loop_lost or self._is_overstaying or self._reason())):
+        if not (self._is_loop_lost or self._is_overstaying or self._reason()):
             return False
         kept, began_before = self._kept(), time.monotonic() - self._options.drain_timeout
         waiters = {

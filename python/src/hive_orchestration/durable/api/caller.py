@@ -242,7 +242,7 @@ class Caller:
             await driver.finish(end, is_canceled=is_canceled or machine.has_met_final_cancel)
         finally:
             self.close_drivers()
-        if failure is None and not machine.is_canceled and self.replayer.policy.has_edition:
+        if failure is None and not machine.is_canceled:
             driver.listeners.warn_of_unread()
         return end.outcome()
 
@@ -290,18 +290,14 @@ class Caller:
             self._object_to_cleanup(what)
 
     def _object_to_cleanup(self, what: str) -> None:
-        """Reports a call in the cleanup around ``ctx.serve`` at a restart: a bug under the edition, or else a warning.
-        The program has not asked for these restarts, and cannot tell when they come."""
+        """Reports a call in the cleanup around ``ctx.serve`` at a restart as a bug. The program has not asked for
+        these restarts, and cannot tell when they come."""
         message = (
             f"the cleanup around ctx.serve calls the {what} at a restart, although the entity lives on;"
             " make that call after ctx.serve, or in an except block that does not catch Restarted"
         )
-        if self.replayer.policy.has_edition:
-            self.replayer.note(USAGE, message)
-            self.replayer.raise_if_over()
-        self._calls_in_restart += 1
-        if self._calls_in_restart <= WARNINGS_MAX:
-            self.replayer.warn(message)
+        self.replayer.note(USAGE, message)
+        self.replayer.raise_if_over()
 
     def _warn_of_missed_suspension(self) -> None:
         """Warns if a plain function goes on as usual after one of its threads was suspended. That can happen because
@@ -325,7 +321,7 @@ class Caller:
             )
 
     def _note_refusal(self, call: Call, handled: BaseException | None) -> None:
-        if handled is not None and self.replayer.policy.has_edition and not self.skipped_cleanup:
+        if handled is not None and not self.skipped_cleanup:
             problem = f"the {named(call.key)} has not run, because the task was canceled"
             self.skipped_cleanup = f"{problem}; cleanup needs ctx.undo or ctx.shield"
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from ...authoring.edition import check_options, options_of_call
+from ...authoring.defaults import check_options, options_of_call
 from ...authoring.plan_builder import PlanBuilder
 from ...authoring.tasks import TaskFunction
 from ...client.definition_calls import definition_call
@@ -62,7 +62,7 @@ def child_of(target: Any, args: Sequence[Any], kwargs: dict[str, Any]) -> Child:
 
 
 def checked_options(target: Any, kwargs: dict[str, Any]) -> tuple[dict[str, Any], bool]:
-    """The keywords of a child of an app's workflow, without ``result``, and whether the caller expects a result.
+    """The keywords of a child, without ``result``, and whether the caller expects a result.
 
     Raises InvalidArgumentError if it does, and the child is known to have none."""
     is_function = isinstance(target, TaskFunction)

@@ -107,7 +107,7 @@ class ContextCalls:
     def step_key(self) -> str:
         """See :attr:`Context.step_key`."""
         replayer, step = self.replayer, step_here(self.replayer)
-        if step is None and replayer.policy.is_workflow:
+        if step is None and replayer.policy.is_workflow and (self._signature is not None or self.direct.count):
             raise FailedPreconditionError(
                 "ctx.step_key was read outside a step, where there is no key",
                 next_step="read current_context().step_key inside the step's function, instead of passing it in",
@@ -143,7 +143,7 @@ class ContextCalls:
         options = self._options.take(name, function, kwargs)
         hint, raises, tries_max = options.result_type, options.raises, options.retry.get("max_attempts", 0)
         codec = values.codec_of(function) if hint is None else values.codec_for(hint)
-        if codec is not None and self.replayer.policy.has_edition_2028:
+        if codec is not None:
             codec = codec.keeping_zones
         replayer, driver = self.replayer, self.caller.driver()
         outcome: Outcome = values.plain_outcome if codec is None else functools.partial(values.step_outcome, codec)
@@ -156,8 +156,7 @@ class ContextCalls:
         call = Call(STEP, name, arguments, records_digest=records_digest, mismatch=mismatch, tries_max=tries_max)
         if not self.caller.begin(driver, call, spellings_of(replayer, function, args, kwargs)):
             return self.caller.give(driver, call, None, outcome, waits=waits)
-        if replayer.policy.has_edition_2028:
-            call.arguments = shown_arguments(function, args, kwargs)
+        call.arguments = shown_arguments(function, args, kwargs)
         is_exposed = driver is not None or not waits
         turns = None if driver is None else driver.turns
         body = Body(
@@ -208,8 +207,7 @@ class ContextCalls:
     ) -> Any:
         """See :meth:`Context.ask`."""
         timing = {} if timeout is None else {"timeout_ms": max(_milliseconds(timeout, "timeout"), 1)}
-        if self.replayer.policy.has_persistent_calls:
-            timing["is_persistent"] = True
+        timing["is_persistent"] = True
         codec = values.codec_for(result_type, is_strict=True)
         outcome = stable(self.replayer, codec, functools.partial(reply_outcome, codec))
         return self._deliver(ASK, Receiver(target), name, value, timing=timing, outcome=outcome, waits=waits)
@@ -217,7 +215,7 @@ class ContextCalls:
     def sleep(self, name: str, duration: Duration | datetime, *, waits: bool) -> Any:
         """See :meth:`Context.sleep`."""
         if isinstance(duration, datetime):
-            if self.replayer.policy.has_edition and duration.utcoffset() is None:
+            if duration.utcoffset() is None:
                 advice = "pass a datetime with tzinfo, such as one from ctx.now()"
                 raise InvalidArgumentError("has no time zone", field="duration", next_step=advice)
             body: dict[str, Any] = {"until_at": _time_text(duration, "duration")}
@@ -248,8 +246,8 @@ class ContextCalls:
         """See :meth:`Context.signal`."""
         call, policy = Call(TIMEOUT, name, is_endless=timeout is None), self.replayer.policy
         outcome = self._reader(result_type, None if default is NO_DEFAULT else default)
-        if default is NO_DEFAULT and policy.has_edition:
-            outcome = functools.partial(values.required_signal, outcome, is_bug=policy.predates_edition)
+        if default is NO_DEFAULT:
+            outcome = functools.partial(values.required_signal, outcome, is_bug=not policy.is_guarded)
             groups.required_signals.add(call)
         if default is False and timeout is not None and result_type is None:
             outcome = functools.partial(self._unless_bare, outcome)
@@ -271,7 +269,7 @@ class ContextCalls:
             body.update(is_rejected=True, message=sendable(rejection[:_MESSAGE_MAX]))
         # A replay encodes it too, because the function may have caught the error of a bad value.
         if expects_reply and type(value) is not values.Encoded:
-            value = self._check_losses(value, f"the reply to {request.name}")
+            value = check_losses(value)
         text = values.reply_json(value) if expects_reply and value is not None else b""
         if request in self._answered:
             replayer.note(USAGE, f"the function answers {described(request)} twice; call reply or reject only once")
@@ -296,7 +294,7 @@ class ContextCalls:
                 next_step="publish the step's result after it has returned, or use ctx.emit",
             )
         check_name(name)
-        if name == "state" and replayer.policy.has_edition and type(value) is not values.Encoded:
+        if name == "state" and type(value) is not values.Encoded:
             problem = '"state" is reserved for ctx.serve, because it marks a run as an entity'
             raise InvalidArgumentError(problem, field="name", next_step='publish under another name, such as "status"')
         text = values.json_of(value)
@@ -321,11 +319,11 @@ class ContextCalls:
     def call(self, target: Any, args: Sequence[Any], kwargs: dict[str, Any], *, waits: bool) -> Any:
         """See :meth:`Context.call`."""
         replayer, driver = self.replayer, self.caller.driver()
-        kwargs, expects_result = checked_options(target, kwargs) if replayer.policy.has_edition else (kwargs, False)
+        kwargs, expects_result = checked_options(target, kwargs)
         child = child_of(target, args, kwargs)
         outcome = stable(replayer, child.codec, functools.partial(values.call_outcome, child.codec))
         if isinstance(target, str):
-            self._check_losses(child.arguments, f"the child {target}", "payload")
+            check_losses(child.arguments, "payload")
         if expects_result and target is None:
             outcome = functools.partial(definition_outcome, outcome)
         arguments, records_digest, _ = self._identify(CALL, child.name, *child.arguments)
@@ -334,7 +332,7 @@ class ContextCalls:
         if self.caller.begin(driver, call, spellings_of(replayer, target, *child.arguments)):
             try:
                 body = {"call": _snapshot(child.call(), replayer)}
-                if replayer.policy.has_persistent_calls and not child.is_detached:
+                if not child.is_detached:
                     body["call"]["is_persistent"] = True
             except Exception:
                 with replayer as machine:  # a recorded call needs no encoding, and its files may be long gone
@@ -349,7 +347,7 @@ class ContextCalls:
         body: dict[str, Any] = {}
         if signal is not None:
             check_name(signal)
-            sent = self._check_losses(value, f"the message {signal}")
+            sent = check_losses(value)
             body = _snapshot({"signal": signal, "value": sent}, replayer)
         name = derived_name(child.key.name, ".id" if signal is None else f".signal:{signal}")
         outcome = functools.partial(values.send_outcome, signal is None)
@@ -386,12 +384,13 @@ class ContextCalls:
         """See :meth:`Context.all`."""
         driver = self.caller.driver()
         # A failure can end the tries of its siblings, whose errors must not hide it.
-        by_time = self.replayer.policy.has_edition_2028 and not return_exceptions
-        siblings = groups.Siblings(self.replayer, handles, starts_tasks=driver is not None) if by_time else None
+        siblings = (
+            None if return_exceptions else groups.Siblings(self.replayer, handles, starts_tasks=driver is not None)
+        )
         handles = siblings.members if siblings else handles
         if driver is not None and not all(isinstance(handle, Pending) for handle in handles):
             return groups.gathered(list(map(groups.future_of, handles)), return_exceptions, siblings)
-        outcome = functools.partial(all_values, return_exceptions, by_time=by_time)
+        outcome = functools.partial(all_values, return_exceptions)
         return self.caller.group(handles, outcome, is_all=True, siblings=siblings)
 
     def first(self, handles: Sequence[Any]) -> Any:
@@ -444,10 +443,6 @@ class ContextCalls:
             causes.append("the task's cancel reaches it only at a journal call, so wait with ctx.signal or in a step")
         return next(filter(None, causes), "")
 
-    def _check_losses(self, value: Any, subject: str, field: str = "value") -> Any:
-        policy = self.replayer.policy
-        return check_losses(value, subject, field, is_error=policy.has_edition, keeps_zones=policy.has_edition_2028)
-
     def _record_value(self, method: str, name: str, fields: Mapping[str, Any], outcome: Outcome) -> Any:
         """Records a value as a completed step, for ``ctx.now`` or ``ctx.uuid``. It has no effect, and so needs no body
         and only one record."""
@@ -472,7 +467,7 @@ class ContextCalls:
     ) -> Any:
         replayer, driver = self.replayer, self.caller.driver()
         check_name(name)
-        sent = self._check_losses(value, f"the message {name}")
+        sent = check_losses(value)
         is_own = receiver.address.get("task_id") == replayer.context.task_id  # a rerun has another id
         arguments = self.caller.fingerprint((None if is_own else receiver.address, value), {})
         call = Call(kind, name if kind == ASK else derived_name("send:", name), arguments)
@@ -519,8 +514,7 @@ class ContextCalls:
                 payload = signature.payload_of((payload,), {})
             elif isinstance(payload, Mapping):
                 payload = signature.payload_of((), payload)
-            if self.replayer.policy.has_edition:
-                _check_restart(signature, self.replayer.context.payload, payload)
+            _check_restart(signature, self.replayer.context.payload, payload)
         body: dict[str, Any] = {"content_type": "application/json"}
         _put_payload(body, payload)
         return _snapshot(body, self.replayer)

@@ -21,8 +21,6 @@ class DirectCalls:
         self.count = 0
         self.signature: Signature | None = None
         """The signature of the outermost workflow."""
-        self.edition = 0
-        """The edition of the outermost workflow while it runs; otherwise 0."""
         self._caller = caller
 
     def call(self, workflow: Any, function: Callable[[], Any]) -> Any:
@@ -61,7 +59,7 @@ class DirectCalls:
         if not self.count:
             rules = Rules.local(workflow, f"local-{uuid.uuid4().hex}/0")
             self._caller.replayer.reopen(rules)
-            self.signature, self.edition = workflow.signature, workflow.durable.edition
+            self.signature = workflow.signature
         self.count += 1
 
     def _outcome(self, result: Any, failure: BaseException | None) -> Any:
@@ -73,7 +71,6 @@ class DirectCalls:
         if not self.count:
             self._caller.close_drivers()
             self._caller.replayer.reopen(Rules())
-            self.edition = 0
 
 
 def _final(_: BaseException) -> Fate:

@@ -111,8 +111,8 @@ def future_of(member: Any) -> asyncio.Future[Any]:
 def gathered(
     futures: Sequence[asyncio.Future[Any]], return_exceptions: bool, siblings: Siblings | None
 ) -> asyncio.Future[list[Any]]:
-    """``ctx.all`` over coroutines of the function's own. It raises the first failure in the list, or with ``siblings``
-    the earliest. Results come one at a time, so a replay has the same order."""
+    """``ctx.all`` over coroutines of the function's own. It raises the earliest failure. Results come one at a
+    time, so a replay has the same order."""
 
     async def gather() -> list[Any]:
         ended: list[asyncio.Future[Any]] = []

@@ -70,8 +70,8 @@ class Handle:
         return calls.send_to_child(self.wait, signal, value)
 
 
-def all_values(return_exceptions: bool, members: Sequence[Member], _: Group, *, by_time: bool = False) -> list[Any]:
-    """The result of ``ctx.all`` over handles. It raises the first failure in the list, or ``by_time`` the earliest."""
+def all_values(return_exceptions: bool, members: Sequence[Member], _: Group) -> list[Any]:
+    """The result of ``ctx.all`` over handles. It raises the earliest failure."""
     results: list[Any] = []
     failures: list[tuple[int, Exception]] = []
     for member in members:  # a cancel passes, and goes before any failure
@@ -79,7 +79,7 @@ def all_values(return_exceptions: bool, members: Sequence[Member], _: Group, *, 
             results.append(member.read())
         except Exception as failure:
             results.append(failure)
-            failures.append((member.wait.number if by_time else 0, failure))
+            failures.append((member.wait.number, failure))
     if failures and not return_exceptions:
         ordered = [failure for _, failure in sorted(failures, key=lambda one: one[0])]
         note_earliest(ordered)
@@ -93,7 +93,7 @@ def winner_of(members: Sequence[Member], race: Group) -> Handle:
     if isinstance(winner, Call) and winner.entry is not None and winner.entry.outcome == CANCELED:
         raise CancelReached
     handle = next(member.handle for member in members if member.wait is winner)
-    if handle.replayer.policy.has_edition and any(call.key.kind == APPROVAL for call in race.calls()):
+    if any(call.key.kind == APPROVAL for call in race.calls()):
         handle._has_raced_approval = True  # type: ignore[misc]  # every subclass has a __dict__
     handle.resolve()
     return handle

@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import functools
 import threading
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, NamedTuple
 
-from ...authoring.edition import check_options
+from ...authoring.defaults import check_options
 from ...errors import InvalidArgumentError
 from ...messages.exchange import milliseconds
 from ...messages.specs import _retry
@@ -18,11 +17,7 @@ from ..drivers.replayer import Replayer
 from ..results.typed_errors import Classes, classes_of
 
 _RETRY_OPTIONS = ("max_attempts", "backoff", "backoff_multiplier", "backoff_max", "backoff_jitter")
-# The options that release 1.1.0 passed on to the step's function, with the words for the warning.
-_PASSED_ON = {
-    "step_timeout": ("is no time limit for", "for a limit"),
-    "raises": ("keeps no exception of", "to keep them"),
-}
+_DEFAULT_ATTEMPTS = 10
 
 
 class Options(NamedTuple):
@@ -32,8 +27,7 @@ class Options(NamedTuple):
     persists: bool
     """Whether the step parks its run from its first failure, and ends only by a deliberate error or its own limit."""
     keeps_trying: bool
-    """Whether the step parks its run after the tries in ``retry``, because nobody has chosen that number. Before
-    edition 2028, that holds only for a step that is parked already."""
+    """Whether the step parks its run after the tries in ``retry``, because nobody has chosen that number."""
     is_undoable: bool
     """Whether the step is in an undo block. A stopped try then lasts until its threads have ended, so that the undo
     cannot overtake its effect."""
@@ -47,7 +41,6 @@ class StepOptions:
 
     def __init__(self, replayer: Replayer) -> None:
         self._replayer = replayer
-        self._passed_on: set[str] = set()
         self._usual: Options | None = None  # of a step without keywords, outside all scopes
 
     def take(self, name: str, function: Callable[..., Any], kwargs: dict[str, Any]) -> Options:
@@ -69,23 +62,20 @@ class StepOptions:
     def _take_all(
         self, name: str, function: Callable[..., Any], kwargs: dict[str, Any], scope: Scope | None
     ) -> Options:
-        policy = self._replayer.policy
         persists = scope is not None and scope.persists
         retry = self._take_retry(name, function, kwargs) if kwargs else {}
         has_own_rule = persists or retry.get("max_attempts")
-        keeps_trying = policy.has_edition and not has_own_rule and self._has_default_attempts()
-        if policy.step_attempts:
-            retry = {**self._inherited_retry(persists=persists), **retry}
-        timeout = self._take_timeout(name, function, kwargs) if "step_timeout" in kwargs else 0.0
-        raises = self._take_raises(name, function, kwargs) if "raises" in kwargs else ()
+        keeps_trying = not has_own_rule and self._has_default_attempts()
+        retry = {**self._inherited_retry(persists=persists), **retry}
+        timeout = _timeout_of(_take("step_timeout", function, kwargs))
+        raises = () if (classes := _take("raises", function, kwargs)) is None else classes_of(classes)
         is_undoable = scope is not None and scope.is_undoable
         return Options(retry, persists, keeps_trying, is_undoable, timeout, raises, kwargs.pop("result_type", None))
 
     def _take_retry(self, name: str, function: Callable[..., Any], kwargs: dict[str, Any]) -> dict[str, int]:
         replayer = self._replayer
         given = {option: kwargs.pop(option) for option in _RETRY_OPTIONS if option in kwargs}
-        if replayer.policy.has_edition:
-            check_options(given)
+        check_options(given)
         for option in () if replayer.is_replaying else given:
             if _declares(function, option) and option not in getattr(function, "keywords", ()):
                 problem = f"{option} is an option of the step {name!r}, so its function does not get it"
@@ -94,12 +84,12 @@ class StepOptions:
 
     def _inherited_retry(self, *, persists: bool) -> dict[str, int]:
         """The retry policy that a step inherits from the workflow. The task's sender or queue can lower the tries."""
-        replayer, policy = self._replayer, self._replayer.policy
+        replayer = self._replayer
         retry = dict(replayer.declared_retry)
         sent = replayer.context._assignment["spec"].get("retry", {})
         chosen = retry.pop("max_attempts", 0), 0 if sent.get("has_default_attempts") else sent.get("max_attempts")
-        if not (persists and (policy.has_node or policy.has_edition_2028)):  # edition 2027 limits local tries
-            retry["max_attempts"] = min(filter(None, chosen), default=policy.step_attempts)
+        if not persists:
+            retry["max_attempts"] = min(filter(None, chosen), default=_DEFAULT_ATTEMPTS)
         return retry
 
     def _has_default_attempts(self) -> bool:
@@ -108,32 +98,19 @@ class StepOptions:
         is_default = sent.get("has_default_attempts") or sent.get("max_attempts") == sent.get("fallback_attempts")
         return is_default and not self._replayer.declared_retry.get("max_attempts")
 
-    def _take_timeout(self, name: str, function: Callable[..., Any], kwargs: dict[str, Any]) -> float:
-        """Removes ``step_timeout`` from ``kwargs``, and returns it in seconds; 0 for none."""
-        if (timeout := self._take("step_timeout", name, function, kwargs)) is None:
-            return 0.0
-        if (limit_ms := milliseconds(timeout, "step_timeout")) <= 0:
-            raise InvalidArgumentError(f"must be more than 0 seconds, got {timeout!r}", field="step_timeout")
-        return min(limit_ms / 1000, threading.TIMEOUT_MAX)
 
-    def _take_raises(self, name: str, function: Callable[..., Any], kwargs: dict[str, Any]) -> Classes:
-        """Removes ``raises`` from ``kwargs``, and returns its classes."""
-        if (raises := self._take("raises", name, function, kwargs)) is None:
-            return ()
-        return classes_of(raises)
+def _take(option: str, function: Callable[..., Any], kwargs: dict[str, Any]) -> Any:
+    """Removes an option from ``kwargs``, and returns it. None if it is missing, or is a parameter of the function."""
+    return kwargs.pop(option) if option in kwargs and not _declares(function, option) else None
 
-    def _take(self, option: str, name: str, function: Callable[..., Any], kwargs: dict[str, Any]) -> Any:
-        replayer = self._replayer
-        if _declares(function, option):
-            return None
-        if replayer.policy.is_workflow or replayer.policy.is_structured or not _may_take_any(function):
-            return kwargs.pop(option)
-        if option not in self._passed_on and not replayer.is_replaying:
-            self._passed_on.add(option)
-            effect, purpose = _PASSED_ON[option]
-            problem = f"{option} {effect} the step {name!r}, because it goes to the function"
-            replayer.warn(f"{problem}; {purpose}, use @workflow or an undecorated function without **kwargs")
-        return None
+
+def _timeout_of(timeout: Any) -> float:
+    """A ``step_timeout`` in seconds; 0 for none."""
+    if timeout is None:
+        return 0.0
+    if (limit_ms := milliseconds(timeout, "step_timeout")) <= 0:
+        raise InvalidArgumentError(f"must be more than 0 seconds, got {timeout!r}", field="step_timeout")
+    return min(limit_ms / 1000, threading.TIMEOUT_MAX)
 
 
 def misfit_of(function: Callable[..., Any], args: Sequence[Any], kwargs: Mapping[str, Any]) -> str:
@@ -154,16 +131,3 @@ def _declares(function: Callable[..., Any], name: str) -> bool:
             if name in signature_of(function, follow_wrapped=follow_wrapped).parameters:
                 return True
     return False
-
-
-def _may_take_any(function: Callable[..., Any]) -> bool:
-    """Whether the function may accept a keyword that it does not declare. A wrapper can use one for itself."""
-    while isinstance(function, functools.partial):
-        function = function.func
-    if hasattr(function, "__signature__"):  # hides the real parameters
-        return True
-    try:
-        parameters = signature_of(function, follow_wrapped=False).parameters
-    except TypeError, ValueError:
-        return True
-    return any(one.kind is one.VAR_KEYWORD for one in parameters.values())

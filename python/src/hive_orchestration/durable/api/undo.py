@@ -110,7 +110,7 @@ class Undos:
         self.replayer.check_call(f"undo {name!r}")
         scope = Scope(self.replayer.context, is_undoable=True)
         policy = self.replayer.policy
-        identity = undo.identify(self.replayer) if policy.has_edition_2028 and policy.has_digests else None
+        identity = undo.identify(self.replayer) if policy.has_digests else None
         with self.replayer as machine:
             latest = itertools.islice(reversed(self._open.values()), _COMPARED_MAX)
             if any(earlier.has_become(undo) for earlier, _ in latest):
@@ -158,7 +158,7 @@ class Undos:
             if undo.has_other_arguments():
                 problem = f"the block has changed the arguments of the undo {undo.name!r}, which gets their new values"
                 replayer.note(MUTATED, f"{problem}; pass a copy, or enter one block for each item")
-            in_scope.set(Scope(replayer.context, persists=replayer.policy.has_edition, undo_after=after_number))
+            in_scope.set(Scope(replayer.context, persists=True, undo_after=after_number))
             try:
                 call = undo.call()
             finally:

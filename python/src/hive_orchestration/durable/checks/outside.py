@@ -13,7 +13,7 @@ from typing import Any
 
 from ...base.awaiters import awaiters_of
 from ...base.interpreter import callbacks_of, gathered_by, is_timeout
-from ..event_loop.activity import Activity, Timer, is_standard_loop
+from ..event_loop.activity import Activity, Timer
 from ..event_loop.pending import Listeners
 from ..machine.findings import OUTSIDE, OVERLOOKED, RACE, STALL, UNASKED, USAGE, Finding
 from ..machine.policy import Policy
@@ -54,10 +54,9 @@ class _Patience:
         if self._has_warned:
             return None
         self._has_warned = True
-        lasting = f" that does not end within {limit:g} s, and a replay or" if limit else ", and"
         message = (
-            f"the function has {what} outside steps{lasting} a suspension does not wait for it:"
-            f" move it into a step, or use {self._alternative}"
+            f"the function has {what} outside steps that does not end within {limit:g} s, and a replay or a suspension"
+            f" does not wait for it: move it into a step, or use {self._alternative}"
         )
         return Objection(0.0, [self._policy.finding(kind, message)])
 
@@ -72,10 +71,7 @@ class OutsideWork:
         policy = self._machine.policy
         self._known = _Patience(policy, "ctx.sleep")
         self._unknown = _Patience(policy, "an asyncio.Event between branches")
-        self._tolerated_timers = _Patience(policy, "ctx.sleep")
         self._order = _Patience(policy, "distinct names for the calls of each branch")
-        # On other loops, release 1.2.0 saw only a sleep that held up a decision, so its programs can have timers there.
-        self._enforces_timers = is_standard_loop() or policy.has_edition
         self._has_told_of_timer = self._has_warned_of_race = False
         self._call_count = 0
         self._held_after = 0  # the last result before the one that is held back
@@ -111,10 +107,7 @@ class OutsideWork:
             self._call_count = self._machine.call_count
         if OutsideWait.UNKNOWN not in kinds or (known and known.seconds):
             return known
-        # The future may be idle for good, but a timer or a recorded call that is still missing suggests otherwise.
-        machine = self._machine
-        waits = delays_calls or machine.policy.has_edition or timers or machine.unasked
-        unknown = self._unknown.objection(OutsideWait.UNKNOWN.value, UNKNOWN_WAIT_SECONDS if waits else 0.0)
+        unknown = self._unknown.objection(OutsideWait.UNKNOWN.value, UNKNOWN_WAIT_SECONDS)
         return (
             Objection(unknown.seconds, [*known.findings, *unknown.findings]) if known and unknown else known or unknown
         )
@@ -145,7 +138,6 @@ class OutsideWork:
         policy = self._machine.policy
         if not timers and not kinds:
             self._known.reset()
-            self._tolerated_timers.reset()
         elif delays_calls and policy.allows_deadlines:
             timers = list(filter(_is_pause, timers))
         limit = stalls.STRICT_WAIT_SECONDS if STALL in policy.bugs else stalls.WAIT_SECONDS
@@ -156,17 +148,12 @@ class OutsideWork:
         if not timers:
             return None
         ends_in = max(min(timer.when for timer in timers) - asyncio.get_running_loop().time(), 0.0)
-        if self._enforces_timers:
-            return self._known.objection("a timer", limit, ends_in=ends_in, kind=OUTSIDE)
-        if any(_sleeper_of(timer) and not is_timeout(timer.callback) for timer in timers):
-            return self._known.objection("a timer", limit, kind=OUTSIDE)
-        self._known.reset()
-        return self._tolerated_timers.objection("a timer", UNKNOWN_WAIT_SECONDS, ends_in=ends_in)
+        return self._known.objection("a timer", limit, ends_in=ends_in, kind=OUTSIDE)
 
     def watch_races(self) -> None:
         """Tells the machine of a timer that has lost a race against the last result: the code no longer waits for it.
         Call before each recorded result. This only matters where a divergence is otherwise just a warning."""
-        matters = self._enforces_timers and UNASKED not in self._machine.policy.bugs
+        matters = UNASKED not in self._machine.policy.bugs
         if not matters or not (self._racers or self._activity.timers):
             return
         now = asyncio.get_running_loop().time()
@@ -194,8 +181,7 @@ class OutsideWork:
         if (finding := self._forbidden_timer(due_after=asyncio.get_running_loop().time())) is None:
             return None
         self._has_told_of_timer = True
-        kind = finding.kind if self._enforces_timers else OVERLOOKED
-        return Objection(0.0, [self._machine.policy.finding(kind, finding.message)])
+        return Objection(0.0, [finding])
 
     def _forbidden_timer(self, due_after: float) -> Finding | None:
         """Finds a timer that a function must not have while it awaits a journal call."""

@@ -135,11 +135,9 @@ def final_ending(
         return "stopped", body, failure
     if kind != OWN_END.kind or not _has_ended_by_cancel(replayer, failure):
         return kind, body, failure
-    if replayer.policy.has_edition and (cut := replayer.machine.cut_cleanup()):
-        if not replayer.policy.has_edition_2028:
-            replayer.warn_once(cut)
-        elif not skipped_cleanup:  # the type tells the node that no retry can repeat this cleanup
-            return "failed", {"message": cut, "is_retryable": False, "error": {"type": "CutCleanup"}}, None
+    if not skipped_cleanup and (cut := replayer.machine.cut_cleanup()):
+        # The type tells the node that no retry can repeat this cleanup.
+        return "failed", {"message": cut, "is_retryable": False, "error": {"type": "CutCleanup"}}, None
     if skipped_cleanup:  # with a failure, the node lists the canceled run as a failed cleanup
         return kind, body, TaskError(skipped_cleanup, is_retryable=False)
     return "stopped", body, None

@@ -442,8 +442,8 @@ class Replayer:
             machine.note(kind, message)
 
     def note_misreading(self, message: str) -> None:
-        """Reports a wrong idea of a signal or a state, unless an earlier attempt has gone on with it. From edition 2028
-        that is a bug, except after the task's cancel, so that the cleanup can run."""
+        """Reports a wrong idea of a signal or a state, unless an earlier attempt has gone on with it. That is a bug,
+        except after the task's cancel, so that the cleanup can run."""
         with self as machine:
             finding = machine.policy.finding(MISREAD, message)
             if machine.is_canceled or machine.is_cancel_pending:

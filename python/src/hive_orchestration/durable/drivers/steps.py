@@ -45,7 +45,7 @@ from .replayer import Chore, Replayer
 from .streaming import TryOutput
 
 _ABANDON_SECONDS = 5.0  # how long a body may ignore its timeout or a cancel
-_LATE_SECONDS = 60.0  # from edition 2028, how long after its timeout a try can still succeed
+_LATE_SECONDS = 60.0  # how long after its timeout a try can still succeed
 _JOB_POLL_SECONDS = 0.02
 _STOPPED: Mapping[str, Any] = {"outcome": CANCELED}
 
@@ -83,7 +83,7 @@ class Body:
 
     def _arguments(self) -> Any:
         arguments = self.args, self.kwargs
-        return copied(arguments, {}) if self.has_objects and self.replayer.policy.has_edition else arguments
+        return copied(arguments, {}) if self.has_objects else arguments
 
     def bound(self) -> Callable[[], Any]:
         """The function with the arguments of one try. The link of a drill adds its faults."""
@@ -298,7 +298,7 @@ class Step:
         with self.replayer.lock:
             if self._has_ended:
                 return
-            self.is_late = self.replayer.policy.has_edition_2028 and not self._reasons
+            self.is_late = not self._reasons
             self._abandon_after(_LATE_SECONDS if self.is_late else _ABANDON_SECONDS)
             if self.is_late:
                 self.replayer.context._hive_note_step(str(self.key), _LATE_SECONDS)
@@ -309,12 +309,12 @@ class Step:
 
     def abandon(self, seconds: float = _ABANDON_SECONDS, *, is_attempt_over: bool = False) -> None:
         """Ends a try that has hung for ``seconds``, without its body. While its attempt goes on, an undoable try only
-        warns, unless it has timed out under edition 2028. Then only the undo waits for it. Takes the lock."""
+        warns, unless it has timed out. Then only the undo waits for it. Takes the lock."""
         self.is_late = False
         if self._has_ended:
             return
         is_awaited = self._step.options.is_undoable and not is_attempt_over
-        if is_awaited and not (self.replayer.policy.has_edition_2028 and _Stop.TIMED_OUT in self._reasons):
+        if is_awaited and _Stop.TIMED_OUT not in self._reasons:
             problem = f"the step {self.key} has not stopped, and the run waits for it, so that no undo overtakes it"
             self.replayer.warn_once(f"{problem}; give its blocking calls timeouts of their own")
             return
@@ -409,10 +409,10 @@ class Step:
             self.replayer.note(MUTATED, f"{problem}; return the new value instead")
         try:
             rebuild = None if codec is None else codec.received
-            if codec is not None and policy.has_edition:
+            if codec is not None:
                 check_zones(value, "result", rebuild)
             if isinstance(value, (dict, list, tuple)):
-                check_keys(value, "result", f"the step {self.key.name}", is_error=policy.has_edition, rebuild=rebuild)
+                check_keys(value, "result", rebuild=rebuild)
             end = {"outcome": COMPLETED, **encoded(value, codec)}
         except InvalidArgumentError as failure:
             return _final(f"the result does not fit its annotation: {failure}")
@@ -424,17 +424,13 @@ class Step:
 
     def _keeps_value(self) -> bool:
         """Whether the returned value counts, although the try was asked to stop or has a timeout. A body that has
-        noticed neither has done all its work. Any other may not have, so the edition drops its value."""
-        replayer = self.replayer
+        noticed neither has done all its work. Any other may not have, so its value is dropped."""
         if self._was_interrupted or self.has_seen_stop():
-            drops_stopped_values = replayer.policy.has_edition
-            if drops_stopped_values:
-                return False
-            problem = "was stopped, but has returned a value, which counts as its result; raise if that is incomplete"
-            replayer.warn_once(f"the step {self.key.name!r} {problem}")
-        elif 0 < self._due_at < time.monotonic():
+            return False
+        if 0 < self._due_at < time.monotonic():
             problem = "has overrun its step_timeout without noticing, and its result counts"
-            replayer.note(STRAY, f"the step {self.key.name!r} {problem}; give its blocking calls timeouts of their own")
+            advice = "give its blocking calls timeouts of their own"
+            self.replayer.note(STRAY, f"the step {self.key.name!r} {problem}; {advice}")
         return True
 
     def forget_interrupt(self) -> None:
@@ -467,7 +463,7 @@ class Step:
         replayer, context = self.replayer, self.replayer.context
         if not self._reasons and is_outer_timeout(failure):
             replayer.refuse_timeout()
-        if type(failure) is TypeError and replayer.policy.has_edition:
+        if type(failure) is TypeError:
             self._check_signature()
         if self._reasons or replayer.machine.ending is not None:
             return _STOPPED
@@ -481,8 +477,7 @@ class Step:
             is_retryable = not isinstance(failure, replayer.foreseen)
         report = failure_report(failure, text, is_retryable)
         report.pop("hold_limits_ms", None)
-        may_be_marked = self._step.options.persists or replayer.policy.has_edition_2028
-        if may_be_marked and not report["is_retryable"] and isinstance(failure, (TaskError, replayer.foreseen)):
+        if not report["is_retryable"] and isinstance(failure, (TaskError, replayer.foreseen)):
             report["error_fields"] = {"is_final": True}  # an entity must tell this from used-up tries
         if self._step.options.raises:
             fields, remark = error_fields(failure, self._step.options.raises, report.get("error_fields", {}))
@@ -511,10 +506,9 @@ class Step:
         return {name: value for name, value in fields.items() if value}
 
     def _outlasts_attempts(self) -> bool:
-        """Whether the default attempts are used up, and the step may go on. A parked one does after a rollback too."""
-        replayer, options = self.replayer, self._step.options
-        is_used_up = options.keeps_trying and self._number >= options.retry["max_attempts"]
-        return is_used_up and (replayer.policy.has_edition_2028 or replayer.machine.is_parked(self.key))
+        """Whether the default attempts are used up, and the step may go on."""
+        options = self._step.options
+        return options.keeps_trying and self._number >= options.retry["max_attempts"]
 
     def _end(self, end: Mapping[str, Any], *, blocks: bool, warning: str = "", runs_on: bool = False) -> Chore:
         """Ends the try, only once. With ``blocks``, the caller sends its record. ``runs_on``: its body goes on."""
@@ -579,9 +573,7 @@ class Step:
             self.replayer.context.log(f"hive: a try of the step {self.key} failed\n{message}", "stderr")
             error = {"type": "StepTimeout"}
             end = {"outcome": FAILED, "message": message, "error": error, "is_retryable": True, **self._retry_fields()}
-            policy = self.replayer.policy
-            if policy.has_persistent_calls or self._outlasts_attempts():
-                end["has_timed_out"] = True
+            end["has_timed_out"] = True
         fields = dict(end)
         outcome = fields.pop("outcome")
         details = to_json(fields) if fields else b""

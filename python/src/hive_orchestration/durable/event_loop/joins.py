@@ -1,9 +1,9 @@
 """Keeps a suspension from reaching a function as a value.
 
 ``asyncio.wait``, ``gather`` with ``return_exceptions``, and a task's ``exception()`` hand over errors without raising
-them. Reading a suspension from them raises it instead. The joins themselves still return, because released programs
-free a shared lock after them. If the policy has them raise, they do so when they would have returned, so that their
-members can clean up. Code that is already being unwound is exempt, because its cleanup must not be cut short.
+them. Reading a suspension from them raises it instead. The joins themselves raise it when they would have returned, so
+that their members can clean up. Code that is already being unwound is exempt, because its cleanup must not be cut
+short.
 
 The event loop cannot do this. It hears nothing when a task reads or awaits a future that is already done, and does not
 see whether a task is in its cleanup. A task factory chooses the class of its tasks. So this module replaces methods of
@@ -63,8 +63,7 @@ class Joins:
     """Patches the futures of one attempt on one event loop, so that reading a suspension from them raises it. Make it
     on that loop, before the attempt's ending is first raised."""
 
-    def __init__(self, tasks: Iterable[asyncio.Task[Any]], *, raises: bool) -> None:
-        self._raises = raises
+    def __init__(self, tasks: Iterable[asyncio.Task[Any]]) -> None:
         self._first_waiters: dict[object, Any] = {task: waiter_of(task) for task in tasks}
         self._unwound: set[object] = set()
         self._members: dict[asyncio.Future[Any], list[asyncio.Future[Any]]] = {}
@@ -140,8 +139,7 @@ class Joins:
 
         def wait(_: object) -> Generator[Any, None, Any]:
             results = yield from asyncio.Future.__await__(join)
-            if self._raises:
-                self._checked(suspension_of(self._members[join]))
+            self._checked(suspension_of(self._members[join]))
             return self._guarded(results)
 
         join.__class__ = type(type(join).__name__, (type(join),), {"__await__": wait})
@@ -176,7 +174,7 @@ class Joins:
         return error
 
     def _set_result(self, join: asyncio.Future[Any], result: Any) -> None:
-        if self._raises and (suspension := suspension_of(children_of(join) or self._members[join])):
+        if suspension := suspension_of(children_of(join) or self._members[join]):
             join.set_exception(suspension)
         else:
             type(join).set_result(join, self._guarded(result))

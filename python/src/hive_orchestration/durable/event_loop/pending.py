@@ -390,10 +390,9 @@ class PendingCall(Pending):
         """Part of the coroutine protocol."""
 
     def as_task(self, **options: Any) -> asyncio.Future[Any]:
-        """The result of ``create_task`` for this call: a task, or under the edition the future itself if it waits for a
-        signal. A real task would go on waiting after it has lost a race, and take the signal."""
-        keeps_signals = self.replayer.policy.has_edition
-        if self._has_task or not (keeps_signals and _awaited_signals(self)):
+        """The result of ``create_task`` for this call: a task, or the future itself if it waits for a signal. A real
+        task would go on waiting after it has lost a race, and take the signal."""
+        if self._has_task or not _awaited_signals(self):
             return asyncio.Task(self, loop=self.get_loop(), **options)  # type: ignore[arg-type]
         self.set_name(options.get("name") or "")
         self._become_future()

@@ -92,7 +92,7 @@ class Unwinding:
             self._timer.cancel()
 
     def _new_joins(self) -> Joins:
-        joins = Joins(self._branches.unfinished(), raises=self._replayer.policy.has_edition)
+        joins = Joins(self._branches.unfinished())
         self._activity.report_tasks(joins.follow_new)
         return joins
 

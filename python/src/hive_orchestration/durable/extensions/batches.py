@@ -41,8 +41,8 @@ def batch(
             "is required, so that steady signals cannot delay a batch for ever", field="max_wait"
         )
     for field, duration in (("max_wait", max_wait), ("quiet", quiet), ("timeout", timeout)):
-        if duration is not None and signed_milliseconds(duration, field) < 0 and not runtime.has_edition:
-            raise InvalidArgumentError(f"must not be negative, got {duration!r}", field=field)
+        if duration is not None:
+            signed_milliseconds(duration, field)  # a wrong one must raise before the first wait
     collecting = run_script(_Batch(runtime, name, result_type).run(max_wait, quiet, max_size, timeout))
     if inspect.iscoroutine(collecting):
         _coroutines.add(collecting)
@@ -173,7 +173,7 @@ class _Holders:
                 self._runtime.context.log(
                     f"hive: {what}; unless the function reads its result, they are lost", "stderr"
                 )
-                if holder is self._loser and self._runtime.machine.policy.has_edition_2028:
+                if holder is self._loser:
                     self._is_unread = True
                     reads = ("result", "add_done_callback")
                     override(holder, **{name: functools.partial(self._read, getattr(holder, name)) for name in reads})

@@ -250,8 +250,7 @@ class _Entity:
         if flaw := flaw_of(entry_of(request)):  # no code could handle it
             return (yield self._reject(request, f"the value {flaw}"))
         # The sender of a request learns of its failure, but that of a signal relies on the entity.
-        persists = self._runtime.has_edition and not request.expects_reply
-        must_keep = persists and not (self._records is not None and self._records.has_ended(request))
+        must_keep = not request.expects_reply and not (self._records is not None and self._records.has_ended(request))
         if must_keep and self._runtime.machine.next_signal(drop_name(self._runtime, request)):
             self._drop_memo(request, is_allowed=True)
             must_keep = False
@@ -268,11 +267,11 @@ class _Entity:
             if self._drop_memo(request):
                 self._drop_memo(request, misfit=sendable(why[:_REJECTION_MAX]))
             return (yield self._reject(request, why))
-        return (yield from self._run_handler(request, value, persists=persists, must_keep=must_keep))
+        return (yield from self._run_handler(request, value, must_keep=must_keep))
 
-    def _run_handler(self, request: Request, value: Any, *, persists: bool, must_keep: bool) -> Script:
+    def _run_handler(self, request: Request, value: Any, *, must_keep: bool) -> Script:
         self._check_references(request)
-        outer, scope = in_scope.get(), self._work.new_scope(persists=persists, must_keep=must_keep)
+        outer, scope = in_scope.get(), self._work.new_scope(must_keep=must_keep)
         in_scope.set(scope)
         try:
             reply = yield self._call(request.name, value)
@@ -312,13 +311,11 @@ class _Entity:
         state = self._state
         if lost := state.take_lost_change():
             advice = "make the change through the handler's parameter state"
-            if self._runtime.has_edition:
-                raise InvalidArgumentError(lost, field=PARAMETER, next_step=advice)
-            self._runtime.warn(f"{lost}; {advice}")
+            raise InvalidArgumentError(lost, field=PARAMETER, next_step=advice)
         text = state.encode()
         reply = reply if request.expects_reply else None
-        sent = with_named_zones(reply, "reply") if self._runtime.machine.policy.has_edition_2028 else reply
-        if self._runtime.has_edition and (self._records is None or not self._records.has_ended(request)):
+        sent = with_named_zones(reply, "reply")
+        if self._records is None or not self._records.has_ended(request):
             state.check_zones()
             check_zones(reply, "reply", None if sent is reply else lambda _: with_datetimes(sent, "reply"))
         answer = json_of(sent, "reply")
@@ -360,7 +357,7 @@ class _Entity:
 
     def _call(self, name: str, value: Any) -> Any:
         handler, args = self._handlers[name], (self._ctx, self._state.value, value)
-        reply = call_isolated(handler, *args) if self._runtime.has_edition else handler(*args)
+        reply = call_isolated(handler, *args)
         if not self._is_async and inspect.isawaitable(reply):
             getattr(reply, "close", bool)()
             raise _needs_async(name)
@@ -383,8 +380,7 @@ class _Entity:
             self._ctx.log(
                 f"hive: the signal {entry_of(request).key} is rejected, and changes no state: {message}", "stderr"
             )
-        has_remark = remark and self._runtime.machine.policy.has_edition_2028
-        return request.reject(f"{message} ({remark})" if has_remark else message)
+        return request.reject(f"{message} ({remark})" if remark else message)
 
     def _codec_of(self, name: str, handler: Handler) -> Codec | None:
         """Checks a handler, and returns the codec for the annotation of its value."""

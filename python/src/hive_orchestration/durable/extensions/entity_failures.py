@@ -66,7 +66,7 @@ def half_done(failure: BaseException, scope: Scope, runtime: Runtime) -> str:
     is_unknown = (
         failed and failed.key.kind == STEP and failed.fields.get("error") and not failed.fields.get("error_fields")
     )
-    if failed and is_unknown and runtime.machine.policy.has_edition_2028:
+    if failed and is_unknown:
         return f"the state is restored, but {failed.key} may have had its effect"
     completed = (call.key for call in scope.calls if call.entry is not None and call.entry.outcome == COMPLETED)
     sent = next((key for key in completed if key.name.startswith("send:")), None)

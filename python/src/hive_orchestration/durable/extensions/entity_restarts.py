@@ -56,7 +56,7 @@ class EntityRestarts:
         is_long = runtime.context.should_restart
         if is_long and not (is_recorded or work.has_branches or work.unawaited):
             return True
-        is_late = runtime.has_edition and self._replayed_messages >= self._messages_max  # each turn may have a backlog
+        is_late = self._replayed_messages >= self._messages_max  # each turn may have a backlog
         is_owed = (is_long or is_late) and (is_new or self._next_number() > self._first_known_number)
         is_due = is_recorded or (
             not runtime.machine.has_entries_ahead

@@ -54,7 +54,6 @@ class EntityState:
             )
         self._signature = signature
         self._codec = None if signature is None else signature._codec_of(PARAMETER)
-        self._has_edition = signature is not None and signature._has_edition
         self._copy: Any = None
         self.value = deepcopy(value) if declared is not None and _is_shared(value, declared) else value
         self._defaults = _default_keys(declared) if isinstance(value, dict) else {}
@@ -113,8 +112,8 @@ class EntityState:
         return ""
 
     def check_zones(self) -> None:
-        """Raises InvalidArgumentError if a datetime in an app would lose its named zone."""
-        if self._codec is not None and self._has_edition:
+        """Raises InvalidArgumentError if a datetime would lose its named zone."""
+        if self._codec is not None:
             check_zones(self.value, PARAMETER, self._codec.received)
 
     def missing_keys(self) -> list[Any]:
@@ -221,7 +220,7 @@ class EntityState:
         data = json.loads(text)
         if self._codec is None:
             return data
-        return completed(self._codec.decode(data)) if self._has_edition else self._codec.decode(data)
+        return completed(self._codec.decode(data))
 
 
 def _parts_of(state: Any) -> dict[Any, Any]:

@@ -25,12 +25,10 @@ class HandlerWork:
         self._scopes: list[Scope] = []  # of the handlers that may have work left
         self._forgotten: dict[Call, None] = {}  # steps; the entity's own wait would make them look awaited
 
-    def new_scope(self, *, persists: bool, must_keep: bool) -> Scope:
-        """The scope for one call of a handler. ``persists``: before edition 2028, its steps retry without a limit.
-        ``must_keep``: an invalid state is a bug, and so undoes nothing."""
-        persists = persists and not self._runtime.machine.policy.has_edition_2028
+    def new_scope(self, *, must_keep: bool) -> Scope:
+        """The scope for one call of a handler. ``must_keep``: an invalid state is a bug, and so undoes nothing."""
         expects = (lambda _: False) if must_keep else is_refused_assignment
-        self._scopes.append(scope := Scope(self._runtime.context, persists=persists, is_message=True, expects=expects))
+        self._scopes.append(scope := Scope(self._runtime.context, is_message=True, expects=expects))
         return scope
 
     def review(self) -> None:
@@ -105,18 +103,16 @@ class HandlerWork:
 
 
 class MessageShield:
-    """Lets an app's entity finish its message before it meets a cancel. A handler might otherwise clean up, after which
+    """Lets an entity finish its message before it meets a cancel. A handler might otherwise clean up, after which
     the node refuses to continue the run. All messages share one shield, so that a handler can cancel another's work."""
 
     def __init__(self, runtime: Runtime) -> None:
         self._runtime = runtime
-        self._shield = runtime.context.shield() if runtime.has_edition else None
+        self._shield = runtime.context.shield()
         self._scope = Scope(runtime.context)
 
     def around(self, script: Script) -> Script:
-        """Runs the script that handles one message, inside the shield if there is one."""
-        if self._shield is None:
-            return (yield from script)
+        """Runs the script that handles one message, inside the shield."""
         with self._shield:
             in_scope.set(self._scope)
             try:
@@ -126,7 +122,7 @@ class MessageShield:
 
     def stop_work(self) -> Script:
         """Cancels what the handlers have left running. It has inherited the shield, and would hold up the run's end."""
-        if self._shield is not None and not self._runtime.machine.will_be_repeated:
+        if not self._runtime.machine.will_be_repeated:
             self._scope.forget_ended()
             with self._shield:
                 yield from self._runtime.stop(self._scope)

@@ -10,6 +10,7 @@ from concurrent.futures import Future
 from dataclasses import dataclass, field
 from typing import Any
 
+from ...authoring.durable_options import WORKFLOW_DEFAULTS
 from ...authoring.tasks import TaskFunction
 from ...context import Context
 from ...messages.entries import SIGNAL, Key
@@ -195,8 +196,8 @@ def replay(function: Callable[..., Any], journal: Any, /, *args: Any, **kwargs: 
     Raises :class:`DivergedError` if the function does not ask for every recorded entry, or if a worker would find a bug
     in how it uses the journal. Otherwise raises what the function raises, including the TaskStoppedError of a canceled
     run."""
-    known = function if isinstance(function, TaskFunction) else TaskFunction(function)
-    assignment = assignment_of(journal, is_structured=known.durable.structured)
+    known = function if isinstance(function, TaskFunction) else TaskFunction(function, **WORKFLOW_DEFAULTS)
+    assignment = assignment_of(journal, is_structured=known.durable.is_workflow)
     run = dry_run(known, assignment, (args, kwargs), is_test=True)
     findings = [one for one in run.findings if one.kind != EXCEPTION]
     if run.unasked:

@@ -223,7 +223,9 @@ class LocalLink:
         if self._run_in_place is None or not isinstance(function, TaskFunction):
             return {"outcome": FAILED, "message": "only a task function can be called without a node"}
         spec = call["task"]
-        if call.get("is_persistent") and not (spec.get("retry", {}).get("max_attempts") or function.durable.structured):
+        if call.get("is_persistent") and not (
+            spec.get("retry", {}).get("max_attempts") or function.durable.is_workflow
+        ):
             spec = {**spec, "is_persistent": True}
         task = self._run_in_place(function, spec)
         fields = {"child_task_id": task.id, "child_state": task.state, "child_reason": task.reason}

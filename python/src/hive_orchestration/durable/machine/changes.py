@@ -62,9 +62,7 @@ class Changes:
             self._answers[guard.key.name, guard.message] = bool(entry.fields.get("value"))
 
     def answer(self, guard: Call, *, is_inserted: bool) -> bool:
-        """Decides the value of a new marker. Under the edition, one name has one answer in a journal or a message."""
-        if not self._owner.policy.has_edition:
-            return not is_inserted
+        """Decides the value of a new marker. One name has one answer in a journal or a message."""
         return self._answers.setdefault((guard.key.name, guard.message), not is_inserted)
 
     def is_overtaking(self, number: int) -> bool:
@@ -128,10 +126,8 @@ class Changes:
             return finding, self.passed_by()
         skipped = [entry for entry in self._unasked.values() if entry.is_marker and entry.fields.get("value")]
         names = self.passed_by()
-        may_stop = True
         if not names:
             lost = [marker for marker in skipped if self._ends_lost_attempt(marker)]
-            may_stop = bool(lost) or self._owner.policy.has_edition_2028
             skipped = lost or self._leaving_out(skipped, calls)
             names = [str(marker.key) for marker in skipped[:_NAMES_TOLD]]
         if not names:
@@ -140,8 +136,7 @@ class Changes:
         if skipped:
             guard = f"ctx.changed({skipped[0].key.name!r})"
             message += f"; this run took the new branch of {guard}, which this code lacks, so restore that guard"
-            finding = self._owner.policy.finding(MARKER, message)
-            return finding._replace(is_bug=finding.is_bug and may_stop), names
+            return self._owner.policy.finding(MARKER, message), names
         if self._has_lost_timer:
             message += "; a journal call races a timer, which a replay cannot repeat, so use ctx.sleep instead"
             return self._owner.policy.finding(LOST_TIMER, message), names

@@ -32,11 +32,9 @@ class Closing:
         """Cancels those of the unfinished calls that must not go on. Returns all that the end must wait for."""
         policy, duties = self._policy, []
         cancels_work = policy.is_structured and self._fate is not Fate.RETRIED
-        awaits_children = policy.has_edition
         for call in calls:
             is_step = call.key.kind == STEP
-            is_kept = call.needs_awaiting if awaits_children else is_step
-            if policy.is_structured and self._fate is Fate.RETURNED and is_kept and is_unawaited(call):
+            if policy.is_structured and self._fate is Fate.RETURNED and call.needs_awaiting and is_unawaited(call):
                 self._unawaited[call] = None
                 duties.append(call)
             elif call.shield:

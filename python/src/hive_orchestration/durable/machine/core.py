@@ -7,11 +7,11 @@ from collections.abc import Callable, Container, Iterable, Mapping
 from functools import partial
 from typing import Any
 
-from ...messages.entries import APPROVAL, CALL, CANCELED, COMPLETED, FAILED, STEP, WITHDRAWN, Key
+from ...messages.entries import APPROVAL, CANCELED, COMPLETED, STEP, WITHDRAWN, Key
 from ...reports.advice import FAIL_STEP, STOP_ATTEMPT
 from .calls import Call, CancelReached, Group, Wait
 from .closing import Closing
-from .findings import THREADS, USAGE, WITHDRAWAL, Finding, described, kind_text, named
+from .findings import THREADS, USAGE, WITHDRAWAL, Finding, kind_text, named
 from .memos import Memos
 from .policy import Policy
 from .protocol import (
@@ -65,8 +65,7 @@ class Machine(MachineState):
         self.findings: list[Finding] = []
         self._memos = Memos(self._journal, self._records)
         # A repeated undo lies before the recorded blocks, and its success may lead past them.
-        compares_blocks = policy.has_edition_2028 and not page.get("repeated_undo_number")
-        self._blocks = UndoBlocks(self._journal, are_compared=compares_blocks)
+        self._blocks = UndoBlocks(self._journal, are_compared=not page.get("repeated_undo_number"))
         self._threads = ThreadOrder(self._journal.known_number, partial(self._owner.note, THREADS))
         self.shield_count = 0
         self._has_requests = self._has_result = False
@@ -95,8 +94,7 @@ class Machine(MachineState):
         is_own_name = self._matcher.claim_name(key, thread)
         if not shield and (self.phase >= Phase.CLOSING or progress.has_met_cancel):
             self._admit(named(key))
-        is_shared_guard = call.is_marker and self.policy.has_edition  # all threads get the same answer
-        if not is_own_name and not is_shared_guard:
+        if not is_own_name and not call.is_marker:  # all threads get the same answer from a guard
             name = f"{kind_text(key.kind)} name {key.name!r}"
             self.note(USAGE, f"two threads use the {name}, so a replay could swap their results")
         if self.ending is not None:
@@ -512,7 +510,7 @@ class Machine(MachineState):
             self._match_deferred()
         if self._memos.unsent and not self._matcher.deferred:
             self._send_memos()
-        if self._journal.has_parked and self.policy.has_edition_2028:
+        if self._journal.has_parked:
             for call in host.doomed():
                 work.give_up(call)
         if not work.queue or self.phase >= Phase.PARKING:
@@ -627,7 +625,7 @@ class Machine(MachineState):
             suspension, left = Suspension(), 0.0
         else:
             keys = list(self._work.queue)
-            if policy.has_edition_2028 and any(map(self._journal.is_parked, keys)):  # any sibling's failure may end it
+            if any(map(self._journal.is_parked, keys)):  # any sibling's failure may end it
                 keys += [key for key in self._waits.watched_keys() if key in self._journal.open]
             suspension = Suspension.of(self._waits, self._journal, keys)
             left = self.active_at + self._patience(suspension, host) - now
@@ -680,7 +678,7 @@ class Machine(MachineState):
 
         If the node refuses one, the entity is replayed. That replay must wait for the answers to learn of the refusal,
         so only a resumed entity gets any."""
-        if pause.request is None or not self.is_resumed or self.policy.predates_edition:
+        if pause.request is None or not self.is_resumed or not self.policy.is_guarded:
             return []
         if any(self._signals.next(name) in self._journal.closed for name in pause.names):
             return []
@@ -767,15 +765,6 @@ class Machine(MachineState):
         calls, self._loose = [call for call in self._loose if not call.number], []
         if not calls:
             return
-        drops_children = closing.returns_uncanceled and not self.policy.has_edition
-        for call in filter(self._waits.is_unawaited, calls if drops_children else ()):
-            entry = self._journal.closed.get(call.key)
-            is_lost = entry.outcome == FAILED if entry else not call.shield
-            if call.key.kind == CALL and not call.is_detached and is_lost:
-                problem = f"{described(call.key)} {'has failed' if entry else 'is canceled'}"
-                advice = "the function has returned without awaiting it; await it, or pass detach=True"
-                self.actions.append(Warn(f"{problem}: {advice}"))
-                break
         duties = closing.take_over(calls, self._waits.is_unawaited, self._journal.closed)
         if duties.members:
             self._waits.watch(duties, closing.agenda)

@@ -14,7 +14,7 @@ ORDER, RACE, SHIELD, THREADS, UNWOUND = "order", "race", "shield", "threads", "u
 OVERLOOKED, STRAY, MUTATED, PROMPT, LOST_SIGNAL = "overlooked", "stray", "mutated", "prompt", "lost_signal"
 MISREAD = "misread"
 CHANGES = {UNASKED, MARKER, SWAPPED, AMBIGUOUS, LOST_TIMER}
-EDITION_BUGS = {LOST_SIGNAL, ORDER, PROMPT, RACE, SHIELD, UNWOUND, WITHDRAWAL}
+MISTAKES = {LOST_SIGNAL, ORDER, PROMPT, RACE, SHIELD, UNWOUND, WITHDRAWAL}
 
 UNCHANGED_ADVICE = (
     "if the code has not changed, sort sets, move clocks and random numbers into steps, and do not change arguments"

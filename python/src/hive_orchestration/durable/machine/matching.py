@@ -16,7 +16,7 @@ _RENAME_ADVICE = "give the new call another name, or guard it with ctx.changed"
 _OPEN_ADVICE = (
     "the step has not ended, and may have had its effect under the same key, so keep its recorded arguments until then"
 )
-_STRICT_ADVICE = 'with on_change="strict", the default of @workflow, the run would stop here'
+_STRICT_ADVICE = 'with on_change="strict", the default, the run would stop here'
 
 
 class _Namesakes:
@@ -122,8 +122,7 @@ class Matcher:
             name.equal[call.fingerprint] = earlier + 1
             text = digest(call.fingerprint, earlier)
             count = self._by_digest(key, text, name) if name.digests else 0
-            tries_spellings = self._owner.policy.has_edition
-            if not count and name.unasked and tries_spellings:
+            if not count and name.unasked:
                 for other in (digest(spelling, earlier) for spelling in spellings):
                     if count := self._by_digest(key, other, name):
                         self._give(call, name, count, other)

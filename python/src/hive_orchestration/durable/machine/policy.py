@@ -15,7 +15,7 @@ class Policy(NamedTuple):
 
     All behaviors that depend on the same rows share one field. docs/internals/workflow-policies.md lists them."""
 
-    bugs: frozenset[str] = frozenset({kinds.USAGE})
+    bugs: frozenset[str] = frozenset({kinds.USAGE, kinds.MISREAD, *kinds.MISTAKES})
     """The kinds of finding that end the attempt. The others are warnings."""
     parks: bool = False
     """A bug parks the task instead of failing it."""
@@ -26,14 +26,10 @@ class Policy(NamedTuple):
     """The function owns its calls and branches, the task's cancel is final, and a restart lets cleanup run."""
     is_strict: bool = False
     """Every recorded entry must be asked for, and no timer outside steps may be pending during a journal call."""
-    has_edition: bool = False
-    """The function belongs to an app, so the rules that all editions share apply."""
-    has_edition_2028: bool = False
-    """The app's edition is 2028 or later."""
-    predates_edition: bool = False
-    """The journal began outside an app, so its code may have gone on where an app's calls raise."""
+    is_guarded: bool = True
+    """The journal began in an app. Otherwise its code may have gone on where an app's calls raise."""
 
-    allows_calls: bool = True
+    allows_calls: bool = False
     """The function may use its journal. Otherwise any journal call is a bug."""
     has_digests: bool = True
     """Entries have digests and positions. Otherwise calls are matched by their count."""
@@ -45,17 +41,15 @@ class Policy(NamedTuple):
     """A structured function's end also cancels and awaits the children, which would outlast its limits or key."""
     allows_deadlines: bool = True
     """A timer outside steps may be a deadline, so new calls do not wait for it."""
-    keeps_values: bool = False
+    keeps_values: bool = True
     """The defaults that a decoded value or a digest has used are recorded, and replays use those."""
-    step_attempts: int = 0
-    """The tries of a step if nobody has chosen a number; 0: the node decides."""
 
     has_node: bool = True
     is_local: bool = False
     """Work really runs, but without a node."""
     lingers: bool = True
     """A function that only waits may keep its slot for a moment."""
-    keeps_entities: bool = False
+    keeps_entities: bool = True
     """An entity may stay in memory while it is suspended between two messages."""
     replays_always: bool = False
     """New results are withheld, so that only a replay receives them."""
@@ -69,15 +63,9 @@ class Policy(NamedTuple):
         return Finding(message, kind in self.bugs, kind)
 
     @property
-    def has_persistent_calls(self) -> bool:
-        """Whether children and asks outlast an outage, and the node counts the tries that have timed out."""
-        return self.has_edition_2028
-
-    @property
     def holds_ends(self) -> bool:
         """Whether a step's end can travel with the next report. Only the next step's ``open`` holds its body back."""
-        has_mark = self.has_edition_2028 and self.has_node
-        return has_mark and self.opens_steps and not self.replays_always
+        return self.has_node and self.opens_steps and not self.replays_always
 
 
 class Owner:
@@ -103,17 +91,8 @@ class Owner:
 # What each trait changes. A later row overrides an earlier one, except that bugs add up.
 _ROWS: dict[str, dict[str, Any]] = {
     "test_replay": {"answers_last_guards": False},
-    "edition": {
-        "bugs": kinds.EDITION_BUGS,
-        "allows_calls": False,
-        "has_edition": True,
-        "keeps_entities": True,
-        "keeps_values": True,
-        "step_attempts": 10,
-    },
-    "edition_2028": {"bugs": {kinds.MISREAD}, "has_edition_2028": True},
     "workflow": {
-        "bugs": {kinds.CONDITION, kinds.LOST_TIMER},
+        "bugs": {kinds.CONDITION, kinds.LOST_TIMER, kinds.STALL},
         "allows_calls": True,
         "allows_deadlines": False,
         "answers_last_guards": True,
@@ -126,7 +105,6 @@ _ROWS: dict[str, dict[str, Any]] = {
         "is_structured": True,
         "opens_steps": True,
     },
-    "warn": {},
     "fail": {"bugs": kinds.CHANGES, "allows_deadlines": False},
     "strict": {
         "bugs": {*kinds.CHANGES, kinds.ARGUMENTS, kinds.MODIFIED, kinds.OUTSIDE, kinds.RESULT, kinds.STALL},
@@ -135,13 +113,12 @@ _ROWS: dict[str, dict[str, Any]] = {
         "is_strict": True,
         "opens_steps": True,
     },
-    "app_workflow": {"bugs": {kinds.STALL}},
     "parks": {"parks": True},
     "limits": {"lingers": False},
     "kept_limits": {"lingers": False, "owns_children": True},
     "serial_key": {"owns_children": True},
     "replay_always": {"keeps_entities": False, "lingers": False, "replays_always": True},
-    "unguarded": {"predates_edition": True},
+    "unguarded": {"is_guarded": False},
     "old_journal": {"has_digests": False, "keeps_values": False, "follows_changed_arguments": False},
     "local": {"has_node": False, "is_local": True, "parks": False},
     "dry": {"has_node": False, "parks": False, "starts_work": False},

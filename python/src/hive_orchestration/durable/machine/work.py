@@ -197,7 +197,7 @@ class Work:
 
     def _runs_once(self, call: Call) -> bool:
         """Whether the step fails instead of running if an earlier attempt has left it open."""
-        return call.tries_max == 1 and self._owner.policy.has_edition
+        return call.tries_max == 1
 
     def start(self, job: Job, now: float, update: Update | None) -> None:
         """Starts a queued job: sends its record, or begins its try. ``update`` goes with its first record."""

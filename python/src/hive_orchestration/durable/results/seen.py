@@ -31,7 +31,7 @@ def _stable_outcome(replayer: Replayer, codec: Codec, outcome: Outcome, entry: E
 
     def rebuild(data: Any) -> Any:
         value = outcome(entry if data is None else Entry({**entry.fields, "value": data}))
-        if value is data and data is not None and not replayer.policy.predates_edition:
+        if value is data and data is not None and replayer.policy.is_guarded:
             codec.check(data)  # a result that does not fit has stayed plain JSON
         return value
 
@@ -43,9 +43,9 @@ def _stable_outcome(replayer: Replayer, codec: Codec, outcome: Outcome, entry: E
         raise as_misfit(entry.key, InvalidArgumentError(**refusal))
     try:
         data = entry.fields.get("value")
-        return with_first_defaults(data, rebuild, remember, has_edition_2028=replayer.policy.has_edition_2028)
+        return with_first_defaults(data, rebuild, remember)
     except InvalidArgumentError as failure:
-        was_accepted = not refusal and not replayer.policy.predates_edition and _has_passed(replayer)
+        was_accepted = not refusal and replayer.policy.is_guarded and _has_passed(replayer)
         if entry.key.kind in (SIGNAL, ASK) and not was_accepted:
             remember({"refusal": {"message": sendable(failure.message[:_MESSAGE_MAX]), "field": failure.field}})
             raise

@@ -14,7 +14,6 @@ from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from ...authoring.edition import EDITION
 from ...authoring.schedule_options import ScheduleOptions
 from ...authoring.tasks import TaskFunction
 from ...client.schedule_calls import schedule_spec, scheduled_task
@@ -48,8 +47,8 @@ class Mark:
     history: Sequence[str] = ()
     """The digests of the schedule's recent declarations, in the order in which they first appeared."""
     project: str = ""
-    """Under the edition: the project of the worker that has stored it, if a framework has found its functions.
-    It is set only with ``app``, because unrelated projects often have the same name."""
+    """The project of the worker that has stored it, if a framework has found its functions. It is set only with
+    ``app``, because unrelated projects often have the same name."""
 
     @classmethod
     def of(cls, spec: Mapping[str, Any]) -> Mark | None:
@@ -86,7 +85,7 @@ class Declaration:
     mark: Mark
     spec: Mapping[str, Any]
     earlier_name: str = ""
-    """In a ``Hive``: the schedule's name if the function has run outside an app before."""
+    """The schedule's name if the function has run outside an app before."""
 
     def continuing(self, earlier: Mark | None) -> Declaration:
         """This declaration under the name of the ``earlier`` schedule, if that creates the same tasks."""
@@ -109,22 +108,24 @@ class Declaration:
 def declarations_of(functions: Collection[Function], app: str, project: str = "") -> list[Declaration]:
     """Raises InvalidArgumentError, which names the function, for a schedule that could never be stored or run."""
     found: dict[str, Declaration] = {}
-    has_edition = any(function.durable.has_edition for function in functions)
-    if not app:
-        _refuse_unnamed_schedules(functions)
     for function in functions:
         if function.schedule is None:
             continue
+        if not app:  # only an app's name tells whose schedule is to be paused when its function is deleted
+            raise InvalidArgumentError(
+                f"{function.task_type} is periodic, but the worker has functions of several apps",
+                field="tasks",
+                next_step="run one of the apps itself, and give it the other functions with app.add",
+            )
         declaration = _declaration_of(function, function.schedule, app)
-        mark = replace(declaration.mark, project=project if has_edition and app else "")
+        mark = replace(declaration.mark, project=project)
         if mark.name in found:
             raise InvalidArgumentError(
                 f"{found[mark.name].mark.origin} and {mark.origin} both declare the schedule {mark.name!r}",
                 field="schedule.name",
                 next_step="rename one of them",
             )
-        may_have_moved = has_edition and not function._has_prefix
-        earlier_name = (function.schedule.name or function._name) if may_have_moved else ""
+        earlier_name = "" if function._has_prefix else function.schedule.name or function._name
         found[mark.name] = replace(declaration, mark=mark, earlier_name=earlier_name)
     return list(found.values())
 
@@ -166,23 +167,6 @@ def workers_by_digest(workers: Iterable[WorkerInfo]) -> dict[str, str]:
         if key.startswith(_LABEL)
         for digest in value.split()
     }
-
-
-def _refuse_unnamed_schedules(functions: Collection[Function]) -> None:
-    """The edition pauses the schedule of a deleted function, and only an app's name tells whose schedule that is."""
-    # Django's settings choose the edition for a whole project. An app chooses it only for its own functions.
-    is_project_wide = any(one.durable.has_edition and one._app is None for one in functions)
-    for function in functions:
-        if function.schedule is None or not (function._app or is_project_wide):
-            continue
-        raise InvalidArgumentError(
-            f"{function.task_type} is periodic, so its worker needs an app's name to recognize the schedule",
-            field="app",
-            next_step=f'run the app itself, or write Worker(app="{function._app.name}")'
-            if function._app
-            else f'write app = Hive("NAME", edition={EDITION}), and replace @task(...) with'
-            " @app.task(..., prefix=False), which keeps the function's type and schedule",
-        )
 
 
 def _declaration_of(function: Function, options: ScheduleOptions, app: str) -> Declaration:

@@ -14,7 +14,7 @@ from ...errors import DeadlineExceededError, HiveError, NotLeaderError, Permissi
 from ..options import WorkerOptions
 from .declarations import Function, declarations_of, labels_of
 from .reconciler import Reconciler
-from .removed import is_removed, may_pause, switched_off_names
+from .removed import is_removed, switched_off_names
 
 _log = logging.getLogger("hive_orchestration.worker")
 
@@ -57,9 +57,9 @@ class ScheduleKeeper:
         self._reconciler = Reconciler(
             self._client,
             functools.partial(is_removed, functions=functions, options=options),
-            functools.partial(may_pause, functions=functions),
+            # Without an app, only a module's name ties a schedule to this program, and unrelated projects share those.
+            lambda mark: bool(mark.app) or mark.task_type in functions,
         )
-        self._of_apps = [one for one in self._declarations if functions[one.mark.task_type].durable.has_edition]
         self._switched_off = switched_off_names(functions, options.app)
         self._is_ending = is_ending
         self._stopped = threading.Event()
@@ -69,7 +69,7 @@ class ScheduleKeeper:
         """Raises PermissionDeniedError if an app's schedule could never follow its function into the token's scope."""
         try:
             with time_limit(_SCOPE_CHECK_SECONDS):
-                names = self._reconciler.find_stranded(self._of_apps)
+                names = self._reconciler.find_stranded(self._declarations)
         except HiveError as failure:  # the thread reports it if it lasts
             _log.debug("the worker cannot check the schedules: %s", failure)
             return

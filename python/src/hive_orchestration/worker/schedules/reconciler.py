@@ -158,9 +158,7 @@ class Reconciler:
         history = other.history_with(own.digest, is_newest=own.name not in self._settled)
         is_same_code = own.origin == other.origin and other.app in (own.app, "")
         is_newer = is_same_code and other.digest in history[: history.index(own.digest)]
-        advice = "if that is another application, give each its own name with --app or Worker(app=...)"
-        if own.app:
-            advice = 'if that is another function, give each its own name with schedule={"name": ...}'
+        advice = 'if that is another function, give each its own name with schedule={"name": ...}'
         worker = "" if is_newer else self._worker_with(other)
         if worker:
             if is_same_code:

@@ -36,16 +36,6 @@ def _has_left_module(mark: Mark, *, is_known: bool) -> bool:
     return all(schedule_name(one, mark.app) != mark.name for one in declared)
 
 
-def may_pause(mark: Mark, functions: Mapping[str, Function]) -> bool:
-    """Whether a removed schedule is to be paused, which needs an edition."""
-    own = functions.get(mark.task_type)
-    if own is None and not mark.app:
-        return False  # only a module's name ties it to this program, and unrelated projects share such names
-    if own is not None and _is_switched_off(own):
-        return own.durable.has_edition  # outside an app, None may leave the declaration to another process
-    return any(function.durable.has_edition for function in functions.values())
-
-
 def switched_off_names(functions: Mapping[str, Function], app: str) -> list[str]:
     """The names of the schedules that ``cron=None`` or ``every=None`` has switched off."""
     names = []

@@ -34,7 +34,7 @@ class Command(BaseCommand):
         add("--dev", action="store_true", help="also run a local node, and restart the worker when its source changes")
         add_node_flags(parser)
         add_worker_flags(parser, version_flag="--code-version")
-        outbox_help = "relay this database's outbox even without an edition (default: %(const)s); repeatable"
+        outbox_help = "relay this database's outbox in any case (default: %(const)s); repeatable"
         add("--outbox", action="append", nargs="?", const=DEFAULT_DB_ALIAS, metavar="ALIAS", help=outbox_help)
         add("--skip-checks", action="store_true", help="skip the system checks")
 
@@ -74,7 +74,7 @@ class Command(BaseCommand):
 
 
 def _add_relays(worker: Worker, options: dict[str, Any]) -> None:
-    """``--outbox`` replaces the outboxes of the project's own Worker. Those that the edition needs are added."""
+    """``--outbox`` replaces the outboxes of the project's own Worker. Those that the project needs are added."""
     named, required = options["outbox"] or [], required_aliases()
     has_app = any(function._app for function in worker._functions.values())  # its submits can join a transaction
     aliases = dict.fromkeys([*named, *(outbox_aliases() if has_app else required)])

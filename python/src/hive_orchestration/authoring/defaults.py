@@ -1,4 +1,4 @@
-"""The values that the editions choose for options, and those that they refuse. A released edition is frozen."""
+"""The defaults of a task's options, the values that are refused, and how a call's options merge with declared ones."""
 
 from __future__ import annotations
 
@@ -11,21 +11,9 @@ from ..client.submit_timeout import OutsideTasks
 from ..errors import InvalidArgumentError
 from ..messages.durations import seconds_of
 from ..messages.long_keys import short_key
-from ..messages.node_warnings import shows_advice, warn_once
 from ..messages.specs import Limits, limit_uses, retention_by_outcome
 
-FIRST_EDITION = 2027
-EDITIONS = (FIRST_EDITION, 2028)
-EDITION = 2028  # the one that messages recommend
-
-FUNCTION_DEFAULTS: Mapping[str, Any] = {"strict": True, "submit_timeout": OutsideTasks(5.0)}
-WORKER_DEFAULTS: Mapping[str, Any] = {"check_modules": True}
-PLAN_DEFAULTS: Mapping[str, Any] = {
-    "strict": True,
-    "has_guarded_steps": True,
-    "has_hermetic_cache": True,
-    "failure_policy": None,  # as in a plan file that names none
-}
+FUNCTION_DEFAULTS: Mapping[str, Any] = {"submit_timeout": OutsideTasks(5.0)}
 START_METHOD = "spawn"
 
 _MAX_ATTEMPTS = 10  # about four minutes with the node's default backoff
@@ -36,17 +24,6 @@ _WITH_NAMED_ENTRIES = frozenset(
 ) | {"limits", "resources", "required_capabilities", "worker_selector", "prefer"}
 """Any other option is one value, even if that is a list or a dict, as ``items`` is."""
 _TIME_WITH_ZONE = re.compile(r":[\d.]+ ?(Z|[+-][\d:]+)$", re.IGNORECASE)
-
-
-def check_edition(edition: object, advice: str = f'write Hive("shop", edition={EDITION})') -> None:
-    """Raises InvalidArgumentError for an edition that this package does not have."""
-    if edition not in EDITIONS:
-        names = [str(one) for one in EDITIONS]  # for the text "2027", the message names only that number
-        raise InvalidArgumentError(
-            f"must be {edition if edition in names else ' or '.join(names)}, got {edition!r:.200}",
-            field="edition",
-            next_step=f"{advice}; a later edition needs a newer package",
-        )
 
 
 def check_options(options: Mapping[str, Any]) -> None:
@@ -80,18 +57,16 @@ def check_map(options: Mapping[str, Any]) -> None:
             )
 
 
-def options_of_call(
-    options: Mapping[str, Any], key_prefix: str, *, hashes_key: bool = False, edition: int = FIRST_EDITION
-) -> dict[str, Any]:
-    """The options with the edition's retries, and with ``key_prefix`` before the unique key. A key without a prefix
-    refuses a holder of another type. If it is too long, it is hashed only with ``hashes_key``. From edition 2028, a
-    key that lasts while waiting is serial."""
+def options_of_call(options: Mapping[str, Any], key_prefix: str, *, hashes_key: bool = False) -> dict[str, Any]:
+    """The options with the default retries, and with ``key_prefix`` before the unique key. A key without a prefix
+    refuses a holder of another type. If it is too long, it is hashed only with ``hashes_key``. A key that lasts while
+    waiting is serial."""
     chosen = dict(options)
     if options.get("max_attempts") is None and options.get("max_retries") is None:
         chosen["_fallback_attempts"] = _MAX_ATTEMPTS
     if unique := options.get("unique"):
         settings = unique if isinstance(unique, Mapping) else {"key": unique}
-        if edition >= 2028 and str(settings.get("lasting")).lower() == "waiting":
+        if str(settings.get("lasting")).lower() == "waiting":
             settings = {**settings, "is_serial": True}
         chosen["unique"] = _unique_of(settings, key_prefix, hashes_key=hashes_key)
     return chosen
@@ -150,14 +125,6 @@ def _long_form(name: str, value: Any) -> Any:
 
 def _has_entries(value: object) -> bool:
     return isinstance(value, Iterable) and not isinstance(value, str)
-
-
-def warn_of_replaced_limits(task_type: str, given: object, declared: object) -> None:
-    """Without an edition, a call's limits replace the declared ones. An empty list is the way to ask for that."""
-    if given and isinstance(given, (list, tuple)) and isinstance(declared, (list, tuple)) and shows_advice():
-        for use in _omitted_limits(given, declared):
-            problem = f"a call's limits replace the declared ones, so {use.get('name')} does not apply"
-            warn_once(f"{task_type}: {problem}; repeat it in the call")
 
 
 def _omitted_limits(given: Limits, declared: Limits) -> list[Mapping[str, Any]]:
