@@ -146,8 +146,8 @@ def test_a_function_that_no_child_can_import_is_refused_at_the_start():
         new_app(tasks=[local], processes=1).start()
     with pytest.raises(InvalidArgumentError, match=r'"fork" or "spawn".*start_method'):
         Worker(processes=1, start_method="clone")
-    with pytest.raises(InvalidArgumentError, match=r"only applies to process mode.*start_method"):
-        Worker(start_method="spawn")
+    with pytest.raises(InvalidArgumentError, match="cannot import a task function"):
+        Worker(tasks=[task(local)], processes=1).start()
 
 
 @task

@@ -14,7 +14,6 @@ from ..messages.long_keys import short_key
 from ..messages.specs import Limits, limit_uses, retention_by_outcome
 
 FUNCTION_DEFAULTS: Mapping[str, Any] = {"submit_timeout": OutsideTasks(5.0)}
-START_METHOD = "spawn"
 
 _MAX_ATTEMPTS = 10  # about four minutes with the node's default backoff
 _LIMIT_KEY_BYTES_MAX = 256

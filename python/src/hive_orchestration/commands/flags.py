@@ -58,7 +58,7 @@ def add_shared_flags(parser: argparse.ArgumentParser) -> None:
     add_mode = functools.partial(parser.add_mutually_exclusive_group().add_argument, default=argparse.SUPPRESS)
     add_mode("--slots", type=int, metavar="N", help="run N tasks at a time, on threads (default: 1)")
     add_mode("--processes", type=int, metavar="N", help="run N tasks at a time, in child processes")
-    start_help = "with spawn, each process imports MODULE and shares no connection (default: fork; in a Hive, spawn)"
+    start_help = "with spawn, each process imports MODULE and shares no connection (default: spawn)"
     add("--start-method", choices=("fork", "spawn"), help=start_help)
     add("--capture-output", action="store_true", help="copy print and logging to the task's log")
     add("--app", "--check-modules", action=_Removed, nargs="?", help=argparse.SUPPRESS)

@@ -36,7 +36,7 @@ def run_worker(find: Callable[[], Worker], chosen: Mapping[str, Any], *, is_comm
     resources, is_detecting = dict(options.pop("resources", ())), options.pop("detect", False)
     if "slots" in options:
         options = {"processes": 0, "tasks_per_process_max": 0, "process_memory_max": 0, "cgroup": "none", **options}
-        options = {"start_method": "fork", "cuda_indexes": False, **options}
+        options = {"cuda_indexes": False, **options}
     elif options.get("processes"):
         options["slots"] = 1
 

@@ -99,7 +99,7 @@ class Worker:
         idle_exit: Duration = 0.0,
         lifetime: Duration = 0.0,
         cgroup: str = "auto",
-        start_method: str = "fork",
+        start_method: str = "spawn",
         version: str = "",
         submitter_token: Optional[str] = None,
         outbox: Database | list[Database] | None = None,
@@ -121,8 +121,8 @@ class Worker:
 
         ``processes``: run tasks in this many child processes, one each at a time; 0: on threads. A child is replaced
         after ``tasks_per_process_max`` tasks, or once it has used more than ``process_memory_max`` bytes; 0: no limit.
-        ``start_method``: with "fork", children are copies of this program, and share the connections that it has open.
-        With "spawn", each child imports the program itself.
+        ``start_method``: with "spawn", each child imports the program itself. With "fork", children are copies of this
+        program, and share the connections that it has open.
         ``kill_grace``: seconds that a task gets to stop when asked; then its process is killed, or its thread logged.
         A thread is hung once the node's grace period is over too, and then gives its slot back.
         ``capture_output``: copy what functions print and log to their task's log.
@@ -345,7 +345,7 @@ class Worker:
         spec["features"] += [*gpus.features, "declared_workflows", "strict_calls"]
         check_queues(options.queues)
         recipe = None
-        if self._options.start_method == "spawn":
+        if options.processes and options.start_method == "spawn":
             recipe = Recipe(self, self._functions, self._hooks, options, self._imports)
         relays = self._new_relays()
         self._engine = Engine(spec, self._functions, self._hooks, options, recipe, gpus=gpus, relays=relays)

@@ -6,7 +6,6 @@ from collections.abc import Callable, Coroutine, Iterable, Sequence
 from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
 
 from ..authoring.app_link import AppLink
-from ..authoring.defaults import START_METHOD
 from ..authoring.durable_options import DURABLE_OPTIONS, WORKFLOW_DEFAULTS
 from ..authoring.plan_builder import PlanBuilder
 from ..authoring.submission import SubmitHook, check_hook
@@ -61,17 +60,15 @@ class Hive(Worker):
         digits, ``-`` and ``_``. ``edition`` has no effect; programs for release 1.4.0 pass it.
 
         ``url`` and ``token`` serve both the worker and :attr:`client`; default: ``HIVE_URL`` and ``HIVE_TOKEN``.
-        ``worker_name`` is the ``name`` of a :class:`Worker`, which describes all other options. With
-        ``processes``, an app has ``start_method="spawn"``."""
+        ``worker_name`` is the ``name`` of a :class:`Worker`, which describes all other options."""
         check_edition(edition)
         if not name:
             raise InvalidArgumentError("must not be empty", field="name", next_step='name the app, as in "shop"')
         check_app(name, "name")
         of_subclass = set(vars(self))
         self._link = AppLink(name, worker=self)
-        self._start_method = options.get("start_method", START_METHOD)
         options.update(url=url, token=token, slots=slots, processes=processes, queues=queues)
-        super().__init__(worker_name, **self._completed(options))
+        super().__init__(worker_name, **options)
         self._override(app=name)
         self._own_attributes = {"_own_attributes", *vars(self)} - of_subclass
 
@@ -257,14 +254,8 @@ class Hive(Worker):
         return self
 
     def _override(self, **options: Any) -> None:
-        super()._override(**self._completed(options))
+        super()._override(**options)
         self._point_link()
-
-    def _completed(self, options: dict[str, Any]) -> dict[str, Any]:
-        """The worker's options with those that follow from them."""
-        if "processes" in options:
-            options = {"start_method": self._start_method if options["processes"] else "fork", **options}
-        return options
 
     def _state_for_cache(self) -> list[Any]:
         """What counts if a cached function names the app: its name, and what the program has stored on it."""

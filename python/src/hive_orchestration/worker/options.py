@@ -54,7 +54,7 @@ class WorkerOptions:
     lifetime: float
     cgroup: str
     replay_always: bool = False
-    start_method: str = "fork"
+    start_method: str = "spawn"
     version: str = ""
     submitter_token: str | None = field(default=None, repr=False)
     schedules: bool = True
@@ -98,10 +98,6 @@ class WorkerOptions:
                 raise InvalidArgumentError("only applies to process mode", field=name, next_step="also set processes")
         if self.start_method not in ("fork", "spawn"):
             raise InvalidArgumentError(f'must be "fork" or "spawn", got {self.start_method!r}', field="start_method")
-        if self.start_method != "fork" and not self.processes:
-            raise InvalidArgumentError(
-                "only applies to process mode", field="start_method", next_step="also set processes"
-            )
         if self.cgroup not in ("auto", "none") and not self.processes:
             raise InvalidArgumentError("only applies to process mode", field="cgroup", next_step="also set processes")
 
