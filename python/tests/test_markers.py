@@ -2,7 +2,6 @@
 
 import itertools
 import json
-import warnings
 
 import pytest
 from guarded_plans import new_plan
@@ -380,15 +379,11 @@ def test_an_integer_selects_the_member_that_json_has_named_after_it():
     assert with_values({"hive_result_of": "a", "path": [0]}, {"a": {"0": 5}}) == 5
 
 
-def test_plan_step_warns_that_it_passes_the_name_of_a_step():
+def test_plan_step_refuses_a_step_in_its_payload():
     plan = new_plan()
     first = plan.call(same, 1)
-    with pytest.warns(UserWarning, match="passes the name of the step 'same'") as caught:
+    with pytest.raises(InvalidArgumentError, match="cannot pass 'same'"):
         plan.step("named", "process", {"argv": ["echo", first]})
-    assert [one.filename for one in caught] == [__file__]
-    assert plan.document()["steps"][1]["needs"] == []
     with pytest.raises(InvalidArgumentError, match=r"cannot pass same\[0\]"):
         plan.step("part", "process", {"argv": ["echo", first[0]]})
-    with warnings.catch_warnings():
-        warnings.simplefilter("error")
-        plan.step("meant", "t", [first.name, {"hive_result_of": first}], needs=first)
+    plan.step("meant", "t", [first.name, {"hive_result_of": first}], needs=first)

@@ -117,7 +117,7 @@ MISUSES = {
 }
 
 
-@pytest.mark.filterwarnings("error")
+@pytest.mark.filterwarnings("ignore")
 @pytest.mark.parametrize("misuse", MISUSES.values(), ids=MISUSES)
 def test_a_step_does_not_pass_for_its_name(misuse):
     step = new_plan().call(same, 1)
@@ -126,21 +126,6 @@ def test_a_step_does_not_pass_for_its_name(misuse):
             misuse(reference)
     with pytest.raises(TypeError, match=r"step\.name"):
         operator.methodcaller("upper")(step)
-
-
-@pytest.mark.parametrize("name", ["f-string", "format", "percent", "length", "membership", "append", "prepend"])
-def test_a_step_used_as_text_gives_its_name_with_a_warning(name):
-    step = new_plan().call(same, 1)
-    with pytest.warns(UserWarning, match=r"step\.name") as caught:
-        assert MISUSES[name](step) == MISUSES[name]("same")
-    assert [warning.filename for warning in caught] == [__file__]
-
-
-def test_a_plan_of_release_1_0_0_that_formats_a_step_runs(plan):
-    first = plan.call(same, 1)
-    with pytest.warns(UserWarning, match=r"step\.name"):
-        plan.step(f"after-{first}", "input_names", needs=[first.lower()])
-    assert plan.submit().result(SECONDS) == ["same"]
 
 
 def test_a_step_still_works_where_a_name_is_expected(plan):

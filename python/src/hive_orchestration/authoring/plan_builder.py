@@ -91,8 +91,7 @@ class PlanBuilder:
         """Adds a step. ``needs``: what must complete before it. ``options``: as for ``create_task``; ``items`` can also
         be a step, or a part of its result, which is then needed. ``items_of`` takes the items of earlier arrays.
 
-        The payload is sent as it is: a step in it gives its name, with a warning. :meth:`call` passes results.
-        Such a step creates no dependency, and a part such as ``step[0]`` is an error."""
+        The payload is sent as it is, so a step in it is an error. :meth:`call` passes results."""
         if name in self._names:
             raise InvalidArgumentError(f"duplicate step name {name!r}", field="name")
         check_plain_payload(payload)

@@ -12,8 +12,7 @@ from __future__ import annotations
 import base64
 import json
 import re
-import warnings
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NoReturn, get_args, get_origin
 
 from ..errors import InvalidArgumentError
@@ -31,10 +30,6 @@ _BEYOND_EXPRESSIONS = re.compile(r"[\[{]|-?\d+\Z")
 Key = int | str
 
 
-class StepAsTextWarning(UserWarning, TypeError):  # noqa: N818 - it is a warning first
-    """A step was used as text, which gives its name and not its result. As an error, it is a TypeError."""
-
-
 def _no_result_yet(step: Any) -> str:
     return (
         f"the step {step.name!r} has no result until the plan runs: pass it, or a part such as step[0], to another"
@@ -46,20 +41,10 @@ def _refuse(step: Any, *_arguments: Any, **_options: Any) -> NoReturn:
     raise TypeError(_no_result_yet(step))
 
 
-def _on_name(operation: Callable[..., Any]) -> Callable[..., Any]:
-    """Programs written for release 1.0.0 use a step as its name, so text operations warn instead of failing."""
-
-    def method(step: StepRef, *arguments: Any, **options: Any) -> Any:
-        warnings.warn(_no_result_yet(step), StepAsTextWarning, stacklevel=2)
-        return operation(step.name, *arguments, **options)
-
-    return method
-
-
 class StepRef(str):
     """A step of a plan: for ``needs``, or as an argument in place of its result. ``step[0]`` is a part of the result.
 
-    It equals its name. Formatting it and other text operations use the name and warn. Iterating raises TypeError.
+    It equals its name. Formatting it, iterating and other text operations raise TypeError.
     """
 
     __slots__ = ()
@@ -109,15 +94,12 @@ class StepResult:
     __bool__ = __iter__ = __format__ = __str__ = _refuse
 
 
-for _name in ("iter", "reversed", "mul", "rmul", "int", "float"):
+_TEXT_OPERATORS = ("format", "len", "contains", "add", "radd", "mod", "rmod", "mul", "rmul")
+for _name in (*_TEXT_OPERATORS, "iter", "reversed", "int", "float"):
     setattr(StepRef, f"__{_name}__", _refuse)
-_TEXT_OPERATORS = ("__format__", "__len__", "__contains__", "__add__", "__mod__")
 for _name in vars(str):
-    # URLs and JSON need `encode` where a step is used as a name.
-    if _name in _TEXT_OPERATORS or not (_name.startswith("_") or _name == "encode"):
-        setattr(StepRef, _name, _on_name(getattr(str, _name)))
-StepRef.__radd__ = _on_name(lambda name, left: left + name)  # type: ignore[attr-defined]
-StepRef.__rmod__ = _on_name(lambda name, left: left % name)  # type: ignore[method-assign]
+    if not (_name.startswith("_") or _name == "encode"):  # URLs and JSON need `encode` where a step is used as a name
+        setattr(StepRef, _name, _refuse)
 
 
 def marker_of(reference: StepRef | StepResult) -> dict[str, Any]:
@@ -180,22 +162,17 @@ def with_markers(value: Any) -> Any:
 
 
 def check_plain_payload(payload: Any) -> None:
-    """For a payload that is sent as it is. Warns about a step in it, which stays its name as in release 1.0.0, and
-    raises InvalidArgumentError for a part of a result."""
+    """For a payload that is sent as it is. Raises InvalidArgumentError for a step in it, or a part of a result."""
     pending, seen = [payload], set()
     while pending:
         value = pending.pop()
-        if isinstance(value, StepResult):
+        if isinstance(value, (StepRef, StepResult)):
             raise InvalidArgumentError(
-                f"plan.step cannot pass {value!r}", field="payload", next_step="add the step with plan.call"
+                f"plan.step cannot pass {value!r}",
+                field="payload",
+                next_step="to pass the result, add the step with plan.call; for the name, write step.name",
             )
-        if isinstance(value, StepRef):
-            message = (
-                f"plan.step passes the name of the step {value.name!r}, not its result: to pass the result, use"
-                " plan.call; for the name, write step.name"
-            )
-            warnings.warn(message, StepAsTextWarning, stacklevel=3)
-        elif isinstance(value, (dict, list, tuple)) and id(value) not in seen:
+        if isinstance(value, (dict, list, tuple)) and id(value) not in seen:
             seen.add(id(value))
             if not isinstance(value, dict):
                 pending += value
