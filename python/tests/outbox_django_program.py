@@ -77,7 +77,7 @@ def main(databases: dict) -> None:
     settings.configure(
         DATABASES=databases,
         INSTALLED_APPS=["hive_orchestration.django", "django.contrib.postgres"],
-        TASKS={"default": {"BACKEND": "hive_orchestration.django.HiveBackend", "OPTIONS": {"edition": 2028}}},
+        TASKS={"default": {"BACKEND": "hive_orchestration.django.HiveBackend"}},
         SILENCED_SYSTEM_CHECKS=["hive.W002"],  # Django 4.2 has no tasks API
         USE_TZ=True,
     )

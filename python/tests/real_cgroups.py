@@ -20,7 +20,7 @@ FUNCTIONS = """
 from hive_orchestration import Hive
 import os
 
-app = Hive("shop", edition=2028, processes=1, start_method="fork")
+app = Hive("shop", processes=1, start_method="fork")
 
 @app.task("process", prefix=False)
 def process(argv):

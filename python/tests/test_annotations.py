@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from decimal import Decimal
     from hive_orchestration import Context
 
-app = Hive("shop", edition=2028)
+app = Hive("shop")
 
 @app.task("count", prefix=False)
 def count(words: Sequence[str], run: Context, day: date | None = None, price: Decimal = 0) -> Count:

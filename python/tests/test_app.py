@@ -108,7 +108,7 @@ def test_the_url_of_an_app_serves_the_files_of_its_messages(hive_server, tmp_pat
 
 def test_the_worker_command_finds_the_app_of_a_function_and_spawns_its_processes(hive_server, tmp_path, monkeypatch):
     (tmp_path / "the_shop.py").write_text(
-        "import os\nfrom hive_orchestration import Hive\napp, importer = Hive('shop', edition=2028), os.getpid()"
+        "import os\nfrom hive_orchestration import Hive\napp, importer = Hive('shop'), os.getpid()"
     )
     (tmp_path / "the_jobs.py").write_text(
         "import os, the_shop\n@the_shop.app.task\ndef is_spawned(): return the_shop.importer == os.getpid()"

@@ -539,7 +539,7 @@ PROGRAM = """
 from pathlib import Path
 from hive_orchestration import Hive
 
-app = Hive("bank", edition=2028)
+app = Hive("bank")
 
 def deposit(ctx, state, cents):
     ctx.step("book", lambda: Path("up").read_text())

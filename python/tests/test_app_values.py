@@ -301,7 +301,7 @@ def charge(text):
         threading.Event().wait()
     return text
 
-app = Hive("shop", edition=2028)
+app = Hive("shop")
 
 @app.workflow
 def order(ctx, event: Event):

@@ -19,7 +19,7 @@ from hive_orchestration import Client, NotFoundError, outbox
 
 APP = """
 from hive_orchestration import Hive
-app = Hive("shop", edition=2028)
+app = Hive("shop")
 """
 TICK = """
 @app.task(every=1, schedule={"arguments": {"at": "${{ schedule.fire_time }}"}, "overlap": "allow"})

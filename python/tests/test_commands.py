@@ -17,7 +17,7 @@ from hive_orchestration.testing import Server
 TASKS = """
 from hive_orchestration import Hive
 
-app = Hive("shop", edition=2028)
+app = Hive("shop")
 
 @app.task(prefix=False)
 def version():
@@ -30,7 +30,7 @@ urgent = version.with_options(priority=5)
 WORKERS = """
 from hive_orchestration import Hive
 
-first, second = Hive("first", edition=2028, slots=9, capabilities=["own"]), Hive("second", edition=2028)
+first, second = Hive("first", slots=9, capabilities=["own"]), Hive("second")
 
 @first.task
 def version():

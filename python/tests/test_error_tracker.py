@@ -16,7 +16,7 @@ MANUAL = Path(__file__).parents[2] / "docs" / "clients" / "sentry.md"
 APP = """
 from hive_orchestration import Hive
 
-app = Hive("shop", edition=2028, processes=1, start_method="fork", tasks_per_process_max=1)
+app = Hive("shop", processes=1, start_method="fork", tasks_per_process_max=1)
 
 @app.task(max_attempts=2, backoff=0.001, prefix=False)
 def fail(number: int):

@@ -21,7 +21,7 @@ UNNAMED_WORKERS = """
 import multiprocessing
 from hive_orchestration import Hive
 
-app = Hive("shop", edition=2028)
+app = Hive("shop")
 
 @app.task(prefix=False)
 def nothing() -> None: ...
@@ -60,7 +60,7 @@ CHILDREN_OF_A_TASK = """
 import multiprocessing, time
 from hive_orchestration import Hive
 
-app = Hive("shop", edition=2028)
+app = Hive("shop")
 
 @app.task(prefix=False)
 def end_children() -> list:
@@ -131,7 +131,7 @@ FORK_WITH_EVERYTHING = """
 import os, signal, sys
 from hive_orchestration import Context, Hive
 
-app = Hive("shop", edition=2028, slots=2)
+app = Hive("shop", slots=2)
 
 @app.task(prefix=False)
 def double(number: int) -> int:

@@ -29,7 +29,7 @@ from hive_orchestration import Hive
 from hive_orchestration.worker import options
 
 options.find_gpus = functools.partial(options.find_gpus, pathlib.Path(__file__).parent)
-app = Hive("shop", edition=2028, processes=2)
+app = Hive("shop", processes=2)
 
 @app.task("process", prefix=False)
 def process(argv):

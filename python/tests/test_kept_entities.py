@@ -389,7 +389,7 @@ def test_a_kept_entity_leaves_a_draining_version_with_its_state(scene, monkeypat
 PROGRAM = """
 from hive_orchestration import Hive
 
-app = Hive("bank", edition=2028)
+app = Hive("bank")
 
 async def add(ctx, state, amount):
     state["total"] += amount

@@ -191,7 +191,7 @@ import os, threading
 from hive_orchestration import Hive
 
 print("noise")
-app = Hive("shop", edition=2028)
+app = Hive("shop")
 MODE = os.environ["MODE"]
 if MODE == "exits":
     raise SystemExit(0)

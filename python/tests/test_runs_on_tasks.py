@@ -11,7 +11,7 @@ from hive_orchestration import Handle, Hive
 
 def deploy(scene, kind, function):
     """Starts a worker that serves the function as a "task" or as a "workflow"."""
-    scene.functions["order"] = getattr(Hive("shop", edition=2028), kind)("order", prefix=False)(function)
+    scene.functions["order"] = getattr(Hive("shop"), kind)("order", prefix=False)(function)
     return scene.work()
 
 

@@ -268,7 +268,7 @@ import sys
 sys.path[:0] = sys.argv[1:]
 from hive_orchestration import Hive
 print(sorted({"msgspec", "pydantic"} & set(sys.modules)))
-@Hive("shop", edition=2028).task
+@Hive("shop").task
 def add(a: int, b: list[str]) -> dict[str, int]: ...
 add.spec_of((1, []), {})
 add.signature.encode_result({})

@@ -270,7 +270,7 @@ def test_a_running_task_outlives_its_node(hive_server: Server) -> None:
 WORKER = """
 import sys
 from hive_orchestration import Hive
-app = Hive("shop", edition=2028, worker_name="drained", slots=1)
+app = Hive("shop", worker_name="drained", slots=1)
 
 @app.task(prefix=False)
 def work() -> str:

@@ -31,7 +31,7 @@ database.bind(("127.0.0.1", 0))
 hooks = []
 atexit.register(Path(f"exited-{os.getpid()}").touch)
 
-@Hive("shop", edition=2028).task(prefix=False)
+@Hive("shop").task(prefix=False)
 def describe():
     print("captured")
     return {"pid": os.getpid(), "port": database.getsockname()[1], "hooks": hooks, "child": create_task("unused")}
@@ -41,7 +41,7 @@ def around(ctx):
     yield
 
 def new_worker():
-    worker = Hive("shop", edition=2028, tasks=[describe], processes=1, tasks_per_process_max=1, capture_output=True)
+    worker = Hive("shop", tasks=[describe], processes=1, tasks_per_process_max=1, capture_output=True)
     worker.around_task(around)
     return worker
 """
@@ -90,7 +90,7 @@ def test_spawned_children_import_a_script_themselves(hive_server, tmp_path, setu
 FAILING = """
 from hive_orchestration import Hive, TaskFailedError
 
-app = Hive("shop", edition=2028, processes=1)
+app = Hive("shop", processes=1)
 
 class Declined(Exception): ...
 

@@ -18,13 +18,13 @@ from hive_orchestration.commands.flags import add_worker_flags, worker_arguments
 from hive_orchestration.commands.loading import find_worker
 
 SOURCES = {
-    "of_base": "app = Hive('shop', edition=2028, capabilities=['own'])",
+    "of_base": "app = Hive('shop', capabilities=['own'])",
     "of_mail": "from of_base import app\n@app.task(cron='0 3 29 2 *')\ndef send(): return 'sent'",
     "of_shop": "import of_base, of_mail\nurgent = of_mail.send.with_options(priority=9)\n"
     "@of_base.app.task(prefix=False)\ndef sell(): return 'sold'",
     "of_clash": "from of_base import app\n@app.task\ndef send(): ...",
     "of_user": "from of_base import app\n@app.task\ndef greet(): return 'hello'",
-    "of_other": "app = Hive('other', edition=2028)",
+    "of_other": "app = Hive('other')",
     "inner/of_mail": "from of_base import app\n@app.task\ndef hidden(): ...",
 }
 

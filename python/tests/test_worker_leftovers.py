@@ -19,7 +19,7 @@ import asyncio, os, subprocess, sys, threading
 from pathlib import Path
 from hive_orchestration import Hive
 
-app = Hive("shop", edition=2028, processes=1, kill_grace=0.1, resources={"gpus": "[0]", "seats": 1})
+app = Hive("shop", processes=1, kill_grace=0.1, resources={"gpus": "[0]", "seats": 1})
 
 def note(path, *pids):
     Path(path + ".new").write_text(" ".join(map(str, pids)))

@@ -30,7 +30,7 @@ from hive_orchestration import Hive
 from hive_orchestration.worker import exiting, watchdog
 
 exiting.THREADS_SECONDS = 0.1
-app = Hive("shop", edition=2028, slots=4, kill_grace=0.05)
+app = Hive("shop", slots=4, kill_grace=0.05)
 
 exec(os.environ.get("AT_IMPORT", ""))
 

@@ -189,7 +189,7 @@ PROGRAM = """
 import os, sys, time
 from hive_orchestration import Hive
 
-app = Hive("shop", edition=2028, processes=int(sys.argv[1]), start_method="fork")
+app = Hive("shop", processes=int(sys.argv[1]), start_method="fork")
 
 @app.task(prefix=False)
 def nap(seconds):

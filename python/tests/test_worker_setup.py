@@ -327,7 +327,7 @@ from hive_orchestration import Context, Hive
 
 tracer = TracerProvider().get_tracer("test")
 
-app = Hive("shop", edition=2028)
+app = Hive("shop")
 
 @app.task
 def inner(ctx: Context):

@@ -28,7 +28,7 @@ FUNCTIONS = """
 import os, subprocess
 from hive_orchestration import Hive
 
-app = Hive("shop", edition=2028, processes=2)
+app = Hive("shop", processes=2)
 
 @app.on_start
 def note_gpus():

@@ -11,7 +11,7 @@ PROGRAM = """
 import signal, sys, threading
 from hive_orchestration import Hive
 
-app = Hive("shop", edition=2028, grace=60)
+app = Hive("shop", grace=60)
 
 @app.task(prefix=False)
 def take_signal():

@@ -18,7 +18,7 @@ FUNCTIONS = """
 import subprocess
 from hive_orchestration import Hive
 
-app = Hive("shop", edition=2028)
+app = Hive("shop")
 
 @app.task("process", prefix=False)
 def process(argv):

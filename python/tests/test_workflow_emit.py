@@ -272,7 +272,7 @@ PROGRAM = """
     import threading
     from hive_orchestration import Hive
 
-    app = Hive("shop", edition=2028, grace=1)
+    app = Hive("shop", grace=1)
 
     @app.workflow(prefix=False)
     def chat(ctx):

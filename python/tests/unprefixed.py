@@ -7,7 +7,7 @@ _DEFAULTS = {"prefix": False, "submit_timeout": None}  # a busy node can need lo
 
 def new_app(name="app", **options):
     """An app with the options of ``Hive``."""
-    return Hive(name, edition=2028, **options)
+    return Hive(name, **options)
 
 
 def task(name="", /, **options):

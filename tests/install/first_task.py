@@ -3,7 +3,7 @@
 from hive_orchestration import Hive, set_client
 from hive_orchestration.testing import Server
 
-app = Hive("first", edition=2028)
+app = Hive("first")
 
 
 @app.task

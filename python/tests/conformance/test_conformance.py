@@ -100,7 +100,7 @@ def write_driver(folder, description, run="pass"):
 
 
 def test_a_wrong_result_fails_and_a_missing_feature_is_not_a_pass(tmp_path):
-    app = "import hive_orchestration as h; app = h.Hive('app', edition=2028)"
+    app = "import hive_orchestration as h; app = h.Hive('app')"
     run = f"{app}; app.task('t', prefix=False)(lambda payload: ['wrong']); app.run()"
     driver = write_driver(tmp_path, '{"task_type": "t", "features": []}', run)
     ended = conformance("-k", "a task completes with its result", "-k", "a result can name a file", *driver)

@@ -85,7 +85,7 @@ VALUE = Value(
     custom=42,
 )
 
-cpp = Hive("cpp", edition=2028)
+cpp = Hive("cpp")
 
 
 @cpp.task("echo")
@@ -116,7 +116,7 @@ def serving(command, node):
 
 @contextmanager
 def python_worker():
-    app = Hive("python", edition=2028, slots=2)
+    app = Hive("python", slots=2)
 
     @app.task("echo")
     def echo(value: Value, attachment: File) -> Parcel:

@@ -29,7 +29,7 @@ from hive_orchestration.pytest_plugin import hive_eager, hive_server  # noqa: F4
 django.setup()
 DEFAULT_TIMEOUT = or_default(None)
 BACKEND = "hive_orchestration.django.HiveBackend"
-ONE_BACKEND = {"default": {"BACKEND": BACKEND, "OPTIONS": {"edition": 2028}}}
+ONE_BACKEND = {"default": {"BACKEND": BACKEND}}
 DUMMY = api.BaseTaskBackend.__module__.replace(".base", ".dummy.DummyBackend")
 
 

@@ -214,8 +214,8 @@ def test_the_worker_does_not_start_without_the_right_to_relay(node, monkeypatch)
 @pytest.mark.parametrize(
     ("options", "message"),
     [
-        ({"edition": "2028"}, "2028, got '2028'"),
-        ({"editon": 2028}, "did you mean edition"),
+        ({"edition": 2027}, "docs/upgrade/2.0.md"),
+        ({"max_atempts": 2}, "did you mean max_attempts"),
         ({"edition": 2028, "max_attempts": 0}, "must be more than 0"),
     ],
 )

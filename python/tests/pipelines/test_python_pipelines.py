@@ -183,7 +183,7 @@ CHILDREN = """
 import subprocess
 from hive_orchestration import Hive
 
-app = Hive("children", edition=2028, processes=1)
+app = Hive("children", processes=1)
 
 @app.task
 def run(script):

@@ -7,7 +7,7 @@ from celery_guide import options
 from hive_orchestration import Hive, TaskError
 from jobs import note, work
 
-app = Hive("shop", edition=2028, url=os.environ["HIVE_URL"], **json.loads(os.environ.get("SETTINGS", "{}")))
+app = Hive("shop", url=os.environ["HIVE_URL"], **json.loads(os.environ.get("SETTINGS", "{}")))
 
 
 def job(action: str) -> str:

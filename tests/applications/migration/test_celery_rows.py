@@ -417,7 +417,7 @@ def test_children_are_replaced(start, old_settings, new_settings):
 def test_only_beat_lets_runs_overlap(start):
     start(f"{CELERY} --concurrency 2")
     start("celery -A on_celery beat", beat_schedule={"a": {"task": old.plain.name, "schedule": 1, "args": ["hold"]}})
-    app = Hive("periodic", edition=2028, slots=2)
+    app = Hive("periodic", slots=2)
     app.task(every=1, schedule={"arguments": {"action": "hold"}})(new.job)
     with app:
         await_notes("hive")

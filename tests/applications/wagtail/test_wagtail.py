@@ -9,7 +9,7 @@ from postgres_server import PostgresServer
 
 SETTINGS = """
 INSTALLED_APPS += ["hive_orchestration.django"]
-TASKS = {"default": {"BACKEND": "hive_orchestration.django.HiveBackend", "OPTIONS": {"edition": 2028}}}
+TASKS = {"default": {"BACKEND": "hive_orchestration.django.HiveBackend"}}
 
 INSTALLED_APPS = list(dict.fromkeys([*INSTALLED_APPS, "django.contrib.postgres"]))
 WAGTAIL_ENABLE_UPDATE_CHECK = False

@@ -368,7 +368,7 @@ HANDLER = run_async if MODE == "async" else run_plain
 SETTINGS = json.loads(sys.argv[3]) if len(sys.argv) > 3 else {}
 
 # At the top level, because a child process finds the app by importing this file.
-app = Hive("conformance", edition=2028, **app_options(**SETTINGS))
+app = Hive("conformance", **app_options(**SETTINGS))
 TASK = app.task(TASK_TYPE, prefix=False)(HANDLER)
 WORKFLOW = app.workflow(f"{TASK_TYPE}.workflow", prefix=False)(HANDLER)
 app.workflow(f"{TASK_TYPE}.lenient", prefix=False, on_change="fail")(HANDLER)

@@ -75,7 +75,7 @@ class Nodes:
 
         Once the cluster has declared the witness lost, the grace period of every other worker is over too.
         """
-        witness = Hive("witness", edition=2028, worker_name="witness", url=self.members[0].url, token="")
+        witness = Hive("witness", worker_name="witness", url=self.members[0].url, token="")
 
         @witness.task("witness", prefix=False)
         def wait(ctx: Context) -> None:

@@ -9,6 +9,4 @@ TASKS = {
     "limited": {"BACKEND": BACKEND, "OPTIONS": {"run_timeout": 1}},
     "impatient": {"BACKEND": BACKEND, "OPTIONS": {"submit_timeout": 0.2}},
 }
-for backend in TASKS.values():
-    backend.setdefault("OPTIONS", {})["edition"] = 2028
 USE_TZ = True

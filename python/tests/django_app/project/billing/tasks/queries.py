@@ -11,7 +11,7 @@ from hive_orchestration.client.submit_timeout import or_default
 
 DISCONNECT = "SELECT pg_terminate_backend(pg_backend_pid())"
 
-app = Hive("billing", edition=2028)
+app = Hive("billing")
 task, workflow = app.task(prefix=False), app.workflow(prefix=False)
 
 
