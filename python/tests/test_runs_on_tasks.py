@@ -1,5 +1,7 @@
 """A run that has a journal waits for a workflow, if its function is deployed as a task by mistake."""
 
+from contextlib import suppress
+
 import pytest
 from durable_scene import in_all_modes, only_plain, scene, stop  # noqa: F401
 from waiting_for import SECONDS, eventually
@@ -73,6 +75,41 @@ def test_a_task_parks_a_run_whose_journal_is_empty_after_a_restart(scene):
 
     deploy(scene, "workflow", order)
     assert run.result(SECONDS) == "charged"
+
+
+@in_all_modes
+def test_a_task_that_makes_a_journal_call_fails_at_once_even_if_it_catches_that(scene):
+    def order(ctx):
+        scene.note(f"called {ctx.should_restart}")
+        with suppress(BaseException):
+            ctx.step("charge", scene.note, "charged")
+
+    async def order_async(ctx):
+        order(ctx)
+
+    deploy(scene, "task", order_async if scene.mode.startswith("async") else order)
+    ended = scene.ended(Handle(scene.client.create_task("order"), scene.client))
+    assert (ended.state, scene.notes()) == ("failed", ["called False"])
+    assert "declare it with @app.workflow" in ended.message
+
+
+@in_all_modes
+def test_a_task_can_publish_values_and_is_still_retried(scene):
+    def order(ctx):
+        ctx.publish("attempt", ctx.attempt)
+        if ctx.attempt == 1:
+            ctx.publish("error", "no stock")
+            raise ConnectionError
+        for name in ("error", *map(str, range(100))):  # more than one report can remove
+            ctx.publish(name, None)
+
+    async def order_async(ctx):
+        order(ctx)
+
+    deploy(scene, "task", order_async if scene.mode.startswith("async") else order)
+    run = scene.functions["order"].with_options(backoff=0.001).submit()
+    run.result(SECONDS)
+    assert (run.published("attempt"), run.published("error")) == (2, None)
 
 
 @only_plain

@@ -375,9 +375,7 @@ def test_a_watch_leaves_no_timer_of_its_own_on_the_loop():
 
 
 @only_async
-def test_every_loop_has_the_rules_of_asyncios(scene, monkeypatch):
-    monkeypatch.setattr(outside, "is_standard_loop", lambda: False)
-
+def test_a_timeout_around_a_later_call_is_a_bug(scene):
     @scene.workflow
     async def function(ctx):
         await ctx.step("first", int)

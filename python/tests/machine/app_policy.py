@@ -2,7 +2,7 @@
 
 from hive_orchestration.durable.machine.policy import policy_of
 
-_ROWS = {"workflow", "parks", "structured", "strict"}
+_ROWS = {"structured", "strict"}
 # The rows that each trait adds and removes. tests/transcripts/README.md explains the traits.
 _TRAITS = {
     "replay_always": ({"replay_always"}, set()),

@@ -132,10 +132,6 @@ class TaskFunction(Generic[P, Returned, Result]):
         """The schedule that it declares, if any."""
         self.signature = Signature(function)
         self.no_retry_on = self._own_options.get("no_retry_on", ())
-        self.has_used_journal = False
-        """Whether a worker in this process has seen the function make a journal call."""
-        self.may_use_journal = self.durable.is_workflow
-        """The same, but true for a workflow from the start."""
         self.call_name = ""
         """Its name in the journal or plan that calls it; empty for the task type."""
         self.is_async = inspect.iscoroutinefunction(function)
@@ -321,9 +317,6 @@ class TaskFunction(Generic[P, Returned, Result]):
         if self._app is not None and self._app.submit_hooks:
             options = run_hooks(self._app.submit_hooks, self.task_type, payload, options)
         return payload, options
-
-    def _note_journal_use(self) -> None:
-        self.has_used_journal = self.may_use_journal = True
 
     def _join(self, specs: Sequence[Spec]) -> Optional[Sequence[Handle[Result]]]:
         return framework.installed.join(self, specs) if framework.installed and self._app else None

@@ -7,10 +7,18 @@ from contextlib import AbstractContextManager
 from datetime import datetime
 from typing import Any, NoReturn
 
+from ..errors import FailedPreconditionError
 from ..messages.durations import Duration
 from .interfaces import ContextCalls, UndoBlock
 
 NO_DEFAULT: Any = object()
+
+
+def emit_outside_step() -> FailedPreconditionError:
+    return FailedPreconditionError(
+        "ctx.emit was called outside a step, where each replay would repeat it",
+        next_step="call it in a step's function; a thread of that step needs contextvars.copy_context().run",
+    )
 
 
 class _StepKey:
@@ -24,14 +32,17 @@ class _ShouldRestart:
     """Not a property, for the same reason."""
 
     def __get__(self, context: DurableCalls | None, owner: object = None) -> bool:
-        return context is not None and context._hive_calls().should_restart()
+        return context is not None and context._durable is not None and context._durable.should_restart()
 
 
 class DurableCalls:
-    """When a function runs again, each of these calls returns what it returned before. They block in a plain function,
-    and are awaited in ``async def``. Names have 1 to 128 bytes and no ``#``, and may repeat."""
+    """When a workflow runs again, each of these calls returns what it returned before. They block in a plain function,
+    and are awaited in ``async def``. Names have 1 to 128 bytes and no ``#``, and may repeat.
+
+    A task has only ``step_key`` and :meth:`publish`, and fails at any other call."""
 
     __slots__ = ()
+    _durable: ContextCalls | None
 
     step_key = _StepKey()
     """Inside a step: an idempotency key that is the same for all its tries. Elsewhere, a workflow raises
@@ -232,7 +243,9 @@ class DurableCalls:
 
         Failed attempts count toward the 64 MiB. :attr:`should_restart` does not count emitted values, so a loop that
         emits much must restart by its own count."""
-        self._hive_calls().emit(value)
+        if self._durable is None:  # so no step has begun, as in every task
+            raise emit_outside_step()
+        self._durable.emit(value)
 
     def batch(
         self,

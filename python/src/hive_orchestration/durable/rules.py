@@ -8,7 +8,6 @@ from typing import Any, NamedTuple
 
 from ..authoring.durable_options import DurableOptions
 from ..authoring.tasks import TaskFunction
-from ..messages.entries import has_history
 from .checks.bugs import Foreseen
 from .machine.policy import Policy, policy_of
 
@@ -16,7 +15,7 @@ from .machine.policy import Policy, policy_of
 class Rules(NamedTuple):
     """One attempt's policy and its function's settings. The defaults are those of a context without a task."""
 
-    policy: Policy = policy_of("local", "workflow", "structured", "strict")
+    policy: Policy = policy_of("local", "structured", "strict")
     key_prefix: str = ""
     foreseen: Foreseen = ()
     retry: Mapping[str, int] = {}
@@ -31,7 +30,6 @@ class Rules(NamedTuple):
         policy = _policy_of(
             options,
             structured=assignment.get("is_structured"),
-            parks=options.is_workflow or _is_run(assignment),
             limits=has_limits,
             kept_limits=has_limits and options.keep_limits,
             serial_key=spec.get("unique", {}).get("is_serial"),
@@ -44,16 +42,10 @@ class Rules(NamedTuple):
     @classmethod
     def local(cls, function: TaskFunction[Any, Any, Any], key_prefix: str = "") -> Rules:
         """The rules of a function that runs without a node."""
-        policy = _policy_of(function.durable, structured=function.durable.is_workflow, local=True)
+        policy = _policy_of(function.durable, structured=True, local=True)
         return cls(policy, key_prefix, function.no_retry_on, function._declared.retry)
-
-
-def _is_run(assignment: Mapping[str, Any]) -> bool:
-    """Whether a workflow may have begun the task. A restart leaves no trace but the journal's generation."""
-    return has_history(assignment) or bool(assignment.get("journal", {}).get("generation"))
 
 
 @functools.cache
 def _policy_of(options: DurableOptions, **traits: bool | None) -> Policy:
-    traits.update(workflow=options.is_workflow)
     return policy_of(options.on_change, *(trait for trait, applies in traits.items() if applies))

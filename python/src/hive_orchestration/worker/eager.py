@@ -210,7 +210,7 @@ def _run(function: TaskFunction[Any, Any, Any], attempts: Attempts) -> Task:
 
 async def _run_async(function: TaskFunction[Any, Any, Any], attempts: Attempts) -> Task:
     if not function.is_async:
-        if framework.installed is not None and not function.may_use_journal:  # its async steps need their own loop
+        if framework.installed is not None and not function.durable.is_workflow:  # its async steps need their own loop
             return cast(Task, await asyncio.ensure_future(framework.installed.to_async(_run)(function, attempts)))
         return await asyncio.to_thread(_run, function, attempts)
     try:

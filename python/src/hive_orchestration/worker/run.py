@@ -12,18 +12,17 @@ import threading
 import time
 from collections.abc import Coroutine
 from contextlib import AbstractContextManager, AsyncExitStack, ExitStack, nullcontext, suppress
-from typing import TYPE_CHECKING, Any, Callable, Dict, List, Mapping, Optional, Tuple, cast
+from typing import TYPE_CHECKING, Any, Callable, Dict, List, Mapping, NoReturn, Optional, Tuple
 
-from ..base.interpreter import unhandled_error_of
 from ..client.nested_waits import Waits
 from ..context import TaskError, current
 from ..context.held_end import confirm_held_end, confirm_held_end_async
-from ..durable.checks.bugs import STOPS, parking_line, parks_run
+from ..durable.checks.bugs import CALL_IN_TASK, RUN_ON_TASK, STOPS, is_bug, parking_line
 from ..durable.checks.creates import FunctionCode
 from ..durable.checks.stalls import stalls
 from ..durable.drivers.function_end import fate_after, final_ending, with_last_note
 from ..durable.drivers.replayer import Replayer
-from ..durable.event_loop.activity import Activity, is_standard_loop, watch
+from ..durable.event_loop.activity import Activity, watch
 from ..durable.links.link import Link, NodeLink
 from ..durable.machine.policy import Policy
 from ..durable.machine.protocol import OWN_END
@@ -47,6 +46,7 @@ from .host import Host, Tell
 from .modules import misfit_error
 from .path_arguments import check_paths
 from .remote_failures import pack_failure
+from .task_values import TaskValues
 
 if TYPE_CHECKING:
     from ..authoring.tasks import TaskFunction
@@ -80,6 +80,8 @@ class Run(CountingContext):
         "_link",
         "_log_bytes",
         "_log_lock",
+        "_needs_workflow",
+        "_published",
         "_tell",
         "_waits",
         "arrived_at",
@@ -131,6 +133,8 @@ class Run(CountingContext):
         self._cache_warning = ""
         self._change_marks: dict[str, int] = {}
         self._has_misfit = False  # the payload does not fit the function
+        self._needs_workflow = ""  # why the function, which is a task, would have to be a workflow
+        self._published: Optional[TaskValues] = None
         self._activity: Optional[Activity] = None
         self._tell: Optional[Tell] = host.tell
         self._host = host
@@ -152,8 +156,8 @@ class Run(CountingContext):
         self._log_lock = threading.Lock()
 
     def isolate(self, execute: Callable[[Run], Report], *, inherits: bool = False) -> Report:
-        """Calls ``execute``. It has its own context variables, which are unset unless it
-        ``inherits`` the caller's. A forked child or a thread can have those of a request that started the worker."""
+        """Calls ``execute`` with its own context variables, which are unset unless it ``inherits`` the caller's. A
+        forked child or a thread can have those of a request that started the worker."""
         own = contextvars.copy_context() if inherits else contextvars.Context()
         own.run(current.set, self)
         return own.run(execute, self)
@@ -179,7 +183,7 @@ class Run(CountingContext):
             else:
                 with self._function_code():
                     value = self._begin()
-            report = self._finish(value, None) if self.function.may_use_journal else self._completed(value)
+            report = self._finish(value, None)
         except BaseException as failure:  # also SystemExit: it is the task's end, not the worker's
             report = self._finish(None, misfit_error(self, failure) if self._has_misfit else failure)
         if self._has_files(report):
@@ -212,7 +216,7 @@ class Run(CountingContext):
             else:
                 with self._function_code():
                     value = await self._begin()
-            report = await self._finish_async(value, None) if self.function.may_use_journal else self._completed(value)
+            report = await self._finish_async(value, None)
         except BaseException as failure:
             if self._has_misfit:  # another variable would outlast this block, and form a cycle with the traceback
                 failure = await asyncio.to_thread(misfit_error, self, failure)
@@ -324,11 +328,13 @@ class Run(CountingContext):
         return self.node_link()
 
     def policy(self) -> Policy:
-        """What the options of the function and its run mean, also before it has a journal."""
+        """What the options of a workflow and its run mean."""
         return Rules.of(self._assignment, self.function).policy
 
     def _hive_new_calls(self, *_: Any) -> ContextCalls:
-        from ..durable.api.context_calls import ContextCalls  # only durable functions need it
+        if not self.function.durable.is_workflow:
+            self._stop_task(CALL_IN_TASK)
+        from ..durable.api.context_calls import ContextCalls  # only workflows need it
 
         page = self._assignment.get("journal", {})
         link = self._new_link()
@@ -337,13 +343,25 @@ class Run(CountingContext):
         else:
             rules = Rules.of(self._assignment, self.function, replay_always=link.replays_always)
         replayer = Replayer(self, link, page, rules, lambda: self.entity is not None and self.entity.can_pause())
-        self.function._note_journal_use()
-        self._watch_for_stalls()
         calls = self._durable = ContextCalls(replayer, self.function.signature, self.task, self.thread_id)
+        self._watch_for_stalls()
         self.note_cancel = replayer.note_cancel
         if self.stop_reason:
             replayer.stop()
         return calls
+
+    def _stop_task(self, reason: str) -> NoReturn:
+        """Unwinds a task that has met a journal. Its attempt reports a bug, even if its code catches this. The node
+        then parks it if a workflow has begun it, and otherwise fails it."""
+        self._needs_workflow = reason
+        raise Suspended
+
+    def publish(self, name: str, value: Any) -> None:
+        if self.function.durable.is_workflow:
+            return super().publish(name, value)
+        with self._log_lock:
+            self._published = self._published or TaskValues()
+        return self._published.set(name, value)
 
     def _hive_step_key(self) -> str:
         if self.function.durable.is_workflow:
@@ -415,11 +433,9 @@ class Run(CountingContext):
                 self.log(f"hive: {warning}", "stderr")
         if "journal" in self._assignment:
             self._complete_journal()
-            if has_history(self._assignment):
-                cast("ContextCalls", self._hive_calls()).replayer.check_declaration()
-        if function.may_use_journal:
-            self._watch_for_stalls()
-        if function.is_async and (function.may_use_journal or not is_standard_loop()):  # any task may turn out durable
+            if not is_workflow and has_history(self._assignment):  # its code could repeat effects, or end the run
+                self._stop_task(RUN_ON_TASK)
+        if is_workflow and function.is_async:
             self._activity = watch(self)
         if "step_name" in self._assignment or self._assignment.get("inputs"):
             inputs = self._results_of_needs()
@@ -491,30 +507,24 @@ class Run(CountingContext):
         return {**self._assignment, "run_limit_ms": max((self._ends_at - time.monotonic()) * 1000, 1)}
 
     def _watch_for_stalls(self) -> None:
-        """Does nothing in eager mode, or until the function's type has used a journal."""
-        if self.function.has_used_journal and self.settings is not None:
+        """Does nothing in eager mode."""
+        if self.settings is not None:
             stalls.watch(self)
 
     def _finish(self, value: object, failure: Optional[BaseException]) -> Report:
         """The report of a plain function that has returned ``value`` or raised ``failure``, once its work has ended."""
-        stalls.forget(self)
         if (calls := self._durable) is None:
-            return self._completed(value) if failure is None else self.failed(failure)
+            return self._report_without_journal(value, failure)
+        stalls.forget(self)
         if self._tell is not None:  # a forked process has none of the threads
             failure = calls.caller.finish(failure, functools.partial(fate_after, calls.replayer, self._is_retried))
         return self._last_report(calls, value, failure)
 
     async def _finish_async(self, value: object, failure: Optional[BaseException]) -> Report:
         """The same for an async function."""
-        has_only_returned = failure is None and self._durable is None
-        tasks = self._activity.tasks if has_only_returned and self._activity is not None else ()
-        if any(unhandled_error_of(task) is not None for task in tasks):
-            self._hive_calls()
-        elif not all(task.done() for task in tasks) and self.policy().is_structured:
-            self.log("hive: the function has ended, so its unfinished branches can record no calls; await them", "stderr")
-        stalls.forget(self)
         if (calls := self._durable) is None:
-            return self._completed(value) if failure is None else self.failed(failure)
+            return self._report_without_journal(value, failure)
+        stalls.forget(self)
         if self.entity is not None and self.entity.has_paused(self):
             return self.entity.suspension()
         fate_of = functools.partial(fate_after, calls.replayer, self._is_retried)
@@ -524,6 +534,16 @@ class Run(CountingContext):
             if failure is None:
                 raise
         return self._last_report(calls, value, failure)
+
+    def _report_without_journal(self, value: object, failure: Optional[BaseException]) -> Report:
+        if self._needs_workflow:
+            return self._failed({"message": self._needs_workflow, "is_retryable": False}, parks=self.policy().parks)
+        report = self._completed(value) if failure is None else self.failed(failure)
+        values = self._published if self._tell is not None else None  # a forked process reports nothing
+        return report if values is None else values.added_to(report, self.name, self._new_link)
+
+    def _parks_at_bugs(self) -> bool:
+        return self.function.durable.is_workflow and self.policy().parks
 
     def _failure_body(self, failure: BaseException, traceback_text: str) -> Dict[str, Any]:
         """The body of the report of a function that has raised ``failure``."""
@@ -585,7 +605,7 @@ class Run(CountingContext):
             return self._bad_result(f"the result cannot be serialized as JSON: {failure}")
 
     def _bad_result(self, message: str) -> Report:
-        return self._failed({"message": sendable(message), "is_retryable": False}, parks=self.policy().parks)
+        return self._failed({"message": sendable(message), "is_retryable": False}, parks=self._parks_at_bugs())
 
     def refused(self, message: str) -> Report:
         """The report of a failure that another attempt would repeat."""
@@ -617,7 +637,7 @@ class Run(CountingContext):
         if self.stop_reason == TIMED_OUT or self._has_seen_stop():
             return self.stopped()
         body = self._failure_body(failure, text)
-        parks = parks_run(failure, self.policy(), self.function.no_retry_on)
+        parks = self._parks_at_bugs() and is_bug(failure, self.function.no_retry_on)
         return self._failed(body, failure, is_expected=is_expected, parks=parks)
 
     def _failed(

@@ -258,7 +258,7 @@ class Slots:
     def _start_async(self, *runs: Run) -> None:
         create_task: Callable[..., asyncio.Task[None]] = asyncio.get_running_loop().create_task
         for run in runs:
-            if run.function.may_use_journal and self.kept.hand_over(run):
+            if run.function.durable.is_workflow and self.kept.hand_over(run):
                 continue
             # The caller is often the previous task, whose context variables must not reach this one.
             task = contextvars.Context().run(create_task, self._work_async(run))

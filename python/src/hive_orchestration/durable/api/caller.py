@@ -113,7 +113,7 @@ class Caller:
             self._warn_of_missed_suspension()
         try:
             with replayer:
-                if machine.ending or replayer.restart or in_step.get() or not machine.policy.allows_calls:
+                if machine.ending or replayer.restart or in_step.get():
                     self._check_call(named(call.key))
                 needs_body = machine.call(call, shield.id if shield else 0, thread, spellings)
                 if not call.is_endless:

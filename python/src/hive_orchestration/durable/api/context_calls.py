@@ -13,7 +13,7 @@ from typing import Any, NoReturn
 from ...authoring.signatures import KEPT_DEFAULTS, Signature
 from ...base.running_loop import running_loop
 from ...context import Context
-from ...context.durable_calls import NO_DEFAULT
+from ...context.durable_calls import NO_DEFAULT, emit_outside_step
 from ...errors import FailedPreconditionError, InvalidArgumentError
 from ...files.renewal import renew_for_journal
 from ...messages.durations import Duration
@@ -107,7 +107,7 @@ class ContextCalls:
     def step_key(self) -> str:
         """See :attr:`Context.step_key`."""
         replayer, step = self.replayer, step_here(self.replayer)
-        if step is None and replayer.policy.is_workflow and (self._signature is not None or self.direct.count):
+        if step is None and (self._signature is not None or self.direct.count):
             raise FailedPreconditionError(
                 "ctx.step_key was read outside a step, where there is no key",
                 next_step="read current_context().step_key inside the step's function, instead of passing it in",
@@ -293,21 +293,14 @@ class ContextCalls:
                 "ctx.publish was called inside a step, where a replay would not repeat it",
                 next_step="publish the step's result after it has returned, or use ctx.emit",
             )
-        check_name(name)
-        if name == "state" and type(value) is not values.Encoded:
-            problem = '"state" is reserved for ctx.serve, because it marks a run as an entity'
-            raise InvalidArgumentError(problem, field="name", next_step='publish under another name, such as "status"')
-        text = values.json_of(value)
+        text = values.published_json(name, value)
         with replayer as machine:
             machine.publish(name, text)
 
     def emit(self, value: Any) -> None:
         """See :meth:`Context.emit`."""
         if (step := step_here(self.replayer)) is None:
-            raise FailedPreconditionError(
-                "ctx.emit was called outside a step, where each replay would repeat it",
-                next_step="call it in a step's function; a thread of that step needs contextvars.copy_context().run",
-            )
+            raise emit_outside_step()
         step.emit(values.json_of(value))
 
     def should_restart(self) -> bool:
@@ -483,7 +476,7 @@ class ContextCalls:
                 machine.note_misfit(signal)
 
         replayer = self.replayer
-        outcome = values.signal_reader(result_type, default, note_misfit, is_strict=replayer.policy.is_workflow)
+        outcome = values.signal_reader(result_type, default, note_misfit)
         codec = None if result_type is values.UNCHECKED else values.codec_for(result_type, is_strict=True)
         return stable(replayer, codec, outcome)
 

@@ -6,7 +6,6 @@ import asyncio
 
 from ...context import TaskError, TaskStoppedError
 from ...reports.failures import failure_report
-from ..machine.policy import Policy
 from ..outcomes import Restarted
 from ..results.values import failed_number, members_of, misfit_signal
 
@@ -18,6 +17,8 @@ TIMEOUT_ADVICE = (
     "and a replay cannot repeat it: move it into the step, pass timeout= to the signal or approval, or use"
     " ctx.first(call, ctx.sleep(name, seconds))"
 )
+RUN_ON_TASK = "the run has a journal, but its function is a task; declare it with @app.workflow"
+CALL_IN_TASK = "the task makes a journal call, but only a workflow can use the journal; declare it with @app.workflow"
 
 _MISTAKES = (
     NameError,
@@ -59,8 +60,3 @@ def is_bug(failure: BaseException, foreseen: Foreseen) -> bool:
     if members := members_of(failure):
         return any(is_bug(member, foreseen) for member in members)
     return not failed_number(failure, with_causes=False)
-
-
-def parks_run(failure: BaseException, policy: Policy, foreseen: Foreseen) -> bool:
-    """Whether an uncaught exception parks the run instead of failing it. A task's own exception never does."""
-    return policy.parks and policy.allows_calls and is_bug(failure, foreseen)

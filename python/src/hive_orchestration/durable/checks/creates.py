@@ -9,14 +9,13 @@ from ...authoring.durable_options import DurableOptions
 from ...context import Context
 from ...context.creates import create_check
 from ..drivers.replayer import Replayer
-from ..machine.findings import UNWOUND, USAGE, Finding
+from ..machine.findings import USAGE
 
 _UNWINDING_ADVICE = "which it may have taken for a failure; move the call into ctx.step"
 
 
 class FunctionCode:
-    """Encloses the call of a task's function. A create or send outside steps is then a bug in a workflow. A plain
-    task that has a journal only gets a warning, because release 1.1.0 allows such calls."""
+    """Encloses the call of a task's function. In a workflow, a create or send outside steps is then a bug."""
 
     __slots__ = ("_context", "_options", "_outer")
 
@@ -32,23 +31,17 @@ class FunctionCode:
         create_check.set(self._outer)  # a token would fail if the garbage collector closes a coroutine
 
     def _check(self, act: str, repeat: str) -> None:
-        is_bug = bool(repeat) and self._options.is_workflow
-        if not is_bug and self._context._durable is None:
+        if not self._options.is_workflow:
             return
         calls: Any = self._context._hive_calls()
         if calls.is_in_step():
             return
-        replayer, mistake = calls.replayer, f"{act} outside a step, so each replay would {repeat}"
-        if is_bug:
-            replayer.note(USAGE, f"the workflow {mistake}")
-        if _has_passed_unwinding(replayer) and not is_bug and not self._context._is_forked():
-            replayer.warn_once(f"the function {act} after its suspension or restart, {_UNWINDING_ADVICE}")
-        if is_bug or UNWOUND in replayer.policy.bugs:
-            replayer.raise_if_over()
+        replayer = calls.replayer
         if repeat:
-            with replayer as machine:
-                machine.found(Finding(f"the function {mistake}", is_bug=False, kind=USAGE))
-            replayer.log_warnings()
+            replayer.note(USAGE, f"the workflow {act} outside a step, so each replay would {repeat}")
+        elif _has_passed_unwinding(replayer) and not self._context._is_forked():
+            replayer.warn_once(f"the function {act} after its suspension or restart, {_UNWINDING_ADVICE}")
+        replayer.raise_if_over()
 
 
 def _has_passed_unwinding(replayer: Replayer) -> bool:

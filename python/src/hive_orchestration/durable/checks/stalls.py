@@ -40,7 +40,7 @@ class Stalls:
         self._was_used = False  # since the last look; short attempts would otherwise keep starting new threads
 
     def watch(self, run: Any) -> None:
-        """Begins to watch a ``worker.run.Run``. Call when its function is about to start, or has started."""
+        """Begins to watch a ``worker.run.Run``. Call once it has a journal."""
         with self._lock:
             self._runs.setdefault(run, None)
             self._was_used = True
@@ -68,24 +68,21 @@ class Stalls:
                 self._look_at(*runs.pop())
 
     def _look_at(self, run: Any, watched: _Watched) -> None:
-        replayer = None if run._durable is None else run._durable.replayer
-        machine = None if replayer is None else replayer.machine
-        progress = None if machine is None else (machine.call_count, machine.active_at)
-        if progress != watched.progress or (machine is not None and (machine.is_waiting or machine.ending)):
+        calls = run._durable
+        machine = calls.replayer.machine
+        progress = machine.call_count, machine.active_at
+        if progress != watched.progress or machine.is_waiting or machine.ending:
             watched.progress, watched.since = progress, time.monotonic()
             return
         seconds = time.monotonic() - watched.since
-        is_bug = seconds >= STRICT_WAIT_SECONDS and STALL in run.policy().bugs
+        is_bug = seconds >= STRICT_WAIT_SECONDS
         if not is_bug and (seconds < WAIT_SECONDS or watched.has_warned):
             return
         watched.has_warned = True
         limit = STRICT_WAIT_SECONDS if is_bug else WAIT_SECONDS
-        cause = "" if replayer is None else run._durable.cause_of_stall()
+        cause = calls.cause_of_stall()
         message = f"the function has neither made nor awaited a journal call for {limit:g} s: {cause or _ADVICE}"
-        if replayer is None and not is_bug:  # a journal would change how the task is canceled
-            in_background("hive-stalls", lambda: run.log(f"hive: {message}", "stderr"))
-        elif run in self._runs:
-            calls = run._hive_calls()
+        if run in self._runs:
             with calls.replayer as machine:
                 machine.found(Finding(message, is_bug, STALL))
             in_background("hive-stalls", calls.replayer.log_warnings)

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from ...context import TaskError
 from ...reports.encoding import Report
-from ..checks.bugs import STOPS, parks_run, text_of
+from ..checks.bugs import STOPS, is_bug, text_of
 from ..machine.calls import Call
 from ..machine.findings import USAGE
 from ..machine.protocol import OWN_END, Fate
@@ -26,7 +26,7 @@ FateOf = Callable[[BaseException], Fate]
 
 def fate_after(replayer: Replayer, is_retried: Callable[[BaseException], bool], failure: BaseException) -> Fate:
     """What the node will do with the task after this exception. ``is_retried`` applies the task's retry policy."""
-    if parks_run(failure, replayer.policy, replayer.foreseen):
+    if replayer.policy.parks and is_bug(failure, replayer.foreseen):
         return Fate.PARKED
     is_canceled = replayer.machine.ends_by_cancel(was_stopped=isinstance(failure, STOPS))
     return Fate.RETRIED if not is_canceled and is_retried(failure) else Fate.FINAL

@@ -154,18 +154,9 @@ class Replayer:
                 problem = f"the step {str(step.key)!r} calls the {what}, but a step cannot use the journal"
                 advice = "; nest one undo block for each step, or use ctx.undo(name, ctx.call, workflow)"
                 self.note(USAGE, problem if step.call.undo_after is None else problem + advice)
-            if not self.policy.allows_calls:
-                problem = f"the task calls the {what}, but only a workflow can use the journal"
-                self.note(USAGE, f"{problem}; declare it with @app.workflow")
             self.raise_if_over()
             if self.restart is not None and self.restart.stops_caller(shield_here(self.machine)):
                 self.unwind(Restarted(self.restart.payload))
-
-    def check_declaration(self) -> None:
-        """Call if the journal has a history. Parks the run before a task's code can repeat its effects, or end it."""
-        if not self.policy.allows_calls:
-            self.note(USAGE, "the run has a journal, but its function is a task; declare it with @app.workflow")
-            self.raise_if_over()
 
     def raise_if_over(self) -> None:
         """Unwinds the caller once the attempt has an ending."""

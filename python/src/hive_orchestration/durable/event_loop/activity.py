@@ -200,11 +200,6 @@ def watch(owner: object, *, has_begun: bool = False) -> Activity:
     return activity
 
 
-def is_standard_loop() -> bool:
-    """Whether the running loop is asyncio's own. Only there does a late :func:`watch` still find the timers."""
-    return isinstance(asyncio.get_running_loop(), asyncio.BaseEventLoop)
-
-
 def unowned_variables() -> contextvars.Context:
     """Context variables for a callback of the runtime itself, so that it counts as no function's work."""
     variables = contextvars.Context()

@@ -261,10 +261,9 @@ class Pending(Handle, SlowToCancel):
         self._name = str(name)
 
     def done(self) -> bool:
-        """Whether the future has ended. In a workflow, a call that nobody awaits ends once the function has received a
-        later result, so that a replay gives the same answer."""
-        policy = self.replayer.policy
-        if _is_done(self) or not (policy.is_workflow or policy.is_structured) or in_step.get() is not None:
+        """Whether the future has ended. A call that nobody awaits ends once the function has received a later result,
+        so that a replay gives the same answer."""
+        if _is_done(self) or in_step.get() is not None:
             return _is_done(self)
         # asyncio.wait asks too, and must not take a signal that has lost its race.
         if not calling_module().startswith("asyncio."):

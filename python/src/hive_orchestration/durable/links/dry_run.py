@@ -16,11 +16,11 @@ from ...context import Context
 from ...messages.entries import SIGNAL, Key
 from ...reports.failures import text_of
 from ..api.context_calls import ContextCalls
-from ..checks.bugs import is_bug
+from ..checks.bugs import RUN_ON_TASK, is_bug
 from ..checks.creates import FunctionCode
 from ..drivers.places import in_step
 from ..drivers.replayer import Replayer
-from ..machine.findings import EXCEPTION, LOST_SIGNAL, ORDER, RACE, SHIELD, STRAY, THREADS, Finding
+from ..machine.findings import EXCEPTION, LOST_SIGNAL, ORDER, RACE, SHIELD, STRAY, THREADS, USAGE, Finding
 from ..machine.protocol import OWN_END, Fate
 from ..outcomes import DivergedError
 from ..rules import Rules
@@ -91,16 +91,15 @@ def dry_run(
     function: TaskFunction[Any, Any, Any],
     assignment: Mapping[str, Any],
     arguments: Arguments | None = None,
-    *,
-    is_test: bool = False,
 ) -> DryRun:
     """Runs ``function`` as far as the assignment's ``journal`` goes, which must be a whole one.
 
-    ``arguments``: positional and keyword arguments that replace the assignment's payload. ``is_test``: the caller is
-    ``testing.replay``."""
+    ``arguments``: positional and keyword arguments that replace the assignment's payload."""
+    if not function.durable.is_workflow:
+        return DryRun((Finding(RUN_ON_TASK, is_bug=True, kind=USAGE),), is_finished=False)
     page = assignment.get("journal", {})
     context = _SilentContext({"spec": {}, **assignment})
-    rules = Rules.of(assignment, function, dry=True, test_replay=is_test)
+    rules = Rules.of(assignment, function, dry=True)
     replayer = Replayer(context, _DryLink(page), {**page, "last_number": 0}, rules)
     variables = contextvars.copy_context()
     attempt: Future[tuple[Any, BaseException | None]] = Future()
@@ -144,8 +143,7 @@ def _attempt(
             args, kwargs = tuple(arguments[0]), arguments[1]
             defaults = function.signature.first_defaults(context, args, kwargs)
             return function.signature.call(function.function, context, args, {**defaults, **kwargs})
-        is_workflow = function.durable.is_workflow
-        keywords = function.signature.call_arguments(context, context.payload, context.inputs, is_workflow=is_workflow)
+        keywords = function.signature.call_arguments(context, context.payload, context.inputs, is_workflow=True)
         return function.function(**keywords)
 
     def fate_of(failure: BaseException) -> Fate:
@@ -197,8 +195,8 @@ def replay(function: Callable[..., Any], journal: Any, /, *args: Any, **kwargs: 
     in how it uses the journal. Otherwise raises what the function raises, including the TaskStoppedError of a canceled
     run."""
     known = function if isinstance(function, TaskFunction) else TaskFunction(function, **WORKFLOW_DEFAULTS)
-    assignment = assignment_of(journal, is_structured=known.durable.is_workflow)
-    run = dry_run(known, assignment, (args, kwargs), is_test=True)
+    assignment = assignment_of(journal)
+    run = dry_run(known, assignment, (args, kwargs))
     findings = [one for one in run.findings if one.kind != EXCEPTION]
     if run.unasked:
         raise DivergedError(f"the function does not ask for {', '.join(run.unasked)}") from run.failure
@@ -209,13 +207,13 @@ def replay(function: Callable[..., Any], journal: Any, /, *args: Any, **kwargs: 
     return Replay(run.is_finished, run.result, run.next, tuple(one.message for one in findings))
 
 
-def assignment_of(journal: Any, *, is_structured: bool = False) -> dict[str, Any]:
+def assignment_of(journal: Any) -> dict[str, Any]:
     """The fields of an assignment that a saved journal decides. Raises as :func:`.saved.page_of`.
 
-    ``is_structured`` applies to a bare list of entries, which does not say how its run began."""
+    A bare list of entries does not say how its run began. If it has digests, it counts as that of an app."""
     page = page_of(journal)
     if "step_key_prefix" not in page and any(one.get("digest") or one.get("is_marker") for one in page["entries"]):
-        page = {"step_key_prefix": "replay/0", "is_structured": is_structured, "is_guarded": True, **page}
+        page = {"step_key_prefix": "replay/0", "is_structured": True, "is_guarded": True, **page}
     run: dict[str, Any] = {
         name: page[name] for name in ("step_key_prefix", "is_structured", "is_guarded") if name in page
     }

@@ -583,8 +583,7 @@ class Machine(MachineState):
 
     def _end_dry_run(self, jobs: list[Job]) -> list[Job]:
         """Ends the attempt at new work. Returns the jobs if they are only markers."""
-        answers_guards = self.policy.answers_last_guards or self._matcher.unasked
-        unknown = [job.call.key.json() for job in jobs if not (job.call.is_marker and answers_guards)]
+        unknown = [job.call.key.json() for job in jobs if not job.call.is_marker]
         if unknown and self.phase <= Phase.CLOSING:
             self.end("suspended", {"awaited": unknown})
         return [] if unknown else jobs

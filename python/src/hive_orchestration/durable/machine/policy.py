@@ -11,17 +11,15 @@ from .findings import Finding
 
 
 class Policy(NamedTuple):
-    """How one attempt behaves. The defaults are those of a plain task on a worker.
+    """How one attempt behaves. The defaults are those of a workflow on a worker.
 
     All behaviors that depend on the same rows share one field. docs/internals/workflow-policies.md lists them."""
 
-    bugs: frozenset[str] = frozenset({kinds.USAGE, kinds.MISREAD, *kinds.MISTAKES})
+    bugs: frozenset[str] = frozenset({kinds.USAGE, kinds.MISREAD, kinds.CONDITION, kinds.STALL, *kinds.MISTAKES})
     """The kinds of finding that end the attempt. The others are warnings."""
-    parks: bool = False
+    parks: bool = True
     """A bug parks the task instead of failing it."""
 
-    is_workflow: bool = False
-    """The code is a workflow's, so a create or a read of ``ctx.step_key`` outside a step is a mistake."""
     is_structured: bool = False
     """The function owns its calls and branches, the task's cancel is final, and a restart lets cleanup run."""
     is_strict: bool = False
@@ -29,8 +27,6 @@ class Policy(NamedTuple):
     is_guarded: bool = True
     """The journal began in an app. Otherwise its code may have gone on where an app's calls raise."""
 
-    allows_calls: bool = False
-    """The function may use its journal. Otherwise any journal call is a bug."""
     has_digests: bool = True
     """Entries have digests and positions. Otherwise calls are matched by their count."""
     follows_changed_arguments: bool = True
@@ -55,8 +51,6 @@ class Policy(NamedTuple):
     """New results are withheld, so that only a replay receives them."""
     starts_work: bool = True
     """New work starts. Otherwise it ends the attempt, as in a dry run."""
-    answers_last_guards: bool = True
-    """A dry run answers a new guard beyond the last entry. Otherwise that counts as new work."""
 
     def finding(self, kind: str, message: str) -> Finding:
         """Makes a finding, which is a bug if ``kind`` is among :attr:`bugs`, and otherwise a warning."""
@@ -90,14 +84,6 @@ class Owner:
 
 # What each trait changes. A later row overrides an earlier one, except that bugs add up.
 _ROWS: dict[str, dict[str, Any]] = {
-    "test_replay": {"answers_last_guards": False},
-    "workflow": {
-        "bugs": {kinds.CONDITION, kinds.LOST_TIMER, kinds.STALL},
-        "allows_calls": True,
-        "allows_deadlines": False,
-        "answers_last_guards": True,
-        "is_workflow": True,
-    },
     "structured": {
         "bugs": {kinds.LOST_TIMER},
         "allows_deadlines": False,
@@ -113,7 +99,6 @@ _ROWS: dict[str, dict[str, Any]] = {
         "is_strict": True,
         "opens_steps": True,
     },
-    "parks": {"parks": True},
     "limits": {"lingers": False},
     "kept_limits": {"lingers": False, "owns_children": True},
     "serial_key": {"owns_children": True},

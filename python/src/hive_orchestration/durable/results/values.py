@@ -12,7 +12,7 @@ from typing import Any, NamedTuple, get_args, get_origin
 from ...base.interpreter import json_encoder
 from ...errors import InvalidArgumentError, SignalTimeoutError, TaskCanceledError, TaskFailedError, cache_remedy
 from ...messages.answers import JSON_TYPE, Task, decoded
-from ...messages.entries import CANCELED, COMPLETED, FAILED, SIGNAL, WITHDRAWN, Entry, Key
+from ...messages.entries import CANCELED, COMPLETED, FAILED, SIGNAL, WITHDRAWN, Entry, Key, check_name
 from ...messages.long_integers import UNREADABLE
 from ...messages.records import Id, Record
 from ...values.codec import Codec, encode_by_class
@@ -51,6 +51,15 @@ def _by_class(value: Any) -> Any:
 
 
 _encode = json_encoder(_by_class)
+
+
+def published_json(name: str, value: Any) -> bytes:
+    """The JSON of a value for ``ctx.publish``. Raises InvalidArgumentError, also for a wrong name."""
+    check_name(name)
+    if name == "state" and type(value) is not Encoded:
+        problem = '"state" is reserved for ctx.serve, because it marks a run as an entity'
+        raise InvalidArgumentError(problem, field="name", next_step='publish under another name, such as "status"')
+    return json_of(value)
 
 
 def json_of(value: Any, field: str = "value") -> bytes:
@@ -214,11 +223,11 @@ def call_outcome(codec: Codec | None, entry: Entry) -> Any:
     raise standing_for(entry, (TaskCanceledError if state == "canceled" else TaskFailedError)(told, task))
 
 
-def signal_reader(result_type: Any, default: Any, note_misfit: Callable[[Key], None], *, is_strict: bool) -> Outcome:
+def signal_reader(result_type: Any, default: Any, note_misfit: Callable[[Key], None]) -> Outcome:
     """Makes the function that decodes a signal as ``result_type``, or gives ``default`` after its timeout."""
     if result_type is UNCHECKED:
         return functools.partial(signal_outcome, None, default)
-    codec = codec_for(result_type, is_strict=True) if is_strict else None
+    codec = codec_for(result_type, is_strict=True)
     if codec is not None and codec._unsupported:  # it would refuse every value
         codec = None
     outcome = functools.partial(signal_outcome, codec_for(result_type) if codec is None else None, default)
