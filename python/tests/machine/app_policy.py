@@ -1,23 +1,18 @@
-"""The policy of an app's workflow, for tests that run the machine without a worker."""
+"""The policy for a transcript's traits, which tests/transcripts/README.md explains."""
 
-from hive_orchestration.durable.machine.policy import policy_of
+from hive_orchestration.durable.machine.policy import Mode, Policy
 
-_ROWS = {"structured", "strict"}
-# The rows that each trait adds and removes. tests/transcripts/README.md explains the traits.
 _TRAITS = {
-    "replay_always": ({"replay_always"}, set()),
-    "local": ({"local"}, set()),
-    "dry": ({"dry"}, set()),
-    "accepts_changed_arguments": ({"fail"}, {"strict"}),
-    "owns_children": ({"kept_limits"}, set()),
-    "not_guarded": ({"unguarded"}, set()),
-    "no_final_cancel": (set(), {"structured"}),
-    "no_digests": ({"old_journal"}, set()),
+    "replay_always": {"mode": Mode.REPLAY_ALWAYS},
+    "local": {"mode": Mode.LOCAL},
+    "dry": {"mode": Mode.DRY},
+    "accepts_changed_arguments": {"accepts_changed_arguments": True},
+    "owns_children": {"owns_children": True, "lingers": False},
+    "not_guarded": {"is_guarded": False},
+    "no_final_cancel": {"has_final_cancel": False},
+    "no_digests": {"has_digests": False},
 }
 
 
 def app_policy(*traits):
-    rows = _ROWS
-    for added, removed in map(_TRAITS.__getitem__, traits):
-        rows = (rows | added) - removed
-    return policy_of(*sorted(rows))
+    return Policy(**{name: value for trait in traits for name, value in _TRAITS[trait].items()})

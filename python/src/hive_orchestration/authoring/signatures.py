@@ -311,7 +311,7 @@ class Signature:
             return replayer.remember("input", {path: one for path, one in filled.items() if path not in constants})
 
         try:
-            if not replayer.policy.keeps_values:
+            if not replayer.policy.has_digests:
                 return dict(completed(rebuild(fields)))
             return dict(with_first_defaults(fields, rebuild, remember))
         except InvalidArgumentError as failure:

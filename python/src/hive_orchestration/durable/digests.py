@@ -16,7 +16,6 @@ import itertools
 import math
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from contextlib import suppress
 from decimal import Decimal
 from types import MemberDescriptorType
 from typing import Any
@@ -41,22 +40,9 @@ def fingerprint(args: Sequence[Any], kwargs: Mapping[str, Any], remember: Rememb
     """Identifies the arguments of a call; calls with equal arguments have equal fingerprints. Does not raise.
 
     Fields that have their defaults are left out. With ``remember``, those are the defaults that the run saw first."""
-    return fingerprint_of(encodings(args, kwargs, remember), kwargs)
-
-
-def encodings(args: Sequence[Any], kwargs: Mapping[str, Any], remember: Remember | None = None) -> list[str]:
-    """The text of each argument, with keyword arguments in the order of their names. Does not raise."""
-    texts = [_argument(value, remember) for value in args]
+    parts = [_argument(value, remember) for value in args]
     if kwargs:
-        texts += [_argument(kwargs[name], remember) for name in sorted(kwargs)]
-    return texts
-
-
-def fingerprint_of(parts: list[str], kwargs: Mapping[str, Any]) -> bytes:
-    """The :func:`fingerprint` of arguments that have these :func:`encodings`."""
-    if kwargs:
-        named = zip(sorted(kwargs), parts[-len(kwargs) :], strict=False)
-        parts = parts[: -len(kwargs)] + [f"={len(name)}:{name}{text}" for name, text in named]
+        parts += [f"={len(name)}:{name}{_argument(kwargs[name], remember)}" for name in sorted(kwargs)]
     return hashlib.sha256("".join(parts).encode("utf-8", "surrogatepass")).digest()
 
 
@@ -178,25 +164,6 @@ class _Encoder:
 
 def _hash_of(text: str) -> str:
     return hashlib.sha256(text.encode("utf-8", "surrogatepass")).hexdigest()[:16]
-
-
-class _PartFinder(_Encoder):
-    def __init__(self) -> None:
-        super().__init__(DEPTH_MAX, VALUES_MAX)
-        self.ids: set[int] = set()
-
-    def nested(self, value: Any, parts: Iterable[str], head: str, *, is_sorted: bool = True) -> str:
-        if not issubclass(type(value), (tuple, frozenset)):
-            self.ids.add(id(value))
-        return super().nested(value, parts, head, is_sorted=is_sorted)
-
-
-def mutable_parts(value: Any) -> set[int]:
-    """The ids of a value and of the mutable objects that its encoding covers. Does not raise."""
-    finder = _PartFinder()
-    with suppress(Exception):
-        finder.encode(value)
-    return finder.ids | {id(value)}
 
 
 def _attribute(value: Any, name: str) -> Any:

@@ -28,6 +28,7 @@ from .drivers.steps import step_here
 from .event_loop.pending import Pending
 from .machine.calls import Call
 from .machine.findings import described
+from .machine.policy import Mode
 from .machine.protocol import Pause, Phase
 from .machine.signals import Claim
 from .machine.state import MachineState
@@ -125,7 +126,7 @@ class Runtime:
     def as_first_seen(self, entry: Entry, rebuild: Callable[[Any], Any]) -> Any:
         """Calls ``rebuild`` with the entry's JSON value, so that its result has the same defaults in every replay."""
         data, remember = entry.fields.get("value"), functools.partial(self.remember, str(entry.number))
-        if not self._replayer.policy.keeps_values:
+        if not self._replayer.policy.has_digests:
             return rebuild(data)
         return with_first_defaults(data, rebuild, remember)
 
@@ -164,7 +165,7 @@ class Runtime:
     @property
     def are_replays_costly(self) -> bool:
         """Whether replays are worth avoiding. False without a node, and in the test mode that always replays."""
-        return self._replayer.policy.has_node and not self._replayer.policy.replays_always
+        return self._replayer.policy.mode is Mode.WORKER
 
     def has_step_seen_stop(self) -> bool:
         """Whether the calling step was asked to stop, and its code has noticed."""
@@ -298,7 +299,7 @@ class Runtime:
     ) -> Any:
         """Wraps what a journal call has ``given``, so that an async function can stay in memory if it is suspended
         there. It then gets a call of ``on_pause`` instead of Suspended. See :class:`Pause` for the other arguments."""
-        if not self.machine.policy.keeps_entities or (driver := self._caller.driver()) is None:
+        if self.machine.policy.mode is Mode.REPLAY_ALWAYS or (driver := self._caller.driver()) is None:
             return given
         return driver.wait_or_pause(given, Pause(given.wait, request, names), on_pause)
 
@@ -317,7 +318,7 @@ class Runtime:
         return entry
 
     def withdraw(self, handle: Handle) -> None:
-        """Cancels a wait. In an async function that is not structured, the handle's ``cancel`` would leave it open."""
+        """Cancels a wait. Unlike the handle's ``cancel``, this first unwinds a function whose attempt is over."""
         with self._replayer.lock:
             self._replayer.raise_if_over()
             handle.withdraw()

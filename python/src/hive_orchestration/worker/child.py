@@ -209,7 +209,7 @@ class Child:
     def link_of(self, run: Run) -> relay.ChildLink:
         """The way from ``run`` to its journal."""
         send, exchange = functools.partial(self.forward, run, JOURNAL), functools.partial(self.ask, run, JOURNAL)
-        return relay.ChildLink(send, exchange, replays_always=self._options.replay_always)
+        return relay.ChildLink(send, exchange)
 
     def _run_tasks(self, *, is_for_one_task: bool) -> None:
         count = 0

@@ -23,7 +23,6 @@ from ..durable.api.context_calls import ContextCalls
 from ..durable.drivers.replayer import Replayer
 from ..durable.links.link import Link
 from ..durable.links.local import LocalLink, WouldParkError
-from ..durable.machine.policy import Policy
 from ..durable.rules import Rules
 from ..errors import AlreadyExistsError, HiveError, InvalidArgumentError
 from ..messages.answers import JSON_TYPE, Task
@@ -66,8 +65,8 @@ class _EagerRun(Run):
         self.link = link
         self.status = status
 
-    def policy(self) -> Policy:
-        return Rules.local(self.function).policy
+    def _rules(self) -> Rules:
+        return Rules.local(self.function)
 
     def _new_link(self) -> Link:
         self.link.begin_attempt(self._suspend)

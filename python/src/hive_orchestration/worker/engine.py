@@ -133,7 +133,6 @@ class Engine:
             lambda: self.is_ending or self._watchdog.is_paused or self._registration.is_drained_by_node(),
             self._slots.is_full,
             self._registration.holds_leases,
-            options.replay_always,
             JournalCache(options.journal_cache_bytes, self._slots.kept.evict) if options.journal_cache_bytes else None,
         )
         self._host = Host(

@@ -48,7 +48,7 @@ class KeptEntity:
     def may_be(run: Any, called: object) -> bool:
         """Whether the function, whose call has returned ``called``, could serve messages and be kept between them."""
         can_serve = run.function.is_async and inspect.iscoroutine(called) and run.function.signature.accepts("state")
-        return can_serve and run.policy().keeps_entities and run.can_keep_function()
+        return can_serve and run.can_keep_function()
 
     @property
     def calls(self) -> ContextCalls:

@@ -24,7 +24,7 @@ from ..durable.drivers.function_end import fate_after, final_ending, with_last_n
 from ..durable.drivers.replayer import Replayer
 from ..durable.event_loop.activity import Activity, watch
 from ..durable.links.link import Link, NodeLink
-from ..durable.machine.policy import Policy
+from ..durable.machine.policy import Mode, Policy
 from ..durable.machine.protocol import OWN_END
 from ..durable.outcomes import Approval, Suspended
 from ..durable.results.values import failed_number
@@ -329,7 +329,11 @@ class Run(CountingContext):
 
     def policy(self) -> Policy:
         """What the options of a workflow and its run mean."""
-        return Rules.of(self._assignment, self.function).policy
+        return self._rules().policy
+
+    def _rules(self) -> Rules:
+        replays_always = self._host.options is not None and self._host.options.replay_always
+        return Rules.of(self._assignment, self.function, Mode.REPLAY_ALWAYS if replays_always else Mode.WORKER)
 
     def _hive_new_calls(self, *_: Any) -> ContextCalls:
         if not self.function.durable.is_workflow:
@@ -337,11 +341,7 @@ class Run(CountingContext):
         from ..durable.api.context_calls import ContextCalls  # only workflows need it
 
         page = self._assignment.get("journal", {})
-        link = self._new_link()
-        if link.is_local:
-            rules = Rules.local(self.function)
-        else:
-            rules = Rules.of(self._assignment, self.function, replay_always=link.replays_always)
+        link, rules = self._new_link(), self._rules()
         replayer = Replayer(self, link, page, rules, lambda: self.entity is not None and self.entity.can_pause())
         calls = self._durable = ContextCalls(replayer, self.function.signature, self.task, self.thread_id)
         self._watch_for_stalls()
@@ -395,7 +395,7 @@ class Run(CountingContext):
         return True
 
     def _is_retryable(self, failure: BaseException) -> Optional[bool]:
-        if self._durable is not None and failed_number(failure, with_causes=False):
+        if self._durable is not None and failed_number(failure):
             return False  # a replay would meet the same entry
         return self.function.is_retryable(failure)
 
@@ -537,20 +537,20 @@ class Run(CountingContext):
 
     def _report_without_journal(self, value: object, failure: Optional[BaseException]) -> Report:
         if self._needs_workflow:
-            return self._failed({"message": self._needs_workflow, "is_retryable": False}, parks=self.policy().parks)
+            return self._failed({"message": self._needs_workflow, "is_retryable": False}, parks=self.policy().has_node)
         report = self._completed(value) if failure is None else self.failed(failure)
         values = self._published if self._tell is not None else None  # a forked process reports nothing
         return report if values is None else values.added_to(report, self.name, self._new_link)
 
     def _parks_at_bugs(self) -> bool:
-        return self.function.durable.is_workflow and self.policy().parks
+        return self.function.durable.is_workflow and self.policy().has_node
 
     def _failure_body(self, failure: BaseException, traceback_text: str) -> Dict[str, Any]:
         """The body of the report of a function that has raised ``failure``."""
         if not isinstance(failure, TaskError):
             return failure_report(failure, traceback_text, self._is_retryable(failure))
         body = failure_report(failure, traceback_text, None)
-        if self._durable is not None and failed_number(failure, with_causes=False):  # a step's, kept by raises=
+        if self._durable is not None and failed_number(failure):  # a step's, kept by raises=
             body["is_retryable"] = False
         return body
 

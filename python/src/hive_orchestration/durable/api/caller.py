@@ -26,11 +26,10 @@ from ..drivers.function_end import FateOf, FunctionEnd
 from ..drivers.places import branch_here, in_scope, in_step
 from ..drivers.replayer import Replayer
 from ..drivers.restarts import Restart
-from ..drivers.shields import Shield, shield_here
+from ..drivers.shields import shield_here
 from ..event_loop.looping import LoopDriver
 from ..event_loop.pending import PendingCall
 from ..machine.calls import Call, CancelReached, Group, Wait
-from ..machine.core import WARNINGS_MAX
 from ..machine.findings import ORDER, USAGE, named
 from ..machine.guards import GuardOrder
 from ..machine.protocol import Phase
@@ -61,7 +60,6 @@ class Caller:
         self._watches_loops = not is_direct
         self._reads: dict[Call, Read] = {}
         self._late_calls: defaultdict[object, int] = defaultdict(int)
-        self._calls_in_restart = 0
         self._guards = GuardOrder()
         replayer.before_unwinding(self._prepare_unwinding)
 
@@ -120,7 +118,7 @@ class Caller:
                     self.worked_after_number = call.seen_number
         except CancelReached as refusal:
             self._note_refusal(call, refusal.__context__)
-            if Phase.CLOSING <= machine.phase < Phase.ENDED and replayer.policy.is_structured:
+            if Phase.CLOSING <= machine.phase < Phase.ENDED:
                 self._note_late_call(call.key)
             self._raise_cancel(driver)
         if (
@@ -159,7 +157,7 @@ class Caller:
                 self._machine.submit(call, body, thread.agenda if kind == STEP else None, is_loose=False)
             return thread.result_of(call, read, call if runs_here else None)
         with replayer.lock:
-            if (replayer.policy.is_structured or scope is not None) and call.needs_awaiting:
+            if call.needs_awaiting:
                 self._reads[call] = read
             self._machine.submit(call, body, None if driver is None else driver.agenda)
         if driver is None:
@@ -215,7 +213,7 @@ class Caller:
                 machine.restart(
                     report, shield.id if shield else 0, agenda, time.monotonic(), replayer.host, can_close=can_close
                 )
-                self._begin_restart(payload, shield, driver, is_of_entity=is_of_entity)
+                self._begin_restart(payload, driver, is_of_entity=is_of_entity)
         except CancelReached:
             self._raise_cancel(driver)
         self.replayer.unwind(Restarted(payload))
@@ -262,29 +260,17 @@ class Caller:
         if self.main is not None and self.main.get_loop() is not loop:  # the function may await this thread's job
             self.tell_main_driver(lambda driver: driver.unwinding.prepare())
 
-    def _begin_restart(
-        self, payload: Any, shield: Shield | None, driver: LoopDriver | None, *, is_of_entity: bool
-    ) -> None:
+    def _begin_restart(self, payload: Any, driver: LoopDriver | None, *, is_of_entity: bool) -> None:
         replayer, restart = self.replayer, self.replayer.restart
-        cleans_up = replayer.policy.is_structured and self._machine.ending is None
         if restart is None:
             tasks = () if driver is None else (driver.branches.main, *driver.branches.callers)
-            replayer.add_restart(Restart(payload, self._thread, tasks, cleans_up=cleans_up, is_of_entity=is_of_entity))
-        if not cleans_up:
-            if shield is not None:
-                shield.cut()
-            replayer.raise_if_over()
-        elif restart is not None and restart.origin == branch_here():
+            replayer.add_restart(Restart(payload, self._thread, tasks, is_of_entity=is_of_entity))
+        replayer.raise_if_over()
+        if restart is not None and restart.origin == branch_here():
             replayer.note(USAGE, "the function calls ctx.restart twice; it must not catch Restarted")
 
     def _check_call(self, what: str) -> None:
-        try:
-            self.replayer.check_call(what)
-        except Restarted:
-            self._calls_in_restart += 1
-            if not self.replayer.policy.is_structured and self._calls_in_restart <= WARNINGS_MAX:
-                self.replayer.warn(f"ctx.restart skips the {what}; make that call before the restart, or use @workflow")
-            raise
+        self.replayer.check_call(what)
         restart = self.replayer.restart
         if restart is not None and restart.is_of_entity and restart.is_cleanup_here(self.main):
             self._object_to_cleanup(what)

@@ -37,7 +37,6 @@ from ...messages.exchange import encode, signed_milliseconds
 from ...messages.specs import _names, _put_payload, _time_text
 from ...reports.failures import sendable
 from ...values.losses import check_losses
-from ..digests import encodings, fingerprint_of
 from ..drivers.places import scope_here
 from ..drivers.replayer import Replayer
 from ..drivers.shields import Shield
@@ -48,6 +47,7 @@ from ..extensions.batches import batch, cancel_losing_batches
 from ..extensions.entities import serve
 from ..machine.calls import Call
 from ..machine.findings import USAGE, described
+from ..machine.policy import Mode
 from ..machine.work import MARK, RUN
 from ..outcomes import Request
 from ..results import values
@@ -58,7 +58,6 @@ from ..results.typed_errors import typed_outcome
 from ..results.values import Outcome
 from . import groups
 from .caller import Caller, spellings_of
-from .changed_arguments import Argument, ChangedArguments
 from .children import checked_options, child_of, definition_outcome
 from .direct import DirectCalls
 from .handles import all_values, winner_of
@@ -89,7 +88,6 @@ class ContextCalls:
         self.direct = DirectCalls(self.caller)
         self._signature = signature
         self._options = StepOptions(replayer)
-        self._changed_arguments = ChangedArguments()
         self._answered: set[Key] = set()
         self._has_served = False
 
@@ -147,21 +145,18 @@ class ContextCalls:
             codec = codec.keeping_zones
         replayer, driver = self.replayer, self.caller.driver()
         outcome: Outcome = values.plain_outcome if codec is None else functools.partial(values.step_outcome, codec)
-        if codec is not None and replayer.machine.unasked and replayer.policy.is_structured:
+        if codec is not None and replayer.machine.unasked:
             outcome = functools.partial(checked_outcome, replayer, codec)
         outcome = functools.partial(resolved_outcome, replayer, function, hint, stable(replayer, codec, outcome))
         if raises:
             outcome = functools.partial(typed_outcome, raises, outcome)
-        arguments, records_digest, mutable = self._identify(STEP, name, args, kwargs)
-        call = Call(STEP, name, arguments, records_digest=records_digest, mismatch=mismatch, tries_max=tries_max)
+        call = Call(STEP, name, self.caller.fingerprint(args, kwargs), mismatch=mismatch, tries_max=tries_max)
         if not self.caller.begin(driver, call, spellings_of(replayer, function, args, kwargs)):
             return self.caller.give(driver, call, None, outcome, waits=waits)
         call.arguments = shown_arguments(function, args, kwargs)
         is_exposed = driver is not None or not waits
         turns = None if driver is None else driver.turns
-        body = Body(
-            replayer, call, function, args, kwargs, codec, options, is_exposed, mutable, self._changed_arguments, turns
-        )
+        body = Body(replayer, call, function, args, kwargs, codec, options, is_exposed, turns)
         replayer.add_step(call, body.new_try)
         return self.caller.give(driver, call, RUN, outcome, waits=waits, runs_here=not options.timeout_seconds)
 
@@ -190,7 +185,7 @@ class ContextCalls:
     def send(self, target: Any, name: str, value: Any = None, *, delay: Duration | None = None, waits: bool) -> Any:
         """See :meth:`Context.send`."""
         timing = {} if delay is None else {"delay_ms": _milliseconds(delay, "delay")}
-        if timing.get("delay_ms") and self.replayer.policy.is_local:
+        if timing.get("delay_ms") and self.replayer.policy.mode is Mode.LOCAL:
             problem = f"the signal {name!r} has a delay, which needs a node"
             raise FailedPreconditionError(problem, next_step="test this with the fixture hive_server")
         return self._deliver(STEP, Receiver(target), name, value, timing=timing, outcome=sent_outcome, waits=waits)
@@ -319,8 +314,7 @@ class ContextCalls:
             check_losses(child.arguments, "payload")
         if expects_result and target is None:
             outcome = functools.partial(definition_outcome, outcome)
-        arguments, records_digest, _ = self._identify(CALL, child.name, *child.arguments)
-        call = Call(CALL, child.name, arguments, is_detached=child.is_detached, records_digest=records_digest)
+        call = Call(CALL, child.name, self.caller.fingerprint(*child.arguments), is_detached=child.is_detached)
         body = None
         if self.caller.begin(driver, call, spellings_of(replayer, target, *child.arguments)):
             try:
@@ -393,7 +387,7 @@ class ContextCalls:
         driver = self.caller.driver()
         if driver is not None and not all(isinstance(handle, Pending) for handle in handles):
             futures = list(map(groups.future_of, handles))
-            race = groups.Race(futures, cancels_members=self.replayer.policy.is_structured)
+            race = groups.Race(futures)
             cancel_losing_batches(race, handles, futures)
             return race
         return self.caller.group(handles, winner_of, is_all=False)
@@ -511,17 +505,6 @@ class ContextCalls:
         body: dict[str, Any] = {"content_type": "application/json"}
         _put_payload(body, payload)
         return _snapshot(body, self.replayer)
-
-    def _identify(
-        self, kind: str, name: str, args: Sequence[Any], kwargs: Mapping[str, Any]
-    ) -> tuple[bytes, bool, Sequence[Argument]]:
-        """The fingerprint of the user's arguments, whether to record it, and those to watch for changes by a step."""
-        if not self.replayer.policy.follows_changed_arguments or not (args or kwargs):
-            return self.caller.fingerprint(args, kwargs), True, ()
-        texts = encodings(args, kwargs)
-        arguments = fingerprint_of(texts, kwargs)
-        with self.replayer.lock:
-            return arguments, *self._changed_arguments.note_call((kind, str(name)), arguments, args, kwargs, texts)
 
 
 def _check_restart(signature: Signature, given: Any, payload: Any) -> None:

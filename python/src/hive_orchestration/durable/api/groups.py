@@ -133,18 +133,17 @@ class Race(Join, SlowToCancel):
     """``ctx.first`` over coroutines of the function's own. Results come one at a time, so a replay has the same
     winner."""
 
-    def __init__(self, futures: Sequence[asyncio.Future[Any]], *, cancels_members: bool) -> None:
+    def __init__(self, futures: Sequence[asyncio.Future[Any]]) -> None:
         super().__init__(loop=futures[0].get_loop())
         self.children = futures
-        self._cancels_members = cancels_members
         self._is_canceling = False
         for future in futures:
             future.add_done_callback(self._settle)
         self.add_done_callback(self._release)
 
     def cancel(self, msg: Any = None) -> bool:
-        """In a structured function, cancels all members, and ends when they have."""
-        if not self._cancels_members or self.done():
+        """Cancels all members, and ends when they have."""
+        if self.done():
             return super().cancel(msg)
         self._is_canceling = True
         for future in self.children:

@@ -18,7 +18,7 @@ from ...context import TaskStoppedError
 from ...messages.entries import CANCELED, WITHDRAWN
 from ..checks.bugs import is_bug, text_of
 from ..digests import digest, fingerprint
-from ..drivers.places import Scope, branch_here, in_scope
+from ..drivers.places import Scope, in_scope
 from ..drivers.replayer import Replayer
 from ..extension import Runtime, Script, run_script
 from ..machine.findings import MUTATED, USAGE
@@ -103,10 +103,6 @@ class Undos:
     def enter(self, undo: Compensation) -> Scope:
         """Opens a block around the calling code, and returns its scope."""
         name = undo.name
-        if not self.replayer.policy.is_structured and self._runtime.main_task not in (None, branch_here()):
-            self.replayer.note(
-                USAGE, f"ctx.undo({name!r}) in a branch needs a workflow, whose end waits for its branches"
-            )
         self.replayer.check_call(f"undo {name!r}")
         scope = Scope(self.replayer.context, is_undoable=True)
         policy = self.replayer.policy

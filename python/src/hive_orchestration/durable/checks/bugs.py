@@ -59,4 +59,4 @@ def is_bug(failure: BaseException, foreseen: Foreseen) -> bool:
         return False
     if members := members_of(failure):
         return any(is_bug(member, foreseen) for member in members)
-    return not failed_number(failure, with_causes=False)
+    return not failed_number(failure)

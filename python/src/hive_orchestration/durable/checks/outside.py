@@ -12,11 +12,11 @@ import weakref
 from typing import Any
 
 from ...base.awaiters import awaiters_of
-from ...base.interpreter import callbacks_of, gathered_by, is_timeout
+from ...base.interpreter import gathered_by, is_timeout
 from ..event_loop.activity import Activity, Timer
 from ..event_loop.pending import Listeners
-from ..machine.findings import OUTSIDE, OVERLOOKED, RACE, STALL, UNASKED, USAGE, Finding
-from ..machine.policy import Policy
+from ..machine.findings import OUTSIDE, OVERLOOKED, RACE, USAGE, Finding
+from ..machine.policy import Mode, Policy
 from ..machine.protocol import Decision, Objection
 from . import stalls
 from .bugs import TIMEOUT_ADVICE
@@ -76,8 +76,6 @@ class OutsideWork:
         self._call_count = 0
         self._held_after = 0  # the last result before the one that is held back
         self._looks_to_skip = {Decision.MATCH: 0, Decision.DELIVER: 0}  # these can precede every result of a replay
-        self._races_to_skip = 0
-        self._racers: list[tuple[Timer, Any]] = []
 
     def objection(self, decision: Decision) -> Objection | None:
         """See :class:`Host`."""
@@ -101,7 +99,7 @@ class OutsideWork:
         kinds = self._kinds(timers)
         if not delays_calls and (self._machine.is_cancel_pending or self._machine.is_withholding):
             kinds.discard(OutsideWait.UNKNOWN)  # the next attempt follows at once, and can wait for it
-        known = self._hold_for_known(kinds - {OutsideWait.UNKNOWN}, timers, delays_calls=delays_calls)
+        known = self._hold_for_known(kinds - {OutsideWait.UNKNOWN}, timers)
         if OutsideWait.UNKNOWN not in kinds or self._call_count != self._machine.call_count:
             self._unknown.reset()
             self._call_count = self._machine.call_count
@@ -134,13 +132,10 @@ class OutsideWork:
             self._order.reset()
         return self._order.objection("work", _ORDER_WAIT_SECONDS)
 
-    def _hold_for_known(self, kinds: set[OutsideWait], timers: list[Timer], *, delays_calls: bool) -> Objection | None:
-        policy = self._machine.policy
+    def _hold_for_known(self, kinds: set[OutsideWait], timers: list[Timer]) -> Objection | None:
         if not timers and not kinds:
             self._known.reset()
-        elif delays_calls and policy.allows_deadlines:
-            timers = list(filter(_is_pause, timers))
-        limit = stalls.STRICT_WAIT_SECONDS if STALL in policy.bugs else stalls.WAIT_SECONDS
+        limit = stalls.STRICT_WAIT_SECONDS
         if kind := next((kind for kind in OutsideWait if kind in kinds), None):
             return self._known.objection(
                 kind.value, limit, kind=OVERLOOKED if kind is OutsideWait.CONNECTION else OUTSIDE
@@ -149,24 +144,6 @@ class OutsideWork:
             return None
         ends_in = max(min(timer.when for timer in timers) - asyncio.get_running_loop().time(), 0.0)
         return self._known.objection("a timer", limit, ends_in=ends_in, kind=OUTSIDE)
-
-    def watch_races(self) -> None:
-        """Tells the machine of a timer that has lost a race against the last result: the code no longer waits for it.
-        Call before each recorded result. This only matters where a divergence is otherwise just a warning."""
-        matters = UNASKED not in self._machine.policy.bugs
-        if not matters or not (self._racers or self._activity.timers):
-            return
-        now = asyncio.get_running_loop().time()
-        for timer, task in self._racers:
-            if timer.when > now and (timer.handle.cancelled() or (task is not None and not callbacks_of(task))):
-                self._machine.note_lost_timer()
-        self._racers = []
-        if self._races_to_skip:
-            self._races_to_skip -= 1
-            return
-        sleepers = [(timer, _sleeper_of(timer)) for timer in self._timers()]
-        self._racers = [(timer, task) for timer, task in sleepers if task is None or callbacks_of(task)]
-        self._races_to_skip = len(sleepers) // _READ_PER_RESULT
 
     def note_result(self) -> None:
         """Reports a race if a forbidden timer is still pending, because it may have won in another attempt. Call before
@@ -186,7 +163,7 @@ class OutsideWork:
     def _forbidden_timer(self, due_after: float) -> Finding | None:
         """Finds a timer that a function must not have while it awaits a journal call."""
         policy = self._machine.policy
-        if self._has_told_of_timer or (policy.is_local and not policy.is_strict):
+        if self._has_told_of_timer or (policy.mode is Mode.LOCAL and not policy.is_strict):
             return None
         timeouts = self._activity.pending_timers() if self._activity.has_set_timeout else ()
         if any(timer.when > due_after and is_timeout(timer.callback) for timer in timeouts):

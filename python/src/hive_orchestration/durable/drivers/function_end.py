@@ -26,7 +26,7 @@ FateOf = Callable[[BaseException], Fate]
 
 def fate_after(replayer: Replayer, is_retried: Callable[[BaseException], bool], failure: BaseException) -> Fate:
     """What the node will do with the task after this exception. ``is_retried`` applies the task's retry policy."""
-    if replayer.policy.parks and is_bug(failure, replayer.foreseen):
+    if replayer.policy.has_node and is_bug(failure, replayer.foreseen):
         return Fate.PARKED
     is_canceled = replayer.machine.ends_by_cancel(was_stopped=isinstance(failure, STOPS))
     return Fate.RETRIED if not is_canceled and is_retried(failure) else Fate.FINAL
@@ -53,7 +53,7 @@ class FunctionEnd:
     def add_branch_errors(
         self, errors: Iterable[BaseException], dropped: Iterable[object], before_cancel: Iterable[object] = ()
     ) -> None:
-        """Takes the unhandled errors of branches. In a structured function that has not failed, the first becomes its
+        """Takes the unhandled errors of branches. Unless the function has failed, the first becomes its
         failure. The others are logged.
 
         Two kinds never fail it: the ``dropped`` errors, for which it has no more use, and bugs from ``before_cancel``,
@@ -61,9 +61,9 @@ class FunctionEnd:
         unwanted = self._replayer.machine.unwanted_numbers()
         dropped_ids, early_ids = set(map(id, dropped)), set(map(id, before_cancel))
         for error in {id(error): error for error in errors}.values():
-            is_wanted = failed_number(error, with_causes=False) not in unwanted and id(error) not in dropped_ids
+            is_wanted = failed_number(error) not in unwanted and id(error) not in dropped_ids
             is_excused = id(error) in early_ids and self._fate_of(error) is Fate.PARKED
-            if self.failure is None and self._replayer.policy.is_structured and is_wanted and not is_excused:
+            if self.failure is None and is_wanted and not is_excused:
                 self.failure = error
             else:
                 self._replayer.warn(f"nobody has handled the error of a branch: {text_of(error)}")
@@ -79,7 +79,7 @@ class FunctionEnd:
                 return
             number = 0
             if failure is not None and (has_branches or machine.is_threaded):
-                number = failed_number(failure, with_causes=False)
+                number = failed_number(failure)
             if failure is not None and self.fate is Fate.PARKED and replayer.running:
                 replayer.warn(f"the run is parked when its running steps have ended, because of {text_of(failure)}")
             machine.function_ended(self.fate, agenda, number)
@@ -98,7 +98,7 @@ class FunctionEnd:
         """The exception to report, once all work has ended."""
         replayer, withdrawn = self._replayer, self._last_withdrawn
         is_canceled = isinstance(self.failure, asyncio.CancelledError) and replayer.machine.is_canceled
-        if is_canceled and replayer.policy.is_structured and not replayer.machine.shield_count:
+        if is_canceled and not replayer.machine.shield_count:
             replayer.warn(
                 "the run is canceled without any cleanup step; if it needs one, use ctx.undo, because an async function"
                 " gets a cancel as CancelledError, and not as TaskStoppedError"
@@ -120,9 +120,9 @@ class FunctionEnd:
         is_final = self.fate is not Fate.RETRIED
         if isinstance(failure, TaskError):
             return not failure.is_retryable or is_final
-        if failed_number(failure, with_causes=False):
+        if failed_number(failure):
             return True
-        return self._replayer.policy.parks and not self._replayer.machine.is_canceled and is_final
+        return self._replayer.policy.has_node and not self._replayer.machine.is_canceled and is_final
 
 
 def final_ending(
@@ -154,8 +154,7 @@ def with_last_note(replayer: Replayer, report: Report, own_failure: BaseExceptio
                 body={**report.body, "message": report.body["message"] + advice_after_bug(replayer)}
             )
         else:
-            is_nearest = replayer.policy.is_structured  # a manual retry then repeats only the last failed entry
-            number = nearest_failed_number(own_failure) if is_nearest else failed_number(own_failure, with_causes=True)
+            number = nearest_failed_number(own_failure)  # a manual retry then repeats only the last failed entry
     replayer.stop()  # for threads and tasks that the function has left behind
     with replayer as machine:
         return report.replace(journal=machine.last_note(report.kind, number, rejected))
@@ -163,10 +162,10 @@ def with_last_note(replayer: Replayer, report: Report, own_failure: BaseExceptio
 
 def _has_ended_by_cancel(replayer: Replayer, failure: BaseException | None) -> bool:
     """Whether the function has ended because of the task's cancel. False if its cleanup has failed: the node still ends
-    a structured task as canceled, but with that failure's message."""
+    the run as canceled, but with that failure's message."""
     if not replayer.machine.is_canceled:
         return False
-    if replayer.policy.is_structured:
+    if replayer.policy.has_final_cancel:
         return failure is None or _is_stop(failure)
     return isinstance(failure, STOPS)
 

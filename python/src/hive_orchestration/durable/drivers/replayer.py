@@ -23,6 +23,7 @@ from ..links.link import HoldingLink, Item, Link, in_background, refusal_of
 from ..machine.calls import Call
 from ..machine.core import Machine
 from ..machine.findings import MISREAD, USAGE, named
+from ..machine.policy import Mode
 from ..machine.protocol import (
     OWN_END,
     RELEASE,
@@ -180,7 +181,7 @@ class Replayer:
         assert ending is not None
         if ending.kind == "restarted" and self.restart is not None:
             return Restarted(self.restart.payload)
-        if ending.is_bug and self.policy.is_local:
+        if ending.is_bug and self.policy.mode is Mode.LOCAL:
             return TaskError(ending.body["message"], is_retryable=False)
         if isinstance(self.failure, KeyboardInterrupt):
             return KeyboardInterrupt()
@@ -244,15 +245,15 @@ class Replayer:
         return verdict
 
     def remember(self, subject: str, fields: Mapping[str, Any]) -> Mapping[str, Any]:
-        """See :meth:`Memos.add`. Unless the policy keeps values, this records nothing, and returns ``fields``."""
-        if not self.policy.keeps_values:
+        """See :meth:`Memos.add`. In a journal without digests, this records nothing, and returns ``fields``."""
+        if not self.policy.has_digests:
             return fields
         with self as machine:
             return machine.remember(subject, fields)
 
     def fingerprint(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> bytes:
         """Identifies a call's arguments in this run."""
-        return fingerprint(args, kwargs, self.remember if self.policy.keeps_values else None)
+        return fingerprint(args, kwargs, self.remember if self.policy.has_digests else None)
 
     def start_early(self) -> None:
         """Starts the queued work of a plain function that goes on without waiting. See :meth:`Machine.start_early`."""
@@ -439,7 +440,7 @@ class Replayer:
             finding = machine.policy.finding(MISREAD, message)
             if machine.is_canceled or machine.is_cancel_pending:
                 finding = finding._replace(is_bug=False)
-            if machine.has_gone_further or not (finding.is_bug or machine.policy.starts_work):
+            if machine.has_gone_further or (machine.policy.mode is Mode.DRY and not finding.is_bug):
                 return
             if finding.is_bug:
                 machine.note_serving()  # or a run that has recorded nothing would fail

@@ -26,16 +26,11 @@ _in_cleanup: contextvars.ContextVar[object] = contextvars.ContextVar("hive_resta
 class Restart:
     """Decides which branches a restart unwinds, and when. Its methods need the replayer's lock.
 
-    Without ``cleans_up``, the restart skips all further calls, except in shields that other branches have entered.
+    A restart lets cleanup run, as a ``return`` does. Nobody may be awaiting the branch that restarts. So when that
+    branch has ended, each other one gets :class:`Restarted` once, and can clean up too."""
 
-    With ``cleans_up``, it lets cleanup run, as a ``return`` does. Nobody may be awaiting the branch that restarts. So
-    when that branch has ended, each other one gets :class:`Restarted` once, and can clean up too."""
-
-    def __init__(
-        self, payload: Any, main_thread: int, tasks: Iterable[object], *, cleans_up: bool, is_of_entity: bool
-    ) -> None:
+    def __init__(self, payload: Any, main_thread: int, tasks: Iterable[object], *, is_of_entity: bool) -> None:
         self.payload = payload
-        self.cleans_up = cleans_up
         self.is_of_entity = is_of_entity
         """Whether ``ctx.serve`` has asked for the restart."""
         self.origin = branch_here()
@@ -97,8 +92,6 @@ class Restart:
 
     def stops_caller(self, shield: Shield | None) -> bool:
         """Whether a call in ``shield`` must raise :class:`Restarted` instead of running."""
-        if not self.cleans_up:
-            return shield is None or shield.is_cut
         self.note_caller()
         if shield is not None or not self.is_spreading or branch_here() not in self._unreached:
             return False
@@ -107,8 +100,6 @@ class Restart:
 
     def explains(self, failure: BaseException) -> bool:
         """Whether the function still restarts after it has raised ``failure``."""
-        if not self.cleans_up:
-            return True
         if members := members_of(failure):
             return all(map(self.explains, members))
         return (

@@ -36,15 +36,12 @@ class Shield:
         self.machine = machine
         self.id = machine.new_shield()
         self.outer: Shield | None = None
-        self.is_cut = False
-        """Whether the block has called ``ctx.restart``, or began after that call, and so must make no more calls."""
         self._cancels = cancels
         self._note = note
         self._hold: _Hold | None = None
 
     def __enter__(self) -> None:
         self.outer = shield_here(self.machine)
-        self.is_cut = self.machine.restart_report is not None and (self.outer is None or self.outer.is_cut)
         self._token = _in_shield.set(self)
         if self._cancels is not None:
             self._hold = self._cancels.add(self)
@@ -58,12 +55,6 @@ class Shield:
             if self.machine.ending is None:
                 problem = "ctx.shield() has ended in another task, so its own task stays shielded"
                 self._note(SHIELD, f"{problem}; do not yield inside it")
-
-    def cut(self) -> None:
-        """Sets ``is_cut``, also for the blocks around this one."""
-        self.is_cut = True
-        if self.outer is not None:
-            self.outer.cut()
 
 
 class HeldCancels:

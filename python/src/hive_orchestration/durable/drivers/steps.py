@@ -31,7 +31,6 @@ from ...reports.failures import failure_report, sendable, traceback_of, type_nam
 from ...values.codec import Codec, MissingAnnotationError
 from ...values.dict_keys import check_keys
 from ...values.time_zones import check_zones
-from ..api.changed_arguments import Argument, ChangedArguments, can_change, copied, states_of
 from ..api.step_options import Options, misfit_of
 from ..event_loop.turns import Turns
 from ..links.link import in_background
@@ -47,6 +46,7 @@ from .streaming import TryOutput
 _ABANDON_SECONDS = 5.0  # how long a body may ignore its timeout or a cancel
 _LATE_SECONDS = 60.0  # how long after its timeout a try can still succeed
 _JOB_POLL_SECONDS = 0.02
+_IMMUTABLE = frozenset(map(id, (str, int, float, bool, bytes, type(None))))
 _STOPPED: Mapping[str, Any] = {"outcome": CANCELED}
 
 
@@ -63,13 +63,11 @@ class Body:
     options: Options
     is_exposed: bool
     """Whether the caller goes on after the call, and so can change the arguments before the first try."""
-    mutable: Sequence[Argument]
-    changed_arguments: ChangedArguments
     turns: Turns | None
     """The turns of an async function's event loop; None for a plain function."""
 
     def __post_init__(self) -> None:
-        self.has_objects = bool(self.args or self.kwargs) and can_change(self.args, self.kwargs)
+        self.has_objects = bool(self.args or self.kwargs) and _can_change(self.args, self.kwargs)
         if self.has_objects:
             self.args, self.kwargs = self._arguments()
         self.activate_locale = framework.installed.capture_locale() if framework.installed else None
@@ -83,7 +81,7 @@ class Body:
 
     def _arguments(self) -> Any:
         arguments = self.args, self.kwargs
-        return copied(arguments, {}) if self.has_objects else arguments
+        return _copied(arguments, {}) if self.has_objects else arguments
 
     def bound(self) -> Callable[[], Any]:
         """The function with the arguments of one try. The link of a drill adds its faults."""
@@ -370,8 +368,6 @@ class Step:
                 self._check_no_transaction(framework.installed)
             if replayer.machine.ending is not None and replayer.machine.will_be_repeated:
                 return False
-            if step.mutable:
-                step.changed_arguments.note_start(step.mutable)
             if step.options.timeout_seconds:
                 self._due_at = time.monotonic() + step.options.timeout_seconds
                 self._set_alarm(step.options.timeout_seconds, self._time_out)
@@ -403,8 +399,8 @@ class Step:
             return _STOPPED
         if self.call.undo_after is not None:  # nobody gets the value, so it need not be JSON
             return {"outcome": COMPLETED}
-        policy, codec = self.replayer.policy, self._step.codec
-        if not policy.follows_changed_arguments and self._step.has_other_arguments():
+        codec = self._step.codec
+        if self._step.has_other_arguments():
             problem = f"an argument has changed during the step {self.key.name!r}, but a replay skips that step"
             self.replayer.note(MUTATED, f"{problem}; return the new value instead")
         try:
@@ -418,7 +414,7 @@ class Step:
             return _final(f"the result does not fit its annotation: {failure}")
         except Exception as failure:  # such as the upload of a file
             return self._failed(failure)
-        if codec is not None and policy.is_structured:
+        if codec is not None:
             end.update(remark_on(end.get("value"), codec))
         return end
 
@@ -512,11 +508,8 @@ class Step:
 
     def _end(self, end: Mapping[str, Any], *, blocks: bool, warning: str = "", runs_on: bool = False) -> Chore:
         """Ends the try, only once. With ``blocks``, the caller sends its record. ``runs_on``: its body goes on."""
-        replayer, step = self.replayer, self._step
-        states = states_of(step.mutable) if step.mutable else None
+        replayer = self.replayer
         with replayer.lock:
-            if states:
-                step.changed_arguments.note_end(step.mutable, states)
             if self._is_stray and not runs_on:
                 self._is_stray = False
                 replayer.machine.note_stray(self.call, is_running=False)
@@ -676,3 +669,23 @@ def _is_canceled(step: object) -> bool:
 
 def _final(message: str) -> Mapping[str, Any]:
     return {"outcome": FAILED, "message": sendable(message), "is_retryable": False}
+
+
+def _can_change(args: Sequence[Any], kwargs: Mapping[str, Any]) -> bool:
+    """Whether a step could change any of the arguments, that is, whether any is not a scalar."""
+    return not _IMMUTABLE.issuperset(map(id, map(type, (*args, *kwargs.values()))))
+
+
+def _copied(value: Any, copies: dict[int, Any]) -> Any:
+    """The value with new plain lists and dicts, also inside tuples. ``copies`` keeps cycles and shared parts."""
+    if id(value) in copies:
+        return copies[id(value)]
+    if type(value) is tuple:
+        return tuple(_copied(part, copies) for part in value)
+    if type(value) in (list, dict):
+        copy = copies[id(value)] = value.copy()
+        parts: Any = enumerate(value) if type(value) is list else value.items()
+        for key, part in parts:
+            if type(part) in (list, dict, tuple):
+                copy[key] = _copied(part, copies)
+    return copies.get(id(value), value)

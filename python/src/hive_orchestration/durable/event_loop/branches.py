@@ -99,7 +99,7 @@ class Branches:
     def review_errors(self) -> None:
         """Ends the attempt if a branch has failed on a signal that must be rejected. Call at every rest."""
         machine = self._replayer.machine
-        if self.main is None or not machine.policy.is_structured:
+        if self.main is None:
             return
         if machine.is_at_last_suspension:
             self._logged.update(self._unawaited())  # that suspension has logged them

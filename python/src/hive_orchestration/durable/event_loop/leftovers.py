@@ -1,4 +1,4 @@
-"""Cancels the branches that a structured function has left unfinished, so that they can clean up.
+"""Cancels the branches that a function has left unfinished, so that they can clean up.
 
 A branch that awaits a journal call receives the outcome of its withdrawal, and passes it on to the branches that await
 it. A branch that awaits anything else, such as a queue or a ``TaskGroup``, gets asyncio's cancel.

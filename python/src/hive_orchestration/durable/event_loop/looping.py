@@ -137,7 +137,7 @@ class LoopDriver:
         other tasks may first complete their cleanup."""
         self.branches.note_end()
         self._end, self._awaits_cleanup = end, is_canceled
-        if (restart := self._replayer.restart) and restart.cleans_up and end.failure is None:
+        if (restart := self._replayer.restart) and end.failure is None:
             self._awaits_cleanup |= restart.origin is not asyncio.current_task()
         holds_cancel = self.branches.held_cancels.take()  # no call is left for it to reach
         self.wake()
@@ -168,7 +168,7 @@ class LoopDriver:
         if decision is Decision.SUSPEND and self._leftovers and self._leftovers.observed_steps():
             return Objection(OBSERVED_STEP_SECONDS)  # each replay would give them their time anew
         objection = None if self._outside is None else self._outside.objection(decision)
-        if decision is not Decision.SUSPEND or self.branches.main is None or not self._replayer.policy.is_structured:
+        if decision is not Decision.SUSPEND or self.branches.main is None:
             return objection
         seconds, findings = objection or Objection()
         return objection if seconds else Objection(0.0, [*findings, *self.branches.report_errors()])
@@ -210,15 +210,13 @@ class LoopDriver:
         """Brings held cancels, a restart and the function's end to asyncio's tasks, before the next result. Returns
         True if the machine must not be asked yet; the driver is then woken again."""
         machine, restart, held_cancels = self._machine, self._replayer.restart, self.branches.held_cancels
-        has_duties = held_cancels.released or restart or self._end or machine.unasked
+        has_duties = held_cancels.released or restart or self._end
         if not has_duties or machine.phase > Phase.CLOSING or machine.is_passing_guard(self.agenda):
             return False
         ends_listeners = self._end is None or self._awaits_cleanup  # otherwise the function's end cancels them
         if held_cancels.deliver() or (restart and self.unwinding.for_restart(restart, ends_listeners=ends_listeners)):
             self.wake()
             return True
-        if machine.unasked and not self.branches.is_alone() and self._outside is not None:
-            self._outside.watch_races()
         return self._end is not None and self._close(self._end)
 
     def _follow(self, verdict: Verdict) -> None:
@@ -273,14 +271,13 @@ class LoopDriver:
 
     def _begin_closing(self, end: FunctionEnd) -> bool:
         """Tells the machine of the function's end, and cancels leftover branches. Returns whether one may wake."""
-        branches, is_structured = self.branches, self._replayer.policy.is_structured
-        self._awaits_cleanup &= not is_structured
+        branches, self._awaits_cleanup = self.branches, False
         if has_branches := bool(branches.others()):
             self._dropped_errors = branches.dropped_errors()
             end.add_branch_errors(branches.take_errors(), self._dropped_errors, branches.errors_before_cancel)
         end.begin(self.agenda, has_branches=has_branches)
         is_final = self._machine.phase is Phase.CLOSING and end.fate is not Fate.RETRIED
-        if not (is_structured and is_final and has_branches and branches.unfinished()):
+        if not (is_final and has_branches and branches.unfinished()):
             return False
         self._leftovers = Leftovers(self.listeners, self.turns)
         if end.failure is None:

@@ -289,17 +289,15 @@ class Pending(Handle, SlowToCancel):
         return removed
 
     def cancel(self, msg: Any = None) -> bool:
-        """In a structured function, cancels the step, wait or child. This returns False, because the future ends only
-        when the work has: with its result if that came first, and otherwise as canceled.
-
-        In other functions it only stops waiting, and the work goes on."""
+        """Cancels the step, wait or child. This returns False, because the future ends only when the work has: with its
+        result if that came first, and otherwise as canceled."""
         self._listeners.last_canceler = in_scope.get()
         if self._scope is not None:
             self._scope.note_cancel(self.wait.calls(), in_scope.get())
         if self._listeners.is_spreading_cancel:
             return False  # asyncio then cancels the waiting task when the entry has closed
         with self.replayer as machine:
-            if not machine.policy.is_structured or machine.phase > Phase.CLOSING:
+            if machine.phase > Phase.CLOSING:
                 self._listeners.remove(self)
                 return super().cancel(msg)
             if self._is_cut_short:
@@ -381,7 +379,7 @@ class PendingCall(Pending):
         return next(_Future.__await__(self))
 
     def throw(self, failure: Any, *_: Any) -> Any:
-        if not self._has_task and self.replayer.policy.is_structured:  # its task was canceled before it began
+        if not self._has_task:  # its task was canceled before it began
             self.cancel()
         raise prefer_suspension(failure, [self])
 

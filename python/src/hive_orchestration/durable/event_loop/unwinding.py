@@ -64,10 +64,7 @@ class Unwinding:
 
         A join may still return the restart, because the steps of the cleanup that follows it must run."""
         awaited = self._listeners.awaited.values()
-        if not restart.cleans_up:
-            unwound = [pending for pending in awaited if restart.stops_caller(pending.shield)]
-            self._cancel_main_soon()
-        elif not restart.is_spreading:
+        if not restart.is_spreading:
             restart.expect({self._branches.main, *self._branches.callers})
             unwound = []
         elif not awaited and restart.reach_idle_main(self._branches.main):
@@ -78,7 +75,7 @@ class Unwinding:
             unwound = [pending for pending in self._listeners.unshielded() if pending.listener in reached]
         for pending in unwound:
             pending.reject(Restarted(restart.payload))
-        if not unwound and ends_listeners and restart.cleans_up:
+        if not unwound and ends_listeners:
             return self._end_listeners(restart)
         return bool(unwound)
 

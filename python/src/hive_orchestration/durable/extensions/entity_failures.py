@@ -18,7 +18,7 @@ def is_foreseen(failure: BaseException, listed: Foreseen) -> bool:
         return not isinstance(failure, TaskStoppedError)
     if is_refused_assignment(failure):
         return True
-    return isinstance(failure, TaskError) or failed_number(failure, with_causes=False) > 0
+    return isinstance(failure, TaskError) or failed_number(failure) > 0
 
 
 def is_deliberate(failure: BaseException, runtime: Runtime) -> bool:
@@ -26,7 +26,7 @@ def is_deliberate(failure: BaseException, runtime: Runtime) -> bool:
     never counts, because the journal does not show whether an outage has caused it."""
     if members := members_of(failure):
         return all(is_deliberate(member, runtime) for member in members)
-    if not (number := failed_number(failure, with_causes=False)):
+    if not (number := failed_number(failure)):
         return isinstance(failure, (TaskError, runtime.foreseen))
     fields = next(entry.fields for entry in runtime.closed_entries() if entry.number == number)
     return "is_final" in (fields.get("error_fields") or {})
@@ -34,7 +34,7 @@ def is_deliberate(failure: BaseException, runtime: Runtime) -> bool:
 
 def can_be_retried(failure: BaseException, runtime: Runtime) -> bool:
     """Whether a retry of the task would repeat the failed call. The node refuses one if other work has followed."""
-    number = failed_number(failure, with_causes=False)
+    number = failed_number(failure)
     return number > 0 and not runtime.has_called_since(number)
 
 
@@ -58,7 +58,7 @@ def kept_signal(
 def half_done(failure: BaseException, scope: Scope, runtime: Runtime) -> str:
     """A remark if a failed call has cut a handler short, and no undo has run: either that call is a step with an
     unknown outcome, or a ``ctx.send`` came before it."""
-    number = failed_number(failure, with_causes=False)
+    number = failed_number(failure)
     if not number or any(call.undo_after is not None for call in scope.calls):
         return ""
     failed = next((entry for entry in runtime.closed_entries() if entry.number == number), None)

@@ -21,7 +21,9 @@ from ..checks.creates import FunctionCode
 from ..drivers.places import in_step
 from ..drivers.replayer import Replayer
 from ..machine.findings import EXCEPTION, LOST_SIGNAL, ORDER, RACE, SHIELD, STRAY, THREADS, USAGE, Finding
+from ..machine.policy import Mode
 from ..machine.protocol import OWN_END, Fate
+from ..old_runs import assignment_fields
 from ..outcomes import DivergedError
 from ..rules import Rules
 from .link import Answer, Item, in_background
@@ -99,7 +101,7 @@ def dry_run(
         return DryRun((Finding(RUN_ON_TASK, is_bug=True, kind=USAGE),), is_finished=False)
     page = assignment.get("journal", {})
     context = _SilentContext({"spec": {}, **assignment})
-    rules = Rules.of(assignment, function, dry=True)
+    rules = Rules.of(assignment, function, Mode.DRY)
     replayer = Replayer(context, _DryLink(page), {**page, "last_number": 0}, rules)
     variables = contextvars.copy_context()
     attempt: Future[tuple[Any, BaseException | None]] = Future()
@@ -208,13 +210,6 @@ def replay(function: Callable[..., Any], journal: Any, /, *args: Any, **kwargs: 
 
 
 def assignment_of(journal: Any) -> dict[str, Any]:
-    """The fields of an assignment that a saved journal decides. Raises as :func:`.saved.page_of`.
-
-    A bare list of entries does not say how its run began. If it has digests, it counts as that of an app."""
+    """The fields of an assignment that a saved journal decides. Raises as :func:`.saved.page_of`."""
     page = page_of(journal)
-    if "step_key_prefix" not in page and any(one.get("digest") or one.get("is_marker") for one in page["entries"]):
-        page = {"step_key_prefix": "replay/0", "is_structured": True, "is_guarded": True, **page}
-    run: dict[str, Any] = {
-        name: page[name] for name in ("step_key_prefix", "is_structured", "is_guarded") if name in page
-    }
-    return {**run, "journal": page}
+    return {**assignment_fields(page), "journal": page}

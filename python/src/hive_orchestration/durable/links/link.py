@@ -91,10 +91,6 @@ class Answer:
 class Link(Protocol):
     """The way from one attempt to the node. Any thread may call it. Failures are HiveErrors."""
 
-    is_local: bool
-    """Whether there is no node, so that nothing can end a suspension."""
-    replays_always: bool
-
     def ask(self, report: bytes) -> Item:
         """Sends a report and waits for the answer."""
 
@@ -139,21 +135,17 @@ class Services:
     is_draining: Callable[[], bool]
     is_full: Callable[[], bool]
     holds_leases: Callable[[], bool]
-    replays_always: bool
     cache: JournalCache | None = None
 
 
 class NodeLink:
     """The link of an attempt in the worker's own process."""
 
-    is_local = False
-
     def __init__(self, services: Services, run: Any) -> None:
         self._services = services
         self._run: Callable[[], Any] = weakref.ref(run)  # the run owns its link, and whoever reports holds the run
         self._task_id = run._assignment.get("task_id", "")
         self._checks_at = 0.0
-        self.replays_always = services.replays_always
         self.has_reported = False
         """Whether the link has sent a report. Any report starts the attempt, if the node accepts it."""
         self._is_whole = False

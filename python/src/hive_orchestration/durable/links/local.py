@@ -53,9 +53,6 @@ class LocalLink:
     """Stands in for the node. It retries steps without a pause, runs children in place, and skips time when nothing
     else can happen."""
 
-    is_local = True
-    replays_always = False
-
     def __init__(
         self,
         signals: Mapping[str, Iterable[Any]] | None = None,

@@ -26,10 +26,7 @@ class ChildLink:
     """The link in a child process. ``send`` passes a request to the parent; ``exchange`` also waits for the answer, or
     returns None."""
 
-    is_local = False
-
-    def __init__(self, send: Callable[..., bool], exchange: Callable[..., Any], *, replays_always: bool) -> None:
-        self.replays_always = replays_always
+    def __init__(self, send: Callable[..., bool], exchange: Callable[..., Any]) -> None:
         self._send = send
         self._exchange = exchange
         self._numbers = itertools.count()

@@ -56,7 +56,6 @@ class Call(Wait):
         is_marker: bool = False,
         is_detached: bool = False,
         is_endless: bool = False,
-        records_digest: bool = True,
         child: Call | None = None,
         mismatch: str = "",
         tries_max: int = 0,
@@ -72,7 +71,6 @@ class Call(Wait):
         self.is_detached = is_detached
         self.is_endless = is_endless
         """Whether the call waits for a signal without a timeout."""
-        self.records_digest = records_digest
         self.child = child
         """The child whose id this step reads, or that it signals."""
         self.mismatch = mismatch

@@ -9,7 +9,7 @@ from typing import Any
 
 from ...messages.entries import COMPLETED, SIGNAL, Entry, Key
 from .calls import Call
-from .findings import LOST_TIMER, MARKER, PROMPT, UNASKED, UNCHANGED_ADVICE, USAGE, WITHDRAWAL, Finding, described
+from .findings import MARKER, PROMPT, UNASKED, UNCHANGED_ADVICE, USAGE, WITHDRAWAL, Finding, described
 from .journal_copy import JournalCopy
 from .policy import Owner
 
@@ -27,7 +27,6 @@ class Changes:
         """Whether the code has been compared with the journal. That happens once, before its first new work."""
         self.has_lost_call = False
         """Whether the function has received a withdrawal that only an earlier attempt has made."""
-        self._has_lost_timer = False
         self._markers: list[Key] = []  # those that were started, and may not have closed
         self._answers: dict[tuple[str, object], bool] = {}  # of guards, by name and message
         self._ignores_copies = False
@@ -75,10 +74,6 @@ class Changes:
         then, because the branch behind a marker may still ask for recorded entries."""
         self._markers = [key for key in (*self._markers, *starting) if key not in self._journal.closed]
         return bool(self._markers)
-
-    def note_lost_timer(self) -> None:
-        """Notes that a replayed result has won a race against a timer outside steps, which can explain a divergence."""
-        self._has_lost_timer = True
 
     def _highest(self, *, of_markers: bool) -> int:
         ahead = self._by_position(of_markers=of_markers)
@@ -137,9 +132,6 @@ class Changes:
             guard = f"ctx.changed({skipped[0].key.name!r})"
             message += f"; this run took the new branch of {guard}, which this code lacks, so restore that guard"
             return self._owner.policy.finding(MARKER, message), names
-        if self._has_lost_timer:
-            message += "; a journal call races a timer, which a replay cannot repeat, so use ctx.sleep instead"
-            return self._owner.policy.finding(LOST_TIMER, message), names
         if self._owner.policy.is_strict:
             message += f"; {_STRICT_ADVICE}"
         return self._owner.policy.finding(UNASKED, message), names
@@ -157,9 +149,8 @@ class Changes:
             " so the rest of its branch may be skipped"
         )
         has_gone_on = entry.number <= max(self.suspended_position, self._lost_after_number)
-        finding = self._owner.policy.finding(WITHDRAWAL, f"{message}; cancel this run, and rerun it")
-        if finding.is_bug and not (has_gone_on or is_threaded or self._journal.has_cancel):
-            return finding
+        if not (has_gone_on or is_threaded or self._journal.has_cancel):
+            return self._owner.policy.finding(WITHDRAWAL, f"{message}; cancel this run, and rerun it")
         return Finding(message, is_bug=False, kind=WITHDRAWAL) if is_first else None
 
     def judge_prompt(self, key: Key, prompt: str) -> Finding | None:

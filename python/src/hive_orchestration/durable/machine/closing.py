@@ -14,8 +14,8 @@ from .waits import Agenda
 class Closing:
     """Decides what happens to the unfinished calls when the function ends.
 
-    Every end awaits shielded work. In a structured function, a return also awaits the steps that nobody has awaited,
-    and a final end cancels the other steps. An end that is retried leaves them for the next attempt."""
+    Every end awaits shielded work. A return also awaits the steps that nobody has awaited, and a final end cancels the
+    other steps. An end that is retried leaves them for the next attempt."""
 
     def __init__(
         self, policy: Policy, fate: Fate, agenda: Agenda, withdraw: Callable[[Call], None], *, has_met_cancel: bool
@@ -24,6 +24,8 @@ class Closing:
         self.returns_uncanceled = fate is Fate.RETURNED and not has_met_cancel
         self._policy = policy
         self._fate = fate
+        # Without a final cancel, the work that is unfinished after the cancel may be cleanup.
+        self._cancels_work = fate is not Fate.RETRIED and (policy.has_final_cancel or not has_met_cancel)
         self._withdraw = withdraw
         self._unawaited: dict[Call, None] = {}
         self._unwanted: list[Call] = []
@@ -31,16 +33,15 @@ class Closing:
     def take_over(self, calls: Iterable[Call], is_unawaited: Callable[[Call], bool], closed: Container[Key]) -> Group:
         """Cancels those of the unfinished calls that must not go on. Returns all that the end must wait for."""
         policy, duties = self._policy, []
-        cancels_work = policy.is_structured and self._fate is not Fate.RETRIED
         for call in calls:
-            is_step = call.key.kind == STEP
-            if policy.is_structured and self._fate is Fate.RETURNED and call.needs_awaiting and is_unawaited(call):
+            may_cancel = call.is_own_work if policy.owns_children else call.key.kind == STEP
+            if self._fate is Fate.RETURNED and call.needs_awaiting and is_unawaited(call):
                 self._unawaited[call] = None
                 duties.append(call)
             elif call.shield:
                 if call.is_own_work:
                     duties.append(call)
-            elif cancels_work and call.key not in closed and (call.is_own_work if policy.owns_children else is_step):
+            elif self._cancels_work and may_cancel and call.key not in closed:
                 self._withdraw(call)
                 duties.append(call)
         return Group(duties, is_all=True)

@@ -11,9 +11,9 @@ from ...messages.entries import APPROVAL, CANCELED, COMPLETED, STEP, WITHDRAWN, 
 from ...reports.advice import FAIL_STEP, STOP_ATTEMPT
 from .calls import Call, CancelReached, Group, Wait
 from .closing import Closing
-from .findings import THREADS, USAGE, WITHDRAWAL, Finding, kind_text, named
+from .findings import THREADS, USAGE, Finding, kind_text, named
 from .memos import Memos
-from .policy import Policy
+from .policy import Mode, Policy
 from .protocol import (
     RELEASE,
     WAKE,
@@ -69,7 +69,7 @@ class Machine(MachineState):
         self._threads = ThreadOrder(self._journal.known_number, partial(self._owner.note, THREADS))
         self.shield_count = 0
         self._has_requests = self._has_result = False
-        self._horizon = self._journal.known_number if policy.replays_always else math.inf
+        self._horizon = self._journal.known_number if policy.mode is Mode.REPLAY_ALWAYS else math.inf
         self._first_known_number, self._turn_began_at = self._journal.known_number, now
         self._loose: list[Call] = []  # the calls that the function's end may have to await or cancel
         self._refused_calls = 0
@@ -80,7 +80,7 @@ class Machine(MachineState):
         # Each of these inputs concerns only one part, which describes it.
         self.watch, self.unwatch, self.give_back = self._waits.watch, self._waits.unwatch, self._waits.give_back
         self.claim, self.keep, self.note_misfit = self._signals.claim, self._signals.keep, self._signals.note_misfit
-        self.note_lost_timer, self.note_repeatable = self._changes.note_lost_timer, self._changes.note_repeatable
+        self.note_repeatable = self._changes.note_repeatable
         self.remember, self.enter_block = self._memos.add, self._blocks.enter
 
     # ---- what the function does
@@ -103,7 +103,7 @@ class Machine(MachineState):
             self._signals.note_misfit(None)
         # In a replay, one thread can meet the cancel before another has reached the wait at which it was canceled.
         lags_behind = call.is_signal and self._signals.note_wait(call) and self._matcher.is_threaded
-        passed_number = 0 if self.policy.is_structured or lags_behind else progress.passed_number
+        passed_number = 0 if self.policy.has_final_cancel or lags_behind else progress.passed_number
         call.place(shield, progress.position, progress.seen_by_call(), passed_number)
         self._matcher.match(call, spellings)
         if call.is_marker:
@@ -127,7 +127,7 @@ class Machine(MachineState):
 
         ``body``: the fields of its record, ``RUN`` or ``MARK``. ``is_quiet``: the answer need not bring news.
         ``is_loose``: the function can end without having awaited the call."""
-        if is_loose and (call.shield or self.policy.is_structured):
+        if is_loose:
             self._loose.append(call)
         if body is not None:
             self._work.add(Job(call, body, agenda, is_quiet=is_quiet or call.key.kind != STEP))
@@ -169,11 +169,8 @@ class Machine(MachineState):
                 self.actions.append(WAKE)
 
     def note_serving(self, call: Call | None = None) -> None:
-        """Notes that the function serves requests, and withdraws the timeout of the ``call`` that has taken one.
-
-        Each step is now opened before it runs, so that the node learns of a taken request before its effects."""
+        """Notes that the function serves requests, and withdraws the timeout of the ``call`` that has taken one."""
         self._has_requests = True
-        self._work.open_all_steps()
         if call is not None:
             self._withdraw_timeout(call)
 
@@ -188,7 +185,7 @@ class Machine(MachineState):
             self._turn_began_at = now
         elif now - self._turn_began_at >= TURN_SECONDS and not (self._work.running or self._journal.has_cancel):
             self._turn_began_at = now
-            if self.policy.keeps_entities and self.policy.has_node and is_full():
+            if self.policy.mode is Mode.WORKER and is_full():
                 self._horizon = _TURN_OVER
 
     def restart(
@@ -199,14 +196,13 @@ class Machine(MachineState):
         ``can_close``: the driver will call :meth:`function_ended`."""
         if not shield:
             self._admit("restart")
-        policy = self.policy
-        if not (can_close and (policy.is_structured or policy.is_strict or self.shield_count)):
+        if not can_close:
             self._work.forget_markers()
             self._start_work(agenda, now, host)  # such as a detached child
             self.end("restarted", report)
         elif self.restart_report is None:
             self.restart_report = report
-            self._waits.bar_signals(is_barred=policy.is_structured)
+            self._waits.bar_signals(is_barred=True)
             self._enter(Phase.RESTARTING)
         self.actions.append(WAKE)
 
@@ -236,7 +232,7 @@ class Machine(MachineState):
         if self.phase is Phase.CLOSING:
             self._judge_blocks()
         has_returned = self._closing is not None and self._closing.returns_uncanceled
-        if has_returned and self.phase is Phase.CLOSING and self.policy.is_structured:
+        if has_returned and self.phase is Phase.CLOSING:
             self._warn_of_losses(has_failed=has_failed)
         if has_failed:
             self.restart_report = None
@@ -316,7 +312,7 @@ class Machine(MachineState):
             if finding.arguments:
                 self.actions.append(Warn(finding.message))
             body = {"message": finding.public_message, "is_retryable": False}
-            self.end("parked" if self.policy.parks else "failed", body, is_bug=True)
+            self.end("parked" if self.policy.has_node else "failed", body, is_bug=True)
         elif len(self.findings) <= WARNINGS_MAX:
             self.actions.append(Warn(finding.message))
 
@@ -419,10 +415,10 @@ class Machine(MachineState):
 
     def start_early(self, now: float, host: Host) -> None:
         """Starts the queued work of a plain function that goes on without waiting. It starts nothing while entries are
-        unasked, or while a recorded result may yet make a structured function cancel a step that is open."""
+        unasked, or while a recorded result may yet make the function cancel a step that is open."""
         progress = self._progress
         has_results_ahead = not progress.has_begun_work and progress.seen_number < self._journal.known_number
-        may_cancel_step = has_results_ahead and self._journal.open and self.policy.is_structured
+        may_cancel_step = has_results_ahead and self._journal.open
         if not (progress.has_entries_ahead or may_cancel_step or self._blocks.missing()):
             self._start_work(None, now, host)
 
@@ -458,7 +454,7 @@ class Machine(MachineState):
                 return Settled()
         if agenda.ready and self.ending is None and (number := waits.next_number(agenda)):
             # A running step prevents a suspension, and the function may need this result to cancel that step.
-            if number <= self._horizon or (self._work.running and self.policy.is_structured):
+            if number <= self._horizon or self._work.running:
                 return self._deliver(agenda, number, now, host)
             self.is_withholding = True
         return self._put_off_work(host)
@@ -520,7 +516,7 @@ class Machine(MachineState):
             jobs = self._judge(jobs)
         if self._blocks.unsent and not all(job.call.is_marker for job in jobs):
             self._record_blocks(awaits_answers=True)
-        if not self.policy.starts_work:
+        if self.policy.mode is Mode.DRY:
             jobs = self._end_dry_run(jobs)
         if not jobs or self.ending is not None:
             return
@@ -533,7 +529,7 @@ class Machine(MachineState):
             update = None
 
     def _send_memos(self) -> None:
-        if self.policy.starts_work and self.phase <= Phase.CLOSING:
+        if self.policy.mode is not Mode.DRY and self.phase <= Phase.CLOSING:
             self._memos.send()
 
     def _judge_blocks(self) -> None:
@@ -599,7 +595,7 @@ class Machine(MachineState):
         return None
 
     def _take_update(self, *, is_last: bool) -> Update | None:
-        if not self._published.is_used or not self.policy.starts_work:
+        if not self._published.is_used or self.policy.mode is Mode.DRY:
             return None
         position = self._progress.position if self.policy.has_digests else self._progress.seen_number
         is_behind = self._changes.is_inserted(position + 1, is_marker=True)
@@ -619,7 +615,6 @@ class Machine(MachineState):
 
     def _linger_or_suspend(self, now: float, host: Host) -> Verdict:
         """Waits for a moment and then suspends, when the function only awaits entries that others close."""
-        policy = self.policy
         if self.is_withholding:
             suspension, left = Suspension(), 0.0
         else:
@@ -635,7 +630,7 @@ class Machine(MachineState):
             if self._has_requests:
                 left = min(left, SIGNAL_LINGER_SECONDS)
             return Idle(min(left, self.seconds_to_retry(now) or left), polls=True)
-        if self.ending is None and policy.is_local:
+        if self.ending is None and self.policy.mode is Mode.LOCAL:
             return Stuck(suspension.keys)
         self._suspend(suspension)
         return End()
@@ -689,7 +684,7 @@ class Machine(MachineState):
             return 0.0
         if self._matcher.is_threaded:  # another thread may be between two steps
             return LINGER_SECONDS
-        if not (self.policy.has_node and self.policy.lingers):
+        if not (self.policy.mode is Mode.WORKER and self.policy.lingers):
             return 0.0
         seconds = suspension.patience(self._journal, self.active_at, has_requests=self._has_requests)
         return 0.0 if not seconds or host.is_full() or host.is_draining() else seconds
@@ -722,7 +717,7 @@ class Machine(MachineState):
 
     def _admit(self, what: str) -> None:
         """Raises CancelReached if unshielded code may start nothing more."""
-        if self.phase >= Phase.CLOSING and (self.policy.is_structured or self.shield_count):
+        if self.phase >= Phase.CLOSING:
             raise CancelReached
         if self.has_met_final_cancel:
             self._refused_calls += 1
@@ -776,9 +771,9 @@ class Machine(MachineState):
             self.actions.extend(map(Warn, self._signals.drop(has_restarted=self.generation > 0)))
 
     def _finish(self) -> End:
-        if self._changes.has_lost_call and WITHDRAWAL in self.policy.bugs and self._journal.is_cancel_pending:
+        if self._changes.has_lost_call and self._journal.is_cancel_pending:
             self.end("canceled", {})  # only the cancel has let the function skip that call
-        elif self.restart_report is not None and not (self.policy.is_structured and self.is_canceled):
+        elif self.restart_report is not None and not (self.policy.has_final_cancel and self.is_canceled):
             self.end("restarted", self.restart_report)
         return End()
 

@@ -9,12 +9,18 @@ from ...messages.entries import SIGNAL, TIMEOUT, Entry, Key
 
 UNASKED, ARGUMENTS, SWAPPED, AMBIGUOUS, MARKER = "unasked", "arguments", "swapped", "ambiguous", "marker"
 OUTSIDE, STALL, USAGE, EXCEPTION, RESULT = "outside", "stall", "usage", "exception", "result"
-LOST_TIMER, MODIFIED, CONDITION, WITHDRAWAL = "lost_timer", "modified", "condition", "withdrawal"
+MODIFIED, CONDITION, WITHDRAWAL = "modified", "condition", "withdrawal"
 ORDER, RACE, SHIELD, THREADS = "order", "race", "shield", "threads"
 OVERLOOKED, STRAY, MUTATED, PROMPT, LOST_SIGNAL = "overlooked", "stray", "mutated", "prompt", "lost_signal"
 MISREAD = "misread"
-CHANGES = {UNASKED, MARKER, SWAPPED, AMBIGUOUS, LOST_TIMER}
-MISTAKES = {LOST_SIGNAL, ORDER, PROMPT, RACE, SHIELD, WITHDRAWAL}
+
+BUGS = frozenset(
+    {UNASKED, MARKER, SWAPPED, AMBIGUOUS, WITHDRAWAL, PROMPT}
+    | {USAGE, STALL, CONDITION, ORDER, RACE, SHIELD, LOST_SIGNAL, MISREAD}
+)
+"""The kinds that end the attempt. The others are warnings."""
+STRICT_BUGS = BUGS | {ARGUMENTS, MODIFIED, OUTSIDE, RESULT}
+"""The kinds that end it unless the workflow accepts changed arguments."""
 
 UNCHANGED_ADVICE = (
     "if the code has not changed, sort sets, move clocks and random numbers into steps, and do not change arguments"

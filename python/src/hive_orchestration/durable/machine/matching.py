@@ -192,14 +192,12 @@ class Matcher:
         if (key.kind, key.name, kind) in self._told:
             return
         self._told.add((key.kind, key.name, kind))
-        is_bug = kind in self._owner.policy.bugs
+        is_bug = self._owner.policy.finding(kind, message).is_bug
         if kind == ARGUMENTS and key.kind == STEP and not self.unasked[key].number:
             message += f"; {_OPEN_ADVICE}"
         elif is_bug and kind == ARGUMENTS:
             message += '; to accept the difference, use on_change="fail" until these runs have ended'
             message += "; a field's changed default, a default_factory and a new keyword count as differences too"
-        elif not is_bug and kind == SWAPPED:
-            message = f"error: {message} (work may be repeated or lost; {_STRICT_ADVICE})"
         elif not is_bug:
             message += f" (the call gets the recorded result; {_STRICT_ADVICE})"
         self._owner.found(Finding(message, is_bug, kind, arguments))

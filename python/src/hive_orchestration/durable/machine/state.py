@@ -14,7 +14,7 @@ from .findings import Finding, described
 from .held_end import HeldEnd
 from .journal_copy import JournalCopy
 from .matching import Matcher
-from .policy import Owner, Policy
+from .policy import Mode, Owner, Policy
 from .progress import Progress
 from .protocol import Action, Ending, Phase
 from .published import Published
@@ -144,7 +144,7 @@ class MachineState:
     @property
     def has_seen_all(self) -> bool:
         """Whether the function has got all that there is: this is no dry run, and nothing is withheld or unasked."""
-        return self.policy.starts_work and not (self.is_withholding or self.has_entries_ahead)
+        return self.policy.mode is not Mode.DRY and not (self.is_withholding or self.has_entries_ahead)
 
     @property
     def has_gone_further(self) -> bool:
@@ -176,7 +176,7 @@ class MachineState:
     @property
     def has_met_final_cancel(self) -> bool:
         """Whether the function has received a cancel after which only shielded calls start."""
-        return self._progress.has_met_cancel and self.policy.is_structured
+        return self._progress.has_met_cancel and self.policy.has_final_cancel
 
     def cut_cleanup(self) -> str:
         """Names work that the cancel has ended, and that may have been cleanup: it came right after a failure, or came

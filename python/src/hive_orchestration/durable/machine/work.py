@@ -70,7 +70,6 @@ class Work:
         self._changes = changes
         self._records = records
         self._actions = actions
-        self._opens_all_steps = False
         self._deferred: dict[Call, Job] = {}
         self._recording: dict[int, Job] = {}  # by the id of the Send
 
@@ -182,22 +181,10 @@ class Work:
 
     # ---- starting
 
-    def open_all_steps(self) -> None:
-        """Makes each step from now on record its entry before its body runs."""
-        self._opens_all_steps = True
-
     def records_at_start(self, job: Job) -> bool:
-        """Whether the job begins by sending a record. A shielded step does, so that the node knows of the shield before
-        a cancel comes."""
-        if job.body is not RUN:
-            return True
-        policy = self._owner.policy
-        must_open = policy.opens_steps or self._opens_all_steps or job.call.shield > 0 or self._runs_once(job.call)
-        return must_open and policy.has_node and job.call.key not in self._journal.open
-
-    def _runs_once(self, call: Call) -> bool:
-        """Whether the step fails instead of running if an earlier attempt has left it open."""
-        return call.tries_max == 1
+        """Whether the job begins by sending a record. With a node, a step does, so that changed code cannot
+        overlook a lost one, and so that the node knows of its shield before a cancel comes."""
+        return job.body is not RUN or (self._owner.policy.has_node and job.call.key not in self._journal.open)
 
     def start(self, job: Job, now: float, update: Update | None) -> None:
         """Starts a queued job: sends its record, or begins its try. ``update`` goes with its first record."""
@@ -224,7 +211,7 @@ class Work:
             self._send(job, self._end_of_try(job, CANCELED, now), update)
         elif self.records_at_start(job):
             self._send(job, _OPEN, update)
-        elif job.sent is not _OPEN and call.key in self._journal.open and self._runs_once(call):
+        elif job.sent is not _OPEN and call.key in self._journal.open and call.tries_max == 1:  # it may have run
             self._fail(job, _OUTCOME_UNKNOWN, now)
         else:
             self.running[call] = job
@@ -235,7 +222,7 @@ class Work:
         it also spares cleanup: the steps that the function has called after it met the cancel."""
         if call.shield:
             return False
-        is_cleanup = call.seen_number >= self._journal.first_canceled_number and not self._owner.policy.is_structured
+        is_cleanup = call.seen_number >= self._journal.first_canceled_number and not self._owner.policy.has_final_cancel
         return self._journal.is_cancel_pending or not is_cleanup
 
     # ---- ending
@@ -302,7 +289,7 @@ class Work:
             record["undo"] = {"after_number": call.undo_after}
         if self._owner.policy.has_digests:
             record["position"] = call.position
-            if call.digest and call.records_digest:
+            if call.digest:
                 record["digest"] = call.digest
             if call.is_marker:
                 record["is_marker"] = True

@@ -20,7 +20,7 @@ _MESSAGE_MAX = 1000
 def stable(replayer: Replayer, codec: Codec | None, outcome: Outcome) -> Outcome:
     """Wraps an ``outcome`` that decodes with ``codec``, so that every replay gets the value that the run saw first. If
     that cannot be rebuilt, the wrapper unwinds the function."""
-    if codec is None or not replayer.policy.keeps_values:
+    if codec is None or not replayer.policy.has_digests:
         return outcome
     return functools.partial(_stable_outcome, replayer, codec, outcome)
 

@@ -299,9 +299,9 @@ def approval_outcome(entry: Entry) -> Approval:
     return Approval(approved=bool(answer.get("approved")), data=answer.get("data"), **texts)
 
 
-def failed_number(failure: BaseException, *, with_causes: bool) -> int:
+def failed_number(failure: BaseException) -> int:
     """The number of the first failed entry that ``failure`` stands for, or 0."""
-    numbers = (vars(one).get("_entry_number") for one in _parts(failure, with_causes, set()))
+    numbers = (vars(one).get("_entry_number") for one in _parts(failure, False, set()))
     return min(filter(None, numbers), default=0)
 
 
@@ -309,12 +309,12 @@ def nearest_failed_number(failure: BaseException) -> int:
     """Like :func:`failed_number`, but looks at causes only if ``failure`` itself stands for no entry. It leaves out the
     failures that the function was handling when an entry failed."""
     numbers = (vars(one).get("_entry_number") for one in _parts(failure, True, set(), ends_at_entries=True))
-    return failed_number(failure, with_causes=False) or min(filter(None, numbers), default=0)
+    return failed_number(failure) or min(filter(None, numbers), default=0)
 
 
 def note_earliest(failures: Sequence[BaseException]) -> None:
     """Gives the first failure the lowest entry number of them all, so that a retry of the task repeats them all."""
-    numbers = [failed_number(failure, with_causes=False) for failure in failures]
+    numbers = [failed_number(failure) for failure in failures]
     vars(failures[0])["_entry_number"] = min(filter(None, numbers), default=0)
 
 
