@@ -13,8 +13,6 @@ import sys
 import tempfile
 import threading
 
-import aiohttp  # noqa: F401 - it has its own code for these systems, and chooses it by sys.platform
-
 ONLY_LINUX = {
     "os": "sched_getaffinity sched_setaffinity pidfd_open memfd_create pipe2 fdatasync O_PATH O_TMPFILE",
     "select": "epoll",

@@ -246,6 +246,54 @@ def test_a_proxy_gets_its_cookies_back_and_the_usual_headers():
     run(scenario, "localhost")
 
 
+async def open_events(server, response):
+    """The stream's iterator with the wait for its first event, and the writer of the server's side."""
+    events = server.connections.events(server.url, "/events", lambda _: None)
+    first = asyncio.ensure_future(anext(events))
+    server.head, writer = await server.requests.get()
+    writer.write(response)
+    return events, first, writer
+
+
+def test_an_event_stream_has_the_login_and_cookies_and_closes_with_its_reader():
+    async def scenario(server):
+        await server.exchange(OK.replace(HEAD, HEAD + b"Set-Cookie: node=a\r\n"))
+        events, first, writer = await open_events(server, HEAD + b"\r\nid: e1\n\nid: ")
+        assert (await first).cursor == "e1"
+        for line in (b"accept: text/event-stream", b"Authorization: Basic YWRhOmI=", b"cookie: node=a"):
+            assert b"\r\n%b\r\n" % line in server.head
+        writer.write(b"e2\n\n")
+        assert (await anext(events)).cursor == "e2"
+        await events.aclose()
+        assert await server.ended.get() is writer
+
+    run(scenario, "ada:b@127.0.0.1")
+
+
+@pytest.mark.parametrize(
+    ("response", "error", "text"),
+    [
+        (HEAD + b"\r\n", UnavailableError, "lost the event stream: TimeoutError"),
+        (OK, UnavailableError, "closed the event stream"),
+        (
+            b'HTTP/1.1 500 No\r\nContent-Type: application/json\r\nContent-Length: 19\r\n\r\n{"code":"internal"}',
+            InternalError,
+            "500",
+        ),
+    ],
+)
+def test_an_event_stream_ends_with_silence_or_a_whole_response(monkeypatch, response, error, text):
+    async def scenario(server):
+        _, first, writer = await open_events(server, response)
+        with pytest.raises(error, match=text):
+            await first
+        assert await server.ended.get() is writer
+
+    if "Timeout" in text:
+        monkeypatch.setattr(asynchronous, "SILENCE_SECONDS", 0.05)
+    run(scenario)
+
+
 def test_the_spare_connections_of_a_burst_are_closed_while_one_stays_in_use(monkeypatch):
     async def scenario(server):
         calls = [(server.ask(), await server.requests.get()) for _ in range(2)]

@@ -20,7 +20,7 @@ def test_a_program_loads_the_drivers_and_the_outbox_only_when_it_needs_them():
         "import sys, hive_orchestration as hive\n"
         "assert not {'hive_orchestration.durable.api', 'hive_orchestration.durable.drivers.steps'} & set(sys.modules)\n"
         "assert hive.Context().step('add', sum, [1, 2]) == 3\n"
-        "assert 'hive_orchestration.outbox' not in sys.modules\n"
+        "assert not {'hive_orchestration.outbox', 'aiohttp', 'http.cookiejar'} & set(sys.modules)\n"
     )
     environment = {**os.environ, "PYTHONPATH": str(Path(hive_orchestration.__file__).parents[1])}
     subprocess.run([sys.executable, "-c", program], env=environment, check=True)

@@ -18,7 +18,7 @@ current_deadline = _deadline.get
 
 
 def seconds_until(deadline: float) -> float:
-    """The time that is left. It is never 0, which sockets and aiohttp take to mean something else."""
+    """The time that is left. It is never 0, which sockets take to mean something else."""
     return max(deadline - time.monotonic(), 0.001)
 
 

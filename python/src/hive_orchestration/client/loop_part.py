@@ -7,7 +7,7 @@ from typing import Callable, TypeVar
 from ..context.held_end import wait_for_held_end
 from ..files.renewal import renewal_for
 from ..messages.exchange import Request, Steps
-from ..transport.direct import DirectConnections
+from ..transport.asynchronous import AsyncConnections
 from ..transport.retries import Nodes
 from ..transport.settings import Settings
 from .creating import AsyncCreator
@@ -36,7 +36,7 @@ class LoopPart:
     """What a client has on one event loop: connections, creates and waits that travel together."""
 
     def __init__(self, settings: Settings, nodes: Nodes, closed: Callable[[], object]) -> None:
-        self.connections = DirectConnections(settings, nodes, closed, preparation=preparation_for)
+        self.connections = AsyncConnections(settings, nodes, closed, preparation=preparation_for)
         self.creator = AsyncCreator(self.connections.run)
         self.waiter = Waiter(self.connections.run)
 

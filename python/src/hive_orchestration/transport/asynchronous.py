@@ -1,31 +1,36 @@
-"""Carries requests over aiohttp, without blocking."""
+"""Carries requests without blocking."""
 
 from __future__ import annotations
 
 import asyncio
+import base64
 import functools
+import ssl
 import time
-from collections import OrderedDict, defaultdict
-from typing import Any, AsyncGenerator, AsyncIterator, Callable, Dict, Optional, TypeVar
-
-import aiohttp
-from yarl import URL
+from collections import OrderedDict, defaultdict, deque
+from typing import TYPE_CHECKING, AsyncGenerator, AsyncIterator, Callable, Dict, Optional, TypeVar
+from urllib.parse import unquote_to_bytes, urlsplit
 
 from ..base.time_limit import current_deadline, seconds_until
 from ..errors import HiveError, UnavailableError
 from ..messages.event_models import Event
-from ..messages.exchange import CALL_ID_HEADER, Reply, Request, Steps, reply_or_error
+from ..messages.exchange import Reply, Request, Steps, reply_or_error
 from .calls import Preparation
 from . import in_process
 from .credentials import Credentials
 from .event_stream import SILENCE_SECONDS, EventParser
+from .http_messages import Headers, request_text
+from .loop_connection import LoopConnection, connect
 from .retries import Nodes, NotReachedError, Tries, untrusted_node
 from .settings import Settings
 
+if TYPE_CHECKING:
+    from .cookies import Cookies
+
 T = TypeVar("T")
+Opened = tuple[LoopConnection, Credentials]
 
 _CONNECTIONS_MAX = 256
-_CACHED_URLS_MAX = 16
 _CONNECT_SECONDS = 10.0
 _ROUNDS_TO_NOTICE = 3
 """After so many rounds a loop that was held up knows which connections have ended: it reads the end, closes, and
@@ -78,9 +83,10 @@ class AsyncConnections:
         self._nodes = nodes
         self._preparation = preparation
         self._closed = closed
-        self._session: Optional[aiohttp.ClientSession] = None
+        self._idle: dict[str, deque[Opened]] = {url: deque() for url in nodes.urls}
+        self._cookies: Cookies | None = None
         self._life = self._live()
-        self._has_begun = self._is_misrouted = False
+        self._has_begun = self._is_closed = False
         self._lanes: Dict[str, _Lane] = defaultdict(_Lane)
 
     async def run(self, steps: Steps[T]) -> T:
@@ -148,63 +154,93 @@ class AsyncConnections:
 
     async def _exchange(self, url: str, request: Request, ends_at: float) -> Reply:
         """Raises HiveError, or ``asyncio.TimeoutError`` at ``ends_at``."""
-        timeout = seconds_until(ends_at)
-        asking = self._ask_aiohttp(url, request, timeout)
-        # aiohttp rounds long timeouts up to a whole second.
-        return await (asking if current_deadline() is None else asyncio.wait_for(asking, timeout))
-
-    async def _ask_aiohttp(self, url: str, request: Request, timeout: float) -> Reply:
-        session = self._session or await self.session()
-        target = _parsed_url(url + request.path)
-        limit = aiohttp.ClientTimeout(total=timeout)
-        credentials = self._settings.credentials.current()
-        shown = _shown(credentials, **({CALL_ID_HEADER: request.call_id} if request.call_id else {}))
-        if self._is_misrouted:  # a balancer may lead a new connection to a node
-            shown["headers"]["Connection"] = "close"
+        connection = None
         try:
-            async with session.request(
-                request.method, target, data=request.body, timeout=limit, allow_redirects=False, **shown
-            ) as response:
-                outcome = reply_or_error(url, response.status, response.headers, await response.read())
-        except aiohttp.ClientConnectorCertificateError as failure:
-            raise untrusted_node(url, failure.certificate_error) from None
-        except aiohttp.ClientConnectorError as failure:
-            raise NotReachedError(f"no connection to {url}: {failure}") from None
-        except aiohttp.ClientError as failure:
-            raise UnavailableError(f"lost the connection to {url}: {failure or type(failure).__name__}") from None
-        self._is_misrouted = isinstance(outcome, HiveError) and outcome.is_from_proxy
+            connection, credentials = self._take_idle(url) or await self._connect(url, seconds_until(ends_at))
+            text = self._request_text(url, request, credentials, "*/*")
+            status, headers, body = await connection.exchange(text, seconds_until(ends_at))
+        except TimeoutError:  # it is an OSError too
+            raise
+        except ssl.CertificateError as failure:
+            raise untrusted_node(url, failure) from None
+        except OSError as failure:
+            if connection is None:
+                raise NotReachedError(f"no connection to {url}: {failure}") from None
+            raise UnavailableError(f"lost the connection to {url}: {failure}") from None
+        self._store_cookies(url, request, headers)
+        outcome = reply_or_error(url, status, headers, body)
+        is_misrouted = isinstance(outcome, HiveError) and outcome.is_from_proxy
+        if is_misrouted or self._is_closed:  # a balancer may lead a new connection to a node
+            connection.close()
+        else:
+            self._idle[url].append((connection, credentials))
         return self._settings.credentials.accept(outcome, credentials, request.path)
 
     async def events(self, url: str, path: str, opened: Callable[[Callable[[], object]], None]) -> AsyncIterator[Event]:
         """Server-sent events as they come. Raises UnavailableError at the end of the connection. ``opened`` is told
         what ends it, from any thread."""
-        session = await self.session()
-        limit = aiohttp.ClientTimeout(total=None, sock_connect=_CONNECT_SECONDS, sock_read=SILENCE_SECONDS)
-        parser = EventParser()
-        shown = _shown(self._settings.credentials.reread(), Accept="text/event-stream")
+        request, parser, connection = Request("GET", path), EventParser(), None
         try:
-            async with session.get(URL(url + path, encoded=True), timeout=limit, **shown) as response:
-                opened(functools.partial(asyncio.get_running_loop().call_soon_threadsafe, response.close))
-                if response.status != 200:
-                    outcome = reply_or_error(url, response.status, response.headers, await response.read())
-                    raise (
-                        outcome
-                        if isinstance(outcome, HiveError)
-                        else UnavailableError(f"{url} did not return an event stream")
-                    )
-                async for data in response.content.iter_any():
-                    for event in parser.feed(data):
-                        yield event
-        except (aiohttp.ClientError, asyncio.TimeoutError) as failure:
-            raise UnavailableError(f"lost the event stream: {failure or type(failure).__name__}") from None
-        raise UnavailableError("the node closed the event stream")
+            credentials = self._settings.credentials.reread()
+            connection = await connect(url, credentials.tls, _CONNECT_SECONDS)
+            opened(functools.partial(asyncio.get_running_loop().call_soon_threadsafe, connection.close))
+            text = self._request_text(url, request, credentials, "text/event-stream")
+            response, receive = connection.begin_stream(text, SILENCE_SECONDS)
+            while not response.status or (response.status != 200 and not response.is_complete):
+                await receive()
+            self._store_cookies(url, request, response.headers)
+            if response.status != 200:
+                refusal = reply_or_error(url, *response.whole())
+                if isinstance(refusal, HiveError):
+                    raise refusal
+                raise UnavailableError(f"{url} did not return an event stream")
+            while True:
+                for event in parser.feed(response.take_body()):
+                    yield event
+                if response.is_complete:
+                    raise UnavailableError("the node closed the event stream")
+                await receive()
+        except HiveError:  # some of these are OSErrors too
+            raise
+        except ssl.CertificateError as failure:
+            raise untrusted_node(url, failure) from None
+        except OSError as failure:
+            raise UnavailableError(f"lost the event stream: {str(failure) or type(failure).__name__}") from None
+        finally:
+            if connection is not None:
+                connection.close()
 
-    async def session(self) -> aiohttp.ClientSession:
-        """aiohttp's connections, opened at the first call. The lanes limit their number."""
-        if self._session is None:
-            self._session = aiohttp.ClientSession(connector=aiohttp.TCPConnector(limit=0))
-            await self._begin_life()
-        return self._session
+    def _request_text(self, url: str, request: Request, credentials: Credentials, accepted: str) -> bytes:
+        # Without the first two headers, a proxy may refuse the request, or compress the response.
+        headers = f"accept: {accepted}\r\naccept-encoding: identity\r\n"
+        if "@" in url and not credentials.token:
+            headers += _login_header(url)
+        if self._cookies is not None:
+            headers += self._cookies.header_line(url + request.path)
+        return request_text(url, request, credentials, headers)
+
+    def _store_cookies(self, url: str, request: Request, headers: Headers) -> None:
+        if "set-cookie" in headers:
+            from .cookies import Cookies  # slow to import, and few programs need it
+
+            self._cookies = self._cookies or Cookies()
+            self._cookies.store(url + request.path, headers["set-cookie"])
+
+    def _take_idle(self, url: str) -> Opened | None:
+        idle, current = self._idle[url], self._settings.credentials.current()
+        while len(idle) > 1 and not idle[0][0].is_usable():  # left over from a burst
+            idle.popleft()[0].close()
+        while idle:
+            connection, credentials = idle.pop()
+            if credentials is current and connection.is_usable():
+                return connection, credentials
+            connection.close()
+        return None
+
+    async def _connect(self, url: str, timeout: float) -> Opened:
+        await self._begin_life()
+        credentials = self._settings.credentials.current()
+        return await connect(url, credentials.tls, timeout), credentials
 
     async def _begin_life(self) -> None:
         if not self._has_begun:
@@ -216,22 +252,16 @@ class AsyncConnections:
             yield
         finally:
             self._closed()
-            await self._close()
-
-    async def _close(self) -> None:
-        if self._session is not None:
-            await self._session.close()
-
-
-@functools.lru_cache(maxsize=_CACHED_URLS_MAX)
-def _parsed_url(text: str) -> URL:
-    """A URL remembers the parts that aiohttp has asked for."""
-    return URL(text, encoded=True)
+            self._is_closed = True
+            for idle in self._idle.values():
+                while idle:
+                    idle.pop()[0].close()
 
 
-def _shown(credentials: Credentials, **headers: str) -> Dict[str, Any]:
-    """Arguments of a request. aiohttp pools connections by TLS context, so a renewed certificate gets new ones."""
-    arguments: Dict[str, Any] = {"headers": {**credentials.headers, **headers}}
-    if credentials.tls is not None:
-        arguments["ssl"] = credentials.tls
-    return arguments
+def _login_header(url: str) -> str:
+    """The header line for the user and the password in a URL, which a proxy may ask for."""
+    parts = urlsplit(url)
+    if parts.username is None:
+        return ""
+    login = unquote_to_bytes(f"{parts.username}:{parts.password or ''}")
+    return f"Authorization: Basic {base64.b64encode(login).decode()}\r\n"

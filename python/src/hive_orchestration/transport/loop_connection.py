@@ -1,6 +1,6 @@
 """One kept-alive HTTP/1.1 connection on an event loop.
 
-A general client such as aiohttp takes more CPU time for a small request than all the rest of a submit.
+A general HTTP client takes more CPU time for a small request than all the rest of a submit.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ import contextvars
 import ipaddress
 import socket
 import ssl
-from collections.abc import Coroutine
+from collections.abc import Awaitable, Callable, Coroutine
 from typing import Any, cast
 from urllib.parse import urlsplit
 
@@ -55,6 +55,24 @@ class LoopConnection(asyncio.BufferedProtocol):
             self.close()
         self._usable_until = self._loop.time() + IDLE_SECONDS_MAX
         return response.whole()
+
+    def begin_stream(self, request: bytes, silence: float) -> tuple[ResponseParser, Callable[[], Awaitable[None]]]:
+        """Sends the connection's last request. Returns its response, and the function that waits for more of that.
+
+        Both raise OSError, which is a TimeoutError after ``silence`` seconds without a byte."""
+        if self._transport is None:
+            raise HttpError("the server closed the connection")
+        response, reader = ResponseParser(), asyncio.StreamReader()  # it stops reading for a slow consumer
+        protocol = asyncio.StreamReaderProtocol(reader)
+        self._transport.set_protocol(protocol)
+        protocol.connection_made(self._transport)
+        self._transport.write(request)
+
+        async def receive() -> None:
+            async with asyncio.timeout(silence):
+                response.feed(await reader.read(RECEIVE_BYTES))
+
+        return response, receive
 
     def close(self) -> None:
         """Ends the connection, and drops what it has not sent yet."""
