@@ -115,7 +115,8 @@ def typescript_exports(path):
     listed = {part.split()[-1] for names in lists for part in names.split(",") if part.strip()}
     declared = r"^export (?:async )?(?:class|const|enum|function|interface|type|(?:type )?\* as) (\w+)"
     assert "export * from" not in text
-    return listed | set(re.findall(declared, text, re.MULTILINE))
+    deleted = {"task", "workflow"}  # they only throw their upgrade step
+    return (listed - deleted) | set(re.findall(declared, text, re.MULTILINE))
 
 
 @pytest.mark.parametrize(

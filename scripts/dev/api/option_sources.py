@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from hive_orchestration import Client, Context, Hive, Worker
-from hive_orchestration.authoring import durable_options, edition, task_options
+from hive_orchestration.authoring import defaults, durable_options, task_options
 from hive_orchestration.commands import flags
 from hive_orchestration.durable.api import children, step_options
 from hive_orchestration.transport.settings import DEFAULT_URL
@@ -21,7 +21,7 @@ from api_tools import ROOT, TIMEOUT_S, read_document
 Options = dict[str, Any]
 
 TYPESCRIPT_SUBMIT = """import { Hive } from "hive-orchestration";
-await new Hive("probe", { edition: 2027 }).task("ts").submit(undefined, { unique: "k", fairKey: "k" });"""
+await new Hive("probe").task("ts").submit(undefined, { unique: "k", fairKey: "k" });"""
 PLAN = "{edition: 2027, steps: [{name: a, type: probe.plan, payload: {}, %s}]}"
 
 
@@ -102,7 +102,7 @@ def nested(parent: str, options: Options) -> Options:
 
 def task_forms(hivectl: Path, api: str) -> dict[str, Options]:
     """Also submits a task in each form, to see what the node stores. The keys make it fill in their settings."""
-    app = Hive("probe", edition=2027)
+    app = Hive("probe")
     function = app.task("python")(lambda: None)
     function.with_options(unique="k", fair_key="k").submit()
     run("node", "--input-type=module", given=TYPESCRIPT_SUBMIT)
@@ -114,15 +114,14 @@ def task_forms(hivectl: Path, api: str) -> dict[str, Options]:
         "python": {
             **dict.fromkeys(task_options._KNOWN),
             **keywords(Client.create_task),
-            **edition.FUNCTION_DEFAULTS,
+            **defaults.FUNCTION_DEFAULTS,
             **durable_options.WORKFLOW_DEFAULTS,
             "prefix": function._has_prefix,
         },
         "ts": {
             **interfaces("base/options.ts", "RetryOptions", "TaskOptions", "ArrayOptions"),
-            **interfaces("base/target.ts", "TaskConfig", "DurableOptions"),
-            **interfaces("authoring/app_types.ts", "AppConfig"),
-            **interfaces("client/plan.ts", "StepOptions"),
+            **interfaces("base/target.ts", "TaskConfig", "WorkflowOptions"),
+            **interfaces("authoring/plan_builder.ts", "StepOptions"),
             **json.loads(re.sub(r"(\w+):", r'"\1":', workflow)),
         },
         "plan": plan_keys(hivectl),
@@ -154,12 +153,12 @@ def read_sources(programs: Path, api: str) -> dict[str, dict[str, Options]]:
             | {"ttl": constant("core/files/cache_entries.cpp", "ttl_ms_default =") / 1000},
         },
         "step": {
-            "python": dict.fromkeys([*step_options._RETRY_OPTIONS, *step_options._PASSED_ON])
+            "python": dict.fromkeys([*step_options._RETRY_OPTIONS, "step_timeout", "raises"])
             | popped_keywords(step_options)
-            | {"max_attempts": constant("python/src/hive_orchestration/durable/machine/policy.py", '"step_attempts":')},
+            | {"max_attempts": step_options._DEFAULT_ATTEMPTS},
             "ts": retry
             | interfaces("durable/api/step_calls.ts", "DurableStepOptions", "StepArguments")
-            | {"maxAttempts": constant("typescript/src/durable/machine/policy.ts", "stepAttempts:")},
+            | {"maxAttempts": constant("typescript/src/durable/rules.ts", "STEP_ATTEMPTS =")},
         },
         "child": {"python": popped_keywords(children), "ts": interfaces("durable/api/children.ts", "ChildOptions")},
         "entity": {
@@ -167,9 +166,7 @@ def read_sources(programs: Path, api: str) -> dict[str, dict[str, Options]]:
             "ts": interfaces("durable/extensions/entities.ts", "ServeOptions"),
         },
         "worker": {
-            "python": keywords(Worker)
-            | keywords(Hive)
-            | {**edition.WORKER_DEFAULTS, "start_method": edition.START_METHOD},
+            "python": keywords(Worker) | keywords(Hive) | {"edition": None},
             "ts": interfaces("worker/worker.ts", "WorkerOptions")
             | interfaces("worker/app.ts", "HiveOptions")
             | {"submitTimeout": constant("typescript/src/worker/app.ts", "SUBMIT_TIMEOUT_MS =") / 1000}
