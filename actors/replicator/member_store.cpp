@@ -94,6 +94,7 @@ void put_folder(core::table_transaction& tables, const v1::LogFolder& folder) {
 /// the leader that shared its state.
 bool was_left_provisional(const core::table_reader& tables) {
   const auto row = tables.get(table::log_meta, origin_term_row);
+  if (row && row->size() != 8) throw core::table_error(errc::data_loss, "row origin_term of log_meta is damaged");
   return row && replication::read_applied(tables).term < core::read_u64(*row, 0);
 }
 

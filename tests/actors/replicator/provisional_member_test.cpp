@@ -29,6 +29,14 @@ TEST_CASE("a member that an earlier release left in the middle of a conversion g
   const std::uint64_t origin = origin_after_start();
   CHECK((origin != 0) == (origin_term > applied_term));
   CHECK(origin_after_start() == origin);
+  {
+    const auto tables = (*store)->write();
+    tables->put(core::table::log_meta, "origin_term", "short");
+    REQUIRE(tables->commit());
+  }
+  const auto refused = prepare_member(**store, settings, 1);
+  REQUIRE_FALSE(refused);
+  CHECK(refused.failure().code == errc::data_loss);
 }
 
 }  // namespace hive
