@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 4.4)
-project(hive VERSION 1.4.0 LANGUAGES C CXX)  # change it with scripts/dev/releases/set-version
+project(hive VERSION 2.0.0 LANGUAGES C CXX)  # change it with scripts/dev/releases/set-version
 
 list(PREPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/cmake)
 include(HiveSettings)

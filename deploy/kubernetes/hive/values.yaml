@@ -107,7 +107,7 @@ workerPodSecurity: auto
 # Workers on demand, by the name of their pool. Each pool is a KEDA ScaledJob, so KEDA must be installed.
 workers: {}
 #  training:
-#    image: hive-worker:1.4.0           # its entry point is hive-worker
+#    image: hive-worker:2.0.0           # its entry point is hive-worker
 #    secret: hive-worker                # authority.crt, worker.crt, worker.key, and an unscoped client's scaler.crt and scaler.key
 #    max: 10
 #    slots: 4

@@ -1,3 +1,3 @@
 """The package's version. scripts/dev/releases/set-version writes it."""
 
-__version__ = "1.4.0"
+__version__ = "2.0.0"
