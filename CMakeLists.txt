@@ -21,8 +21,8 @@ include(HiveQuickLink)
 enable_testing()
 
 # In the order of the layering: each folder sees only those before it (docs/internals/architecture.md).
-foreach(folder IN ITEMS proto base core/expr core/cron wire/http wire/schema core persistence replication metrics config wire/gate wire/messages
-                        plan_files actors client dashboard http_api apps examples tests)
+foreach(folder IN ITEMS proto base core/expr core/cron wire/http wire/schema core persistence replication migration metrics config wire/gate
+                        wire/messages plan_files actors client dashboard http_api apps examples tests)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     add_subdirectory(${folder})
   endif()

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cstddef>
 
-#include "base/thread_setting.hpp"
 #include "hive/v1/definition.pb.h"
 #include "hive/v1/plan_api.pb.h"
 #include "hive/v1/schedule.pb.h"
@@ -12,16 +11,11 @@
 namespace hive {
 
 constexpr std::size_t plan_arguments_bytes_max = 8UL << 20U;
-/// Arguments up to this size are stored in the plan's own row. Below rules level 21, they cannot be larger.
+/// Arguments up to this size are stored in the plan's own row.
 constexpr std::size_t inline_arguments_bytes_max = 64UL << 10U;
 
-/// Chooses the limit of a rules level for its thread while it lives. Without a scope, large arguments are allowed.
-using large_arguments_scope = thread_setting<struct large_arguments_tag, true>;
-
 /// Whether arguments of this size get rows of their own, and a wider budget for expressions.
-inline bool are_large_arguments(std::size_t bytes) {
-  return bytes > inline_arguments_bytes_max && large_arguments_scope::current();
-}
+inline bool are_large_arguments(std::size_t bytes) { return bytes > inline_arguments_bytes_max; }
 
 /// Whether requests of this type carry arguments, and so may exceed the usual size of a request.
 inline bool takes_arguments(const google::protobuf::Descriptor* request) {

@@ -3,7 +3,6 @@
 #include <cstdint>
 
 #include "base/thread_setting.hpp"
-#include "base/wording.hpp"
 
 namespace hive {
 
@@ -22,8 +21,7 @@ class edition_scope {
   explicit edition_scope(edition chosen) : chosen_(chosen) {}
   explicit edition_scope(std::uint32_t stored) : edition_scope(static_cast<edition>(stored)) {}
 
-  /// A command below rules level 20 always has the first edition.
-  [[nodiscard]] static edition current() { return wording_scope::current() ? edition::first : setting::current(); }
+  [[nodiscard]] static edition current() { return setting::current(); }
 
  private:
   using setting = thread_setting<edition_scope, edition::second>;

@@ -19,8 +19,6 @@ constexpr std::uint64_t tree_bytes_max = 100ULL << 30U;
 constexpr std::size_t tree_path_bytes_max = 1'024;
 /// Of a serialized listing: room for the most paths, each of the greatest length, with all link targets and hashes.
 constexpr std::size_t listing_bytes_max = 24UL << 20U;
-/// The same below rules level 21.
-constexpr std::size_t level_20_listing_bytes_max = 4UL << 20U;
 
 /// The SHA-256 of `bytes` as 64 lower-case hexadecimal digits.
 std::string sha256_hex(std::string_view bytes);

@@ -21,7 +21,7 @@ inline bool asks_for_several_gpus(const resource_need& need) {
 /// pool of this name.
 inline constexpr std::string_view lone_slices_mark = "#slices";
 
-/// The pools for the worker's resource_book, from rules level 21.
+/// The pools for the worker's resource_book.
 inline label_pairs booked_pools(const v1::WorkerSpec& worker) {
   label_pairs pools = worker.resources();
   if (has_worker_feature(worker, worker_feature::lone_mig_slices)) pools.Add()->set_key(std::string{lone_slices_mark});

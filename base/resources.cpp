@@ -5,7 +5,6 @@
 #include <bit>
 #include <utility>
 
-#include "base/syntax_scope.hpp"
 #include "base/text.hpp"
 
 namespace hive {
@@ -45,7 +44,7 @@ std::string_view without_blanks(std::string_view text) { return trim(text, " ");
 std::optional<std::uint64_t> factor_of_unit(std::string_view name) {
   for (const amount_unit& unit : amount_units) {
     const bool is_short = !name.empty() && unit.name.ends_with("iB") && unit.name.starts_with(name);
-    if (unit.name == name || (is_short && has_newer_syntax())) return unit.factor;
+    if (unit.name == name || is_short) return unit.factor;
   }
   return std::nullopt;
 }
@@ -143,7 +142,7 @@ result<std::uint64_t> parse_capped_sum(std::string_view name, std::string_view t
 /// Reads "all", a sum of products, or the smaller of two sums. None of these shrinks from one attempt to the next.
 result<resource_need> parse_need(const v1::Label& asked, std::uint32_t failures) {
   if (asked.value() == "all") return resource_need{asked.key(), 0, true};
-  const bool is_capped = asked.value().find('(') != std::string::npos && has_newer_syntax();
+  const bool is_capped = asked.value().find('(') != std::string::npos;
   const auto amount = is_capped ? parse_capped_sum(asked.key(), without_blanks(asked.value()), failures + 1)
                                 : parse_sum(asked.key(), asked.value(), failures + 1);
   if (!amount) return amount.failure();
@@ -246,7 +245,7 @@ result<std::uint64_t> parse_amount(std::string_view text) {
   text = without_blanks(text);
   const std::string_view number = text.substr(0, text.find_first_not_of("0123456789."));
   const std::string_view unit = without_blanks(text.substr(number.size()));
-  const bool is_thousandths = unit == "m" && has_newer_syntax();
+  const bool is_thousandths = unit == "m";
   const auto factor = factor_of_unit(is_thousandths ? "" : unit);
   const std::size_t point = std::min(number.find('.'), number.size());
   std::string decimals{number.substr(std::min(point + 1, number.size()))};

@@ -185,9 +185,7 @@ result<void> store::replace(const std::filesystem::path&) {
 result<std::unique_ptr<store>> store::open_replaceable(const store_options& options) {
   auto opened = open(options);
   if (!opened) return opened.failure();
-  store_options later = options;
-  later.on_conversion_copy = {};  // nobody goes back to the state of another node
-  return std::unique_ptr<store>(std::make_unique<replaceable_store>(std::move(later), std::move(*opened)));
+  return std::unique_ptr<store>(std::make_unique<replaceable_store>(options, std::move(*opened)));
 }
 
 }  // namespace hive::persistence

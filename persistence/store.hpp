@@ -18,9 +18,6 @@ struct store_options {
   std::filesystem::path folder;               // created if missing, mode 0700
   std::uint64_t map_bytes_max = 64ULL << 30;  // address space, not disk; at least 16 MiB
   std::uint32_t readers_max = 512;
-  /// If set, a data file of the former format is copied before it is converted; called before that with the folder of
-  /// the copy.
-  std::function<void(const std::filesystem::path&)> on_conversion_copy = {};
   /// A commit of large rows goes straight to the data file, which takes longer than the log but spares a second write.
   /// Not for a writer that others wait to hear from.
   bool writes_through = true;

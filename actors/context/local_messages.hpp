@@ -68,7 +68,6 @@ using committed_effects = std::shared_ptr<const core::effects>;
 struct session_opened {
   v1::Worker worker;
   caf::strong_actor_ptr actor;  // null: registered by hand
-  bool lacks_pools = false;     // they were left out, because the rules are below level 20
   bool is_relayed = false;      // the actor is a node's stand-in for an HTTP worker
 };
 using session_opened_ptr = std::shared_ptr<const session_opened>;

@@ -5,15 +5,12 @@
 #include "actors/context/service_context.hpp"
 #include "base/random.hpp"
 #include "base/trace_context.hpp"
-#include "core/state/rules_level.hpp"
 
 namespace hive {
 
-/// While the node traces, what comes without a trace begins one. A tracestate is dropped until all members can store
-/// it: tracing libraries add the header by themselves, so refusing it would refuse their users' work.
+/// While the node traces, what comes without a trace begins one. A tracestate without a traceparent is dropped.
 inline void begin_trace(const service_context& context, v1::TaskSpec& spec) {
-  if (!spec.trace_state().empty() && (spec.trace_parent().empty() || context.rules_level < core::level_20))
-    spec.clear_trace_state();
+  if (!spec.trace_state().empty() && spec.trace_parent().empty()) spec.clear_trace_state();
   if (context.config.tracing.endpoint.empty() || !spec.trace_parent().empty()) return;
   thread_local std::mt19937_64 random{system_random()};
   const std::string trace = derive_trace_id(random(), random());

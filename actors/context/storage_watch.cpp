@@ -38,13 +38,6 @@ std::uint64_t purge_threshold_bytes(const config::node_config& settings, const p
   return storage.keep_bytes_max == 0 ? for_tables : std::min(storage.keep_bytes_max, for_tables);
 }
 
-bool has_room_for_old_labels(const config::node_config& settings, const persistence::storage_figures& figures) {
-  std::uint64_t room = figures.limit_bytes;
-  if (const std::uint64_t threshold = purge_threshold_bytes(settings, figures); threshold != 0)
-    room = std::min(room, threshold + figures.log_bytes);
-  return figures.used_bytes < room - room / 10;
-}
-
 void storage_watch::look_for_damage() {
   if (is_damage_logged_) return;
   if (const auto now = std::chrono::steady_clock::now(); scan_.is_done && now - scan_began_ >= scan_interval) {

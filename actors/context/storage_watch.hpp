@@ -16,10 +16,6 @@ std::uint64_t two_databases_bytes(const persistence::storage_figures& figures);
 std::uint64_t purge_threshold_bytes(const config::node_config& settings, const persistence::storage_figures& figures,
                                     bool fits_two_databases = false);
 
-/// Whether the label index may take more room for older tasks. It leaves a tenth of the room, so that it makes the node
-/// neither purge history early nor refuse work.
-bool has_room_for_old_labels(const config::node_config& settings, const persistence::storage_figures& figures);
-
 /// Looks once a second whether new work is refused because the storage or its disk is full, tells that to
 /// service_context::storage_trouble, and logs each change. A storage that can only go on after a start is told as a
 /// part of the node that has ended. On a thread of its own: who looks at a disk that does not answer waits for ever.

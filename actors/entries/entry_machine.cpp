@@ -65,7 +65,7 @@ void entry_machine::note(const v1::Command& command, const v1::Outcome& outcome,
 }
 
 void entry_machine::finish(core::table_transaction& tables, entry_result& entry) {
-  HIVE_ASSERT_AT(machine_.rules_level(), is_loaded_);  // else the caches have changes that were given up
+  HIVE_ASSERT(is_loaded_);  // else the caches have changes that were given up
   machine_.flush(tables);
   entry.state = summarize(tables);
   entry.usage = machine_.take_usage_changes();

@@ -14,13 +14,11 @@
 #include "actors/entries/level_check.hpp"
 #include "actors/entries/repeated_calls.hpp"
 #include "actors/entries/slot_accounts.hpp"
-#include "actors/entries/tree_renewal.hpp"
 #include "config/logging.hpp"
 #include "core/machine/commands.hpp"
 #include "core/machine/entry_budget.hpp"
 #include "core/machine/limit_rules.hpp"
 #include "core/queries/awaited_signal.hpp"
-#include "core/records/label_rows.hpp"
 #include "core/state/assignment_size.hpp"
 #include "core/state/rules_level.hpp"
 #include "core/tables/keys.hpp"
@@ -197,7 +195,7 @@ std::vector<v1::Command> entry_maker::own_commands(std::uint32_t known_rules) co
   const core::machine& rules = machine_.rules();
   if (const std::int64_t gap_ms = unnoted_gap_ms(); gap_ms > 0)
     own.emplace_back().mutable_note_gap()->set_gap_ms(gap_ms);
-  if (const std::uint32_t level = core::usable_level(known_rules); level > rules.rules_level())
+  if (const std::uint32_t level = std::max(known_rules, core::rules_level_min); level > rules.rules_level())
     own.emplace_back().mutable_raise_rules()->set_level(level);
   const core::core_limits& limits = context_->limits;
   if (!rules.are_limits_stored() || rules.limits() != limits)
@@ -215,14 +213,12 @@ std::int64_t entry_maker::unnoted_gap_ms() const {
 
 v1::Outcome entry_maker::execute(draft& made, v1::Command& command, bool has_session) {
   command.set_time_unix_ms(made.now_unix_ms);
-  if (has_feature(machine_.rules().rules_level(), core::feature::step_key_seeds) || command.has_raise_rules())
-    seeds_.stamp(command);
+  seeds_.stamp(command);
   const auto place = static_cast<std::uint32_t>(made.result.commands);
   const auto& freed = made.result.effects.freed_slots;
   const std::size_t freed_before = freed.size();
   made.budget.assign(command, machine_.rules());
-  command.set_is_space_short(has_feature(machine_.rules().rules_level(), core::feature::byte_budgets) &&
-                             (made.refuses_work || uses_up_space(made)));
+  command.set_is_space_short(made.refuses_work || uses_up_space(made));
   v1::Outcome outcome = machine_.execute(command, made.tables, made.result);
   made.budget.count(machine_.rules());
   const std::uint64_t written_bytes = machine_.rules().rows_written() * core::undo_log::bytes_per_row;
@@ -240,21 +236,6 @@ v1::Outcome entry_maker::execute(draft& made, v1::Command& command, bool has_ses
   return outcome;
 }
 
-void entry_maker::keep_files(draft& made, v1::Tick& tick) {
-  const std::int64_t now_unix_ms = std::max(made.now_unix_ms, machine_.rules().applied_unix_ms());
-  for (v1::Command& renewal : renew_due_trees(made.tables, tick, now_unix_ms, context_->config.files.hold_ms))
-    execute(made, renewal);
-}
-
-void entry_maker::keep_room(const draft& made, v1::Tick& tick) {
-  if (!made.tables.get(core::table::meta, core::label_sweep_key)) return;
-  const bool has_own_room = has_room_for_old_labels(context_->config, context_->store->figures());
-  tick.set_lacks_room(!has_own_room || !have_peers_index_room_);
-  if (!tick.lacks_room() || std::exchange(has_told_of_pause_, true)) return;
-  config::logger("ledger")->warn("indexing the labels of older tasks waits for room: {}",
-                                 has_own_room ? "another member lacks it, or is down or behind" : "this node lacks it");
-}
-
 /// What is refused here stays out of the entry.
 void entry_maker::execute_requests(draft& made, const std::optional<error>& refusal) {
   const std::uint32_t level = machine_.rules().rules_level();
@@ -263,7 +244,6 @@ void entry_maker::execute_requests(draft& made, const std::optional<error>& refu
   // A task's create and its report have four events, and its lease has one.
   made.result.effects.events.reserve(3 * commands);
   made.result.effects.assignments.reserve(commands);
-  const bool remembers_calls = has_feature(level, core::feature::remembered_calls);
   for (pending_write& write : made.result.writes) {
     if (made.requests > 0 && has_written_enough(made)) return;
     ++made.requests;
@@ -275,14 +255,14 @@ void entry_maker::execute_requests(draft& made, const std::optional<error>& refu
     write.outcomes.clear();
     write.outcomes.reserve(request.commands.size());
     write.refusal.reset();
-    if (remembers_calls && answer_from_memory(made.tables, write)) continue;
+    if (answer_from_memory(made.tables, write)) continue;
     const auto lacks_room = [&](const v1::Command& command) {
       return refusal && core::needs_room(command) && !core::ends_signal_wait(made.tables, command, made.now_unix_ms);
     };
     // A lack of room is no final answer: the same call may succeed in a moment.
-    const bool is_remembered = remembers_calls && request.call && !lacks_room(request.commands.front());
+    const bool is_remembered = request.call && !lacks_room(request.commands.front());
     for (v1::Command& command : request.commands) {
-      if (const auto too_new = fit_to_level(command, level)) {
+      if (const auto too_new = check_against_level(command, level)) {
         write.outcomes.push_back(refuse(*too_new));
       } else if (lacks_room(command)) {
         if (context_->probe != nullptr) context_->probe->work_refused_for_room();
@@ -291,8 +271,6 @@ void entry_maker::execute_requests(draft& made, const std::optional<error>& refu
         write.outcomes.push_back(
             refuse({errc::resource_exhausted, "there is no room for this child plan now; send the report again", {}}));
       } else {
-        if (level == core::level_20 && command.has_tick()) keep_files(made, *command.mutable_tick());
-        if (command.has_tick()) keep_room(made, *command.mutable_tick());
         name_quota(write.outcomes.emplace_back(execute(made, command, request.session_actor != nullptr)));
         if (auto reclaim = reclaim_if_abandoned(made.tables, command)) execute(made, *reclaim);
       }

@@ -73,8 +73,6 @@ class entry_maker {
   /// The connection of a session is gone: nothing is offered to it. Between two cycles.
   void suspend(worker_id worker, session_number session);
   [[nodiscard]] const credit_book& book() const { return book_; }
-  /// See ordering::have_peers_index_room().
-  void note_peers_index_room(bool have_room) { have_peers_index_room_ = have_room; }
   /// How much the followers that a quorum needs can store before they refuse new work.
   void note_peers_spare_bytes(std::uint64_t bytes) { peers_spare_bytes_ = bytes; }
 
@@ -97,10 +95,6 @@ class entry_maker {
   [[nodiscard]] bool defers_report(draft& made, const v1::Command& command) const;
   [[nodiscard]] bool takes_offer(const draft& made) const;
   void execute_requests(draft& made, const std::optional<error>& refusal);
-  /// Keeps a tick of rules level 20 from deleting files.
-  void keep_files(draft& made, v1::Tick& tick);
-  /// Keeps a tick from using up the storage for the label index.
-  void keep_room(const draft& made, v1::Tick& tick);
   void execute_offers(draft& made);
   /// False if the entry has reached a limit.
   bool execute_directed_offers(draft& made);
@@ -127,8 +121,6 @@ class entry_maker {
   bool has_more_directed_ = false;  // the next entry has directed offers to make, even without requests
   bool had_more_ = false;           // as of the last cycle that was committed
   bool were_own_refused_ = false;   // commands of the node itself
-  bool have_peers_index_room_ = true;
-  bool has_told_of_pause_ = false;  // of the label sweep
 };
 
 }  // namespace hive

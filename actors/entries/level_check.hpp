@@ -8,8 +8,7 @@
 
 namespace hive {
 
-/// Refuses a command that the cluster's rules level cannot apply yet, before it enters the log. Removes the fields with
-/// `on_older = DROP` instead: SDKs send them unasked, so they must not fail a rolling upgrade.
-std::optional<error> fit_to_level(v1::Command& command, std::uint32_t level);
+/// Refuses a command that the cluster's rules level cannot apply yet, before it enters the log.
+std::optional<error> check_against_level(const v1::Command& command, std::uint32_t level);
 
 }  // namespace hive

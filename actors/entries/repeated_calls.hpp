@@ -7,7 +7,7 @@
 #include "core/tables/table.hpp"
 
 /// How the leader carries out only one try of a call. It looks the call up before it executes the request's commands,
-/// and stores their outcomes with one more command in the same entry. Needs rules level 21.
+/// and stores their outcomes with one more command in the same entry.
 namespace hive {
 
 /// Sets the outcomes or the refusal of a write that must not be executed: another try has been answered, its id was

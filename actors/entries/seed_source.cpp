@@ -19,7 +19,8 @@ bool needs_seed(const v1::Command& command) {
     case v1::Command::kAppendSteps:
     case v1::Command::kCommitPlan:
     case v1::Command::kSetSchedule:
-    // Schedules and tasks from before rules level 21 have no seed to pass on.
+    case v1::Command::kRaiseRules:
+    // Schedules and tasks from before release 1.2.0 have no seed to pass on.
     case v1::Command::kFireSchedule:
     case v1::Command::kTick:
       return true;
@@ -29,8 +30,6 @@ bool needs_seed(const v1::Command& command) {
       return command.signal_task().has_start();
     case v1::Command::kUpdateTaskStatus:
       return command.update_task_status().force();
-    case v1::Command::kRaiseRules:
-      return has_feature(command.raise_rules().level(), core::feature::cluster_id);
     default:
       return false;
   }

@@ -8,7 +8,6 @@
 #include "actors/front/ledger_facade.hpp"
 #include "actors/front/waiting_reads.hpp"
 #include "core/queries/queries.hpp"
-#include "core/records/event_numbering.hpp"
 
 namespace hive {
 namespace {
@@ -162,13 +161,8 @@ caf::result<v1::SubscribeResponse> event_bus_state::serve(v1::SubscribeRequest& 
   note_awaits_news(*context, handle);
   // The log may be ahead of the events that have reached this actor.
   std::uint64_t newest = table->head();
-  if (request.from_now() || request.after_seq() > newest) {
-    const auto tables = context->store->read();
-    newest = core::summarize(*tables).event_seq_last();
-    // A standalone node raises its rules level before its next event, which then comes after such a cursor.
-    if (!request.from_now() && context->cluster == nullptr && request.after_seq() < core::pending_event_skip(*tables))
-      newest = std::max(newest, request.after_seq());
-  }
+  if (request.from_now() || request.after_seq() > newest)
+    newest = core::summarize(*context->store->read()).event_seq_last();
   auto response = table->subscribe(request, newest, self->clock().now());
   if (!response) return refuse(*context, name, response.failure());
   const auto id = response->subscription_id();

@@ -15,7 +15,6 @@
 #include "core/queries/scoped_reads.hpp"
 #include "core/records/file_rows.hpp"
 #include "core/records/uploader_rows.hpp"
-#include "core/state/rules_level.hpp"
 
 namespace hive {
 namespace {
@@ -365,7 +364,6 @@ bool file_operations::tidy(bool is_look_due) {
   const v1::FileStoreStatus& totals = ledger.totals();
   const bool has_trouble = !context_->file_store_trouble.get().empty();
   if (!store_ || (totals.pieces() + totals.pieces_to_remove() == 0 && !has_trouble)) return false;
-  if (ledger.mark().empty() && context_->rules_level < core::level_20) return false;  // the rules would refuse a mark
   const bool is_leader = prepare_change().has_value();
   const bool must_remove = is_leader && totals.pieces_to_remove() != 0;
   if (!must_remove && !is_look_due && !has_trouble) return false;

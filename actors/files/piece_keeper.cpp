@@ -10,7 +10,6 @@
 #include "config/logging.hpp"
 #include "core/queries/file_queries.hpp"
 #include "core/records/file_rows.hpp"
-#include "core/state/rules_level.hpp"
 
 namespace hive {
 namespace {
@@ -66,7 +65,6 @@ v1::WantPiecesResponse piece_keeper::find_missing(const v1::WantPiecesRequest& r
 }
 
 result<bool> piece_keeper::record_stored(const v1::ChangeFiles::Object& object) {
-  // Below level 21, the rules may refuse the command for a piece from before a restore.
   const auto piece = core::read_piece(*context_.store->read(), object.hash());
   if (!piece || !piece->is_stored() || piece->generation() != object.generation()) {
     v1::ChangeFiles change;
@@ -105,26 +103,16 @@ result<std::string> piece_keeper::recover(const std::string& hash, const v1::Pie
 result<void> piece_keeper::report_loss(const v1::ChangeFiles::Object& object, const std::string& why) {
   if (const v1::Leadership known = leadership_of(context_); !known.is_leader())
     return error{errc::not_leader, "this node is not the leader", known.endpoint()};
-  // Two kinds of loss stay out of the log. A store that has not been adopted may be incomplete. And below level 21 the
-  // command marks the object for removal, which an older leader would carry out when the object is back.
-  const bool is_own = !store_.is_foreign();
-  if (is_own && has_feature(context_.rules_level, core::feature::recoverable_pieces)) {
-    v1::ChangeFiles change;
-    *change.mutable_damaged() = object;
-    if (const auto done = commit_(std::move(change)); !done) return done.failure();
-  } else {
-    const auto keys =
-        is_own ? core::cache_keys_with_piece(*context_.store->read(), object.hash()) : std::vector<std::string>{};
-    for (const std::string& key : keys) {
-      v1::ChangeFiles change;
-      change.mutable_drop_cache()->set_key(key);
-      if (const auto done = commit_(std::move(change)); !done && done.failure().code != errc::not_found)
-        return done.failure();
-    }
+  // A store that has not been adopted may be incomplete, so its losses stay out of the log.
+  if (store_.is_foreign()) {
     const std::lock_guard lock(mutex_);
     if (unrecorded_losses_.size() == unrecorded_losses_max) unrecorded_losses_.erase(unrecorded_losses_.begin());
-    if (!unrecorded_losses_.insert(object.hash()).second || !is_own) return {};
+    unrecorded_losses_.insert(object.hash());
+    return {};
   }
+  v1::ChangeFiles change;
+  *change.mutable_damaged() = object;
+  if (const auto done = commit_(std::move(change)); !done) return done.failure();
   config::logger("files")->error("a piece of a file is lost hash={}: {}", object.hash(), why);
   return {};
 }

@@ -3,7 +3,6 @@
 #include "actors/front/basp_bridge.hpp"
 #include "actors/front/stale_refusal.hpp"
 #include "core/queries/scoped_reads.hpp"
-#include "core/tables/features.hpp"
 #include "wire/schema/access.hpp"
 
 namespace hive {
@@ -43,13 +42,7 @@ result<void> settle_caller(const service_context& context, const caf::strong_act
   const auto caller = trusted_caller(context, sender, *what, named);
   if (!caller) return caller.failure();
   if (field == nullptr) return {};
-  const bool knows_callers = has_feature(context.rules_level, core::feature::scopes);
-  if (caller->has_scope() && !knows_callers) {
-    return error{errc::failed_precondition,
-                 "a node in this cluster is too old for tokens and certificates with a scope: upgrade all nodes first",
-                 {}};
-  }
-  if (!knows_callers || (!caller->has_scope() && caller->claims().empty())) {
+  if (!caller->has_scope() && caller->claims().empty()) {
     reflection.ClearField(&request, field);
     return {};
   }

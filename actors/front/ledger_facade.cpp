@@ -1,5 +1,4 @@
 #include "actors/front/ledger_facade.hpp"
-#include "core/tables/features.hpp"
 
 namespace hive {
 
@@ -19,8 +18,7 @@ result<void> check_batch_size(int items, const std::string& field) {
 result<void> admit(const service_context& context, ledger_request& request, std::uint64_t bytes, bool is_ending_work,
                    std::uint64_t argument_bytes) {
   if (context.is_stopping) return node_is_stopping();
-  const bool has_allowance = argument_bytes != 0 && has_feature(context.rules_level, core::feature::large_arguments);
-  const std::uint64_t bytes_max = message_bytes_max(context.limits) + (has_allowance ? argument_bytes : 0);
+  const std::uint64_t bytes_max = message_bytes_max(context.limits) + argument_bytes;
   if (bytes > bytes_max) {
     // Not for now: it will never fit.
     return error{

@@ -30,6 +30,7 @@ class notice_list {
     check_workers();
     check_runs();
     check_history();
+    check_conversion();
     check_file();
     check_backup();
     std::stable_partition(notices_.begin(), notices_.end(),
@@ -307,6 +308,12 @@ class notice_list {
         "History is purged before its retention ends, to make room. Give the database more room, or shorten the "
         "retention of the queues that matter least.",
         "hivectl queue list");
+  }
+
+  void check_conversion() {
+    const core::conversion_notice& notice = facts_.conversion;
+    if (notice.time_unix_ms != 0 && age_ms(notice.time_unix_ms) <= day_ms)
+      add("upgrade", !urgent, notice.text, "hivectl task list");
   }
 
   void check_file() {

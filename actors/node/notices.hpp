@@ -8,6 +8,7 @@
 
 #include "actors/node/node_health.hpp"
 #include "core/queries/history.hpp"
+#include "core/records/conversion_notice.hpp"
 #include "hive/v1/cluster.pb.h"
 #include "hive/v1/node_api.pb.h"
 #include "hive/v1/worker.pb.h"
@@ -28,6 +29,7 @@ struct notice_facts {
   std::optional<health_signs> health = {};                   // what the probes answer from
   bool has_lost_file = false;                                // the damage is a deleted or replaced file
   bool is_overwritten = false;                               // the damage is an overwritten database
+  core::conversion_notice conversion = {};
 };
 
 /// What needs an operator, urgent notices first. `cluster` is empty for a standalone node.

@@ -8,7 +8,6 @@
 #include "base/argument_limits.hpp"
 #include "base/edition.hpp"
 #include "base/released_words.hpp"
-#include "base/syntax_scope.hpp"
 #include "base/task_scope.hpp"
 #include "core/plan_documents/linking.hpp"
 #include "core/plan_validation/definition_check.hpp"
@@ -18,7 +17,6 @@
 #include "core/queries/request_warnings.hpp"
 #include "core/records/definition_rows.hpp"
 #include "core/schedules/scheduled_call.hpp"
-#include "core/state/rules_level.hpp"
 #include "core/tables/content_hash.hpp"
 #include "core/validation/apply_set_name.hpp"
 #include "core/validation/text_rules.hpp"
@@ -33,10 +31,6 @@ constexpr std::size_t returned_document_bytes_max = 2 << 20;
 
 /// Validates a plan as the intake will.
 result<plan_commands> validate_request(const service_context& context, v1::CreatePlanRequest request) {
-  const level_20_syntax_scope syntax{!has_feature(context.rules_level, core::feature::newer_syntax)};
-  const core::item_files_scope names{has_feature(context.rules_level, core::feature::item_files)};
-  const large_arguments_scope sizes{has_feature(context.rules_level, core::feature::large_arguments)};
-  const edition_scope of_cluster{context.rules_level >= core::level_20 ? edition::second : edition::first};
   return prepare_plan(std::move(request), context.limits, nullptr);
 }
 
@@ -190,6 +184,7 @@ result<prepared_submission<v1::RunDefinitionResponse>> prepare_run(const service
                                                                    const v1::RunDefinitionRequest& request) {
   auto stored = core::read_definition(*context.store->read(), request.name(), request.version());
   if (!stored) return stored.failure();
+  if (auto usable = core::check_usable(*stored); !usable) return usable.failure();
   v1::DefinitionCall call;
   call.set_arguments(request.arguments());
   *call.mutable_number_spellings() = request.number_spellings();

@@ -14,7 +14,6 @@
 #include "base/argument_limits.hpp"
 #include "base/edition.hpp"
 #include "base/plan_flags.hpp"
-#include "base/syntax_scope.hpp"
 #include "core/definitions/step_defaults.hpp"
 #include "core/plan_documents/value_warnings.hpp"
 #include "core/plan_validation/expression_names.hpp"
@@ -25,7 +24,6 @@
 #include "core/queries/request_warnings.hpp"
 #include "core/queries/scoped_files.hpp"
 #include "core/records/record_reader.hpp"
-#include "core/state/rules_level.hpp"
 #include "core/tables/content_hash.hpp"
 #include "core/validation/scoped_steps.hpp"
 #include "core/validation/spec_rules.hpp"
@@ -297,9 +295,7 @@ void complete_commands(const v1::PlanDocument& head, core::validated_plan valida
   *document.mutable_labels() = head.labels();
   *document.mutable_limits() = head.limits();
   *document.mutable_outputs() = head.outputs();
-  // Below level 20 a schedule must not store the parameters here. Sub-plans are refused by the level check.
-  const bool has_documents = validated.documents.has_head() && has_second_edition();
-  if (has_documents || !validated.documents.plans().empty())
+  if (validated.documents.has_head() || !validated.documents.plans().empty())
     *begin.mutable_documents() = std::move(validated.documents);
   begin.set_step_count(static_cast<std::uint32_t>(validated.steps.size()));
   begin.set_edge_count(validated.edge_count);
@@ -380,10 +376,6 @@ plan_intake_actor::behavior_type plan_intake(intake_pointer self, service_contex
                 const service_context& node = *self->state.context;
                 const auto snapshot = node.has_queue_defaults ? node.store->read() : nullptr;
                 if (request->parent_task_id() == 0) begin_trace(node, *request->mutable_parent_spec());
-                const level_20_syntax_scope syntax{!has_feature(node.rules_level, core::feature::newer_syntax)};
-                const core::item_files_scope names{has_feature(node.rules_level, core::feature::item_files)};
-                const large_arguments_scope sizes{has_feature(node.rules_level, core::feature::large_arguments)};
-                const edition_scope of_cluster{node.rules_level >= core::level_20 ? edition::second : edition::first};
                 const auto& rerun = self->state.origin.rerun;
                 auto prepared = prepare_intake(self->state.origin, std::move(*request), node.limits, snapshot.get());
                 if (!prepared) {

@@ -11,14 +11,12 @@
 #include "actors/plans/prepare_then.hpp"
 #include "base/argument_limits.hpp"
 #include "base/schema_fields.hpp"
-#include "base/syntax_scope.hpp"
 #include "base/task_scope.hpp"
 #include "core/plan_validation/expression_names.hpp"
 #include "core/queries/request_warnings.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/rerun/repeated_workflows.hpp"
 #include "core/rerun/reuse_choice.hpp"
-#include "core/state/rules_level.hpp"
 #include "core/tables/content_hash.hpp"
 
 namespace hive {
@@ -33,8 +31,6 @@ result<plan_commands> prepare_new_version(const service_context& context, const 
     return carried.failure();
   *create.mutable_parent_spec() = earlier.draft.begin.parent_spec();
   create.mutable_parent_spec()->clear_labels();  // they would win over those of the document
-  const level_20_syntax_scope syntax{!has_feature(context.rules_level, core::feature::newer_syntax)};
-  const core::item_files_scope names{has_feature(context.rules_level, core::feature::item_files)};
   return prepare_plan(std::move(create), context.limits, &tables);
 }
 
@@ -60,13 +56,7 @@ std::uint64_t hash_of_rerun(v1::RerunPlanRequest request) {
 result<prepared_rerun> prepare_rerun(const service_context& context, const v1::RerunPlanRequest& request,
                                      std::string_view caller) {
   if (auto checked = core::check_rerun_request(request); !checked) return checked.failure();
-  if (context.rules_level < core::level_20 ||
-      (request.keep_approvals() && !has_feature(context.rules_level, core::feature::kept_approvals))) {
-    return error{
-        errc::failed_precondition, "a node in this cluster is too old for this feature: upgrade all nodes first", {}};
-  }
   const auto tables = context.store->read();
-  const large_arguments_scope sizes{has_feature(context.rules_level, core::feature::large_arguments)};
   const auto earlier = core::read_stored_plan(*tables, plan_id{request.plan_id()});
   if (!earlier) return earlier.failure();
   auto commands = request.has_document() ? prepare_new_version(context, *tables, *earlier, request)
@@ -89,8 +79,7 @@ result<prepared_rerun> prepare_rerun(const service_context& context, const v1::R
     add_rerun_forecast(context, draft, earlier->revision, request, prepared.response);
     return prepared;
   }
-  prepared.origin.replaces_earlier_plan = has_feature(context.rules_level, core::feature::replaced_plans) &&
-                                          core::repeats_workflow(*tables, *earlier, draft);
+  prepared.origin.replaces_earlier_plan = core::repeats_workflow(*tables, *earlier, draft);
   draft.begin.set_idempotency_key(request.idempotency_key());
   if (!request.idempotency_key().empty()) draft.begin.set_content_hash(hash_of_rerun(request));
   begin_trace(context, *draft.begin.mutable_parent_spec());

@@ -17,7 +17,6 @@
 #include "actors/plans/warning_codes.hpp"
 #include "base/argument_limits.hpp"
 #include "base/edition.hpp"
-#include "base/syntax_scope.hpp"
 #include "core/cron/firings.hpp"
 #include "core/listing/scope_view.hpp"
 #include "core/plan_validation/expression_names.hpp"
@@ -32,7 +31,6 @@
 #include "core/records/definition_rows.hpp"
 #include "core/records/schedule_runs.hpp"
 #include "core/schedules/scheduled_call.hpp"
-#include "core/state/rules_level.hpp"
 #include "core/validation/schedule_check.hpp"
 #include "core/validation/spec_rules.hpp"
 #include "core/validation/text_rules.hpp"
@@ -114,10 +112,6 @@ std::vector<std::string> warn_of_work(const v1::ScheduleSpec& spec, const v1::Cr
 result<v1::SetScheduleResponse> prepare(v1::SetScheduleRequest& request, const service_context& context,
                                         const core::table_reader& tables, std::int64_t now_unix_ms,
                                         v1::SetSchedule& command) {
-  const level_20_syntax_scope syntax{!has_feature(context.rules_level, core::feature::newer_syntax)};
-  const core::item_files_scope names{has_feature(context.rules_level, core::feature::item_files)};
-  const large_arguments_scope sizes{has_feature(context.rules_level, core::feature::large_arguments)};
-  const edition_scope of_cluster{context.rules_level >= core::level_20 ? edition::second : edition::first};
   v1::ScheduleSpec& spec = *request.mutable_spec();
   *command.mutable_asked()->mutable_retry() = spec.task().retry();
   *command.mutable_asked()->mutable_timeouts() = spec.task().timeouts();

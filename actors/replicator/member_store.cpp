@@ -10,10 +10,10 @@
 #include "base/fnv.hpp"
 #include "base/random.hpp"
 #include "base/text.hpp"
-#include "config/logging.hpp"
 #include "core/queries/queries.hpp"
 #include "core/tables/keys.hpp"
 #include "hive/v1/replication.pb.h"
+#include "migration/conversion.hpp"
 #include "replication/driver/driver.hpp"
 #include "replication/log/table_log_store.hpp"
 #include "replication/members/configuration.hpp"
@@ -27,8 +27,6 @@ using core::table;
 using replication::member_row;
 /// Row of log_meta: v1::LogFolder.
 constexpr std::string_view folder_row = "folder";
-/// Row of log_meta, up to release 1.4.0: the term whose leader had this converted state, or 2^64-1.
-constexpr std::string_view origin_term_row = "origin_term";
 /// Row of log_meta: entry | lineage of the log in which the others have another state behind it.
 constexpr std::string_view wrong_state_row = "wrong_state";
 /// Row of log_meta, without a value: see store_standing. Later members get it with their snapshot.
@@ -88,25 +86,6 @@ v1::LogFolder folder_of(const core::table_reader& tables) {
 
 void put_folder(core::table_transaction& tables, const v1::LogFolder& folder) {
   tables.put(table::log_meta, folder_row, folder.SerializeAsString());
-}
-
-/// Whether a release up to 1.4.0 has converted the member from storage format 1, and has not yet applied an entry of
-/// the leader that shared its state.
-bool was_left_provisional(const core::table_reader& tables) {
-  const auto row = tables.get(table::log_meta, origin_term_row);
-  if (row && row->size() != 8) throw core::table_error(errc::data_loss, "row origin_term of log_meta is damaged");
-  return row && replication::read_applied(tables).term < core::read_u64(*row, 0);
-}
-
-/// A member's store without a folder number was last used by a release with storage format 1. Call before
-/// count_start(), in the same transaction.
-void note_conversion(core::table_transaction& tables) {
-  if (!is_founded(tables) || (folder_of(tables).folder() != 0 && !was_left_provisional(tables))) return;
-  tables.erase(table::log_meta, origin_term_row);
-  replication::table_log_store log{tables};
-  replication::mark_converted(log, {.id = system_random() | 1U});
-  config::logger("node")->info(
-      "this member was converted from storage format 1: unless it is elected first, it will fetch the leader's state");
 }
 
 /// Counts this start. What the log had before it is told to the others, who remember what it should have.
@@ -197,7 +176,6 @@ result<replication::peer_standing> prepare_member(persistence::store& store, con
               std::to_string(settings.cluster.node_id),
           "cluster.peers"};
     tables.put(table::log_meta, member_row, identity);
-    note_conversion(tables);
     standing = count_start(tables, process);
     if (!is_new || founders->members.size() > 1) return {};
     replication::configuration alone = *founders;
@@ -246,6 +224,21 @@ result<store_standing> standing_of(persistence::store& store) {
   });
   if (!read) return read.failure();
   return found;
+}
+
+result<void> check_converted(persistence::store& store) {
+  return in_transaction(store, [](core::table_transaction& tables) -> result<void> {
+    return migration::is_old(tables) ? result<void>{needs_conversion("the leader's state")} : result<void>{};
+  });
+}
+
+error needs_conversion(const std::string& what) {
+  return {errc::failed_precondition,
+          what +
+              " needs the rules of an earlier release, which this one lacks. Start this node again, so that it "
+              "converts its data. It "
+              "then waits until a majority of the members runs this release, so upgrade the others now",
+          {}};
 }
 
 result<void> install_copy(persistence::store& store, const std::filesystem::path& folder,

@@ -54,6 +54,12 @@ result<void> found_together(persistence::store& store, const config::node_config
 /// of one already.
 result<void> found_alone(persistence::store& store, const config::node_config& settings);
 
+/// failed_precondition if the installed state of an older leader needs a conversion, which only a start can do.
+result<void> check_converted(persistence::store& store);
+
+/// Why a member ends that has met `what`, which is older data.
+error needs_conversion(const std::string& what);
+
 /// Puts a copy of another node's store, complete in `folder`, in the place of this one.
 result<void> install_copy(persistence::store& store, const std::filesystem::path& folder,
                           const replication::snapshot_swap& swap, const config::node_config& settings);

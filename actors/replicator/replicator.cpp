@@ -10,6 +10,7 @@
 #include "actors/front/ledger_facade.hpp"
 #include "actors/replicator/member_store.hpp"
 #include "actors/writer/writer_actor.hpp"
+#include "migration/conversion.hpp"
 #include "replication/log/table_log_store.hpp"
 
 namespace hive {
@@ -234,6 +235,10 @@ void replicator_state::submit(core::table_transaction&) {
 
 void replicator_state::apply(replication::log_index index, const replication::log_entry& entry) {
   try {
+    if (migration::is_old_entry(requests->machine().state().rules_level, index, entry.payload)) {
+      const error why = needs_conversion("entry " + std::to_string(index) + " of the log");
+      throw core::contradiction{why.code, why.message};
+    }
     requests->apply(index, entry.payload, *transaction);
   } catch (const core::contradiction& found) {
     // No further try helps, and nothing behind this entry may be applied.

@@ -78,6 +78,8 @@ struct replicator_state : ordering, replication::state_machine {
   void on_trouble(const peer_trouble& told);
   void warn_refused(std::uint64_t peer, const std::string& why);
   [[nodiscard]] bool knows_rules(std::uint64_t peer) const;
+  /// The rules level that a peer must know.
+  [[nodiscard]] std::uint32_t needed_rules() const;
   void close_old_links();
 
   // ---- the cycle
@@ -103,7 +105,6 @@ struct replicator_state : ordering, replication::state_machine {
   [[nodiscard]] bool may_find_room() const override;
   [[nodiscard]] std::optional<member_room> followers_room() const override;
   [[nodiscard]] bool waits_for_snapshot() const override { return is_log_crowding; }
-  [[nodiscard]] bool have_peers_index_room() const override;
   [[nodiscard]] bool serves() const override { return is_serving() && driver && driver->is_leader(); }
   /// An entry that is committed.
   void apply(replication::log_index index, const replication::log_entry& entry) override;
@@ -203,7 +204,6 @@ struct replicator_state : ordering, replication::state_machine {
   std::map<std::uint64_t, std::string> troubles;  // why a peer is not reached
   struct peer_report {
     bool is_unfit = false;  // to lead
-    bool has_index_room = false;
     bool is_damaged = false;
     bool lacks_snapshot_room = false;
     member_room room = {};
@@ -217,7 +217,6 @@ struct replicator_state : ordering, replication::state_machine {
     const auto found = peer_reports.find(peer.value);
     return found == peer_reports.end() ? peer_report{} : found->second;
   }
-  bool has_index_room = false;                                      // this node, as of the last view
   persistence::storage_figures own_storage;                         // as of the last view
   bool is_stalled = false;                                          // as of the last view
   member_room own_room;                                             // as it was measured last

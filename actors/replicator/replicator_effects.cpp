@@ -52,7 +52,6 @@ void replicator_state::send_messages(std::size_t begin, std::size_t end) {
     wire.set_disk_room_bytes(own_storage.disk_room_bytes);
     wire.set_commit_us(commits.reported_us());
     wire.set_slow_hand_over_unix_ms(slow_hand_over_unix_ms);
-    wire.set_has_index_room(has_index_room);
     if (is_serving()) wire.set_log_unix_ms(log_now_unix_ms(*context));
     wire.set_digest_index(own_digest.index);
     wire.set_state_digest(own_digest.value);
@@ -219,6 +218,10 @@ void replicator_state::discard_snapshot() {
 
 void replicator_state::swap_snapshot(const replication::snapshot_swap& swap) {
   auto installed = install_copy(*context->store, stage->folder(), swap, context->config);
+  if (installed) {
+    installed = check_converted(*context->store);
+    if (!installed) self->quit(make_error(installed.failure()));
+  }
   if (installed) installed = requests->machine().load();
   if (installed) installed = look_at_store();
   stage->discard();

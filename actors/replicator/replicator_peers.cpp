@@ -38,20 +38,17 @@ std::optional<error> replicator_state::complaint_about(const v1::PeerHelloReques
     return error{errc::failed_precondition, "this is node " + std::to_string(cluster.node_id), "receiver_id"};
   if (request.node_id() == 0 || request.node_id() == cluster.node_id)
     return error{errc::invalid_argument, "the peer's node id is 0 or the same as this node's", "node_id"};
-  if (std::max(request.rules_level(), request.rules_level_max()) < requests->machine().state().rules_level)
+  if (std::max(request.rules_level(), request.rules_level_max()) < needed_rules())
     return error{errc::failed_precondition,
-                 "its version " + version + " does not support rules level " +
-                     std::to_string(requests->machine().state().rules_level) + ", which this cluster uses: upgrade it",
+                 "its version " + version + " does not support rules level " + std::to_string(needed_rules()) +
+                     ", which this node uses: upgrade it",
                  "rules_level"};
   if (request.rules_level() > core::rules_level_max)
     return error{errc::failed_precondition,
                  "its log uses rules level " + std::to_string(request.rules_level()) + ", which this node's version " +
                      context->version + " does not support: upgrade this node",
                  "rules_level"};
-  if (request.standing().folder() == 0)
-    return error{errc::failed_precondition,
-                 "its version " + version + " does not identify its data folder: upgrade all nodes together",
-                 "standing.folder"};
+  if (request.standing().folder() == 0) return error{errc::invalid_argument, "is missing", "standing.folder"};
   if (standing.has_own_work)
     return error{errc::failed_precondition,
                  "this node has its own tasks, which joining the cluster would overwrite: start it with an empty data "
@@ -233,7 +230,6 @@ void replicator_state::on_message(v1::PeerMessage& message) {
     context->time->hear_leader(from->second, message.log_unix_ms(), read_clocks(*context));
   const member_room room{message.is_storage_full(), message.free_bytes(), message.reserve_bytes()};
   peer_reports[from->second] = {message.is_disk_full(),
-                                message.has_index_room(),
                                 message.is_damaged(),
                                 message.lacks_snapshot_room(),
                                 room,
@@ -315,9 +311,13 @@ void replicator_state::link(std::uint64_t peer) {
   });
 }
 
+std::uint32_t replicator_state::needed_rules() const {
+  return std::max(requests->machine().state().rules_level, core::rules_level_min);
+}
+
 bool replicator_state::knows_rules(std::uint64_t peer) const {
   const auto known = programs.find(peer);
-  return known == programs.end() || known->second.rules_level_max >= requests->machine().state().rules_level;
+  return known == programs.end() || known->second.rules_level_max >= needed_rules();
 }
 
 /// Members all know the rules that are raised; others may have been linked before.

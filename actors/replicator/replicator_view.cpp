@@ -68,7 +68,6 @@ void replicator_state::refresh_view() {
               (is_serving() || !driver->is_behind()));
   own_storage = context->store->figures();
   is_stalled = context->store->is_stalled();
-  has_index_room = has_room_for_old_labels(context->config, own_storage);
   own_room = member_room::of(own_storage, own_room.is_full);
   is_log_crowding = false;
   if (driver) fit_log_to_room(own_storage);
@@ -186,9 +185,7 @@ std::optional<member_room> replicator_state::followers_room() const {
 }
 
 void replicator_state::fit_log_to_room(const persistence::storage_figures& storage) {
-  // Older members keep a log of the full size and do not warn in time, so their leader must fill up as fast as they do.
-  const bool may_shrink = has_feature(requests->machine().state().rules_level, core::feature::room_reports);
-  const std::uint64_t room = may_shrink ? storage.room_bytes : UINT64_MAX;
+  const std::uint64_t room = storage.room_bytes;
   // New work stops at the limit, so the log grows only slowly beyond it.
   driver->set_room_for_log(storage.used_bytes <= std::midpoint(storage.limit_bytes, storage.room_bytes));
   driver->set_log_bounds(std::clamp<std::uint64_t>(room / 32, 2ULL << 20, 128ULL << 20),
@@ -197,15 +194,6 @@ void replicator_state::fit_log_to_room(const persistence::storage_figures& stora
   is_log_crowding = driver->keeps_log_for_snapshot() && storage.log_bytes > storage.reserve_bytes() &&
                     storage.used_bytes + storage.reserve_bytes() / 4 > storage.limit_bytes &&
                     std::none_of(seen.peers.begin(), seen.peers.end(), cannot_fetch);
-}
-
-/// What a member has said counts only while it keeps up, because it cannot refuse the rows that it gets later.
-bool replicator_state::have_peers_index_room() const {
-  constexpr replication::log_index lag_max = 16;
-  return std::all_of(seen.peers.begin(), seen.peers.end(), [this](const replication::peer_status& one) {
-    const bool keeps_up = one.is_linked && one.match != 0 && one.match + lag_max >= seen.commit;
-    return keeps_up && report_of(one.who.id).has_index_room;
-  });
 }
 
 voter_disk replicator_state::disk_of(const replication::peer_status& peer) const {
@@ -283,7 +271,7 @@ void replicator_state::introduce() {
   if (!is_started) return;
   auto own = replication::to_wire(driver->standing());
   own.set_founding(founding());
-  const std::uint32_t level = requests->machine().state().rules_level;
+  const std::uint32_t level = needed_rules();
   std::string bytes = own.SerializeAsString() + std::to_string(level);
   if (bytes == introduced) return;
   introduced = std::move(bytes);

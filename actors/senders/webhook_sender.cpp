@@ -10,7 +10,6 @@
 #include "core/queries/queries.hpp"
 #include "core/queries/restore_hold.hpp"
 #include "core/records/record_reader.hpp"
-#include "core/state/rules_level.hpp"
 
 namespace hive {
 namespace {
@@ -134,7 +133,6 @@ void webhook_sender_state::on_answer(v1::NotePost note) {
     under_way.erase(note.name());
     return;
   }
-  if (context->rules_level < core::level_20) note.mutable_post()->clear_retry_after_ms();
   const v1::WebhookPost& post = note.post();
   if (post.status() < 200 || post.status() >= 300)
     config::logger(name)->warn("a webhook was not taken name=\"{}\" first_event={} last_event={} status={}: {}",

@@ -10,7 +10,6 @@
 #include "actors/tasks/task_manager.hpp"
 #include "core/queries/stream_places.hpp"
 #include "core/records/signing_key_row.hpp"
-#include "core/tables/features.hpp"
 #include "core/validation/text_rules.hpp"
 #include "wire/gate/access/task_token.hpp"
 
@@ -41,8 +40,6 @@ result<v1::TaskTokenContent> make_token_content(const core::table_reader& tables
   if (request.task_id() == 0) return core::invalid("task_id", "must be set");
   if (request.lifetime_ms() < 0 || request.lifetime_ms() > task_token_ms_max)
     return core::out_of_range("lifetime_ms", request.lifetime_ms(), 0, task_token_ms_max);
-  if (!core::has_feature(tables, core::feature::scopes))
-    return error{errc::failed_precondition, "task tokens need rules level 21: upgrade all nodes first", {}};
   const auto status = core::read_visible_status(tables, request.task_id());
   if (!status) return status.failure();
   std::int64_t expires = now_unix_ms + (request.lifetime_ms() > 0 ? request.lifetime_ms() : task_token_default_ms);

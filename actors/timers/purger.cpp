@@ -7,7 +7,6 @@
 #include "actors/front/front_actor.hpp"
 #include "core/queries/history.hpp"
 #include "core/records/event_numbering.hpp"
-#include "core/state/rules_level.hpp"
 #include "core/tables/keys.hpp"
 
 namespace hive {
@@ -176,7 +175,6 @@ bool purger_state::is_erasing() const {
 }
 
 std::uint64_t purger_state::purgeable_events_end(const core::table_reader& tables, std::int64_t unix_ms) const {
-  if (context->rules_level < core::level_20) return 0;  // older members do not know the command
   const core::event_span kept = core::events_since(tables, unix_ms);
   const std::uint64_t newest = std::max(events_min, events_share());
   const std::uint64_t end = std::min(kept.first, core::event_numbering{tables}.before(kept.end, newest));

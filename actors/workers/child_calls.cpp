@@ -6,10 +6,8 @@
 #include "actors/plans/plan_intake.hpp"
 #include "base/argument_limits.hpp"
 #include "base/edition.hpp"
-#include "base/syntax_scope.hpp"
 #include "core/plan_validation/expression_names.hpp"
 #include "core/queries/task_intake.hpp"
-#include "core/state/rules_level.hpp"
 
 namespace hive {
 namespace {
@@ -32,10 +30,6 @@ result<void> prepare_child_plan(const service_context& context, v1::JournalRecor
                  "a called plan has at most " + std::to_string(called_steps_max) + " steps; use an array or sub-plans",
                  "call.plan.steps"};
   }
-  const level_20_syntax_scope syntax{!has_feature(context.rules_level, core::feature::newer_syntax)};
-  const core::item_files_scope names{has_feature(context.rules_level, core::feature::item_files)};
-  const large_arguments_scope sizes{has_feature(context.rules_level, core::feature::large_arguments)};
-  const edition_scope of_journals{edition::second};
   auto prepared = prepare_plan(std::move(request), context.limits, context.store->read().get());
   if (!prepared) return prepared.failure();
   *create.mutable_begin() = std::move(prepared->begin);

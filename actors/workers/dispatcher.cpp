@@ -8,7 +8,6 @@
 #include "actors/front/front_actor.hpp"
 #include "actors/front/ledger_facade.hpp"
 #include "actors/workers/child_calls.hpp"
-#include "core/state/rules_level.hpp"
 #include "wire/messages/report_advice.hpp"
 
 namespace hive {
@@ -70,8 +69,7 @@ caf::result<v1::ReportTasksResponse> dispatcher_state::serve(v1::ReportTasksRequ
       command.mutable_report()->Swap(&report);
       const v1::JournalRecord& record = command.report().record();
       if (!record.has_call() && !record.has_deliver()) continue;
-      if (has_feature(context->rules_level, core::feature::call_attribution))
-        command.set_by(askers(self, *context, request).of());
+      command.set_by(askers(self, *context, request).of());
       if (record.has_call()) prepare_child(*context, command);
       if (record.deliver().has_start()) prepare_receiver(*context, command);
     }

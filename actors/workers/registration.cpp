@@ -6,9 +6,7 @@
 #include <utility>
 
 #include "base/call_id.hpp"
-#include "base/syntax_scope.hpp"
 #include "core/queries/queries.hpp"
-#include "core/tables/features.hpp"
 #include "core/validation/spec_rules.hpp"
 #include "core/validation/text_rules.hpp"
 #include "core/workers/attempts_max.hpp"
@@ -33,7 +31,6 @@ void warn_of_listed_names(const google::protobuf::RepeatedPtrField<std::string>&
 
 result<void> prepare_registration(const service_context& context, v1::RegisterWorkerRequest& request) {
   v1::WorkerSpec& spec = *request.mutable_spec();
-  const level_20_syntax_scope syntax{!has_feature(context.rules_level, core::feature::newer_syntax)};
   if (auto normal = core::normalize_worker(spec, context.limits); !normal) return normal;
   if (static_cast<std::uint32_t>(request.running_size()) > core::held_attempts_max(spec, context.limits)) {
     return error{errc::invalid_argument, "lists more tasks than the maximum number of slots", "running"};

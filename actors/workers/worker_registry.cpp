@@ -17,8 +17,6 @@
 #include "core/queries/queries.hpp"
 #include "core/queries/version_queries.hpp"
 #include "core/records/abandoned_rows.hpp"
-#include "core/state/rules_level.hpp"
-#include "core/tables/features.hpp"
 #include "core/tables/keys.hpp"
 #include "core/workers/attempts_max.hpp"
 
@@ -83,7 +81,6 @@ caf::result<v1::RegisterWorkerResponse> worker_registry_state::serve(v1::Registe
   auto& command = *work->commands.front().mutable_register_worker();
   const bool is_relayed = request.is_executor() && !request.on_behalf_of().empty();
   const std::uint64_t bytes = request.ByteSizeLong();
-  const bool has_pools = !request.spec().resources().empty();
   command.mutable_spec()->Swap(request.mutable_spec());
   command.mutable_running()->Swap(request.mutable_running());
   if (request.is_executor()) {
@@ -97,13 +94,12 @@ caf::result<v1::RegisterWorkerResponse> worker_registry_state::serve(v1::Registe
     return refuse(*context, name, admitted.failure());
   }
   work->respond = [shared = context, me = caf::actor_cast<caf::actor>(self->address()), actor = work->session_actor,
-                   has_pools, is_relayed](std::vector<v1::Outcome>&& outcomes) {
+                   is_relayed](std::vector<v1::Outcome>&& outcomes) {
     v1::Outcome& outcome = outcomes.front();
     if (!is_ok(outcome.status())) return caf::make_message(make_error(to_error(outcome.status())));
     outcome.mutable_worker()->set_is_connected(actor != nullptr);
     // Sent before the answer, so that the worker's first heartbeat finds its session.
-    const bool lacks_pools = has_pools && outcome.worker().spec().resources().empty();
-    const session_opened opened{outcome.worker(), actor, lacks_pools, is_relayed};
+    const session_opened opened{outcome.worker(), actor, is_relayed};
     if (!outcome.is_remembered()) caf::anon_send(me, session_opened_ptr(std::make_shared<session_opened>(opened)));
     return caf::make_message(describe_registration(*shared, std::move(outcome)));
   };
@@ -130,7 +126,6 @@ void worker_registry_state::on_opened(const session_opened& opened) {
   live.state = opened.worker.state();
   live.is_executor = opened.actor != nullptr;
   live.attempts_max = core::held_attempts_max(opened.worker.spec(), context->limits);
-  live.lacks_pools = opened.lacks_pools;
   live.is_relayed = opened.is_relayed;
   live.grace = grace_of(*context, opened.worker.spec());
   live.last_heartbeat_unix_ms = context->now_unix_ms();
@@ -186,8 +181,7 @@ caf::result<v1::HeartbeatResponse> worker_registry_state::serve(v1::HeartbeatReq
   }
   auto& live = found->second;
   const bool is_other = request.session() != 0 && request.session() != live.session.value;
-  const bool can_offer_pools = live.lacks_pools && context->rules_level >= core::level_20;
-  const bool must_register = live.is_executor && (!live.actor || can_offer_pools);
+  const bool must_register = live.is_executor && !live.actor;
   if (is_other || must_register || (live.is_restored && request.session() != 0)) {
     return session_over(request.worker_id(), request.session());
   }
@@ -322,8 +316,7 @@ caf::result<v1::DeregisterWorkerResponse> worker_registry_state::serve(v1::Dereg
   auto& command = *work->commands.front().mutable_end_worker();
   command.set_worker_id(request.worker_id());
   command.set_session(request.session());
-  if (has_feature(context->rules_level, core::feature::isolated_blockers))
-    command.set_blocker_task_id(request.blocker_task_id());
+  command.set_blocker_task_id(request.blocker_task_id());
   const auto respond = [this, worker = worker_id{request.worker_id()}](const v1::Outcome& outcome) {
     if (changed_session(*this, outcome) != nullptr) forget(worker, {});
     v1::DeregisterWorkerResponse response;

@@ -23,8 +23,6 @@ struct live_worker {
   bool is_executor = false;
   /// Was active before the node started; an executor must register anew.
   bool is_restored = false;
-  /// It registered below rules level 20, which left out its pools.
-  bool lacks_pools = false;
   /// It speaks HTTP, and the node that it is connected to sends its heartbeats.
   bool is_relayed = false;
   /// EndWorker is on its way to the ledger.

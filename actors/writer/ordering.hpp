@@ -53,8 +53,6 @@ class ordering {
   [[nodiscard]] virtual std::optional<member_room> followers_room() const { return std::nullopt; }
   /// New work must wait until a member has caught up after its snapshot, which frees the log.
   [[nodiscard]] virtual bool waits_for_snapshot() const { return false; }
-  /// Every other member keeps up, and has room for the label index of older tasks.
-  [[nodiscard]] virtual bool have_peers_index_room() const { return true; }
   /// Workers have their sessions here, and timers are driven here.
   [[nodiscard]] virtual bool serves() const = 0;
 };

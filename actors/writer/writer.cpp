@@ -189,7 +189,6 @@ void writer::make_entry(const std::string& refusal, core::table_transaction& tab
                  "they have room",
                  "storage"};
   const std::uint32_t known_rules = order_.known_rules();
-  maker_->note_peers_index_room(order_.have_peers_index_room());
   maker_->note_peers_spare_bytes(followers ? followers->after_storing(followers->reserve_bytes).free_bytes
                                            : UINT64_MAX);
   std::vector<pending_write> batch = take_batch();

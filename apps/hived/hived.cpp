@@ -52,6 +52,7 @@
 #include "core/views/usage_summary.hpp"
 #include "metrics/activity_file.hpp"
 #include "metrics/node_probe.hpp"
+#include "migration/conversion.hpp"
 #include "persistence/folder.hpp"
 #include "persistence/lmdb/damage_record.hpp"
 #include "persistence/store.hpp"
@@ -100,7 +101,6 @@ struct options {
   std::vector<config::setting_override> overrides;
   std::string founded_release;
   bool is_printing_config = false;
-  bool is_upgrading_in_place = false;
 };
 
 int fail(const error& failure) {
@@ -297,6 +297,21 @@ std::chrono::milliseconds time_left(std::chrono::steady_clock::time_point began,
   return std::max(patience - passed, step_patience_min);
 }
 
+result<void> convert_old_data(persistence::store& store, const config::node_config& settings) {
+  std::string_view stage;
+  std::uint64_t transactions = 0;
+  const auto on_progress = [&](std::string_view next) {
+    constexpr std::uint64_t transactions_per_line = 250;       // 1 GiB of rows
+    notify_service_manager("EXTEND_TIMEOUT_USEC=3600000000");  // an hour
+    if (std::exchange(stage, next) != next || ++transactions % transactions_per_line == 0)
+      config::logger("node")->info("converting the data of an earlier release: {}", next);
+  };
+  auto done = migration::convert_if_old(store, {.limits = limits_of(settings), .on_progress = on_progress});
+  if (done && !stage.empty() && settings.cluster.is_on())
+    config::logger("node")->info("the data are converted: this member serves once a majority runs this release");
+  return done;
+}
+
 /// Serves until a signal comes. `last_resort` must outlive the call, because it limits the wait for the threads.
 result<void> serve(const config::node_config& settings, persistence::store& store, const sigset_t& signals,
                    std::optional<startup_watch>& watch, std::optional<exit_timer>& last_resort) {
@@ -431,8 +446,6 @@ result<options> parse_arguments(int argc, char** argv, std::optional<int>& exit_
       ->allow_extra_args(false);
   app.add_option("--log-level", log_level, "trace, debug, info, warn, error or off")->type_name("LEVEL");
   app.add_option("--log-format", log_format, "text or json")->type_name("FORMAT");
-  app.add_flag("--upgrade-in-place", parsed.is_upgrading_in_place,
-               "Convert data from the previous storage format without first copying it to DATA_DIR/format-1");
   app.add_flag("--print-config", parsed.is_printing_config, "Print the effective configuration and exit");
   app.add_option("--record-founding", parsed.founded_release,
                  "For the Helm chart's job: wait until a node of this release is ready, record that, and exit")
@@ -488,15 +501,7 @@ int run(int argc, char** argv) {
   std::optional<startup_watch> watch(std::in_place, signals);
   if (auto logging = config::configure_logging(settings->log); !logging) return fail(logging.failure());
   if (auto sound = check_disk_failures(settings->node.data_dir); !sound) return fail(sound.failure());
-  persistence::store_options storage = store_options_of(*settings);
-  if (!parsed->is_upgrading_in_place) {
-    storage.on_conversion_copy = [](const std::filesystem::path& copy) {
-      config::logger("node")->info(
-          "the data are copied before they are converted copy=\"{}\": remove the copy once you no longer need to roll "
-          "back",
-          copy.string());
-    };
-  }
+  const persistence::store_options storage = store_options_of(*settings);
   persistence::exit_on_damaged_pages();
   if (std::error_code unknown; std::filesystem::exists(storage.folder / persistence::damage_file_name, unknown)) {
     config::logger("node")->info("damage was found before this start, so all data is checked first");
@@ -506,6 +511,8 @@ int run(int argc, char** argv) {
   auto store =
       settings->cluster.is_on() ? persistence::store::open_replaceable(storage) : persistence::store::open(storage);
   if (!store) return fail_with_data(*settings, store.failure());
+  if (auto converted = convert_old_data(**store, *settings); !converted)
+    return fail_with_data(*settings, converted.failure());
   // A file of an earlier start must not pass for this one's.
   std::error_code ignored;
   std::filesystem::remove(std::filesystem::path(settings->node.data_dir) / "ports.json", ignored);

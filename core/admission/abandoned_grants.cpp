@@ -33,7 +33,7 @@ void release_selected(context& on, std::string_view prefix, const Predicate& has
 }  // namespace
 
 void abandon_grant(context& on, task_id id, const v1::TaskStatus& status, worker_id worker) {
-  if (!on.has(feature::abandoned_grants) || !worker.is_set() || !status.has_grant()) return;
+  if (!worker.is_set() || !status.has_grant()) return;
   const key at = abandoned_key(worker, id, status.attempt());
   if (on.tables.get(table::meta, at)) return;
   v1::TaskStatus row;
@@ -81,7 +81,7 @@ bool is_kept_out_by_stuck(const context& on, const v1::Worker& worker, const std
   std::optional<resource_book> book;
   for_each_abandoned(on.tables, abandoned_key({worker.id()}), [&](task_id, const v1::TaskStatus& row) {
     if (row.due_unix_ms() - abandoned_ms_max + stuck_after_ms > on.now) return;
-    if (!book) book.emplace(on.has(feature::worker_features) ? booked_pools(worker.spec()) : worker.spec().resources());
+    if (!book) book.emplace(booked_pools(worker.spec()));
     book->take(row.grant());
   });
   return book && !book->has_room(variants);

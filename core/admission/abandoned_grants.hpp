@@ -6,7 +6,7 @@
 #include "base/resources.hpp"
 #include "core/state/machine_state.hpp"
 
-/// Internal to core: the resources of attempts that the node has ended without their worker, from rules level 21 on.
+/// Internal to core: the resources of attempts that the node has ended without their worker.
 ///
 /// Such an attempt is abandoned: its task moves on and may even be purged, but its process may still run. So it keeps
 /// its grant until the worker no longer has it. Unlike the units of a lingering attempt, a grant belongs to one worker,

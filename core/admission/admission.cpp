@@ -6,7 +6,6 @@
 #include <string_view>
 #include <utility>
 
-#include "base/wording.hpp"
 #include "core/admission/abandoned_grants.hpp"
 #include "core/admission/fairness.hpp"
 #include "core/admission/holds.hpp"
@@ -131,7 +130,7 @@ void for_each_offering_array(const table_reader& tables, const Visitor& visit) {
 
 /// The signature of the plan of a step, if that plan holds limits.
 const v1::Signature* find_holding_plan(const context& on, const v1::TaskSpec& spec) {
-  if (!on.has_level_20() || spec.plan_id() == 0 || spec.limits().empty()) return nullptr;
+  if (spec.plan_id() == 0 || spec.limits().empty()) return nullptr;
   const auto parent = load_status(on, task_id{spec.plan_id()});
   if (!parent || !parent->has_limits()) return nullptr;
   const v1::Signature& held = on.state.signatures.at(parent->signature_id()).record;
@@ -170,7 +169,7 @@ void count_items(context& on, std::uint32_t signature, std::uint32_t before, std
   count_ready(on, signature, delta);
   const entry& one = on.state.signatures.at(signature);
   one.queue().surplus_items += surplus_of(after) - surplus_of(before);
-  if (on.has_level_20() && delta != 0) on.state.counters.add(items_counter(one.record.type()), delta);
+  if (delta != 0) on.state.counters.add(items_counter(one.record.type()), delta);
 }
 
 void count_limit_waiters(machine_state& state, const entry& signature, std::uint64_t delta) {
@@ -279,23 +278,21 @@ std::optional<error> check_room(const context& on, task_id id, const v1::TaskSta
 
 std::optional<error> check_queue_room(context& on, const v1::TaskSpec& spec, const std::string& path) {
   const bool waits_for_time = spec.delay_ms() > 0 || spec.not_before_unix_ms() > on.now;
-  if (!on.has_level_19() || waits_for_time) return std::nullopt;
+  if (waits_for_time) return std::nullopt;
   limit_table& limits = on.state.signatures.limits();
   const std::string_view name = spec.queue().empty() ? default_queue : std::string_view{spec.queue()};
   const v1::Queue* const set = limits.queue(name);
   if (set == nullptr || set->max_queued() == 0) return std::nullopt;
   const limited_key* const queue = limits.find(queue_row(name));
   if (queue == nullptr) return std::nullopt;
-  const std::uint64_t waiting = queue->waiting - queue->wakings - (on.has_level_20() ? queue->surplus_items : 0);
+  const std::uint64_t waiting = queue->waiting - queue->wakings - queue->surplus_items;
   if (waiting < set->max_queued()) return std::nullopt;
   return error{errc::resource_exhausted,
-               "queue " + in_quotes(set->name()) + " is full: " + std::to_string(waiting) +
-                   reworded(" tasks are waiting", " tasks wait in it"),
+               "queue " + in_quotes(set->name()) + " is full: " + std::to_string(waiting) + " tasks are waiting",
                path + "queue"};
 }
 
 std::optional<error> check_asks(const context& on, const v1::TaskSpec& spec, const field_path& path) {
-  if (!on.has_level_19()) return std::nullopt;
   if (auto checked = check_limit_uses(spec, on.state.limits, path); !checked) return checked.failure();
   std::map<std::string_view, std::uint64_t> units;  // of all keys of a limit
   for (int i = 0; i < spec.limits_size(); ++i) {
@@ -304,26 +301,21 @@ std::optional<error> check_asks(const context& on, const v1::TaskSpec& spec, con
     const std::uint32_t total = on.state.signatures.limits().bounds_of_row(total_row(use.name())).max_running;
     if (total != 0 && asked > total)
       return error{errc::invalid_argument,
-                   reworded("the task asks for " + std::to_string(asked) + " units across the keys of limit " +
-                                in_quotes(use.name()) + ", which allows " + std::to_string(total) + " in total",
-                            "is " + std::to_string(asked) + " with the other keys of limit " + in_quotes(use.name()) +
-                                ", whose total is " + std::to_string(total)),
+                   "the task asks for " + std::to_string(asked) + " units across the keys of limit " +
+                       in_quotes(use.name()) + ", which allows " + std::to_string(total) + " in total",
                    path + "limits" + index_path(i) + ".units"};
     if (use.key().find("${{") != std::string::npos) continue;  // looked at when it has its value
     const std::string row = key_row(use.name(), use.key());
     const limit_bounds bounds = on.state.signatures.limits().bounds_of_row(row);
     const auto refuse_units = [&](const std::string& has) {
       return error{errc::invalid_argument,
-                   reworded("the task asks for " + std::to_string(use.units()) + " units, but ",
-                            "is " + std::to_string(use.units()) + ", and ") +
-                       describe_key(row) + has,
+                   "the task asks for " + std::to_string(use.units()) + " units, but " + describe_key(row) + has,
                    path + "limits[" + std::to_string(i) + "].units"};
     };
     if (bounds.max_running != 0 && use.units() > bounds.max_running)
-      return refuse_units(reworded(" allows only ", " has ") + std::to_string(bounds.max_running));
+      return refuse_units(" allows only " + std::to_string(bounds.max_running));
     if (bounds.burst != 0 && use.units() > bounds.burst)
-      return refuse_units(reworded(" allows a burst of only " + std::to_string(bounds.burst),
-                                   " lets " + std::to_string(bounds.burst) + " start at once"));
+      return refuse_units(" allows a burst of only " + std::to_string(bounds.burst));
   }
   if (auto kept = check_new_work_below_keepers(on, spec)) return kept;
   // A step of a running plan, whose templates have their values now.
@@ -380,14 +372,6 @@ void look_at_holds(context& on) {
     one.fair->waiting += one.is_kept ? 0 - ready : ready;
     note_activity(on, *one.fair);
   }
-}
-
-void raise_admission(context& on) {
-  for_each_offering_array(on.tables, [&](const v1::Array& array, std::uint32_t items) {
-    on.state.counters.add(items_counter(on.state.signatures.at(array.signature_id()).record.type()), items);
-  });
-  start_fair_clocks(on);
-  start_queue_clock(on);
 }
 
 void load_admission(machine_state& state, const table_reader& tables) {

@@ -46,7 +46,7 @@ void free_limit_units(context& on, std::uint32_t signature);
 /// failed_precondition if a limit, the queue or a hold does not let it start now.
 std::optional<error> check_room(const context& on, task_id id, const v1::TaskStatus& status);
 
-/// resource_exhausted if as many tasks wait in its queue as may. From level 20 on an array counts as one.
+/// resource_exhausted if as many tasks wait in its queue as may. An array counts as one.
 std::optional<error> check_queue_room(context& on, const v1::TaskSpec& spec, const std::string& path);
 
 /// invalid_argument for what a spec says of limits, its queue and its keys, and if it asks for more units than a limit
@@ -65,9 +65,6 @@ void pause_held_types(context& on, std::string_view type);
 /// A hold of a type or a label has begun or ended: what is held waits for no turn of its key of fairness, which gets
 /// nothing for that later.
 void look_at_holds(context& on);
-
-/// Writes what level 20 keeps and level 19 did not. Call when the rules have reached it.
-void raise_admission(context& on);
 
 /// What the caches say of the present, from the tables. After the signatures were loaded.
 void load_admission(machine_state& state, const table_reader& tables);

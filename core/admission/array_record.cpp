@@ -16,7 +16,7 @@ array_record require_array(const context& on, std::uint64_t id) {
 }
 
 void store_array(context& on, array_record& array) {
-  HIVE_ASSERT(on, is_unchanged(on, array.read_at, table::array, array_key(array.id)));
+  HIVE_ASSERT(is_unchanged(on, array.read_at, table::array, array_key(array.id)));
   const v1::Array& row = array.row;
   const std::uint32_t offered = offered_items(row);
   const task_id id{row.task_id()};

@@ -37,7 +37,7 @@ std::uint64_t starting_use(context& on, const limited_key& key) {
   if (least <= queue.clock.use) return queue.clock.use;
   const limited_key& unkeyed = unkeyed_beside(on, key);
   const bool is_unkeyed_busy = unkeyed.advance != 0 || (unkeyed.starts != 0 && unkeyed.starts == queue.clock.starts);
-  if (on.has_level_20() && is_unkeyed_busy) least = std::min(least, unkeyed.use);
+  if (is_unkeyed_busy) least = std::min(least, unkeyed.use);
   return std::max(least, queue.clock.use);
 }
 
@@ -64,8 +64,8 @@ void end_sharing(context& on, const limited_key& key) {
   key.rivals->clock = {};
 }
 
-bool is_charged(const context& on, const signature_table::entry& signature) {
-  return signature.fair != nullptr || (on.has_level_20() && has_fair_keys(signature));
+bool is_charged(const signature_table::entry& signature) {
+  return signature.fair != nullptr || has_fair_keys(signature);
 }
 
 }  // namespace
@@ -76,7 +76,7 @@ void note_activity(context& on, limited_key& key) {
   key.is_active = is_active;
   fair_queue& queue = *key.rivals;
   if (is_active) {
-    if (on.has_level_20() && queue.active.empty()) begin_sharing(on, key);
+    if (queue.active.empty()) begin_sharing(on, key);
     queue.idle.erase({key.use, key.row});
     key.use = std::max(key.use, starting_use(on, key));
     key.starts = queue.clock.starts;
@@ -86,7 +86,7 @@ void note_activity(context& on, limited_key& key) {
   } else {
     queue.active.erase({key.use, key.row});
     queue.idle.emplace(key.use, key.row);
-    if (on.has_level_20() && queue.active.empty()) end_sharing(on, key);
+    if (queue.active.empty()) end_sharing(on, key);
   }
   forget_idle(on, key);
 }
@@ -98,7 +98,7 @@ std::uint64_t advance_of(const signature_table::entry& signature) {
 void charge_in_advance(context& on, const signature_table::entry& signature) {
   limited_key& key = fair_key_of(signature);
   if (signature.fair != nullptr) note_activity(on, key);
-  if (on.has_level_20() && is_charged(on, signature)) {
+  if (is_charged(signature)) {
     const std::uint64_t before = key.use;
     note_start(on, key, key.next_turn(), key.rivals->clock);
     store_use(on, key, before);
@@ -111,7 +111,7 @@ void charge_in_advance(context& on, const signature_table::entry& signature) {
 
 void charge_time(context& on, const signature_table::entry& signature, std::int64_t leased_unix_ms) {
   limited_key& key = fair_key_of(signature);
-  if (is_charged(on, signature)) {
+  if (is_charged(signature)) {
     const std::uint64_t before = key.use;
     note_end(on, key, key.next_turn(), key.rivals->clock, leased_unix_ms, signature.record.fairness().weight());
     store_use(on, key, before);
@@ -130,16 +130,6 @@ bool catch_up_key(context& on, limited_key& key) {
   store_use(on, key, before);
   give_new_turns(on.state, key);
   return true;
-}
-
-void start_fair_clocks(context& on) {
-  for (auto& [row, queue] : on.state.signatures.limits().fair_queues()) {
-    if (queue.active.empty()) continue;
-    // Everybody counts as passed over by the key that has used most, and so starts level with it.
-    const std::uint64_t use = queue.active.rbegin()->first;
-    queue.clock = {use, use + 1, 1};
-    store_clock(on, row, queue.clock);
-  }
 }
 
 void load_fairness(machine_state& state, const table_reader& tables) {

@@ -5,9 +5,6 @@
 /// Internal to core: keys that share a queue take turns, as core/admission/share_clock.hpp describes. Tasks under way
 /// count for a second each until they end, so that one key does not get all slots that are free at once. While a queue
 /// has tasks with keys, those without take turns as one more key.
-///
-/// Rules level 19 has no clock: a key that begins to have tasks starts at the least use of those that have some, and
-/// tasks without a key go by age.
 namespace hive::core {
 
 /// Something of this key is ready or held, or nothing is any more.
@@ -29,9 +26,6 @@ void charge_in_advance(context& on, const signature_table::entry& signature);
 void charge_time(context& on, const signature_table::entry& signature, std::int64_t leased_unix_ms);
 /// Lets a key that was passed over catch up with its queue's clock. False if it was not passed over.
 bool catch_up_key(context& on, limited_key& key);
-
-/// Gives each queue with active keys a clock, when the rules reach level 20.
-void start_fair_clocks(context& on);
 
 /// Who is active and who idle, from the tables. After all else of the admission was loaded.
 void load_fairness(machine_state& state, const table_reader& tables);

@@ -17,7 +17,6 @@ std::uint32_t throttled_tiers(const v1::FamilyLoad& load) {
 
 creating_below::creating_below(context& on, task_id parent, const v1::TaskStatus& status)
     : on_(on), earlier_(on.family) {
-  if (!on.has(feature::family_throttling)) return;
   place_ = find_family_place(on.tables, parent.value, status);
   place_.set_depth(place_.depth() + 1);
   on.family = &place_;
@@ -50,7 +49,7 @@ void count_pending(context& on, const v1::FamilyPlace& place, std::uint32_t tier
 
 void count_sub_plan_start(context& on, task_id id, v1::TaskStatus& status, bool is_pending,
                           std::uint32_t staged_steps) {
-  if (!on.has(feature::family_throttling) || (!status.has_family() && staged_steps == 0)) return;
+  if (!status.has_family() && staged_steps == 0) return;
   if (!status.has_family()) *status.mutable_family() = find_family_place(on.tables, id.value, status);
   v1::FamilyPlace& place = *status.mutable_family();
   count_pending(on, place, array_tier(place.depth() + 1), std::int64_t{staged_steps} - place.staged_steps());

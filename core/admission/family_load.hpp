@@ -10,7 +10,7 @@
 /// have a FamilyPlace count, so a plan without sub-plans or calls costs nothing.
 namespace hive::core {
 
-/// While it lives, new tasks belong to the family of `parent`, one level below it. Has no effect below rules level 21.
+/// While it lives, new tasks belong to the family of `parent`, one level below it.
 class creating_below {
  public:
   creating_below(context& on, task_id parent, const v1::TaskStatus& status);

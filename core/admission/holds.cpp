@@ -47,20 +47,11 @@ void close_or_open(context& on, const hold_name& what) {
   reconsider(on, *known);
 }
 
-/// The names of the label holds that would keep a task: for its own labels and, from level 20 on, those of its plan.
-std::vector<std::string> label_holds_of(const context& on, const v1::TaskSpec& spec) {
-  if (on.has_level_20()) return views::label_holds_of(on.tables, spec);
-  std::vector<std::string> names;
-  for (const v1::Label& label : spec.labels()) names.push_back(label_hold(label));
-  return names;
-}
-
 }  // namespace
 
 v1::Outcome apply_hold_tasks(context& on, const v1::HoldTasks& command) {
-  const auto what = on.has(feature::restore_holds) && command.name() == restore_hold
-                        ? result<hold_name>{hold_name{hold_kind::type, restore_hold, {}}}
-                        : parse_hold_name(command.name(), on.state.limits);
+  const auto what = command.name() == restore_hold ? result<hold_name>{hold_name{hold_kind::type, restore_hold, {}}}
+                                                   : parse_hold_name(command.name(), on.state.limits);
   if (!what) return refuse(what.failure());
   if (what->kind == hold_kind::queue) return hold_queue(on, command, what->subject);
   if (auto checked = check_text(command.message(), on.state.limits.reason_text_bytes_max, "message"); !checked)
@@ -123,7 +114,7 @@ bool stop_at_holds(context& on, task_id id, v1::TaskStatus& status) {
   const limit_table& limits = on.state.signatures.limits();
   if (!limits.has_label_holds()) return false;
   const v1::TaskSpec spec = require_spec_without_payload(on, id);
-  std::vector<std::string> holds = label_holds_of(on, spec);
+  std::vector<std::string> holds = views::label_holds_of(on.tables, spec);
   std::erase_if(holds, [&](const std::string& name) { return limits.hold(name) == nullptr; });
   if (holds.empty()) return false;
   stand_elsewhere(on, id, status, [&] { ask_for_holds(on, status, spec, holds); });
@@ -135,7 +126,7 @@ const v1::Hold* find_hold(const context& on, task_id id, const std::string& type
   const v1::Hold* hold = limits.hold_of_type(type);
   if (hold != nullptr || !limits.has_label_holds()) return hold;
   const v1::TaskSpec spec = require_spec_without_payload(on, id);
-  for (const std::string& name : label_holds_of(on, spec)) {
+  for (const std::string& name : views::label_holds_of(on.tables, spec)) {
     if (hold == nullptr) hold = limits.hold(name);
   }
   return hold;
@@ -155,7 +146,7 @@ std::optional<std::int64_t> waits_since(const context& on, const v1::TaskStatus&
   };
   if (is_held("queue:" + queue) || is_held(type_hold(asked.type())) || is_held(std::string{restore_hold}))
     return std::nullopt;
-  const std::vector<std::string> names = label_holds_of(on, spec);
+  const std::vector<std::string> names = views::label_holds_of(on.tables, spec);
   return std::any_of(names.begin(), names.end(), is_held) ? std::nullopt : std::optional{since};
 }
 

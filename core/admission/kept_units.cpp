@@ -121,7 +121,7 @@ void update_kept_units(context& on, task_id id, v1::TaskStatus& status, v1::Task
 
 void release_kept_units(context& on, task_id id, v1::TaskStatus& status) {
   if (!status.has_kept_units()) return;
-  HIVE_ASSERT(on, status.state() != v1::TASK_STATE_QUEUED);  // it would start without units
+  HIVE_ASSERT(status.state() != v1::TASK_STATE_QUEUED);  // it would start without units
   erase_kept_row(on, id);
   status.clear_kept_units();
 }
@@ -148,7 +148,7 @@ bool is_below_keeper(const context& on, const v1::TaskStatus& status) {
 std::optional<error> check_below_keepers(const context& on, task_id caller, const limit_list& asked,
                                          awaited_work work) {
   std::optional<error> failure;
-  if (!on.has(feature::kept_limits) || !has_concurrency_limit(on, asked)) return failure;
+  if (!has_concurrency_limit(on, asked)) return failure;
   find_upwards(on, caller.value, [&](task_id id, const v1::TaskStatus& status) {
     for (const v1::LimitUse& use : asked) {
       const bool is_template = use.key().find("${{") != std::string::npos;
@@ -163,7 +163,7 @@ std::optional<error> check_below_keepers(const context& on, task_id caller, cons
 }
 
 std::optional<error> check_new_work_below_keepers(const context& on, const v1::TaskSpec& spec) {
-  if (spec.limits().empty() || !on.has(feature::kept_limits)) return std::nullopt;
+  if (spec.limits().empty()) return std::nullopt;
   // A child is linked to its caller only after it has been created, and a plan's first steps have been decided by then.
   const auto plan = spec.plan_id() == 0 ? std::nullopt : load_status(on, task_id{spec.plan_id()});
   const bool is_being_called = on.called_by != nullptr && on.report != nullptr && !on.report->record().has_deliver() &&

@@ -74,7 +74,7 @@ void settle(context& on, const std::string& row, v1::LimitKey& state) {
   state.set_opens_unix_ms(opens);
   if (!state.has_reservation() && state.review_unix_ms() <= on.now) state.clear_review_unix_ms();
   std::int64_t due = opens != 0 || state.next_us() <= now_us ? opens : to_ms(state.next_us());
-  if (on.has_level_20() && state.held_until_unix_ms() != 0) due = state.held_until_unix_ms();  // wakings can start then
+  if (state.held_until_unix_ms() != 0) due = state.held_until_unix_ms();  // wakings can start then
   if (state.review_unix_ms() != 0 && (due == 0 || state.review_unix_ms() < due)) due = state.review_unix_ms();
   // The row stays as long as its timer, or the next one would add another.
   if (due == 0 && state.looked_at_unix_ms() <= on.now) {
@@ -154,11 +154,9 @@ void store_reservation(context& on, const std::string& row, const v1::Reservatio
 void settle_key(context& on, const std::string& row, const limit_bounds& before) {
   v1::LimitKey state;
   if (!read_message(on.tables, table::limit_key, row, state)) return;
-  if (on.has_level_20()) {
-    const limit_bounds bounds = on.state.signatures.limits().bounds_of_row(row);
-    state.set_next_us(rescale(state.next_us(), on.now * us_a_ms, before, bounds));
-    if (bounds.max_running == 0) state.clear_reservation();
-  }
+  const limit_bounds bounds = on.state.signatures.limits().bounds_of_row(row);
+  state.set_next_us(rescale(state.next_us(), on.now * us_a_ms, before, bounds));
+  if (bounds.max_running == 0) state.clear_reservation();
   settle(on, row, state);
 }
 

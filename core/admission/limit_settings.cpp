@@ -101,8 +101,8 @@ v1::Outcome refuse_too_many(const char* kind) {
 
 /// A request with the time of the last change has read the settings, and leaves some out on purpose.
 template <class Settings>
-bool warns_of_drops(const context& on, const Settings& wanted) {
-  return wanted.changed_unix_ms() == 0 && on.has(feature::setting_warnings);
+bool warns_of_drops(const Settings& wanted) {
+  return wanted.changed_unix_ms() == 0;
 }
 
 }  // namespace
@@ -120,10 +120,10 @@ v1::Outcome apply_set_limit(context& on, const v1::SetLimit& command) {
   v1::Outcome outcome;
   v1::Limit& limit = *outcome.mutable_limit();
   limit = command.limit();
-  limit.set_apply_set(next_apply_set(on, command.limit(), earlier));
+  limit.set_apply_set(next_apply_set(command.limit(), earlier));
   limit.set_changed_unix_ms(on.now);
   limit.set_changed_by(std::string{on.by});
-  if (warns_of_drops(on, command.limit())) outcome.set_warning(warn_of_dropped_settings(earlier, limit));
+  if (warns_of_drops(command.limit())) outcome.set_warning(warn_of_dropped_settings(earlier, limit));
   put_message(on, table::limit, limit_settings_row(name), limit);
   limits.set(limit);
   apply_limit(on, name, earlier);
@@ -170,12 +170,12 @@ v1::Outcome apply_set_queue(context& on, const v1::SetQueue& command) {
   v1::Queue& queue = *outcome.mutable_queue();
   if (before != nullptr) queue = *before;
   queue.set_name(name);
-  queue.set_apply_set(next_apply_set(on, command.queue(), queue));
+  queue.set_apply_set(next_apply_set(command.queue(), queue));
   queue.set_max_running(command.queue().max_running());
   queue.set_max_queued(command.queue().max_queued());
   queue.set_weight(command.queue().weight());
-  if (on.has_level_20()) queue.set_retention_ms(command.queue().retention_ms());
-  if (on.has_level_20()) queue.set_reserve_after_ms(command.queue().reserve_after_ms());
+  queue.set_retention_ms(command.queue().retention_ms());
+  queue.set_reserve_after_ms(command.queue().reserve_after_ms());
   const bool is_sorted_anew = queue.aging_ms() != command.queue().aging_ms();
   queue.set_aging_ms(command.queue().aging_ms());
   queue.clear_rate();
@@ -183,13 +183,12 @@ v1::Outcome apply_set_queue(context& on, const v1::SetQueue& command) {
   queue.clear_retry();
   if (command.queue().retry().ByteSizeLong() != 0) *queue.mutable_retry() = command.queue().retry();
   queue.clear_retention();
-  if (on.has(feature::outcome_retention) && command.queue().retention().ByteSizeLong() != 0)
-    *queue.mutable_retention() = command.queue().retention();
+  if (command.queue().retention().ByteSizeLong() != 0) *queue.mutable_retention() = command.queue().retention();
   queue.clear_timeouts();
   if (command.queue().timeouts().ByteSizeLong() != 0) *queue.mutable_timeouts() = command.queue().timeouts();
   queue.set_changed_unix_ms(on.now);
   queue.set_changed_by(std::string{on.by});
-  if (before != nullptr && warns_of_drops(on, command.queue()))
+  if (before != nullptr && warns_of_drops(command.queue()))
     outcome.set_warning(warn_of_dropped_settings(*before, queue));
   store_queue(on, queue, event_name::queue_set);
   if (is_sorted_anew) start_sorting(on, name);

@@ -37,11 +37,10 @@ void change_ready(machine_state& state, signature_line& line, std::uint64_t delt
   if (line.is_open) add_startable(state, state.signatures.change(line.id.worker_signature), delta);
 }
 
-/// False if the line has to stay: reservations and directed offers read the listings of signatures with needs, and the
-/// order of level 19 knows no shelves.
+/// False if the line has to stay: reservations and directed offers read the listings of signatures with needs.
 bool shelve_line(machine_state& state, signature_line& line) {
   const entry& beside = state.signatures.at(line.id.worker_signature);
-  if (beside.record.has_needs() || state.meta.rules_level < level_20) return false;
+  if (beside.record.has_needs()) return false;
   line.is_shelved = true;
   show_first(state, line);
   limited_key& key = *line.key;
@@ -103,7 +102,7 @@ void stand_in_line(machine_state& state, entry& one) {
 }
 
 void update_first(machine_state& state, entry& one) {
-  const auto first = one.is_left_out ? std::nullopt : one.rows.first();
+  const auto first = one.rows.first();
   if (first == one.first) return;
   const auto as_oldest = [&one](const std::optional<ready_place>& place) {
     return place ? std::optional{std::pair{place->task, one.record.id()}} : std::nullopt;

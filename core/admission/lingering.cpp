@@ -35,7 +35,7 @@ bool free_lingering(context& on, std::string_view prefix, const Predicate& has_s
 bool linger(context& on, task_id id, const v1::TaskStatus& status, worker_id worker) {
   const auto& asks = on.state.signatures.at(status.signature_id()).asks;
   const auto is_bounded = [](const signature_table::ask& one) { return one.key->bounds.max_running != 0; };
-  if (!on.has_level_20() || !worker.is_set()) return false;
+  if (!worker.is_set()) return false;
   if (!status.has_grant() && std::none_of(asks.begin(), asks.end(), is_bounded)) return false;
   v1::TaskStatus row;
   row.set_signature_id(status.signature_id());
@@ -44,7 +44,6 @@ bool linger(context& on, task_id id, const v1::TaskStatus& status, worker_id wor
   row.set_leased_unix_ms(status.leased_unix_ms());
   row.set_due_unix_ms(due_after(on.now, on.state.limits.cancel_grace_ms));
   abandon_grant(on, id, status, worker);
-  if (status.has_grant() && !on.has(feature::abandoned_grants)) *row.mutable_grant() = status.grant();
   count_grant(on.state, row, 1, /*is_lease=*/false);
   put_message(on, table::meta, lingering_key(id, row.attempt()), row);
   on.state.signatures.count_task(row.signature_id(), 1, on.state.counters);  // keeps the signature's number

@@ -4,7 +4,7 @@
 
 #include "core/state/machine_state.hpp"
 
-/// Internal to core: attempts that a client has ended while a worker was running them, from rules level 20 on.
+/// Internal to core: attempts that a client has ended while a worker was running them.
 ///
 /// The task changes its state at once, and may even be retried or purged. The attempt lingers: it keeps its units of
 /// limits and its place in the queue's max_running until the worker has stopped it, is lost, or the grace period ends.

@@ -141,8 +141,7 @@ class indexed_order final : public offer_order {
 
 }  // namespace
 
-std::unique_ptr<offer_order> order_offer(context& on, const worker_room& room, std::size_t wanted) {
-  if (!on.has_level_20()) return order_offer_at_level_19(on, room.worker(), wanted);
+std::unique_ptr<offer_order> order_offer(context& on, const worker_room& room) {
   return std::make_unique<indexed_order>(on, room);
 }
 

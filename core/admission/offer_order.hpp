@@ -29,10 +29,8 @@ class offer_order {
 };
 
 /// Weights choose the queue, or else the priority and age of the first task that may start. Priority, fairness and age
-/// then choose within it. `wanted`: the slots of the offer.
-std::unique_ptr<offer_order> order_offer(context& on, const worker_room& room, std::size_t wanted);
-/// The order of rules levels 5 and 19, which visits every signature that the worker fits.
-std::unique_ptr<offer_order> order_offer_at_level_19(const context& on, const worker_entry& worker, std::size_t wanted);
+/// then choose within it.
+std::unique_ptr<offer_order> order_offer(context& on, const worker_room& room);
 
 /// Whether the worker fits a task without a request that may start, as far as is known without an offer.
 bool has_startable_task(machine_state& state, const worker_entry& worker);

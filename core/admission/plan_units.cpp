@@ -59,7 +59,7 @@ bool cover_step(const context& on, limit_uses& held, const v1::TaskSpec& step) {
   bool is_raised = false;
   for (v1::LimitUse& use : held) {
     const std::uint32_t asked = most_asked(on, held, use, step);
-    if (!on.has_level_20() || asked <= use.units() || is_template_key(use)) continue;
+    if (asked <= use.units() || is_template_key(use)) continue;
     use.set_units(asked);
     is_raised = true;
   }
@@ -68,7 +68,7 @@ bool cover_step(const context& on, limit_uses& held, const v1::TaskSpec& step) {
 
 std::optional<error> check_step_units(const context& on, const limit_uses& held, const v1::TaskSpec& step,
                                       const field_path& path) {
-  if (!on.has_level_20() || held.empty()) return std::nullopt;
+  if (held.empty()) return std::nullopt;
   const limit_table& limits = on.state.signatures.limits();
   for (int i = 0; i < step.limits_size(); ++i) {
     const std::string& name = step.limits(i).name();
@@ -89,8 +89,7 @@ std::optional<error> check_step_units(const context& on, const limit_uses& held,
 std::optional<error> check_part_units(const context& on, const limit_uses& held,
                                       const google::protobuf::RepeatedPtrField<v1::PlannedStep>& steps) {
   for (int i = 0; i < steps.size() && !held.empty(); ++i) {
-    if (auto wrong = check_step_units(on, held, steps[i].task(), refused_step_path(on, steps[i], i) + "task."))
-      return wrong;
+    if (auto wrong = check_step_units(on, held, steps[i].task(), refused_step_path(steps[i]) + "task.")) return wrong;
   }
   return std::nullopt;
 }

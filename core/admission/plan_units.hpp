@@ -6,14 +6,11 @@
 
 /// Internal to core: steps that name a limit which their plan holds.
 ///
-/// From rules level 20 on, such steps use the plan's units first and take only the rest from the key (see
-/// signature_table::loan). At level 19 they do not ask for the key at all.
+/// Such steps use the plan's units first and take only the rest from the key (see
+/// signature_table::loan).
 namespace hive::core {
 
 using limit_uses = google::protobuf::RepeatedPtrField<v1::LimitUse>;
-
-/// Level 19 only: removes from `asked` the keys that are in `held`.
-void leave_out_held(const context& on, const limit_uses& held, limit_uses& asked);
 
 /// Raises the units in `held` to what the step asks of the same keys. Every step can then run on its plan's units, so
 /// plans cannot wait for each other's. True if `held` has changed.

@@ -30,24 +30,14 @@ std::uint64_t own_turn(const limited_key& queue, std::uint64_t held) {
 
 }  // namespace
 
-std::uint64_t turn_of_queue(const limit_table& limits, const limited_key& queue) {
-  return std::max(limits.shares().clock.use, queue.next_turn());
-}
-
 void begin_turn(context& on, limited_key& queue) {
   limit_table& limits = on.state.signatures.limits();
   if (!limits.has_weights()) return;
   auto& shares = limits.shares();
   if (queue.used == 1) shares.rested.erase({queue.use, queue.row});
   const std::uint64_t own = own_turn(queue, queue.used - 1);
-  bool has_advanced = true;
-  if (on.has_level_20()) {
-    note_start(on, queue, own, shares.clock);
-  } else {
-    has_advanced = note_start_at_level_19(queue, own, shares.clock);
-  }
+  note_start(on, queue, own, shares.clock);
   store_share(on, queue);
-  if (!has_advanced) return;
   store_clock(on, clock_row, shares.clock);
   forget_past(on, limits);
 }
@@ -74,13 +64,6 @@ bool catch_up_queue(context& on, limited_key& queue) {
 void forget_shares(context& on) {
   for (const std::string& row : keys_with_prefix(on.tables, table::fair_key, key{}.u8(0))) forget_share(on, row);
   on.state.signatures.limits().shares() = {};
-}
-
-void start_queue_clock(context& on) {
-  share_clock& clock = on.state.signatures.limits().shares().clock;
-  if (clock.use == 0) return;
-  clock = {clock.use, clock.use + 1, 1};
-  store_clock(on, clock_row, clock);
 }
 
 void load_shares(machine_state& state, const table_reader& tables) {

@@ -40,7 +40,7 @@ std::string warn_of_request(const context& on, task_id id, const v1::TaskStatus&
 }
 
 v1::Outcome with_request_warning(const context& on, v1::Outcome outcome) {
-  if (!on.has_level_20() || !is_ok(outcome.status())) return outcome;
+  if (!is_ok(outcome.status())) return outcome;
   const task_id id{outcome.id()};
   const auto status = load_status(on, id);
   if (status && !views::is_item(*status) && !is_final(status->state()))

@@ -173,7 +173,7 @@ std::vector<task_id> find_kept_out(const context& on, const limited_key& asked) 
 /// Whether the reservation keeps out work that a workflow with kept units waits for. The reserving task may need those
 /// units too, whatever their key.
 bool blocks_keeper(const context& on, const limited_key& asked) {
-  if (!on.has(feature::kept_limits) || !first_key(on.tables, table::kept_units)) return false;
+  if (!first_key(on.tables, table::kept_units)) return false;
   const std::vector<task_id> kept_out = find_kept_out(on, asked);
   return std::any_of(kept_out.begin(), kept_out.end(), [&](task_id id) {
     const auto status = load_status(on, id);
@@ -183,7 +183,7 @@ bool blocks_keeper(const context& on, const limited_key& asked) {
 
 /// Whether the reservation keeps out work that a plan with units of the key waits for. That plan would never end.
 bool blocks_holder(const context& on, const limited_key& asked, const v1::Reservation& reservation) {
-  if (!on.has(feature::holder_first) || asked.has_room(reservation.units(), /*is_exempt=*/true)) return false;
+  if (asked.has_room(reservation.units(), /*is_exempt=*/true)) return false;
   const std::vector<task_id> kept_out = find_kept_out(on, asked);
   return std::any_of(kept_out.begin(), kept_out.end(), [&](task_id id) { return is_below_holder(on, id, asked.row); });
 }
@@ -227,7 +227,7 @@ void remove_waiter(const entry& signature, const ready_place& place) {
 }
 
 bool reserve_for_overtaken(context& on, const entry& taker, const ready_place& place, bool is_plan) {
-  if (!on.has_level_20() || !taker.has_limits() || taker.is_exempt()) return false;
+  if (!taker.has_limits() || taker.is_exempt()) return false;
   return std::any_of(taker.asks.begin() + 1, taker.asks.end(), [&](const ask& one) {
     const limited_key& key = *one.key;
     const bool may_reserve = key.bounds.max_running != 0 && key.reserved == 0 && key.review_unix_ms <= on.now;

@@ -4,7 +4,7 @@
 
 #include "core/state/machine_state.hpp"
 
-/// Internal to core: keeps small requests from starving a large one, from rules level 20 on.
+/// Internal to core: keeps small requests from starving a large one.
 ///
 /// A request that is about to start may overtake a larger one that is ahead of it and does not fit. Once that one has
 /// waited for the key's `reserve_after_ms`, its units are reserved instead: others start only on what is left beside

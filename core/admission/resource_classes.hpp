@@ -5,7 +5,7 @@
 
 #include "core/admission/worker_room.hpp"
 
-/// Internal to core: classes of requests, from rules level 20 on.
+/// Internal to core: classes of requests.
 ///
 /// Tasks of about the same size and run timeout share a signature, whose needs are lower bounds. When a worker has room
 /// for the class but not for its first task, that task moves to a narrower class for which the worker has no room. It

@@ -6,7 +6,7 @@
 
 #include "core/admission/worker_room.hpp"
 
-/// Internal to core: grants of a worker's resources, from rules level 20 on.
+/// Internal to core: grants of a worker's resources.
 ///
 /// A grant is part of its task's status. It holds resources while the task has a row in table::lease or its attempt
 /// lingers or is abandoned, so what is free follows from the tables.

@@ -34,12 +34,9 @@ void note_start(const context& on, limited_key& one, std::uint64_t turn, share_c
 void note_end(const context& on, limited_key& one, std::uint64_t turn, const share_clock& clock,
               std::int64_t leased_unix_ms, std::uint32_t weight) {
   constexpr std::uint64_t us_per_ms = 1'000;
-  std::int64_t held_ms = on.now - leased_unix_ms;
-  if (on.has_level_20()) {
-    held_ms = time_since(on, std::max(leased_unix_ms, one.caught_up_unix_ms));
-    // Its turn is about to fall, which must not look as if the last start had passed it over.
-    if (!is_passed_over(one, turn, clock)) one.starts = clock.starts;
-  }
+  const std::int64_t held_ms = time_since(on, std::max(leased_unix_ms, one.caught_up_unix_ms));
+  // Its turn is about to fall, which must not look as if the last start had passed it over.
+  if (!is_passed_over(one, turn, clock)) one.starts = clock.starts;
   one.use += static_cast<std::uint64_t>(std::max<std::int64_t>(1, held_ms)) * us_per_ms / std::max(1U, weight);
 }
 

@@ -4,7 +4,7 @@
 
 #include "core/state/machine_state.hpp"
 
-/// Internal to core: what fairness keys and weighted queues have in common from rules level 20 on.
+/// Internal to core: what fairness keys and weighted queues have in common.
 ///
 /// The next task is of the one whose turn is lowest: its slot time divided by its weight, plus an advance for each
 /// running task. This is start-time fair queuing (Goyal, Vin and Cheng, 1996), with time in the place of bytes.
@@ -23,10 +23,7 @@ inline bool is_passed_over(const limited_key& one, std::uint64_t turn, const sha
 void catch_up(const context& on, limited_key& one, const share_clock& clock);
 /// Records a start of `one`, whose turn is `turn` without that task.
 void note_start(const context& on, limited_key& one, std::uint64_t turn, share_clock& clock);
-/// The same for a queue below level 20. Returns whether the clock has changed.
-bool note_start_at_level_19(limited_key& queue, std::uint64_t turn, share_clock& clock);
-/// Adds the time of an attempt that ends now to the use of `one`. `turn`: with that attempt's advance. Also for
-/// level 19.
+/// Adds the time of an attempt that ends now to the use of `one`. `turn`: with that attempt's advance.
 void note_end(const context& on, limited_key& one, std::uint64_t turn, const share_clock& clock,
               std::int64_t leased_unix_ms, std::uint32_t weight);
 

@@ -4,7 +4,6 @@
 #include <string>
 #include <utility>
 
-#include "base/wording.hpp"
 #include "core/records/failed_timers.hpp"
 #include "core/records/family_rows.hpp"
 #include "core/records/signature_charges.hpp"
@@ -45,20 +44,9 @@ error table_is_full(std::uint64_t count, const std::string& consequence) {
 std::optional<error> check_spec_signature(const context& on, const v1::TaskStatus* status, const v1::TaskSpec& spec) {
   if (is_below_signatures_max(on, 1) || on.state.signatures.has_tasks(signature_table::canonical(spec)))
     return std::nullopt;
-  if (on.has(feature::signature_budgets)) {
-    auto failure = check_signature_budget(on, status != nullptr ? asker_of_task(on, *status) : asker_of_new(on, {}), 1);
-    if (failure) failure->field = "type";
-    return failure;
-  }
-  const std::string count_max = std::to_string(on.state.limits.signatures_max);
-  return error{
-      errc::resource_exhausted,
-      reworded("the limit of " + count_max +
-                   " different combinations of type, capabilities and worker selector has been reached; finished "
-                   "tasks count too, so purge the tasks or plans that use many combinations",
-               "there are tasks of " + count_max +
-                   " different combinations of type, capabilities and worker selector already"),
-      "type"};
+  auto failure = check_signature_budget(on, status != nullptr ? asker_of_task(on, *status) : asker_of_new(on, {}), 1);
+  if (failure) failure->field = "type";
+  return failure;
 }
 
 }  // namespace
@@ -110,13 +98,11 @@ std::optional<error> check_changed_signature(const context& on, const v1::TaskSt
 bool has_budget_for_class(const context& on, task_id id, const v1::TaskStatus& status) {
   // A task can do without a class, so classes stay well away from the limits at which work is refused.
   const std::uint64_t budget = on.state.limits.signatures_max;
-  return on.has(feature::signature_budgets) && on.state.signatures.in_use() < full_budgets_max * budget / 2 &&
-         charged_owners(on) < budget / 2 &&
+  return on.state.signatures.in_use() < full_budgets_max * budget / 2 && charged_owners(on) < budget / 2 &&
          charge_of(on, asker_of_task(on, status, id).owner) < budget / small_budgets_per_full;
 }
 
 bool needs_charge(const context& on, std::uint32_t signature) {
-  if (!on.has(feature::signature_budgets)) return false;
   const signature_table::entry& taken = on.state.signatures.at(signature);
   return taken.tasks->value == 1 && taken.limited_in_use == 0;
 }

@@ -9,9 +9,8 @@
 
 /// Internal to core: shares the signature table between clients (docs/internals/fairness.md).
 ///
-/// Below rules level 21, the table holds `signatures_max` signatures, first come, first served. From level 21 on, each
-/// outermost task or plan has a budget of that size, and the table holds several budgets. A signature is charged to the
-/// owner that brings it into use, until that owner ends.
+/// Each outermost task or plan has a budget of `signatures_max` signatures, and the table holds several budgets. A
+/// signature is charged to the owner that brings it into use, until that owner ends.
 namespace hive::core {
 
 /// Who asks for a signature.
@@ -27,14 +26,14 @@ signature_asker asker_of_task(const context& on, const v1::TaskStatus& status, t
 
 /// Whether `count` more signatures stay within `signatures_max`. If so, anyone may have them.
 bool is_below_signatures_max(const context& on, std::size_t count);
-/// From level 21: resource_exhausted, without a field, if the asker may not bring `count` more signatures into use.
+/// resource_exhausted, without a field, if the asker may not bring `count` more signatures into use.
 std::optional<error> check_signature_budget(const context& on, const signature_asker& asker, std::size_t count);
 /// Like check_signature(), for an existing task that is about to get the requirements of `spec`.
 std::optional<error> check_changed_signature(const context& on, const v1::TaskStatus& status, const v1::TaskSpec& spec);
 /// Whether the task may have a new resource class although others have filled the table.
 bool has_budget_for_class(const context& on, task_id id, const v1::TaskStatus& status);
 
-/// Whether the task that has just taken this signature is its only user. Always false below level 21.
+/// Whether the task that has just taken this signature is its only user.
 bool needs_charge(const context& on, std::uint32_t signature);
 /// Charges one signature to the asker's owner, if it has one.
 void charge_signature(context& on, const signature_asker& asker);

@@ -16,7 +16,7 @@ namespace {
 void count_lease(context& on, const v1::TaskStatus& status, std::int32_t delta) {
   const auto holder = on.state.workers.find(status.worker_id());
   if (holder == on.state.workers.end()) return;  // it has none, or is gone
-  HIVE_ASSERT(on, delta > 0 || holder->second.held > 0);
+  HIVE_ASSERT(delta > 0 || holder->second.held > 0);
   holder->second.held += static_cast<std::uint32_t>(delta);
   count_grant(on.state, status, delta);
   const worker_id worker{status.worker_id()};

@@ -15,16 +15,17 @@ bool names_task_type(const v1::WorkerSpec& worker, std::string_view type) {
 }  // namespace
 
 std::optional<error> refuse_useless_call(const context& on, std::string_view type, const std::string& why) {
-  const auto is_strict = [type](const auto& one) {
+  const std::string_view asks =
+      on.has(feature::strict_calls) ? worker_feature::declared_workflows : worker_feature::strict_calls;
+  const auto is_strict = [type, asks](const auto& one) {
     const v1::WorkerSpec& worker = one.second.record.spec();
-    return has_worker_feature(worker, worker_feature::strict_calls) && names_task_type(worker, type);
+    return has_worker_feature(worker, asks) && names_task_type(worker, type);
   };
   if (why.empty() || std::ranges::none_of(on.state.workers, is_strict)) return std::nullopt;
   return error{errc::failed_precondition, why, {}};
 }
 
 std::string describe_unread_signal(const context& on, std::string_view type) {
-  if (!on.has(feature::useless_calls)) return {};
   bool has_worker = false;
   for (const auto& [id, entry] : on.state.workers) {
     const v1::WorkerSpec& worker = entry.record.spec();

@@ -3,7 +3,6 @@
 #include "base/mig_slices.hpp"
 #include "core/admission/resource_offer.hpp"
 #include "core/records/run_kinds.hpp"
-#include "core/tables/features.hpp"
 
 namespace hive::core {
 namespace {
@@ -14,7 +13,7 @@ bool may_take(const machine_state& state, const worker_entry& worker, std::uint3
   const v1::WorkerSpec& spec = worker.record.spec();
   if (wanted.has_limits() || !fits(wanted.record, spec) || !could_take(wanted, worker)) return false;
   if (is_drained_for(worker.record, wanted.record) || !is_in_scope_of(worker.record, wanted.record)) return false;
-  return state.meta.rules_level < level_19 || serves(spec, wanted.record);
+  return serves(spec, wanted.record);
 }
 
 }  // namespace
@@ -22,8 +21,7 @@ bool may_take(const machine_state& state, const worker_entry& worker, std::uint3
 void match_signatures(const machine_state& state, worker_entry& worker) {
   worker.signatures.clear();
   const v1::WorkerSpec& spec = worker.record.spec();
-  const bool has_features = has_feature(state.meta.rules_level, feature::worker_features);
-  worker.resources.set_pools(has_features ? booked_pools(spec) : spec.resources());
+  worker.resources.set_pools(booked_pools(spec));
   for (std::uint32_t id = 1; id <= state.signatures.size(); ++id) {
     if (may_take(state, worker, id)) worker.signatures.push_back(id);
   }

@@ -7,7 +7,7 @@
 
 namespace hive::core {
 
-/// Internal to core: which tasks one worker has the slots, the resources and the time for, from rules level 20 on.
+/// Internal to core: which tasks one worker has the slots, the resources and the time for.
 ///
 /// The same rules judge a class and a task. A class has the smallest amounts and run timeout of its tasks, so a worker
 /// without room for the class has no room for any of them. Reads no table.

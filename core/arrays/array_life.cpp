@@ -1,6 +1,5 @@
 #include <string>
 
-#include "base/wording.hpp"
 #include "core/arrays/arrays.hpp"
 #include "core/files/array_outputs.hpp"
 #include "core/files/cache_warnings.hpp"
@@ -75,13 +74,12 @@ std::string name_bad_items(const context& on, const v1::TaskStatus& status, cons
 /// The counts of items that did not complete. The cause follows if it would otherwise be hard to find.
 stored_text describe_end(const context& on, const v1::TaskStatus& status, const v1::Array& row,
                          const std::optional<error>& missing_output) {
-  const stored_text counts = hive_text(on, describe_losses(row) + name_bad_items(on, status, row));
+  const stored_text counts = hive_text(describe_losses(row) + name_bad_items(on, status, row));
   if (missing_output) {
-    const stored_text cause = hive_text(on, *missing_output);
+    const stored_text cause = hive_text(*missing_output);
     return row.completed() + row.skipped() == row.count() ? cause : counts.followed_by("; ", cause);
   }
-  const auto index =
-      on.has(feature::item_failure_causes) ? find_item(on.tables, status.array_id(), item_kind::bad) : std::nullopt;
+  const auto index = find_item(on.tables, status.array_id(), item_kind::bad);
   const auto item = index ? load_status(on, task_id{status.array_id() + *index}) : std::nullopt;
   if (!item || (item->reason() != v1::REASON_SUB_PLAN_FAILED && item->reason() != v1::REASON_INTERNAL_ERROR))
     return counts;
@@ -103,13 +101,11 @@ void finish_array(context& on, const v1::Array& row, v1::TaskStatus& status) {
   const bool is_unanswered = row.are_items_queued() && row.skipped() == row.count() &&
                              require_plan_step(on, plan_id{status.plan_id()}, status.step_index()).has_wait();
   if (is_unanswered && !require_plan_step(on, plan_id{status.plan_id()}, status.step_index()).wait().signal().empty())
-    return finish_task(
-        on, id, status,
-        {v1::TASK_STATE_SKIPPED, v1::REASON_NO_SIGNAL, hive_text(on, "the signal did not arrive in time")});
+    return finish_task(on, id, status,
+                       {v1::TASK_STATE_SKIPPED, v1::REASON_NO_SIGNAL, hive_text("the signal did not arrive in time")});
   if (is_unanswered)
     return finish_task(on, id, status,
-                       {v1::TASK_STATE_SKIPPED, v1::REASON_NOT_APPROVED,
-                        hive_text(on, reworded("the approval timed out", "nobody answered in time"))});
+                       {v1::TASK_STATE_SKIPPED, v1::REASON_NOT_APPROVED, hive_text("the approval timed out")});
   const bool has_failed = has_lost_too_many(row) || missing_output.has_value();
   finish_task(on, id, status,
               {has_failed ? v1::TASK_STATE_FAILED : v1::TASK_STATE_COMPLETED,
@@ -136,8 +132,7 @@ void on_item_ended(context& on, task_id id, const v1::TaskStatus& status) {
   if (was_aside) row.set_set_aside(row.set_aside() - 1);
   const bool had_place = !was_aside && leave_under_way(on, array, id);
   count_ended(row, status.state());
-  if (status.reason() == v1::REASON_CACHED && on.has(feature::cached_item_counts) && status.has_lineage())
-    row.set_cached(row.cached() + 1);
+  if (status.reason() == v1::REASON_CACHED && status.has_lineage()) row.set_cached(row.cached() + 1);
   collect_cache_warnings(on, id, status, *row.mutable_cache_warnings());
   if (status.state() == v1::TASK_STATE_FAILED && status.allows_failure())
     row.set_failures_allowed(row.failures_allowed() + 1);
@@ -148,7 +143,7 @@ void on_item_ended(context& on, task_id id, const v1::TaskStatus& status) {
     set_ending(on, row, status, {status.state(), v1::REASON_EXIT_RULE, reason_text_of(status)});
     if (has_items_left(row)) start_array_sweep(on, array, v1::Array::SWEEP_CANCEL);
   } else if (!row.has_ending() && !row.goes_on() && has_lost_too_many(row)) {
-    const stored_text text = hive_text(on, describe_losses(row));
+    const stored_text text = hive_text(describe_losses(row));
     set_ending(on, row, status, {v1::TASK_STATE_FAILED, v1::REASON_ITEMS_FAILED, text});
     if (has_items_left(row)) start_array_sweep(on, array, v1::Array::SWEEP_STOP);
   }

@@ -63,20 +63,18 @@ result<void> fill_item(context& on, const v1::PlanStep& step, task_id id, v1::Ta
   return {};
 }
 
-ending bad_item(const context& on, const error& why) {
-  return {v1::TASK_STATE_FAILED, v1::REASON_BAD_EXPRESSION, hive_text(on, why)};
-}
+ending bad_item(const error& why) { return {v1::TASK_STATE_FAILED, v1::REASON_BAD_EXPRESSION, hive_text(why)}; }
 
 /// How an item ends without running, if one of its earlier items is missing or has not completed.
 std::optional<ending> check_earlier_items(const context& on, const v1::TaskStatus& head, const v1::Array& row,
                                           std::uint32_t index) {
   if (row.items_of().empty()) return std::nullopt;
   const auto unmet = find_unmet_item(on.tables, plan_id{head.plan_id()}, head.array_id(), row, index);
-  if (!unmet) return bad_item(on, unmet.failure());
+  if (!unmet) return bad_item(unmet.failure());
   const bool runs_anyway = head.trigger() == v1::STEP_TRIGGER_FAILED || head.trigger() == v1::STEP_TRIGGER_ENDED ||
                            head.trigger() == v1::STEP_TRIGGER_ALWAYS;
   if (!*unmet || runs_anyway) return std::nullopt;
-  return ending{v1::TASK_STATE_SKIPPED, (*unmet)->reason, hive_text(on, (*unmet)->name + " did not complete")};
+  return ending{v1::TASK_STATE_SKIPPED, (*unmet)->reason, hive_text((*unmet)->name + " did not complete")};
 }
 
 void begin_item_wait(context& on, item_source& items, started_item& item) {
@@ -131,8 +129,7 @@ void begin_item_round(context& on, task_id id, v1::TaskStatus& status) {
   if (has_item_values(step)) {
     v1::TaskSpec spec = require_shared_spec(on, status.array_id());
     if (const auto made = fill_item(on, step, id, status, read_item(on, id, status), spec); !made) {
-      return finish_task(on, id, status,
-                         {v1::TASK_STATE_FAILED, v1::REASON_BAD_EXPRESSION, hive_text(on, made.failure())});
+      return finish_task(on, id, status, {v1::TASK_STATE_FAILED, v1::REASON_BAD_EXPRESSION, hive_text(made.failure())});
     }
   }
   requeue_task(on, id, status, v1::REASON_WAITS_FOR_WORKER);
@@ -143,7 +140,7 @@ item_source::item_source(context& on, const v1::TaskStatus& head)
   *common_.mutable_spec() = require_shared_spec(on, array_.id);
   list_markers(common_.spec().payload(), common_);
   // A nested array that an earlier level stored has no place, but its items count from now on.
-  if (head.has_family() || (on.has(feature::family_throttling) && array_.row.are_items_queued()))
+  if (head.has_family() || (array_.row.are_items_queued()))
     family_ = find_family_place(on.tables, array_.row.task_id(), head);
   if (head.plan_id() == 0) return;
   step_ = require_plan_step(on, plan_id{head.plan_id()}, head.step_index());
@@ -194,7 +191,7 @@ std::optional<started_item> item_source::start_next() {
       spec = require_spec(on_, id);
     } else if (undone = check_earlier_items(on_, head_, array_.row, index); !undone && has_item_values(step_)) {
       const auto made = fill_item(on_, step_, id, started.status, {item, index, array_.row}, spec);
-      if (!made) undone = bad_item(on_, made.failure());
+      if (!made) undone = bad_item(made.failure());
     }
     if (!undone) {
       narrow_inputs(on_.tables, array_.id, array_.row, started.message);

@@ -14,7 +14,7 @@ std::int64_t exit_code_of(const context& on, const v1::TaskStatus& status, const
   v1::TaskResult left;
   left.set_payload(outcome);
   expr::budget cost;
-  const auto code = read_output(on.tables, left, type_of(on, status), "exit_code", cost);
+  const auto code = read_output(left, type_of(on, status), "exit_code", cost);
   return code && code->is_int() ? code->as_int() : -1;
 }
 
@@ -56,7 +56,7 @@ bool end_by_exit_rule(context& on, task_id id, v1::TaskStatus& status, const std
   if (rule == step.on_exit().end()) return false;
   const v1::PlanEnd end = plan_end_of(rule->action());
   if (end != v1::PLAN_END_UNSPECIFIED) mark_early_end(on, plan_id{status.plan_id()}, end);
-  const stored_text text = hive_text(on, "exit code " + std::to_string(code), "exit=" + std::to_string(code));
+  const stored_text text = hive_text("exit code " + std::to_string(code), "exit=" + std::to_string(code));
   finish_task(on, id, status, {state_after(rule->action()), v1::REASON_EXIT_RULE, text});
   return true;
 }

@@ -62,14 +62,10 @@ std::vector<v1::JournalKey> read_next_due(const context& on, journal_id journal)
   return due;
 }
 
-/// [stores] Makes the next tries of the steps due now; below level 22, only of the persistent ones. False if there was
-/// none among the next due entries.
+/// [stores] Makes the next tries of the steps due now. False if there was none among the next due entries.
 bool hurry_failing_steps(const open_journal& journal) {
   std::vector<v1::JournalKey> due = read_next_due(journal.on, journal.name());
-  std::erase_if(due, [&](const v1::JournalKey& one) {
-    if (journal.on.has(feature::hurried_steps)) return !is_tried_by_worker(journal.require(one));
-    return !journal.require(one).is_persistent();
-  });
+  std::erase_if(due, [&](const v1::JournalKey& one) { return !is_tried_by_worker(journal.require(one)); });
   for (const v1::JournalKey& step : due) end_pause(journal, journal.require(step));
   if (!due.empty()) store_status(journal.on, journal.id, journal.status);
   return !due.empty();

@@ -3,7 +3,6 @@
 #include <string>
 #include <utility>
 
-#include "base/wording.hpp"
 #include "core/arrays/arrays.hpp"
 #include "core/journal/journal.hpp"
 #include "core/plans/places.hpp"
@@ -54,7 +53,7 @@ void pause_step(context& on, task_id id, v1::TaskStatus& status, std::int64_t pa
     return;
   }
   plan_record plan = require_plan(on, status);
-  leave_place(on, plan, status);
+  leave_place(plan, status);
   store_status(on, id, status);
   settle(on, plan);
   store_plan(on, plan);
@@ -70,7 +69,7 @@ bool end_round(context& on, task_id id, v1::TaskStatus& status) {
   const result<bool> holds = ask(on, id, status, step.repeat().until(), "until");
   status.set_round(status.round() + 1);
   if (!holds) {
-    finish_task(on, id, status, {v1::TASK_STATE_FAILED, v1::REASON_BAD_EXPRESSION, hive_text(on, holds.failure())});
+    finish_task(on, id, status, {v1::TASK_STATE_FAILED, v1::REASON_BAD_EXPRESSION, hive_text(holds.failure())});
   } else if (*holds) {
     return false;
   } else if (status.cancel_requested()) {  // the round is done, the step is not
@@ -79,8 +78,7 @@ bool end_round(context& on, task_id id, v1::TaskStatus& status) {
   } else if (status.round() >= step.repeat().max_rounds()) {
     finish_task(on, id, status,
                 ending_at_limit(step.repeat().on_max(), v1::REASON_OUT_OF_ROUNDS,
-                                hive_text(on, reworded("the until condition was still false after the last round",
-                                                       "its condition did not hold after the last round"))));
+                                hive_text("the until condition was still false after the last round")));
   } else {
     pause_step(on, id, status, step.repeat().every_ms());
   }

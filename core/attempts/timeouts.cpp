@@ -1,6 +1,5 @@
 #include "core/attempts/timeouts.hpp"
 
-#include "base/wording.hpp"
 #include "core/attempts/repetition.hpp"
 #include "core/journal/journal.hpp"
 #include "core/plans/plan_rules.hpp"
@@ -13,8 +12,7 @@ namespace hive::core {
 void end_timed_out(context& on, task_id id, v1::TaskStatus& status, bool is_grace_over) {
   stored_text text = reason_text_of(status);
   if (is_grace_over) {
-    text =
-        hive_text(on, text.whole() + "; the worker did not stop it within the grace period", text.code().value_or(""));
+    text = hive_text(text.whole() + "; the worker did not stop it within the grace period", text.code().value_or(""));
   }
   if (status.timeout_reason() == v1::REASON_TOTAL_TIMEOUT) {
     finish_task(on, id, status, {v1::TASK_STATE_FAILED, v1::REASON_TOTAL_TIMEOUT, text, is_grace_over});
@@ -35,7 +33,7 @@ void end_overdue(context& on, task_id id, v1::TaskStatus& status, const stored_t
 }
 
 void fail_out_of_time(context& on, task_id id, v1::TaskStatus& status, bool is_revoked) {
-  const stored_text text = hive_text(on, "the attempt ran longer than timeouts.run_ms");
+  const stored_text text = hive_text("the attempt ran longer than timeouts.run_ms");
   if (status.has_sub_plan()) return stop_sub_plan(on, id, status, v1::REASON_RUN_TIMEOUT, text);
   if (is_revoked && stop_for_timeout(on, id, status, v1::REASON_RUN_TIMEOUT, text)) return;
   const bool is_retryable = may_retry_out_of_time(on, id, status);
@@ -43,10 +41,7 @@ void fail_out_of_time(context& on, task_id id, v1::TaskStatus& status, bool is_r
 }
 
 void end_out_of_time(context& on, task_id id, v1::TaskStatus& status, bool is_revoked) {
-  end_overdue(on, id, status,
-              hive_text(on, reworded("the task did not finish within timeouts.total_ms",
-                                     "it was not done within timeouts.total_ms")),
-              is_revoked);
+  end_overdue(on, id, status, hive_text("the task did not finish within timeouts.total_ms"), is_revoked);
 }
 
 }  // namespace hive::core

@@ -74,9 +74,7 @@ std::optional<error> check_no_list_options(const v1::ListTasksRequest& filter) {
   return std::nullopt;
 }
 
-bool changes_version(const context& on, const v1::BulkChange& change) {
-  return change.has_to_version() && on.has(feature::worker_versions);
-}
+bool changes_version(const v1::BulkChange& change) { return change.has_to_version(); }
 
 std::optional<error> check_version_change(const context& on, const v1::BulkChange& change) {
   if (change.action() != v1::BulkChange::ACTION_MOVE) return invalid("change.to_version", "applies only to a move");
@@ -85,8 +83,8 @@ std::optional<error> check_version_change(const context& on, const v1::BulkChang
 }
 
 /// A run changes its version also while a worker holds it.
-std::vector<v1::TaskState> default_states(const context& on, const v1::BulkChange& change) {
-  return default_states(changes_version(on, change) ? v1::BulkChange::ACTION_CANCEL : change.action());
+std::vector<v1::TaskState> default_states(const v1::BulkChange& change) {
+  return default_states(changes_version(change) ? v1::BulkChange::ACTION_CANCEL : change.action());
 }
 
 std::optional<error> check_change(const context& on, const v1::BulkChange& change) {
@@ -106,8 +104,8 @@ std::optional<error> check_change(const context& on, const v1::BulkChange& chang
     return checked.failure();
   const bool is_move = change.action() == v1::BulkChange::ACTION_MOVE;
   const bool has_place = !change.queue().empty() || change.has_priority() || change.has_delay_ms();
-  if (auto failure = changes_version(on, change) ? check_version_change(on, change) : std::nullopt) return failure;
-  if (is_move != has_place && !changes_version(on, change))
+  if (auto failure = changes_version(change) ? check_version_change(on, change) : std::nullopt) return failure;
+  if (is_move != has_place && !changes_version(change))
     return invalid("change.queue", is_move ? "a move needs a queue, a priority or delay_ms"
                                            : "queue, priority and delay_ms apply only to a move");
   if (!change.queue().empty()) {
@@ -159,20 +157,6 @@ v1::Outcome change_task(context& on, const v1::BulkChange& change, task_id id, c
   }
 }
 
-/// A dry run below level 22 checks only the retries of steps and items.
-v1::Outcome try_task_at_level_21(const context& on, const v1::BulkChange& change, task_id id,
-                                 const v1::TaskStatus& status) {
-  if (change.action() != v1::BulkChange::ACTION_RETRY || status.is_plan_parent() || status.journal().has_parking())
-    return {};
-  std::optional<error> failure;
-  if ((on.has_level_20() && is_item(status)) || has_completed_with_failures(on, status)) {
-    failure = check_item_retry(on, id, status);
-  } else if (status.plan_id() != 0 && !is_item(status)) {
-    failure = check_step_may_return(on, id, status);
-  }
-  return failure ? refuse(*failure) : v1::Outcome{};
-}
-
 /// The plan or array that a step or item belongs to, or else the task itself.
 task_id whole_of(const context& on, task_id id, const v1::TaskStatus& status) {
   if (status.plan_id() != 0) return task_id{status.plan_id()};
@@ -204,7 +188,6 @@ v1::Outcome try_retry(context& on, const v1::BulkChange& change, task_id id, con
 
 /// Predicts the outcome of change_task().
 v1::Outcome try_task(context& on, const v1::BulkChange& change, task_id id, const v1::TaskStatus& status) {
-  if (!on.has(feature::checked_dry_runs)) return try_task_at_level_21(on, change, id, status);
   switch (change.action()) {
     case v1::BulkChange::ACTION_CANCEL:
       return outcome_of_check(check_task_cancel(on, id, status));
@@ -221,7 +204,7 @@ v1::Outcome change_or_try(context& on, const v1::BulkChange& change, task_id id,
   const auto& states = change.filter().states();
   const bool is_found_by_items = status.is_array() && status.state() == v1::TASK_STATE_RUNNING &&
                                  std::find(states.begin(), states.end(), v1::TASK_STATE_RUNNING) == states.end();
-  if (on.has_level_20() && change.action() == v1::BulkChange::ACTION_CANCEL && is_found_by_items)
+  if (change.action() == v1::BulkChange::ACTION_CANCEL && is_found_by_items)
     return refuse(errc::failed_precondition,
                   "the waiting items of a running array cannot be canceled alone: cancel the array");
   if (change.action() == v1::BulkChange::ACTION_PURGE && is_interrupted_entity(on.tables, id, status) &&
@@ -229,8 +212,7 @@ v1::Outcome change_or_try(context& on, const v1::BulkChange& change, task_id id,
     return refuse(errc::failed_precondition,
                   "the task keeps state or messages for its unique key: to reset it, purge it by its id",
                   "change.filter");
-  if (on.has(feature::replaced_tasks) && change.action() == v1::BulkChange::ACTION_RETRY && is_final(status.state()) &&
-      is_replaced_work(on, id))
+  if (change.action() == v1::BulkChange::ACTION_RETRY && is_final(status.state()) && is_replaced_work(on, id))
     return refuse(errc::failed_precondition, "a newer task has replaced it: to run it anyway, retry it by its id",
                   "change.filter");
   return change.is_dry_run() ? try_task(on, change, id, status) : change_task(on, change, id, status);
@@ -238,7 +220,7 @@ v1::Outcome change_or_try(context& on, const v1::BulkChange& change, task_id id,
 
 /// How many items the change affects if the task is an array. Call it before the change.
 std::uint32_t count_affected_items(const context& on, const v1::BulkChange& change, const v1::TaskStatus& status) {
-  const auto items = on.has(feature::checked_dry_runs) ? views::read_item_counts(on.tables, status) : std::nullopt;
+  const auto items = views::read_item_counts(on.tables, status);
   if (!items) return 0;
   switch (change.action()) {
     case v1::BulkChange::ACTION_CANCEL:
@@ -319,14 +301,14 @@ void go_on(context& on, v1::BulkChange& change) {
       change.set_changed(change.changed() + 1);
       change.set_changed_items(change.changed_items() + items);
       if (!warning.empty())
-        set_warning(change, hive_text(on, "in " + to_string(id) + " and perhaps in later tasks, " + warning));
+        set_warning(change, hive_text("in " + to_string(id) + " and perhaps in later tasks, " + warning));
     } else {
       const v1::Status& why = outcome.status();
-      note_refusal(change, id, hive_text(on, why.message(), refusal_code(on, asked, *status, why)));
+      note_refusal(change, id, hive_text(why.message(), refusal_code(on, asked, *status, why)));
     }
   }
   on.by = by;
-  if (on.has_level_20()) begin_second_pass_if_due(change);
+  begin_second_pass_if_due(change);
   if (change.next_task_id() > change.last_task_id()) {
     end_change(on, change);
   } else {
@@ -387,10 +369,10 @@ v1::Outcome apply_start_bulk_change(context& on, const v1::StartBulkChange& comm
   if (change.filter().states().empty() && change.filter().is_parked() &&
       change.action() == v1::BulkChange::ACTION_RETRY) {
     change.mutable_filter()->add_states(v1::TASK_STATE_SCHEDULED);
-    if (on.has(feature::deliveries)) change.mutable_filter()->add_states(v1::TASK_STATE_BLOCKED);  // a failing step
+    change.mutable_filter()->add_states(v1::TASK_STATE_BLOCKED);  // a failing step
   }
   if (change.filter().states().empty()) {
-    for (const v1::TaskState state : default_states(on, change)) change.mutable_filter()->add_states(state);
+    for (const v1::TaskState state : default_states(change)) change.mutable_filter()->add_states(state);
   }
   change.set_created_unix_ms(on.now);
   change.set_created_by(std::string{on.by});
@@ -398,15 +380,13 @@ v1::Outcome apply_start_bulk_change(context& on, const v1::StartBulkChange& comm
   change.set_is_stopped(false);
   change.set_looked_at(0);
   change.set_changed(0);
-  if (on.has(feature::checked_dry_runs)) change.clear_changed_items();
+  change.clear_changed_items();
   change.set_refused(0);
   change.clear_refusals();
-  if (on.has(feature::resolved_steps)) set_warning(change, {});
-  if (on.has_level_20()) {
-    change.clear_first_running_task_id();
-    change.clear_last_running_task_id();
-    change.clear_is_second_pass();
-  }
+  set_warning(change, {});
+  change.clear_first_running_task_id();
+  change.clear_last_running_task_id();
+  change.clear_is_second_pass();
   if (change.is_dry_run()) change.set_rate(0);  // it does nobody harm
   if (ended >= ended_max) on.tables.erase(table::bulk_change, key{}.u64(oldest_ended));
   arm_timer(on, on.now, timer_kind::bulk_change, change.id());

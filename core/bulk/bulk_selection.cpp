@@ -58,7 +58,7 @@ class selection {
 
   [[nodiscard]] bool is_action(v1::BulkChange::Action action) const { return change_.action() == action; }
   [[nodiscard]] bool is_cancel_in_passes() const {
-    return on_.has_level_20() && is_action(v1::BulkChange::ACTION_CANCEL) && !change_.is_dry_run();
+    return is_action(v1::BulkChange::ACTION_CANCEL) && !change_.is_dry_run();
   }
   [[nodiscard]] bool is_second_pass() const { return is_cancel_in_passes() && change_.is_second_pass(); }
 
@@ -78,25 +78,25 @@ class selection {
 
   bool is_wanted(std::uint64_t id, const v1::TaskStatus& status) {
     const bool is_move = is_action(v1::BulkChange::ACTION_MOVE);
-    const bool finds_waiting_items = is_move || (on_.has_level_20() && is_action(v1::BulkChange::ACTION_CANCEL));
+    const bool finds_waiting_items = is_move || is_action(v1::BulkChange::ACTION_CANCEL);
     if (!filter_.passes(id, status) && !(finds_waiting_items && is_array_in_line(id, status))) return false;
     if (!passes_by_spec(id, status)) return false;
-    if (is_move && change_.has_to_version() && on_.has(feature::worker_versions))
+    if (is_move && change_.has_to_version())
       return has_begun_run(status) && !status.is_plan_parent() && !status.is_array();
     // No change of its plan or array ends the pause of a parked step or item.
     const bool starts_now =
         is_move ? change_.has_delay_ms() && change_.delay_ms() == 0 : is_action(v1::BulkChange::ACTION_RETRY);
     if (starts_now && status.journal().has_parking()) return true;
-    if (starts_now && is_move && is_part_in_backoff(on_, status)) return true;
+    if (starts_now && is_move && is_part_in_backoff(status)) return true;
     if (is_move) return !status.is_plan_parent() && !is_item(status);
-    const bool is_by_state = on_.has_level_20() && !is_action(v1::BulkChange::ACTION_PURGE);
-    return is_by_state ? !is_covered_by_its_whole(status) : !goes_with_its_whole(status);
+    return is_action(v1::BulkChange::ACTION_PURGE) ? !is_purged_with_its_whole(status)
+                                                   : !is_covered_by_its_whole(status);
   }
 
   bool passes_by_spec(std::uint64_t id, const v1::TaskStatus& status) {
     if (!filter_.needs_spec()) return true;
     const v1::TaskSpec spec = require_spec_without_payload(on_, task_id{id});
-    return on_.has_level_20() ? filter_.passes(id, status, spec) : filter_.passes(spec);
+    return filter_.passes(id, status, spec);
   }
 
   /// Whether the task is a running array with queued items, and the filter asks for queued tasks.
@@ -107,15 +107,10 @@ class selection {
     return filter_.passes_in_any_state(id, status) && waiting_items(require_array(on_, status.array_id()).row) != 0;
   }
 
-  /// For purges, and below level 20: a plan or an array that matches in any state stands for its parts.
-  bool goes_with_its_whole(const v1::TaskStatus& status) {
-    std::uint64_t whole = status.plan_id();
-    if (is_item(status)) whole = require_array(on_, status.array_id()).row.task_id();
-    const bool is_asked_by_steps = whole == change_.filter().plan_id();
-    if (whole == 0 || is_asked_by_steps) return false;
-    if (is_action(v1::BulkChange::ACTION_PURGE)) return true;
-    const auto its_status = load_status(on_, task_id{whole});
-    return its_status && filter_.passes_in_any_state(whole, *its_status) && passes_by_spec(whole, *its_status);
+  bool is_purged_with_its_whole(const v1::TaskStatus& status) {
+    const std::uint64_t whole =
+        is_item(status) ? require_array(on_, status.array_id()).row.task_id() : status.plan_id();
+    return whole != 0 && whole != change_.filter().plan_id();
   }
 
   bool matches(std::uint64_t id) {

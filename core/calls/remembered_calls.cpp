@@ -79,8 +79,6 @@ void store_call(context& on, std::string_view id, v1::CallRecord record) {
 }  // namespace
 
 v1::Outcome apply_remember_call(context& on, const v1::RememberCall& command) {
-  if (!on.has(feature::remembered_calls))
-    return refuse(errc::failed_precondition, "calls are remembered from rules level 21 on");
   if (const auto fault = check_remembered_call(command)) return refuse(*fault);
   v1::Outcome outcome;
   if (const auto earlier = read_call(on.tables, command.id())) {
@@ -94,8 +92,7 @@ v1::Outcome apply_remember_call(context& on, const v1::RememberCall& command) {
 
 void remember_purged_call(context& on, std::string_view idempotency_key, std::int64_t created_unix_ms) {
   const auto item = read_call_key(idempotency_key);
-  if (!item || !on.has(feature::remembered_calls) || purge_due(on, created_unix_ms, call_retention_ms) <= on.now)
-    return;
+  if (!item || purge_due(on, created_unix_ms, call_retention_ms) <= on.now) return;
   const std::string id = purged_call_id(item->call_id);
   const std::uint64_t purged_end = std::uint64_t{item->index} + 1;
   if (auto record = read_call(on.tables, id)) {

@@ -54,7 +54,6 @@ bool collect_timer(check_run& run, std::string_view at, std::string_view value) 
     case timer_kind::call_expiry:
     case timer_kind::sender_key_expiry:
     case timer_kind::stream_trim:
-    case timer_kind::label_sweep:
     case timer_kind::ask_check:
     case timer_kind::drain_sweep:
     case timer_kind::array_gather:
@@ -234,7 +233,6 @@ v1::CheckResponse check(const table_reader& tables) {
   check_run run{tables, response};
   const auto applied = tables.get(table::meta, "applied_time");
   run.applied_time = applied ? static_cast<std::int64_t>(read_u64(*applied, 0)) : 0;
-  run.are_signatures_counted = tables.get(table::meta, "signatures_counted").has_value();
   try {
     collect_timers(run);
     collect_throttled(run);

@@ -8,7 +8,6 @@
 #include "core/records/file_rows.hpp"
 #include "core/records/hold_rows.hpp"
 #include "core/records/uploader_rows.hpp"
-#include "core/tables/features.hpp"
 
 namespace hive::core::views {
 namespace {
@@ -17,7 +16,6 @@ struct file_walk {
   check_run& run;
   timed_files timers{run.tables};
   v1::FileStoreStatus counted = {};
-  bool is_sweeping = run.has(table::meta, hold_sweep_key);
 };
 
 void check_uploaders(check_run& run) {
@@ -52,8 +50,7 @@ void check_trees(file_walk& on) {
     const v1::TreeListing listing = require_listing(run.tables, hash);
     const v1::FileRef file = reference_to(listing);
     run.expect(file.tree() == hash && file.bytes() == tree.bytes(), subject, "its listing has another hash or size");
-    run.expect(has_key_with(run.tables, table::file_tree_use, hash) || on.timers.contains(file_timer::tree, hash) ||
-                   on.is_sweeping,
+    run.expect(has_key_with(run.tables, table::file_tree_use, hash) || on.timers.contains(file_timer::tree, hash),
                subject, "has neither a use nor a timer");
     std::uint32_t missing = 0;
     run.expect(tree.has_parts() == file.has_parts(), subject, "its record and its listing disagree about parts");
@@ -75,20 +72,6 @@ void check_trees(file_walk& on) {
   if (run.is_full()) return;
   run.expect(run.tables.size(table::file_piece_use) == piece_uses, "table file_piece_use", "has rows of no tree");
   run.expect(run.tables.size(table::file_listing) == on.counted.trees(), "table file_listing", "has rows of no tree");
-}
-
-void check_level_20_use(const check_run& run, std::string_view tree, std::string_view owner,
-                        const std::string& subject) {
-  run.expect(run.has(table::file_tree, tree), subject, "the tree does not exist");
-  const std::uint64_t id = read_u64(owner, 1);
-  if (owner == task_owner_bytes(id) || owner == result_owner_bytes(id)) {
-    const auto status = read_status(run.tables, id);
-    const bool is_staged_plan = owner == task_owner_bytes(id) && !status && run.has(table::plan, key{}.u64(id));
-    run.expect(is_staged_plan || (status && (owner == task_owner_bytes(id) || status->has_result_files())), subject,
-               "its task does not exist, or would not release it");
-  } else if (owner == cache_owner_bytes(owner.substr(1))) {
-    run.expect(read_cache_entry(run.tables, owner.substr(1)).has_value(), subject, "its cache entry does not exist");
-  }
 }
 
 /// Each row holds the trees that it names, and there are no other holds.
@@ -117,28 +100,16 @@ void check_holds_follow_rows(const file_walk& on) {
 
 void check_uses(file_walk& on) {
   const check_run& run = on.run;
-  const bool rows_hold_files = has_feature(run.tables, feature::row_file_holds);
-  if (rows_hold_files && !are_holds_incomplete(run.tables)) check_holds_follow_rows(on);
-  run.expect(!on.is_sweeping || on.timers.contains(file_timer::hold_sweep, {}), "meta file_hold_sweep", "has no timer");
+  check_holds_follow_rows(on);
   on.run.for_each_row(table::file_tree_use, [&](std::string_view at, std::string_view) {
     const std::string subject = check_run::row_name(table::file_tree_use, at);
     if (at.size() <= hash_digits) return run.violate(subject + ": names no owner");
     const std::string_view tree = at.substr(0, hash_digits);
     const std::string_view owner = at.substr(hash_digits);
     run.expect(run.has(table::file_owner, joined(owner, tree)), subject, "is missing in table file_owner");
-    if (!rows_hold_files) check_level_20_use(run, tree, owner, subject);
   });
   run.expect(run.tables.size(table::file_owner) == run.tables.size(table::file_tree_use), "table file_owner",
              "has rows that table file_tree_use lacks");
-  if (rows_hold_files) return;
-  run.for_each<v1::TaskResult>(table::task_result, [&](std::string_view at, const v1::TaskResult& left) {
-    for (const v1::NamedFile& one : left.files()) {
-      const std::string row = joined(result_owner_bytes(read_u64(at, 0)), one.file().tree());
-      // Level 20 stored the outputs of a sub-plan even if they named no stored file.
-      run.expect(!read_tree(run.tables, one.file().tree()) || run.has(table::file_owner, row),
-                 to_string(task_id{read_u64(at, 0)}), "its result names a file that it does not hold");
-    }
-  });
 }
 
 void check_cache_entry(file_walk& on, std::string_view cache_key, const std::string& subject) {
@@ -188,8 +159,6 @@ void check_cache_row(file_walk& on, std::string_view at, std::string_view value)
     }
     case cache_row::share_sum:
       return;  // see check_lineage()
-    case cache_row::inputs:
-      return run.expect(run.has(table::array, rest), subject, "its array does not exist");
   }
   run.violate(subject + ": not a row that this version knows");
 }

@@ -5,7 +5,6 @@
 #include <string_view>
 
 #include "core/records/label_rows.hpp"
-#include "core/tables/features.hpp"
 
 namespace hive::core::views {
 namespace {
@@ -25,29 +24,23 @@ std::set<std::string> label_rows_of_owner(const table_reader& tables, std::strin
 }  // namespace
 
 void check_label_index(check_run& run) {
-  const bool has_index = has_feature(run.tables, feature::label_index);
   run.for_each_row(table::task_label, [&](std::string_view row, std::string_view) {
-    if (!has_index || !label_rows_of_owner(run.tables, row).contains(std::string{row}))
+    if (!label_rows_of_owner(run.tables, row).contains(std::string{row}))
       run.violate(check_run::row_name(table::task_label, row) + ": is not a label of its task or array");
   });
-  if (!has_index) return;
-  const std::string sweep{run.tables.get(table::meta, label_sweep_key).value_or("")};
-  run.expect(sweep.empty() || run.has_timer_of(timer_kind::label_sweep, 0), "meta label_sweep", "has no timer");
-  const auto expect_rows = [&](label_owner owner, std::uint64_t id, const std::set<std::string>& rows) {
-    const auto stage = static_cast<label_owner>(read_number(sweep, 0, 1));
-    if (!sweep.empty() && (owner > stage || (owner == stage && id < read_u64(sweep, 1)))) return;
+  const auto expect_rows = [&](std::uint64_t id, const std::set<std::string>& rows) {
     for (const std::string& row : rows) {
       if (!run.has(table::task_label, row)) run.violate(to_string(task_id{id}) + ": a label is missing in the index");
     }
   };
   run.for_each_row(table::task_spec, [&](std::string_view at, std::string_view spec) {
-    expect_rows(label_owner::task, read_u64(at, 0), task_label_rows(labels_in_spec(spec), read_u64(at, 0)));
+    expect_rows(read_u64(at, 0), task_label_rows(labels_in_spec(spec), read_u64(at, 0)));
   });
   run.for_each_row(table::array, [&](std::string_view at, std::string_view row) {
     v1::Array array;
     // check_arrays() reports a row that cannot be parsed.
     if (array.ParseFromArray(row.data(), static_cast<int>(row.size())) && array.sweep() != v1::Array::SWEEP_PURGE)
-      expect_rows(label_owner::items, read_u64(at, 0), item_label_rows(run.tables, read_u64(at, 0), array));
+      expect_rows(read_u64(at, 0), item_label_rows(run.tables, read_u64(at, 0), array));
   });
 }
 

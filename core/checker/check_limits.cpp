@@ -145,7 +145,6 @@ void check_abandoned(check_run& run) {
 }
 
 void count_offered_items(check_run& run) {
-  if (!has_level_20(run.tables)) return;
   run.for_each<v1::Array>(table::array, [&](std::string_view, const v1::Array& array) {
     const auto signature = offered_items(array) == 0 ? std::nullopt : read_signature(run.tables, array.signature_id());
     if (signature) run.counted[items_counter(signature->type())] += offered_items(array);

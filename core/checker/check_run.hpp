@@ -19,7 +19,6 @@ struct check_run {
   const table_reader& tables;
   v1::CheckResponse& response;
   std::int64_t applied_time = 0;
-  bool are_signatures_counted = false;  // not by earlier versions
 
   // What is counted, to be compared with table::counter.
   std::map<std::string, std::int64_t, std::less<>> counted = {};

@@ -114,7 +114,7 @@ void check_spec(const task_subject& on) {
             "plan or step index of spec and status differ");
   on.expect(!on.status.has_own_retention() || on.spec.has_retention(), "its spec lacks the retention that it claims");
   const key signature_counter = key{}.bytes("s").u32(on.status.signature_id());
-  if (on.run.are_signatures_counted) ++on.run.counted[std::string{signature_counter.view()}];
+  ++on.run.counted[std::string{signature_counter.view()}];
   const auto signature = read_signature(on.run.tables, on.status.signature_id());
   on.expect(signature.has_value(), "its signature does not exist");
   if (!signature) return;

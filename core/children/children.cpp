@@ -119,7 +119,7 @@ void on_child_sweep_timer(context& on, task_id parent) {
     return children.size() < on.state.limits.sweep_steps_max;
   });
   if (children.empty()) return;
-  const stored_text why = hive_text(on, "its parent " + to_string(parent) + " has ended or was canceled");
+  const stored_text why = hive_text("its parent " + to_string(parent) + " has ended or was canceled");
   const auto function = load_status(on, parent);
   const bool has_shields = function && function->journal().open_shielded() != 0;
   std::uint64_t next = first;

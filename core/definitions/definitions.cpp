@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "core/definitions/step_defaults.hpp"
-#include "core/files/file_uses.hpp"
 #include "core/plan_validation/definition_check.hpp"
 #include "core/queries/run_defaults.hpp"
 #include "core/records/definition_rows.hpp"
@@ -36,15 +35,6 @@ void emit_definition(context& on, event_name name, const v1::Definition& definit
   emit(on, std::move(event));
 }
 
-file_owner version_owner(const std::string& name, std::uint32_t version) {
-  return named_owner(owner_kind::definition, name + "@" + std::to_string(version));
-}
-
-void erase_version(context& on, const std::string& name, std::uint32_t version) {
-  on.tables.erase(table::definition_version, definition_version_key(name, version));
-  release_files(on, version_owner(name, version));
-}
-
 /// Drops the oldest versions that are over the limits. Does not store the head.
 void drop_old_versions(context& on, v1::DefinitionHead& head) {
   auto& versions = *head.mutable_versions();
@@ -64,7 +54,7 @@ void drop_old_versions(context& on, v1::DefinitionHead& head) {
       ++oldest;
       continue;
     }
-    erase_version(on, name, version);
+    on.tables.erase(table::definition_version, definition_version_key(name, version));
     bytes -= oldest->bytes();
     oldest = versions.erase(oldest);
   }
@@ -80,7 +70,7 @@ result<void> check_define(const context& on, const v1::DefinePlan& command) {
 /// Another set alone makes no new version.
 v1::Outcome keep_newest_version(context& on, const v1::DefinePlan& command, v1::DefinitionHead head,
                                 const v1::Definition& newest) {
-  const std::string set = next_apply_set(on, command, newest);
+  const std::string set = next_apply_set(command, newest);
   if (set == newest.apply_set()) return accept_definition(newest, true);
   head.mutable_newest()->set_apply_set(set);
   put_message(on, table::definition, command.name(), head);
@@ -101,7 +91,7 @@ v1::Outcome apply_define_plan(context& on, const v1::DefinePlan& command) {
     return refuse(errc::failed_precondition,
                   "there are " + std::to_string(definitions_max) + " definitions already: delete unused ones first");
   }
-  const std::string set = next_apply_set(on, command, head.newest());
+  const std::string set = next_apply_set(command, head.newest());
   v1::DefinitionHead::Version& added = *head.add_versions();
   v1::Definition& brief = *added.mutable_definition();
   brief.set_version(head.newest().version() + 1);
@@ -121,10 +111,6 @@ v1::Outcome apply_define_plan(context& on, const v1::DefinePlan& command) {
   *stored.mutable_create_plan() = command.create_plan();
   added.set_bytes(stored.ByteSizeLong());
   put_message(on, table::definition_version, definition_version_key(name, definition.version()), stored);
-  const file_owner owner = version_owner(name, definition.version());
-  hold_plan_files(on, owner, command.create_plan());
-  // Also those in the defaults of parameters, in lists of items and in sub-plans.
-  hold_files_named_in(on, owner, command.document().SerializeAsString());
   drop_old_versions(on, head);
   put_message(on, table::definition, name, head);
   if (!newest) on.state.counters.add(definitions_counter, 1);
@@ -147,7 +133,8 @@ v1::Outcome apply_delete_definition(context& on, const v1::DeleteDefinition& com
                       " starts this definition: delete or change the schedule first",
                   "name");
   }
-  for (const auto& version : head->versions()) erase_version(on, name, version.definition().version());
+  for (const auto& version : head->versions())
+    on.tables.erase(table::definition_version, definition_version_key(name, version.definition().version()));
   const v1::Definition deleted = head->newest();
   // The last number stays, so that NAME@VERSION never means two different plans.
   head->Clear();

@@ -2,7 +2,7 @@
 
 #include "core/state/machine_state.hpp"
 
-/// Internal to core: the rules of stored definitions. They apply from rules level 20.
+/// Internal to core: the rules of stored definitions.
 namespace hive::core {
 
 v1::Outcome apply_define_plan(context& on, const v1::DefinePlan& command);

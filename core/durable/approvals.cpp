@@ -28,15 +28,13 @@ std::optional<error> check_approval(const context& on, const v1::ApproveTaskRequ
 }
 
 /// NAME#COUNT of a question's id, and any other text as it is.
-std::string_view without_attempt(const context& on, std::string_view text) {
-  return on.has(feature::question_ids) ? text.substr(0, text.find('@', text.find('#'))) : text;
-}
+std::string_view without_attempt(std::string_view text) { return text.substr(0, text.find('@', text.find('#'))); }
 
 /// The open approval that `text` means.
 result<v1::JournalKey> find_approval(const open_journal& journal, const std::string& text) {
   constexpr std::size_t named_max = 10;
-  const std::string_view counted = without_attempt(journal.on, text);
-  const auto id_of = [&](const v1::JournalKey& one) { return question_id(journal.on.tables, journal.require(one)); };
+  const std::string_view counted = without_attempt(text);
+  const auto id_of = [&](const v1::JournalKey& one) { return question_id(journal.require(one)); };
   auto wanted = parse_counted_name(counted);
   if (!wanted) return invalid("name", "must be NAME or NAME#COUNT, or the id of a question");
   wanted->set_kind(v1::JournalKey::KIND_APPROVAL);
@@ -87,11 +85,11 @@ std::string answer_json(const context& on, const v1::ApproveTaskRequest& command
 
 /// Empty unless `text` could also mean an earlier question than this open one.
 std::string warn_of_ambiguity(const open_journal& journal, const v1::JournalEntry& approval, const std::string& text) {
-  if (!journal.on.has(feature::question_ids) || without_attempt(journal.on, text) != text) return {};
+  if (without_attempt(text) != text) return {};
   if (!may_mean_earlier_question(journal, approval.key(), parse_counted_name(text).value())) return {};
   return (text.empty() ? "an answer without a name" : in_quotes(text)) +
          " could also mean an earlier question of this task; answer with the question's id, here " +
-         in_quotes(question_id(journal.on.tables, approval));
+         in_quotes(question_id(approval));
 }
 
 }  // namespace

@@ -131,7 +131,7 @@ std::optional<error> check_suspension(const context& on, task_id id, const v1::T
 std::uint32_t await_entries(const open_journal& journal, const v1::JournalSuspension& suspension) {
   take_cursor(journal, journal_part::await);  // of an earlier suspension
   const signal_set shielded = signals_among(suspension.shielded_signals());
-  if (!shielded.empty()) require_journal_level(journal.on, journal.status);
+  if (!shielded.empty()) require_journal_level(journal.status);
   if (is_cancel_final(journal.status)) cancel_signal_waits(journal, suspension, shielded);
   awaited_keys batch;
   std::string rest(1, suspension.needs_all() ? '\1' : '\0');

@@ -60,11 +60,10 @@ result<task_id> start_called(const open_journal& journal, const v1::Command& com
   link.set_generation(journal.name().generation);
   link.set_is_detached(call.is_detached());
   link.set_is_shielded(record.is_shielded());
-  link.set_is_persistent(call.is_persistent() && on.has(feature::persistent_work) && !call.is_detached() &&
-                         plan == nullptr && !call.task().has_fan_out());
-  if (link.is_persistent()) require_journal_level(on, journal.status, guarded_journal_level);
-  if (on.has(feature::call_attribution)) *link.mutable_called_by() = calling_worker_of(on, command);
-  const auto of_plan = on.has(feature::scopes) ? find_enclosing_scope(on.tables, journal.status) : std::nullopt;
+  link.set_is_persistent(call.is_persistent() && !call.is_detached() && plan == nullptr && !call.task().has_fan_out());
+  if (link.is_persistent()) require_journal_level(journal.status, guarded_journal_level);
+  *link.mutable_called_by() = calling_worker_of(on, command);
+  const auto of_plan = find_enclosing_scope(on.tables, journal.status);
   const auto scope = narrow_scope(on, of_plan ? &*of_plan : nullptr);
   if (!scope) return scope.failure();
   const within_scope of_call{on, *scope};
@@ -111,7 +110,7 @@ void open_call(const open_journal& journal, const v1::Command& command, v1::Jour
   entry.set_is_plan(call.has_plan() || !call.definition().empty());
   const result<task_id> child = start_called(journal, command);
   if (!child) {
-    set_message(journal.on, entry, hive_text(journal.on, child.failure()));
+    set_message(journal.on, entry, hive_text(child.failure()));
     return close_entry(journal, entry, v1::JournalEntry::OUTCOME_FAILED, nullptr);
   }
   entry.set_child_task_id(child->value);
@@ -136,7 +135,7 @@ void withdraw_call(const open_journal& journal, const v1::JournalEntry& before) 
   v1::TaskStatus status = load_status(on, child).value();
   status.mutable_parent()->set_is_withdrawn(true);
   store_status(on, child, status);
-  const stored_text why = hive_text(on, "its parent " + to_string(journal.id) + " canceled it", "withdrawn");
+  const stored_text why = hive_text("its parent " + to_string(journal.id) + " canceled it", "withdrawn");
   cancel_task_for(on, child, {v1::TASK_STATE_CANCELED, v1::REASON_PARENT_CANCELED, why});
   journal.status = load_status(on, journal.id).value();
 }

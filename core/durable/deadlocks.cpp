@@ -12,8 +12,7 @@ namespace hive::core {
 namespace {
 
 std::vector<task_wait> find_deadlock(const context& on, task_id id, const v1::TaskStatus& status) {
-  if (!on.has(feature::deliveries) || status.reason() != v1::REASON_SUSPENDED || !has_waiting_asks(on.tables))
-    return {};
+  if (status.reason() != v1::REASON_SUSPENDED || !has_waiting_asks(on.tables)) return {};
   return find_wait_cycle(on.tables, id, cycle_kind::deadlock);
 }
 

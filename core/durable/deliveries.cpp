@@ -178,10 +178,10 @@ result<task_id> send_due(context on, task_id id, const v1::TaskStatus& status) {
   return send_for_run(on, task_id{delayed.sender_task_id()}, std::move(signal));
 }
 
-stored_text why_undelivered(const context& on, const error& why) {
+stored_text why_undelivered(const error& why) {
   const std::string field =
       why.code == errc::invalid_argument && !why.message.starts_with(why.field) ? why.field + ": " : "";
-  return hive_text(on, "the message was not delivered: " + field + why.message, hive::to_string(why.code));
+  return hive_text("the message was not delivered: " + field + why.message, hive::to_string(why.code));
 }
 
 /// Whether the receiver with this id or key is only full, being stopped, or waiting for an operator.
@@ -261,7 +261,7 @@ void perform_delivery(const open_journal& journal, const v1::Command& command, v
   context& on = journal.on;
   const v1::JournalRecord& record = command.report().record();
   const bool is_ask = record.key().kind() == v1::JournalKey::KIND_ASK;
-  const bool may_wait = !is_ask || (record.deliver().is_persistent() && on.has(feature::persistent_work));
+  const bool may_wait = !is_ask || record.deliver().is_persistent();
   const std::int64_t timeout_ms = record.deliver().timeout_ms();
   const std::int64_t end_unix_ms = timeout_ms == 0 ? 0 : due_after(entry.opened_unix_ms(), timeout_ms);
   if (before != nullptr && end_unix_ms != 0 && end_unix_ms <= on.now)  // it keeps the message of its last refusal
@@ -280,12 +280,12 @@ void perform_delivery(const open_journal& journal, const v1::Command& command, v
       can_send_wait(journal, record.deliver(), entry, sent.failure())) {
     put_off_send(journal, record.deliver(), entry, ahead);
     if (end_unix_ms != 0) entry.set_due_unix_ms(std::min(entry.due_unix_ms(), end_unix_ms));
-    if (is_ask) require_journal_level(on, journal.status, persistent_journal_level);
-    set_message(on, entry, why_undelivered(on, sent.failure()));
+    if (is_ask) require_journal_level(journal.status, persistent_journal_level);
+    set_message(on, entry, why_undelivered(sent.failure()));
     write_entry(journal, entry, before);
     return emit_recorded(journal, entry);
   }
-  if (!sent) return fail_delivery(journal, entry, "Undeliverable", why_undelivered(on, sent.failure()), before);
+  if (!sent) return fail_delivery(journal, entry, "Undeliverable", why_undelivered(sent.failure()), before);
   set_message(on, entry, {});
   if (!is_ask) {
     entry.clear_receiver_task_id();
@@ -303,11 +303,11 @@ void perform_delivery(const open_journal& journal, const v1::Command& command, v
 void deliver_delayed_message(context& on, task_id id, v1::TaskStatus& status) {
   const result<task_id> sent = send_due(on, id, status);
   if (sent) {
-    return finish_task(on, id, status,
-                       {v1::TASK_STATE_COMPLETED, v1::REASON_UNSPECIFIED,
-                        hive_text(on, "delivered to " + to_string(*sent), "delivered")});
+    return finish_task(
+        on, id, status,
+        {v1::TASK_STATE_COMPLETED, v1::REASON_UNSPECIFIED, hive_text("delivered to " + to_string(*sent), "delivered")});
   }
-  const stored_text why = why_undelivered(on, sent.failure());
+  const stored_text why = why_undelivered(sent.failure());
   const v1::DelayedMessage& delayed = status.delayed_message();
   status.set_failures(status.failures() + 1);
   if (!may_take_later(on, sent.failure(), task_id{delayed.receiver_task_id()}, delayed.unique_key()))

@@ -76,7 +76,7 @@ void store_suspended(const open_journal& journal) {
     return;
   }
   plan_record plan = load_plan(on, plan_id{journal.status.plan_id()}).value();
-  leave_place(on, plan, journal.status);
+  leave_place(plan, journal.status);
   store_status(on, journal.id, journal.status);
   settle(on, plan);
   store_plan(on, plan);
@@ -189,7 +189,7 @@ void restart(const open_journal& journal, const v1::JournalRestart& restarted) {
   v1::TaskSpec spec = require_spec_without_payload(on, journal.id);
   spec.set_payload(restarted.payload());
   if (!restarted.content_type().empty()) spec.set_content_type(restarted.content_type());
-  if (on.has(feature::restart_drops_files)) drop_unnamed_files(spec);
+  drop_unnamed_files(spec);
   if (on.tables.get(table::task_spec, key{}.u64(journal.id.value))) {
     replace_spec(on, journal.id, spec);
   } else {
@@ -236,12 +236,6 @@ bool is_from_holder(const std::optional<v1::TaskStatus>& status, const v1::Comma
 v1::Outcome apply_any_report(context& on, const v1::Command& command) {
   const v1::TaskReport& report = command.report();
   const worker_id worker{command.reporting_worker_id()};
-  for (const feature newer : {feature::journal_digests, feature::deliveries}) {
-    if (on.has(newer)) continue;
-    const std::uint32_t level = first_level_of(newer);
-    if (const std::string field = find_report_field(report, level); !field.empty())
-      return refuse(invalid(field, "needs rules level " + std::to_string(level) + ": upgrade all nodes first"));
-  }
   const bool is_last = report.has_suspended() || report.has_restarted();
   if (!is_last && !report.has_record() && !report.has_emit()) return apply_report(on, worker, report);
   if (!worker.is_set()) return refuse(errc::invalid_argument, "is missing", "reporting_worker_id");
@@ -286,7 +280,7 @@ v1::Outcome apply_any_report(context& on, const v1::Command& command) {
 
 std::optional<error> check_held_end(const context& on, const v1::Command& command) {
   const v1::TaskReport& report = command.report();
-  if (!report.has_after_step() || !on.has(feature::held_ends)) return std::nullopt;
+  if (!report.has_after_step()) return std::nullopt;
   const v1::HeldEnd& end = report.after_step();
   if (auto failure = check_journal_key(end.key(), "after_step.key.")) return failure;
   if (end.key().kind() != v1::JournalKey::KIND_STEP) return invalid("after_step.key.kind", "must be step");
@@ -304,8 +298,7 @@ std::optional<error> check_held_end(const context& on, const v1::Command& comman
 
 v1::Outcome apply_journal_report(context& on, const v1::Command& command) {
   const task_id id{command.report().task_id()};
-  const bool may_become_entity = !command.report().journal().published().empty() && on.has(feature::failed_loads) &&
-                                 !has_entity_state(on.tables, id);
+  const bool may_become_entity = !command.report().journal().published().empty() && !has_entity_state(on.tables, id);
   v1::Outcome outcome = apply_any_report(on, command);
   if (may_become_entity && is_ok(outcome.status())) adopt_first_signals(on, id);
   return outcome;

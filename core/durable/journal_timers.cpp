@@ -33,9 +33,9 @@ bool close_due_entries(const open_journal& journal) {
     const v1::JournalKey::Kind kind = entry->key().kind();
     if (is_tried_by_worker(*entry)) {
       end_pause(journal, *entry);
-    } else if (kind == v1::JournalKey::KIND_ASK && journal.on.has(feature::persistent_work)) {
+    } else if (kind == v1::JournalKey::KIND_ASK) {
       v1::JournalEntry ask = *entry;
-      set_message(journal.on, ask, hive_text(journal.on, "the request stays pending, and may still be handled"));
+      set_message(journal.on, ask, hive_text("the request stays pending, and may still be handled"));
       close_entry(journal, ask, v1::JournalEntry::OUTCOME_TIMED_OUT, &*entry);
     } else {
       const bool is_question = kind == v1::JournalKey::KIND_APPROVAL || kind == v1::JournalKey::KIND_ASK;
@@ -53,7 +53,7 @@ void on_due_timer(context& on, task_id id) {
   if (status->journal().has_copy()) return continue_copy(journal);
   if (is_undoing(*status) && status->journal().stop().due_unix_ms() <= on.now) {
     ending how = ending_of_undo(*status);
-    how.text = hive_text(on, "the function did not end within the grace period", "undo_grace");
+    how.text = hive_text("the function did not end within the grace period", "undo_grace");
     how.is_revoked = true;
     return finish_task(on, id, *status, how);
   }

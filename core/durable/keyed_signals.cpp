@@ -39,8 +39,6 @@ constexpr std::size_t dropped_names_max = 20;
 constexpr std::size_t failed_starts_max = 1'000;  // earlier ones keep their signals for a retry
 
 std::optional<error> check_signal(const context& on, const v1::SignalTaskRequest& command) {
-  if (has_sender_key(command) && !on.has(command.has_start() ? feature::signal_starts : feature::requests))
-    return invalid(command.has_start() ? "start" : "is_request", "needs rules level 21: upgrade all nodes first");
   if ((command.task_id() == 0) == command.unique_key().empty())
     return invalid_field("task_id", "give either a task or a unique key");
   if (auto failure = check_signal_content(on, command.name(), command.value())) return failure;
@@ -67,12 +65,12 @@ result<v1::TaskSpec> prepare_start(const context& on, const v1::SignalTaskReques
   unique.Clear();
   unique.set_key(command.unique_key());
   unique.set_lasting(v1::Unique::ACTIVE);
-  if (start.unique().lasting() == v1::Unique::ALWAYS && on.has(feature::single_run_keys)) {
+  if (start.unique().lasting() == v1::Unique::ALWAYS) {
     unique.set_lasting(v1::Unique::ALWAYS);
     unique.set_for_ms(start.unique().for_ms());
   }
   unique.set_on_conflict(v1::Unique::RETURN);
-  unique.set_keeps_signals(start.unique().keeps_signals() && on.has(feature::kept_signals));
+  unique.set_keeps_signals(start.unique().keeps_signals());
   if (auto failure = check_task_form(on, spec, "start.")) return *std::move(failure);
   if (auto failure = check_task_needs(on, spec, "start.")) return *std::move(failure);
   return spec;
@@ -117,7 +115,7 @@ std::string warn_of_unread_signal(const context& on, const v1::TaskStatus& statu
 /// [stores] Delivers a checked signal.
 v1::Outcome send_checked(const open_journal& receiver, const v1::SignalTaskRequest& command, bool is_initial,
                          const std::string& warning) {
-  const bool is_from_run = !command.on_behalf_of().empty() && receiver.on.has(feature::deliveries);
+  const bool is_from_run = !command.on_behalf_of().empty();
   const std::string_view by = is_from_run ? std::string_view{command.on_behalf_of(0)} : receiver.on.by;
   v1::JournalEntry signal = send_signal(receiver, command, by, is_initial);
   v1::Outcome outcome = accept(receiver.id, receiver.status);
@@ -193,7 +191,7 @@ void emit_dropped(const open_journal& journal, const std::map<std::string, std::
   }
   emit_task(journal.on, event_name::task_signals_dropped, journal.id, journal.status, {.message = user_text(text)});
   if (!is_guarded_entity(journal.on.tables, journal.id, journal.status)) return;
-  const stored_text why = hive_text(journal.on, "the entity has ended without taking signals", "untaken");
+  const stored_text why = hive_text("the entity has ended without taking signals", "untaken");
   note_lost_work(journal.on, journal.id, journal.status, v1::REASON_MESSAGE_DROPPED,
                  why.followed_by(": ", user_text(text)));
   store_status(journal.on, journal.id, journal.status);
@@ -217,7 +215,7 @@ bool can_take_over(const context& on, const v1::TaskStatus& holder, const v1::Ta
 
 /// Neither the limit of its queue nor that of signatures applies, because its signals have been acknowledged.
 task_id create_successor(const open_journal& ended, const v1::TaskSpec& start, const std::string& sender) {
-  const bool is_from_run = ended.on.has(feature::deliveries) && sender.starts_with(run_sender_prefix);
+  const bool is_from_run = sender.starts_with(run_sender_prefix);
   const std::string creator = is_from_run ? ended.status.created_by() : sender;
   context on{ended.on.state, ended.on.tables, ended.on.out, ended.on.now, creator};
   // Children's seeds begin with a generation, which is never this large.

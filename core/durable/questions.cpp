@@ -40,8 +40,7 @@ void announce_question(const open_journal& journal, const v1::JournalEntry& appr
   context& on = journal.on;
   emit_task(on, event_name::task_approval_requested, journal.id, journal.status,
             {.message = user_text(counted_name(approval.key())), .due_unix_ms = approval.due_unix_ms()});
-  if (!on.has(feature::question_ids)) return;
-  on.out.events.back().mutable_task()->set_question_id(question_id(on.tables, approval));
+  on.out.events.back().mutable_task()->set_question_id(question_id(approval));
   count_question(*journal.status.mutable_questions(), approval.key());
 }
 

@@ -30,8 +30,7 @@ constexpr int passed_by_named_max = 20;
 
 v1::RetryPolicy own_policy_of(const context& on, const v1::JournalRecord::Step& step) {
   v1::RetryPolicy policy = step.retry();
-  if (on.has(feature::clamped_attempts))
-    policy.set_max_attempts(std::min(policy.max_attempts(), on.state.limits.attempts_max));
+  policy.set_max_attempts(std::min(policy.max_attempts(), on.state.limits.attempts_max));
   return policy;
 }
 
@@ -47,11 +46,6 @@ std::optional<error> check_json_field(const std::string& text, std::size_t bytes
   if (text.size() > bytes_max) return invalid(field, "is longer than " + std::to_string(bytes_max) + " bytes");
   const auto checked = check_json(text);
   return checked ? std::nullopt : std::optional{invalid(field, checked.failure().message)};
-}
-
-/// Below level 23, a member of an earlier release would not know them.
-const std::string& arguments_of(const context& on, const v1::JournalRecord& record) {
-  return (on.has(feature::step_arguments) ? record : v1::JournalRecord::default_instance()).arguments();
 }
 
 std::optional<error> check_step_record(const context& on, const v1::TaskStatus& status,
@@ -180,7 +174,7 @@ void record_step(const open_journal& journal, const v1::JournalRecord& record, v
   if (has_failed && std::max(step.try_number(), 1U) <= entry.tries()) return;  // a repeated report
   discard_ended_try(journal, entry.key(), step);
   if (before == nullptr) entry.set_opened_unix_ms(on.now - step.ran_ms());
-  if (!arguments_of(on, record).empty()) entry.set_arguments(record.arguments());  // this try had other ones
+  if (!record.arguments().empty()) entry.set_arguments(record.arguments());  // this try had other ones
   entry.set_worker_id(journal.status.worker_id());
   entry.set_attempt(journal.status.attempt());
   entry.clear_due_unix_ms();
@@ -199,7 +193,7 @@ void record_step(const open_journal& journal, const v1::JournalRecord& record, v
   }
   *entry.mutable_error() = kept_error(step.error(), journal.status.attempt());
   entry.set_error_fields(step.error_fields());
-  const bool has_timed_out = step.has_timed_out() && on.has(feature::persistent_work);
+  const bool has_timed_out = step.has_timed_out();
   if (has_timed_out) entry.set_timed_out_tries(entry.timed_out_tries() + 1);
   const v1::RetryPolicy policy = policy_of(journal, step);
   const bool is_limited = !step.is_persistent() || step.retry().max_attempts() != 0;
@@ -216,10 +210,8 @@ void record_step(const open_journal& journal, const v1::JournalRecord& record, v
   entry.set_is_persistent(step.is_persistent());
   write_entry(journal, entry, before);
   emit_recorded(journal, entry);
-  if (on.has(feature::attempt_versions)) {
-    on.out.events.back().mutable_task()->set_is_attempt_failed(true);  // for the figures of its type
-    note_failed_try(journal, entry);
-  }
+  on.out.events.back().mutable_task()->set_is_attempt_failed(true);  // for the figures of its type
+  note_failed_try(journal, entry);
   if (step.is_persistent()) park_for_entry(journal, entry);
 }
 
@@ -245,7 +237,7 @@ void open_wait(const open_journal& journal, const v1::JournalRecord::Wait& wait,
 /// An older worker would take the entries behind a repeated undo for changed code.
 bool can_repeat_undos(const open_journal& journal) {
   const auto worker = journal.on.state.workers.find(journal.status.worker_id());
-  return journal.on.has(feature::repeated_undos) && worker != journal.on.state.workers.end() &&
+  return worker != journal.on.state.workers.end() &&
          worker->second.record.spec().journal_level() >= persistent_journal_level;
 }
 
@@ -257,7 +249,7 @@ v1::JournalEntry entry_of_first_record(const open_journal& journal, const v1::Jo
   entry.set_is_memo(record.is_memo());
   entry.set_is_inserted(record.is_inserted());
   entry.set_is_shielded(record.is_shielded());
-  entry.set_arguments(arguments_of(journal.on, record));
+  entry.set_arguments(record.arguments());
   if (record.has_undo()) {
     entry.mutable_undo()->set_after_number(record.undo().after_number());
     entry.mutable_undo()->set_is_repeatable(can_repeat_undos(journal));
@@ -296,14 +288,14 @@ void start_entry(const open_journal& journal, const v1::Command& command, v1::Jo
   if (record.has_deliver()) {
     perform_delivery(journal, command, entry, before);
     if (!entry.is_persistent() || is_closed(entry)) return;
-    if (journal.on.has(feature::persistent_work)) note_failed_try(journal, entry);
+    note_failed_try(journal, entry);
     return park_for_entry(journal, entry);
   }
   write_entry(journal, entry, nullptr);
   emit_recorded(journal, entry);
 }
 
-bool is_new_to_level_20_workers(const v1::JournalRecord& record) {
+bool needs_workflow_journal(const v1::JournalRecord& record) {
   return record.has_open() || record.has_withdraw() || record.has_send() || record.has_reply() || record.is_marker() ||
          record.is_shielded();
 }
@@ -315,9 +307,9 @@ v1::JournalEntry record_entry(const open_journal& journal, const v1::Command& co
   const bool can_close = record.has_step() || record.has_withdraw() || record.has_send() || record.has_reply() ||
                          (record.has_deliver() && stored && is_tried_by_worker(*stored));
   if (stored && (is_closed(*stored) || !can_close)) return *stored;
-  if (is_new_to_level_20_workers(record)) require_journal_level(journal.on, journal.status);
+  if (needs_workflow_journal(record)) require_journal_level(journal.status);
   if (is_ask || record.has_deliver() || record.has_undo() || record.step().is_persistent())
-    require_journal_level(journal.on, journal.status, guarded_journal_level);
+    require_journal_level(journal.status, guarded_journal_level);
   const v1::JournalEntry* const before = stored ? &*stored : nullptr;
   v1::JournalEntry entry = stored ? *stored : entry_of_first_record(journal, record);
   if (record.has_withdraw()) return withdraw_entry(journal, std::move(entry), before);
@@ -385,7 +377,7 @@ std::optional<error> check_record(const context& on, task_id id, const v1::TaskS
   if (auto failure = check_journal_key(record.key(), "record.key.")) return failure;
   if (auto failure = check_record_flags(record)) return failure;
   if (auto failure = check_record_body(on, id, status, record)) return failure;
-  const std::string& arguments = arguments_of(on, record);
+  const std::string& arguments = record.arguments();
   if (auto failure = check_json_field(arguments, step_arguments_bytes_max, "record.arguments")) return failure;
   const std::uint64_t bytes =
       record.key().name().size() + record.step().value().size() + record.wait().prompt().size() + arguments.size();
@@ -404,7 +396,6 @@ void add_record(const open_journal& journal, const v1::Command& command, v1::Jou
   list_news(journal, record, answer);
   answer.set_is_cancel_pending(is_cancel_pending(journal.status));
   answer.set_now_unix_ms(journal.on.now);
-  if (!journal.on.has(feature::attempts_left)) return;
   const v1::TaskSpec spec = require_spec_without_payload(journal.on, journal.id);
   answer.set_attempts_left(attempts_left_of(journal.status, spec.retry(), journal.on.state.limits));
 }

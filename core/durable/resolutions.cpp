@@ -134,8 +134,6 @@ v1::Outcome resolve_journal_step(const open_journal& journal, const v1::ResolveS
 }  // namespace
 
 v1::Outcome apply_resolve_step(context& on, const v1::ResolveStepRequest& command) {
-  if (!on.has(feature::resolved_steps))
-    return refuse(errc::failed_precondition, "resolving a step needs rules level 23: upgrade all nodes first");
   if (const auto failure = check_resolution(on, command)) return refuse(*failure);
   const task_id id{command.task_id()};
   auto status = load_visible_status(on, id);

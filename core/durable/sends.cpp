@@ -51,7 +51,7 @@ void perform_send(const open_journal& journal, const v1::JournalRecord::Send& se
   }
   entry.set_tries(entry.tries() + 1);
   if (failure) {
-    set_message(journal.on, entry, hive_text(journal.on, failure->message, hive::to_string(failure->code)));
+    set_message(journal.on, entry, hive_text(failure->message, hive::to_string(failure->code)));
     return close_entry(journal, entry, v1::JournalEntry::OUTCOME_FAILED, before);
   }
   entry.set_value('"' + to_string(child) + '"');

@@ -195,7 +195,6 @@ v1::Outcome create_copy(context& on, const v1::RerunTaskRequest& command, const 
   v1::CreateTask create;
   v1::TaskSpec& spec = *create.mutable_spec() = require_spec(on, task_id{command.task_id()});
   spec.set_idempotency_key(command.idempotency_key());
-  if (!on.has(feature::lineage_keys)) spec.clear_made_for();
   if (spec.has_made_for()) *spec.mutable_made_for() = inherited_time(spec.made_for());
   spec.clear_not_before_unix_ms();
   spec.clear_delay_ms();
@@ -255,7 +254,7 @@ void continue_copy(const open_journal& journal) {
   if (!earlier || !is_final(earlier->state()) || earlier->journal().generation() != source.generation) {
     return finish_task(on, journal.id, status,
                        {v1::TASK_STATE_FAILED, v1::REASON_COPYING_JOURNAL,
-                        hive_text(on, "the earlier task was purged or retried while its journal was being copied")});
+                        hive_text("the earlier task was purged or retried while its journal was being copied")});
   }
   const bool is_blocked = status.state() == v1::TASK_STATE_BLOCKED;
   if (!must_postpone_copy(on) && copy_batch(journal, source)) {

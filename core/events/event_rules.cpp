@@ -41,8 +41,7 @@ std::optional<error> check_event(const core_limits& limits, const std::string& n
 }
 
 template <class Body>
-result<void> check_subject(const context& on, const Body& event, const std::string& path) {
-  if (!on.has_level_20()) return {};
+result<void> check_subject(const Body& event, const std::string& path) {
   if (auto checked = check_text(event.subject(), event_subject_bytes_max, path + "subject"); !checked) return checked;
   return check_text(event.metadata(), event_metadata_bytes_max, path + "metadata");
 }
@@ -50,7 +49,7 @@ result<void> check_subject(const context& on, const Body& event, const std::stri
 template <class Body>
 void cut_message(const context& on, Body& event) {
   const core_limits& limits = on.state.limits;
-  if (on.has_level_20()) event.clear_message_wording();  // a client's message is a user's text
+  event.clear_message_wording();  // a client's message is a user's text
   if (event.message().size() <= limits.reason_text_bytes_max) return;
   event.mutable_message()->resize(cut_text(event.message(), limits.reason_text_bytes_max).size());
 }
@@ -65,7 +64,7 @@ v1::Outcome apply_publish_event(context& on, const v1::PublishEvent& command) {
     if (const auto failure = check_event(limits, task.name(), task.data(), task.type(), "type", "task.")) {
       return refuse(*failure);
     }
-    if (const auto checked = check_subject(on, task, "task."); !checked) return refuse(checked.failure());
+    if (const auto checked = check_subject(task, "task."); !checked) return refuse(checked.failure());
     *event.mutable_task() = task;
     event.mutable_task()->set_is_published(true);
     cut_message(on, *event.mutable_task());
@@ -75,7 +74,7 @@ v1::Outcome apply_publish_event(context& on, const v1::PublishEvent& command) {
             check_event(limits, flow.name(), flow.data(), flow.plan_name(), "plan_name", "workflow.")) {
       return refuse(*failure);
     }
-    if (const auto checked = check_subject(on, flow, "workflow."); !checked) return refuse(checked.failure());
+    if (const auto checked = check_subject(flow, "workflow."); !checked) return refuse(checked.failure());
     *event.mutable_workflow() = flow;
     event.mutable_workflow()->set_is_published(true);
     cut_message(on, *event.mutable_workflow());
@@ -90,7 +89,7 @@ v1::Outcome apply_publish_event(context& on, const v1::PublishEvent& command) {
 void on_event_retention(context& on, bool is_extra) {
   const core_limits& limits = on.state.limits;
   const meta_values& meta = on.state.meta;
-  const std::uint64_t batch = std::uint64_t{limits.purge_batch_max} * (on.has_level_19() ? events_per_purged_task : 1);
+  const std::uint64_t batch = std::uint64_t{limits.purge_batch_max} * events_per_purged_task;
   const event_numbering numbers{on.tables};
   const std::uint64_t batch_end = numbers.after(meta.first_event, batch);
   const std::uint64_t excess_end = numbers.before(meta.next_event, limits.events_max);
@@ -117,11 +116,7 @@ void on_event_retention(context& on, bool is_extra) {
 void purge_events_before(context& on, std::uint64_t first_kept) {
   const event_numbering numbers{on.tables};
   for (std::uint64_t& first = on.state.meta.first_event; first < first_kept; first = numbers.after(first, 1)) {
-    if (on.has_level_20()) {
-      on.state.undo.count_row();  // the event_writer erases it when the command has succeeded
-    } else {
-      on.tables.erase(table::event, key{}.u64(first));
-    }
+    on.state.undo.count_row();  // the event_writer erases it when the command has succeeded
   }
 }
 

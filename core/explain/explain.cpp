@@ -333,7 +333,7 @@ void explain_array(const subject& on, const v1::ItemCounts& items, const livenes
 /// A hold of one of a plan's labels keeps all of its steps from starting.
 void explain_plan_holds(const subject& on) {
   const auto spec = read_spec_without_payload(on.tables, on.id.value);
-  if (!spec || !has_level_20(on.tables)) return;
+  if (!spec) return;
   for (const std::string& name : label_holds_of(on.tables, *spec)) {
     const auto hold = read_record<v1::Hold>(on.tables, table::limit, hold_settings_row(name));
     if (!hold || hold->released_unix_ms() != 0) continue;

@@ -4,7 +4,6 @@
 
 #include "core/records/failed_timers.hpp"
 #include "core/records/record_reader.hpp"
-#include "core/tables/features.hpp"
 
 namespace hive::core::views {
 namespace {
@@ -20,12 +19,6 @@ bool is_within(const table_reader& tables, task_id inner, task_id outer) {
     inner = status && status->is_sub_plan() ? task_id{status->parent().task_id()} : container_of(tables, inner);
   }
   return false;
-}
-
-std::string advice_for_failed_timer(const table_reader& tables) {
-  if (has_feature(tables, feature::failure_recovery)) return "Cancel the task if it does not end by itself.";
-  return "The timer fires again when the rules level is raised, which needs every member running the new version. "
-         "hivectl cluster status shows the members that are down or not yet upgraded.";
 }
 
 }  // namespace
@@ -51,7 +44,7 @@ void explain_failed_rules(const table_reader& tables, task_id id, v1::ExplainTas
   } else {
     return;
   }
-  answer.add_details(advice_for_failed_timer(tables));
+  answer.add_details("Cancel the task if it does not end by itself.");
 }
 
 }  // namespace hive::core::views

@@ -82,7 +82,7 @@ std::string describe_wait(const table_reader& tables, task_id id, const v1::Jour
       std::string who;
       for (const std::string& approver : entry.approvers()) who += (who.empty() ? " from " : ", ") + approver;
       return start + who + (entry.prompt().empty() ? "" : ": " + entry.prompt()) +
-             "; answer it with hivectl task approve " + to_string(id) + " " + as_shell_word(question_id(tables, entry));
+             "; answer it with hivectl task approve " + to_string(id) + " " + as_shell_word(question_id(entry));
     }
     case v1::JournalKey::KIND_ASK:
       return start + "; it has asked " + describe_asked(tables, entry);
@@ -263,7 +263,6 @@ std::optional<v1::JournalEntry> find_step_in_doubt(const retry_scope& scope, tas
 
 bool offer_resolutions(const table_reader& tables, task_id id, const v1::TaskStatus& status,
                        v1::ExplainTaskResponse& answer) {
-  if (!has_feature(tables, feature::resolved_steps)) return false;
   if (status.has_journal() && offer_for_journal(tables, id, status, answer)) return true;
   if (status.state() != v1::TASK_STATE_FAILED) return false;
   if (status.is_plan_parent()) return offer_for_plan(tables, id, answer);

@@ -2,25 +2,18 @@
 
 #include <string>
 
-#include "base/wording.hpp"
-
 namespace hive::expr {
 
 error out_of_work(const budget& cost) {
   return {errc::resource_exhausted,
-          reworded(
-              "the expression exceeds the limit of " + std::to_string(cost.work_done + cost.work_left) +
-                  " units of work; simplify it or use less data",
-              "this takes more than the " + std::to_string(cost.work_done + cost.work_left) + " units of work allowed"),
+          "the expression exceeds the limit of " + std::to_string(cost.work_done + cost.work_left) +
+              " units of work; simplify it or use less data",
           {}};
 }
 
 error out_of_room(const budget& cost) {
   const std::string room = std::to_string(budget::live_bytes_max * cost.bytes_factor >> 20U) + " MiB";
-  return {errc::resource_exhausted,
-          reworded("the expression needs more than " + room + " of memory; use less data",
-                   "the values in use are larger than " + room),
-          {}};
+  return {errc::resource_exhausted, "the expression needs more than " + room + " of memory; use less data", {}};
 }
 
 error result_too_large(const budget& cost) {

@@ -7,7 +7,6 @@
 
 #include "base/nearest_name.hpp"
 #include "base/utf8.hpp"
-#include "base/wording.hpp"
 #include "core/expr/json.hpp"
 
 namespace hive::expr {
@@ -52,8 +51,7 @@ result<value> select_index(const value& from, const value& index, budget& cost) 
                         index.as_double() == static_cast<double>(static_cast<std::int64_t>(index.as_double()));
   if (is_whole) position = static_cast<std::int64_t>(index.as_double());
   if (!from.is_list() || !(index.is_int() || index.is_double())) {
-    return refuse(reworded("cannot index " + std::string{from.type_name()} + " with " + std::string{index.type_name()},
-                           std::string{from.type_name()} + " has no element at " + std::string{index.type_name()}));
+    return refuse("cannot index " + std::string{from.type_name()} + " with " + std::string{index.type_name()});
   }
   const list& elements = from.as_list();
   if (position < 0 || static_cast<std::uint64_t>(position) >= elements.size()) {
@@ -219,8 +217,7 @@ class evaluator {
       auto member = evaluate(what.operands[i + 1]);
       if (!member) return member;
       if (!members.emplace(key->as_string(), std::move(*member)).second) {
-        return blame(what.operands[i],
-                     refuse("the key " + shown(key->as_string()) + reworded(" appears twice", " stands there twice")));
+        return blame(what.operands[i], refuse("the key " + shown(key->as_string()) + " appears twice"));
       }
     }
     return value{std::move(members)};
@@ -271,8 +268,7 @@ class evaluator {
     cost_.live_bytes = before;
     if (!made) return made.failure();
     if (made->is_bool()) return made->as_bool();
-    return blame(what, refuse(reworded("expected a boolean, found ", "a boolean must stand here, not ") +
-                              std::string{made->type_name()}));
+    return blame(what, refuse("expected a boolean, found " + std::string{made->type_name()}));
   }
 
   /// && and ||: the first operand that is `decisive` decides, whatever errors there are.
@@ -330,8 +326,7 @@ class evaluator {
     const auto range = evaluate(what.operands[0]);
     if (!range) return range.failure();
     if (!range->is_list() && !range->is_map()) {
-      return blame(what, refuse(std::string{name_of(what.macro)} +
-                                reworded("() needs a list or a map, not ", "() goes over a list or a map, not ") +
+      return blame(what, refuse(std::string{name_of(what.macro)} + "() needs a list or a map, not " +
                                 std::string{range->type_name()}));
     }
     variables_.emplace_back();

@@ -6,7 +6,6 @@
 #include "base/edition.hpp"
 #include "base/json_scanner.hpp"
 #include "base/utf8.hpp"
-#include "base/wording.hpp"
 #include "core/expr/key_order.hpp"
 #include "core/expr/notation/json_scanner.hpp"
 #include "core/expr/notation/number_text.hpp"
@@ -23,16 +22,13 @@ class json_reader {
 
   result<value> document() {
     auto what = any(0);
-    if (what && !scanner_.is_at_end())
-      return scanner_.refuse(reworded("unexpected text after the value", "nothing may follow the value"));
+    if (what && !scanner_.is_at_end()) return scanner_.refuse("unexpected text after the value");
     return what;
   }
 
  private:
   result<value> any(std::size_t depth) {
-    if (depth > json_depth_max)
-      return scanner_.refuse(
-          reworded("lists and maps are nested more than 64 levels deep", "more than 64 lists and maps in each other"));
+    if (depth > json_depth_max) return scanner_.refuse("lists and maps are nested more than 64 levels deep");
     const char first = scanner_.peek();
     auto what = first == '{' ? object(depth) : first == '[' ? array(depth) : simple(first);
     if (what && is_stored_ && scanner_.take('~')) what = with_spelling(*what);
@@ -84,7 +80,7 @@ class json_reader {
       if (!element) return element;
       elements.push_back(std::move(*element));
     } while (scanner_.take(','));
-    if (!scanner_.take(']')) return scanner_.refuse(reworded("expected ',' or ']'", "',' or ']' must stand here"));
+    if (!scanner_.take(']')) return scanner_.refuse("expected ',' or ']'");
     return value{std::move(elements)};
   }
 
@@ -96,20 +92,18 @@ class json_reader {
     do {
       if (const auto added = member(members, key_order, depth); !added) return added.failure();
     } while (scanner_.take(','));
-    if (!scanner_.take('}')) return scanner_.refuse(reworded("expected ',' or '}'", "',' or '}' must stand here"));
+    if (!scanner_.take('}')) return scanner_.refuse("expected ',' or '}'");
     if (members.contains("$file")) key_order.clear();  // a file has one form, whoever has written it
     return value{std::move(members), std::move(key_order)};
   }
 
   result<void> member(map& members, std::vector<std::string>& key_order, std::size_t depth) {
-    if (scanner_.peek() != '"')
-      return scanner_.refuse(reworded("expected a key in double quotes", "a key must stand here"));
+    if (scanner_.peek() != '"') return scanner_.refuse("expected a key in double quotes");
     const std::size_t begin = scanner_.offset();
     auto key = scanner_.string();
     if (!key) return key.failure();
-    if (members.contains(*key))
-      return json_scanner::refuse("the key '" + *key + reworded("' appears twice", "' stands there twice"), begin);
-    if (!scanner_.take(':')) return scanner_.refuse(reworded("expected ':'", "':' must stand here"));
+    if (members.contains(*key)) return json_scanner::refuse("the key '" + *key + "' appears twice", begin);
+    if (!scanner_.take(':')) return scanner_.refuse("expected ':'");
     auto what = any(depth + 1);
     if (!what) return what.failure();
     bytes_ += key->size();

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/utf8.hpp"
-#include "base/wording.hpp"
 #include "core/expr/functions/functions.hpp"
 #include "core/expr/language/reference_list.hpp"
 #include "core/expr/notation/characters.hpp"
@@ -32,8 +31,7 @@ class document_copier {
 
   result<std::string> copy() {
     auto copied = any(0);
-    if (copied && !scanner_.is_at_end())
-      copied = scanner_.refuse(reworded("unexpected text after the value", "nothing may follow the value"));
+    if (copied && !scanner_.is_at_end()) copied = scanner_.refuse("unexpected text after the value");
     if (!copied) return placed(copied.failure());
     return std::move(out_ += json_.substr(copied_));
   }
@@ -59,9 +57,7 @@ class document_copier {
 
   /// False if what was read is nothing.
   result<bool> any(std::size_t depth) {
-    if (depth > json_depth_max)
-      return scanner_.refuse(
-          reworded("lists and maps are nested more than 64 levels deep", "more than 64 lists and maps in each other"));
+    if (depth > json_depth_max) return scanner_.refuse("lists and maps are nested more than 64 levels deep");
     const char first = scanner_.peek();
     if (first == '{') return object(depth);
     if (first == '[') return array(depth);
@@ -96,8 +92,7 @@ class document_copier {
       if (!element) return within("[" + std::to_string(index) + "]", element.failure());
       ++index;
     } while (scanner_.take(','));
-    return scanner_.take(']') ? result<bool>{true}
-                              : scanner_.refuse(reworded("expected ',' or ']'", "',' or ']' must stand here"));
+    return scanner_.take(']') ? result<bool>{true} : scanner_.refuse("expected ',' or ']'");
   }
 
   result<bool> object(std::size_t depth) {
@@ -113,17 +108,16 @@ class document_copier {
       if (*kept) out_[begin] = has_members ? ',' : '{';
       has_members |= *kept;
     } while (scanner_.take(','));
-    if (!scanner_.take('}')) return scanner_.refuse(reworded("expected ',' or '}'", "',' or '}' must stand here"));
+    if (!scanner_.take('}')) return scanner_.refuse("expected ',' or '}'");
     if (!has_members) out_ += '{';
     return true;
   }
 
   result<bool> member(std::size_t depth) {
-    if (scanner_.peek() != '"')
-      return scanner_.refuse(reworded("expected a key in double quotes", "a key must stand here"));
+    if (scanner_.peek() != '"') return scanner_.refuse("expected a key in double quotes");
     const auto key = scanner_.string();
     if (!key) return key.failure();
-    if (!scanner_.take(':')) return scanner_.refuse(reworded("expected ':'", "':' must stand here"));
+    if (!scanner_.take(':')) return scanner_.refuse("expected ':'");
     if (depth == 0) place_ = {*key};
     auto kept = any(depth + 1);
     if (!kept) return within(place_of(*key), kept.failure());

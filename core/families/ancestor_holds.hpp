@@ -2,7 +2,7 @@
 
 #include "core/state/machine_state.hpp"
 
-/// Internal to core: keeps work from starting while a cancel or a pause is on its way down to it, from rules level 21.
+/// Internal to core: keeps work from starting while a cancel or a pause is on its way down to it.
 ///
 /// Steps and items are parked as if their own plan were paused. When the cancel or the pause arrives, it finds them
 /// there. If the ancestor is resumed first, a timer of kind ancestor_check releases them.

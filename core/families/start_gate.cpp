@@ -17,12 +17,12 @@ bool start_gate::is_in_flat_plan(const v1::TaskStatus& status) {
 
 bool start_gate::admits_task(task_id id, v1::TaskStatus& status) {
   const bool stands_alone = status.plan_id() == 0 && !status.has_parent() && !views::is_item(status);
-  if (!on_.has(feature::start_gate) || stands_alone || is_in_flat_plan(status)) return true;
+  if (stands_alone || is_in_flat_plan(status)) return true;
   return !hold_task_for_ancestor(on_, id, status) && !throttle_task(on_, id, status);
 }
 
 std::uint32_t start_gate::admit_items(task_id id, const v1::TaskStatus& status, std::uint32_t wanted) {
-  if (!on_.has(feature::start_gate) || is_in_flat_plan(status)) return wanted;
+  if (is_in_flat_plan(status)) return wanted;
   return hold_array_for_ancestor(on_, id, status) ? 0 : throttle_items(on_, id, status, wanted);
 }
 

@@ -6,7 +6,7 @@
 
 namespace hive::core {
 
-/// Internal to core: the last check before work starts, from rules level 21. It holds back what lies below a canceled
+/// Internal to core: the last check before work starts. It holds back what lies below a canceled
 /// or paused ancestor (ancestor_holds.hpp), and what its family throttles (throttling.hpp). Lives for one command.
 class start_gate {
  public:

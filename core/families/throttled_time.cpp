@@ -59,7 +59,7 @@ bool is_only_throttled(const context& on, const v1::TaskStatus& step) {
 }  // namespace
 
 bool postpone_run_timeout(context& on, task_id id, const v1::TaskStatus& status) {
-  if (!on.has(feature::family_throttling) || !has_started_sub_plan(status)) return false;
+  if (!has_started_sub_plan(status)) return false;
   const auto load = read_family_load(on.tables, find_family_place(on.tables, id.value, status).root_task_id());
   if (!load || load->turn_unix_ms() == 0 || !is_only_throttled(on, status)) return false;
   arm_timer(on, due_after(on.now, timeout_check_ms), timer_kind::run_timeout, id.value);

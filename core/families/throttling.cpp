@@ -80,7 +80,6 @@ v1::FamilyLoad load_of_family(const context& on, std::uint64_t root) {
 }
 
 bool throttle_sub_plan(context& on, task_id id, const v1::TaskStatus& status) {
-  if (!on.has(feature::family_throttling)) return false;
   const v1::FamilyPlace place = find_family_place(on.tables, id.value, status);
   auto load = read_family_load(on.tables, place.root_task_id());
   if (!load || !is_throttled(*load, task_tier(place.depth())) || is_small_sub_plan(on, status)) return false;

@@ -5,7 +5,7 @@
 #include "core/records/family_rows.hpp"
 #include "core/state/machine_state.hpp"
 
-/// Internal to core: slows a family down while it has too much pending work, from rules level 21.
+/// Internal to core: slows a family down while it has too much pending work.
 ///
 /// Three things create work: a step that starts its sub-plan, an array that queues items, and a function that makes
 /// calls. Each waits in table::family_throttled while family_pending_max is pending at higher tiers, so the deepest

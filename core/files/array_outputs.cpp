@@ -8,8 +8,8 @@
 
 #include "base/file_tree.hpp"
 #include "core/files/declared_files.hpp"
-#include "core/files/file_uses.hpp"
 #include "core/files/gathered_folder.hpp"
+#include "core/files/result_files.hpp"
 #include "core/files/trees.hpp"
 #include "core/plan_documents/document_rows.hpp"
 #include "core/records/record_reader.hpp"
@@ -129,7 +129,7 @@ class output_gather {
     const int part = static_cast<int>(state_.next_part());
     const int parts = listing.parts_size();
     if (part < parts) listing = require_listing(on_.tables, listing.parts(part).file().tree());
-    const bool has_name = on_.has(feature::guarded_steps) && !made->file_name().empty();
+    const bool has_name = !made->file_name().empty();
     const std::string path = has_name ? made->file_name() : path_of(output, item_->index);
     folders_[state_.next_output()].add(in_item_folder(std::move(listing), item_->folder, path));
     return part + 1 < parts;
@@ -144,34 +144,6 @@ class output_gather {
   std::optional<ended_item> item_;        // the next one, once it has been read
 };
 
-/// Level 20 gathers in one command. An output that exceeds the limits of one tree gets no file.
-named_files gather_at_level_20(context& on, const v1::TaskStatus& status) {
-  const auto outputs = outputs_to_gather(on, status);
-  if (outputs.empty()) return {};
-  const std::uint32_t started = read_array(on.tables, status.array_id()).next();
-  const bool has_too_many = started > static_cast<std::uint32_t>(tree_paths_max);
-  std::vector<v1::TreeListing> listings(static_cast<std::size_t>(outputs.size()));
-  for (std::uint32_t index = 0; index < started && !has_too_many; ++index) {
-    const v1::TaskResult left = load_result(on, task_id{status.array_id() + index}).value_or(v1::TaskResult{});
-    for (int i = 0; i < outputs.size(); ++i) {
-      v1::TreeListing& all = listings[static_cast<std::size_t>(i)];
-      const v1::NamedFile* const made = find_by_name(left.files(), outputs[i].name());
-      if (made == nullptr || all.entries_size() > tree_paths_max) continue;
-      all.MergeFrom(in_item_folder(require_listing(on.tables, made->file().tree()), numbered_folder(index, started),
-                                   outputs[i].path()));
-    }
-  }
-  named_files files;
-  for (int i = 0; i < outputs.size(); ++i) {
-    v1::TreeListing& all = listings[static_cast<std::size_t>(i)];
-    v1::NamedFile& gathered = *files.Add();
-    gathered.set_name(outputs[i].name());
-    if (!has_too_many && normalize_listing(all, level_20_listing_bytes_max))
-      *gathered.mutable_file() = put_tree(on, all);
-  }
-  return files;
-}
-
 std::optional<error> describe_missing(const context& on, const v1::ArrayGather& state) {
   if (!state.has_missing()) return std::nullopt;
   const v1::NamedFile& output = state.missing().output();
@@ -184,7 +156,7 @@ std::optional<error> describe_missing(const context& on, const v1::ArrayGather& 
 }  // namespace
 
 bool read_item_outputs(context& on, const v1::TaskStatus& status) {
-  if (!on.has(feature::batched_gather) || !on.tables.get(table::meta, file_ledger_key)) return true;
+  if (!on.tables.get(table::meta, file_ledger_key)) return true;
   output_gather gather{on, status};
   if (gather.is_done()) return true;
   do {
@@ -197,12 +169,11 @@ bool read_item_outputs(context& on, const v1::TaskStatus& status) {
 
 std::optional<error> find_missing_output(const context& on, const v1::TaskStatus& status) {
   v1::ArrayGather state;
-  if (on.has(feature::checked_files)) read_message(on.tables, table::array_item, gather_key(status.array_id()), state);
+  read_message(on.tables, table::array_item, gather_key(status.array_id()), state);
   return describe_missing(on, state);
 }
 
 void forget_item_outputs(context& on, std::uint64_t array) {
-  if (!on.has(feature::batched_gather)) return;
   const std::string prefix{gather_key(array).view()};
   for (const std::string& rest : keys_after(on.tables, table::array_item, prefix))
     on.tables.erase(table::array_item, prefix + rest);
@@ -210,11 +181,6 @@ void forget_item_outputs(context& on, std::uint64_t array) {
 }
 
 void gather_array_outputs(context& on, task_id id, v1::TaskStatus& status) {
-  if (!on.has(feature::folder_parts)) {
-    if (const named_files files = gather_at_level_20(on, status); !files.empty())
-      put_result_files(on, id, status, files);
-    return;
-  }
   // A rerun has copied the gathered outputs. After an internal error, gathering may be the rule that throws.
   if (status.reason() == v1::REASON_REUSED || status.reason() == v1::REASON_INTERNAL_ERROR)
     return forget_item_outputs(on, status.array_id());
@@ -225,7 +191,7 @@ void gather_array_outputs(context& on, task_id id, v1::TaskStatus& status) {
     gather.advance();
   put_result_files(on, id, status, gather.take_files());
   if (const auto missing = describe_missing(on, gather.state()); missing && reason_text_of(status).empty())
-    set_reason_text(status, hive_text(on, *missing));
+    set_reason_text(status, hive_text(*missing));
   forget_item_outputs(on, status.array_id());
 }
 

@@ -7,15 +7,16 @@
 /// Internal to core: gathers the outputs of an array's items. `status` is that of the array's task. All functions may
 /// be called while a plan_record is held.
 ///
-/// From level 21, an array whose items have ended keeps running until their results have been read, which may take
+/// An array whose items have ended keeps running until their results have been read, which may take
 /// several commands.
 namespace hive::core {
 
 /// Reads results until the row budget is spent, continuing where the last call stopped. Returns true if all have been
-/// read. Otherwise arms the timer array_gather. Always true below level 21.
+/// read. Otherwise arms the timer array_gather.
 bool read_item_outputs(context& on, const v1::TaskStatus& status);
 
-/// After read_item_outputs(): the first output of an item that names no stored file. Level 20 stored such references.
+/// After read_item_outputs(): the first output of an item that names no stored file. Release 1.1.0 stored such
+/// references.
 std::optional<error> find_missing_output(const context& on, const v1::TaskStatus& status);
 
 /// Discards what read_item_outputs() has read.

@@ -8,7 +8,6 @@
 #include "base/file_tree.hpp"
 #include "core/expr/json.hpp"
 #include "core/files/cache_key.hpp"
-#include "core/files/file_uses.hpp"
 #include "core/files/lineage.hpp"
 #include "core/files/trees.hpp"
 #include "core/records/hold_rows.hpp"
@@ -36,10 +35,7 @@ void drop_entry(context& on, const v1::CacheEntry& entry) {
   on.tables.erase(table::cache, cache_row_key(cache_row::entry, entry.key()));
   if (const std::string row = name_row(entry); on.tables.get(table::cache, row) == entry.key())
     on.tables.erase(table::cache, row);
-  if (!entry.result().files().empty() || on.has(feature::row_file_holds)) {
-    on.tables.erase(table::cache, age_row(entry));
-    release_files(on, {cache_owner_bytes(entry.key())});
-  }
+  on.tables.erase(table::cache, age_row(entry));
   change_file_totals(on, [](v1::FileStoreStatus& totals) { totals.set_cache_entries(totals.cache_entries() - 1); });
 }
 
@@ -49,16 +45,12 @@ bool is_kept_by_cache_alone(const context& on, const std::string& hash) {
   if (!tree || tree->held_until_unix_ms() > on.now) return false;
   const auto owners = keys_after(on.tables, table::file_tree_use, hash, 1);
   if (owners.empty() || owners.front().front() != static_cast<char>(owner_kind::cache)) return false;
-  return !are_holds_incomplete(on.tables) &&
-         !has_key_with(on.tables, table::file_tree_use, hash + static_cast<char>(owner_kind::row));
+  return !has_key_with(on.tables, table::file_tree_use, hash + static_cast<char>(owner_kind::row));
 }
 
 /// The trees that the stored entry holds.
 std::vector<std::string> trees_of(const context& on, const v1::CacheEntry& entry) {
-  if (on.has(feature::row_file_holds)) return keys_after(on.tables, table::file_owner, cache_owner_bytes(entry.key()));
-  std::vector<std::string> trees;
-  for (const v1::NamedFile& one : entry.result().files()) trees.push_back(one.file().tree());
-  return trees;
+  return keys_after(on.tables, table::file_owner, cache_owner_bytes(entry.key()));
 }
 
 /// False if dropping the entries of all these rows of cache_row::by_age would free less. True is not a promise, because
@@ -123,8 +115,6 @@ void put_cache_entry(context& on, task_id id, const v1::TaskStatus& status) {
   put_message(on, table::cache, cache_row_key(cache_row::entry, cache_key), entry);
   on.tables.put(table::cache, name_row(entry), cache_key);
   if (!trees_of(on, entry).empty()) on.tables.put(table::cache, age_row(entry), {});
-  for (const v1::NamedFile& one : entry.result().files())
-    hold_tree(on, {cache_owner_bytes(cache_key)}, one.file().tree());
   arm_file_timer(on, entry.expires_unix_ms(), file_timer::cache_entry, cache_key);
   change_file_totals(on, [](v1::FileStoreStatus& totals) { totals.set_cache_entries(totals.cache_entries() + 1); });
 }
@@ -179,9 +169,7 @@ bool evict_cache_until(context& on, std::uint64_t bytes_max) {
   if (used() <= bytes_max) return true;
   const auto rows = keys_after(on.tables, table::cache, cache_row_key(cache_row::by_age), entries_an_eviction_max);
   // An upload that will be refused anyway must not cost the cache.
-  if (on.has(feature::frugal_eviction) && rows.size() < entries_an_eviction_max &&
-      !may_free(on, rows, used() - bytes_max))
-    return false;
+  if (rows.size() < entries_an_eviction_max && !may_free(on, rows, used() - bytes_max)) return false;
   for (const std::string& row : rows) {
     const auto entry = read_cache_entry(on.tables, std::string_view{row}.substr(sizeof(std::uint64_t)));
     if (!entry) continue;
@@ -199,7 +187,7 @@ bool evict_cache_until(context& on, std::uint64_t bytes_max) {
 void leave_key(context& on, task_id id, const std::string& cache_key) {
   if (cache_key.empty()) return;
   on.tables.erase(table::cache, waiter_row(cache_key, id));
-  if (on.has(feature::lineage_keys)) on.tables.erase(table::cache, candidate_row(cache_key, id));
+  on.tables.erase(table::cache, candidate_row(cache_key, id));
   if (read_cache_runner(on.tables, cache_key) != id.value) return;
   on.tables.erase(table::cache, cache_row_key(cache_row::runner, cache_key));
   if (has_key_with(on.tables, table::cache, cache_row_key(cache_row::waiter, cache_key)))
@@ -215,7 +203,7 @@ std::string candidate_row(std::string_view cache_key, task_id id) {
 }
 
 void release_cache_key(context& on, task_id id, const v1::TaskStatus& status) {
-  if (on.has(feature::released_cache_keys)) leave_key(on, id, status.cache().key());
+  leave_key(on, id, status.cache().key());
 }
 
 void note_cached_step_ended(context& on, task_id id, v1::TaskStatus& status) {
@@ -226,7 +214,7 @@ void note_cached_step_ended(context& on, task_id id, v1::TaskStatus& status) {
   // A worker may fetch its inputs at any time during the attempt.
   if (has_done_work && status.has_lineage() && is_cache_key_outdated(on, id, status)) cache.set_has_changed_needs(true);
   // A function's worker names a changed input in its report, and hive-worker names it in the command's result.
-  const bool is_named_in_report = has_done_work && on.has(feature::input_details) && !cache.changed_input().empty();
+  const bool is_named_in_report = has_done_work && !cache.changed_input().empty();
   if (!is_named_in_report) cache.set_changed_input(reported_changed_input(on, id, status));
   if (has_done_work && is_key_reliable(cache)) put_cache_entry(on, id, status);
   leave_key(on, id, cache.key());

@@ -38,7 +38,7 @@ std::string candidate_row(std::string_view cache_key, task_id id);
 /// The task no longer runs with its key, or waits for it.
 void leave_key(context& on, task_id id, const std::string& cache_key);
 
-/// From rules level 21: the task goes on without its cache key, so that the next step that waits for the key runs too.
+/// The task goes on without its cache key, so that the next step that waits for the key runs too.
 void release_cache_key(context& on, task_id id, const v1::TaskStatus& status);
 
 }  // namespace hive::core

@@ -11,7 +11,6 @@
 #include "base/markers.hpp"
 #include "base/text.hpp"
 #include "core/expr/json.hpp"
-#include "core/files/cache_key_20.hpp"
 #include "core/plan_validation/result_readers.hpp"
 #include "core/records/limit_table.hpp"
 #include "core/records/lineage_digest.hpp"
@@ -293,8 +292,7 @@ v1::CacheStatus cache_key_of(const table_reader& tables, task_id id, const v1::T
 }
 
 std::vector<std::string> differing_parts(std::string_view key_parts, std::string_view other) {
-  if (key_parts.ends_with(part_end) != other.ends_with(part_end)) return {};
-  if (!key_parts.ends_with(part_end)) return level_20_differing_parts(key_parts, other);
+  if (!key_parts.ends_with(part_end) || !other.ends_with(part_end)) return {};
   std::vector<std::string> names;
   for (const named_key_text& part : key_parts_table) {
     if (take_key_part(key_parts) != take_key_part(other)) names.emplace_back(part.name);

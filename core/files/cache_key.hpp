@@ -9,7 +9,7 @@
 #include "core/tables/table.hpp"
 #include "hive/v1/plan.pb.h"
 
-/// The cache key of plans that were submitted from rules level 21. tests/core/files/cache_key_fields_test.cpp declares
+/// The cache key of a step or item. tests/core/files/cache_key_fields_test.cpp declares
 /// for every field whether the key covers it.
 namespace hive::core {
 
@@ -18,7 +18,7 @@ namespace hive::core {
 v1::CacheStatus cache_key_of(const table_reader& tables, task_id id, const v1::TaskStatus& status,
                              const v1::TaskSpec& filled, const v1::PlanStep& step);
 
-/// The names of the parts in which two keys differ. Empty if one is of level 20 and the other is not.
+/// The names of the parts in which two keys differ. Empty if release 1.1.0 has made one of them.
 std::vector<std::string> differing_parts(std::string_view key_parts, std::string_view other);
 
 /// The item as it counts for a key: without the attempts of earlier items, and optionally without its position prefix.

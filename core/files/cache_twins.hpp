@@ -11,7 +11,7 @@ namespace hive::core {
 /// The longest time for which twins wait for a durable function that cannot go on (core/steps/stalled_runner.hpp).
 inline constexpr std::int64_t stalled_runner_ms = 5'000;
 
-/// Whether the rules of this file apply to the task. In a plan of level 20, the first twin that is ready is the runner.
+/// Whether the rules of this file apply to the task. They do not if release 1.1.0 has looked it up.
 inline bool claims_key_at_lease(const v1::TaskStatus& status) { return status.has_cache() && status.has_lineage(); }
 
 /// Whether the task may take the result of a twin.

@@ -32,8 +32,7 @@ v1::CacheWarning make_warning(const context& on, task_id id, const v1::TaskStatu
   v1::CacheWarning warning;
   warning.set_cause(cause);
   warning.set_step_name(require_plan_step(on, plan_id{status.plan_id()}, status.step_index()).name());
-  const stored_text start =
-      hive_text(on, "step " + in_quotes(warning.step_name()) + " (" + to_string(id) + ")" + wording);
+  const stored_text start = hive_text("step " + in_quotes(warning.step_name()) + " (" + to_string(id) + ")" + wording);
   set_message(warning, start.followed_by(": ", user_text(cut_text(detail, cache_warning_bytes_max))));
   return warning;
 }
@@ -55,10 +54,9 @@ void add_own_warnings(const context& on, task_id id, const v1::TaskStatus& statu
     add_new_warning(make_warning(on, id, status, cause, wording, detail), collected);
   };
   const v1::CacheStatus& cache = status.cache();
-  const bool has_details = on.has(feature::input_details);
   // The rule that has found such an input may have left a more exact warning.
   const auto is_explained = [&](v1::CacheWarning::Cause cause) {
-    return has_details && std::ranges::count(status.cache_warnings(), cause, &v1::CacheWarning::cause) != 0;
+    return std::ranges::count(status.cache_warnings(), cause, &v1::CacheWarning::cause) != 0;
   };
   if (!cache.warning().empty()) add(v1::CacheWarning::CAUSE_REPORTED, {}, cache.warning());
   // The worker of a reused step may be gone.
@@ -76,28 +74,25 @@ void add_own_warnings(const context& on, task_id id, const v1::TaskStatus& statu
             to_string(id),
         {});
   }
-  const auto shown = [has_details](const std::string& location) {
-    return has_details ? shown_location(location) : location;
-  };
   // The result of hive.inputs can be large, so an array does not read it for each of its items.
   const bool is_new =
       !cache.unverified_input().empty() && !is_explained(v1::CacheWarning::CAUSE_NO_FINGERPRINT) &&
       has_room_for(v1::CacheWarning::CAUSE_NO_FINGERPRINT,
                    require_plan_step(on, plan_id{status.plan_id()}, status.step_index()).name(), collected);
   if (is_new) {
-    const std::string why = has_details ? why_no_fingerprint(on, status) : "";
+    const std::string why = why_no_fingerprint(on, status);
     add(v1::CacheWarning::CAUSE_NO_FINGERPRINT,
-        has_details && why.empty() ? " was not cached. Declare each whole URL that it reads, and follow the advice in "
-                                     "the log of hive.inputs, because an input has no fingerprint"
-                                   : " was not cached, because an input has no fingerprint",
-        why.empty() ? shown(cache.unverified_input()) : why);
+        why.empty() ? " was not cached. Declare each whole URL that it reads, and follow the advice in "
+                      "the log of hive.inputs, because an input has no fingerprint"
+                    : " was not cached, because an input has no fingerprint",
+        why.empty() ? shown_location(cache.unverified_input()) : why);
   }
   if (!cache.changed_input().empty() && !is_explained(v1::CacheWarning::CAUSE_CHANGED_INPUT)) {
-    const std::string why = has_details ? "an input changed or could not be checked while the plan ran"
-                                        : "an input changed or became unreachable while the plan ran";
-    add(v1::CacheWarning::CAUSE_CHANGED_INPUT, " was not cached, because " + why, shown(cache.changed_input()));
+    add(v1::CacheWarning::CAUSE_CHANGED_INPUT,
+        " was not cached, because an input changed or could not be checked while the plan ran",
+        shown_location(cache.changed_input()));
   }
-  if (cache.has_changed_needs() && on.has(feature::input_notes))
+  if (cache.has_changed_needs())
     add(v1::CacheWarning::CAUSE_CHANGED_INPUT, " was not cached, because a step that it needs was retried", {});
 }
 
@@ -154,7 +149,7 @@ bool may_ignore_withheld_variables(const context& on, const v1::TaskStatus& stat
 
 void add_step_warning(const context& on, task_id id, v1::TaskStatus& status, v1::CacheWarning::Cause cause,
                       std::string_view text) {
-  if (text.empty() || status.plan_id() == 0 || !on.has(feature::input_notes)) return;
+  if (text.empty() || status.plan_id() == 0) return;
   add_new_warning(make_warning(on, id, status, cause, {}, text), *status.mutable_cache_warnings());
 }
 
@@ -168,17 +163,16 @@ void note_unlisted_inputs(const context& on, task_id id, v1::TaskStatus& status)
 void note_reported_warnings(const context& on, task_id id, v1::TaskStatus& status,
                             const v1::TaskReport::Completed& completed) {
   if (!status.has_cache()) note_uncached_warnings(on, id, status, completed);
-  if (!status.has_cache() || !on.has(feature::cache_warnings)) return;
+  if (!status.has_cache()) return;
   v1::CacheStatus& cache = *status.mutable_cache();
   cache.set_warning(std::string{cut_text(completed.cache_warning(), cache_warning_bytes_max)});
-  if (!on.has(feature::input_details)) return;
   cache.set_changed_input(std::string{cut_text(completed.changed_input(), on.state.limits.reason_text_bytes_max)});
   note_unchecked_input(on, id, status);
 }
 
 void collect_cache_warnings(const context& on, task_id id, const v1::TaskStatus& status, cache_warnings& collected) {
   // After an internal error, reading the task's rows may be what failed.
-  if (!on.has(feature::cache_warnings) || status.reason() == v1::REASON_INTERNAL_ERROR) return;
+  if (status.reason() == v1::REASON_INTERNAL_ERROR) return;
   if (status.state() == v1::TASK_STATE_COMPLETED) add_own_warnings(on, id, status, collected);
   for (const v1::CacheWarning& warning : warnings_below(on, status)) add_new_warning(warning, collected);
   for (const v1::CacheWarning& warning : status.cache_warnings()) add_new_warning(warning, collected);

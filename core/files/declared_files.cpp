@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "core/files/file_uses.hpp"
+#include "core/files/result_files.hpp"
 #include "core/records/file_rows.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -32,7 +32,7 @@ std::optional<error> check_whole_file(const context& on, const v1::FileRef& file
 result<void> store_outputs(context& on, task_id id, v1::TaskStatus& status,
                            google::protobuf::RepeatedPtrField<v1::NamedFile> files) {
   for (v1::NamedFile& output : files) {
-    if (!on.has(feature::checked_files) || output.name().empty() || !output.has_file()) continue;
+    if (output.name().empty() || !output.has_file()) continue;
     auto stored = find_declared_file(on, output.file().tree(), "outputs." + output.name());
     if (!stored) return stored.failure();
     *output.mutable_file() = *std::move(stored);
@@ -43,7 +43,7 @@ result<void> store_outputs(context& on, task_id id, v1::TaskStatus& status,
 
 result<void> check_step_inputs(const context& on, task_id id, const v1::TaskStatus& status) {
   // The signature spares most steps the reading of their spec.
-  if (!on.has(feature::checked_files) || !on.state.signatures.at(status.signature_id()).record.needs_files()) return {};
+  if (!on.state.signatures.at(status.signature_id()).record.needs_files()) return {};
   const v1::TaskSpec spec = require_spec_without_payload(on, id);
   for (const v1::FileInput& input : spec.input_files()) {
     if (!input.source().empty() || !input.external().empty()) continue;

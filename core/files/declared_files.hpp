@@ -18,12 +18,12 @@ result<v1::FileRef> find_declared_file(const context& on, const std::string& has
 std::optional<error> check_whole_file(const context& on, const v1::FileRef& file, const std::string& field);
 
 /// Checks the named outputs in `files`, and adds all to the task's result as put_result_files() does. An error has the
-/// field "outputs.NAME", and nothing was stored. Below level 21, nothing is checked.
+/// field "outputs.NAME", and nothing was stored.
 result<void> store_outputs(context& on, task_id id, v1::TaskStatus& status,
                            google::protobuf::RepeatedPtrField<v1::NamedFile> files);
 
 /// Checks the inputs of a step that is about to start, except those that a template names. An error has the field
-/// "files.PATH". Below level 21, nothing is checked.
+/// "files.PATH".
 result<void> check_step_inputs(const context& on, task_id id, const v1::TaskStatus& status);
 
 }  // namespace hive::core

@@ -28,7 +28,6 @@ v1::Outcome set_store_mark(context& on, const std::string& mark) {
 }  // namespace
 
 v1::Outcome apply_change_files(context& on, const v1::ChangeFiles& command) {
-  if (!on.has_level_20()) return refuse(errc::invalid_argument, "the command has no body", "body");
   if (const auto checked = check_duration(command.hold_ms(), "hold_ms"); !checked) return refuse(checked.failure());
   switch (command.body_case()) {
     case v1::ChangeFiles::kWant:
@@ -51,7 +50,6 @@ v1::Outcome apply_change_files(context& on, const v1::ChangeFiles& command) {
 }
 
 std::optional<error> check_task_files(const context& on, const v1::TaskSpec& spec, const field_path& path) {
-  if (!on.has_level_20()) return std::nullopt;
   if (!spec.fan_out().items_of().empty())
     return invalid(path + "fan_out.items_of", "only the steps of a plan can take the items of another step");
   if (!spec.fan_out().group_by().empty())
@@ -60,7 +58,7 @@ std::optional<error> check_task_files(const context& on, const v1::TaskSpec& spe
   for (int i = 0; i < spec.files_size(); ++i) {
     if (auto failure = check_whole_file(on, spec.files(i), path + "files" + index_path(i))) return failure;
   }
-  for (int i = 0; on.has(feature::output_patterns) && i < spec.outputs_size(); ++i) {
+  for (int i = 0; i < spec.outputs_size(); ++i) {
     if (!spec.outputs(i).path_template().empty())
       return invalid(path + "outputs" + index_path(i) + ".path_template",
                      "only the steps of a plan can have a template");
@@ -78,7 +76,7 @@ std::optional<error> check_task_files(const context& on, const v1::TaskSpec& spe
 
 std::optional<error> check_reported_files(const context& on, const v1::TaskReport& report) {
   const auto& files = report.has_failed() ? report.failed().files() : report.completed().files();
-  if (files.empty() || !on.has_level_20()) return std::nullopt;
+  if (files.empty()) return std::nullopt;
   const std::string path = report.has_failed() ? "failed.files" : "completed.files";
   if (files.size() > result_files_max) return out_of_range(path, files.size(), 0, result_files_max);
   for (int i = 0; i < files.size(); ++i) {
@@ -91,10 +89,8 @@ std::optional<error> check_reported_files(const context& on, const v1::TaskRepor
 }
 
 void keep_outputs(context& on, task_id id, v1::TaskStatus& status) {
-  if (!on.has_level_20()) return;
   if (!status.is_array()) return note_cached_step_ended(on, id, status);
   if (status.array_id() == 0 || !on.tables.get(table::meta, file_ledger_key)) return;
-  on.tables.erase(table::cache, cache_row_key(cache_row::inputs, key{}.u64(status.array_id())));
   gather_array_outputs(on, id, status);
 }
 

@@ -6,7 +6,7 @@
 
 #include "base/file_tree.hpp"
 #include "base/folder_parts.hpp"
-#include "core/files/file_uses.hpp"
+#include "core/files/result_files.hpp"
 #include "core/files/trees.hpp"
 #include "core/records/array_value_rows.hpp"
 #include "core/scope/array_rows.hpp"

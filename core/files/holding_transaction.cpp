@@ -22,28 +22,28 @@ void set_holds(context& on, std::string_view owner, const tree_set& trees) {
 }
 
 void holding_transaction::put(table where, std::string_view key, std::string_view value) {
-  if (!holds_files(where)) return below_.tables.put(where, key, value);
+  if (!is_holding_table(where)) return below_.tables.put(where, key, value);
   write(&table_transaction::put, where, key, value, is_put_once(where));
 }
 
 void holding_transaction::insert(table where, std::string_view key, std::string_view value) {
   if (where == table::file_owner) has_holds_ = true;
-  if (!holds_files(where)) return below_.tables.insert(where, key, value);
+  if (!is_holding_table(where)) return below_.tables.insert(where, key, value);
   write(&table_transaction::insert, where, key, value, /*is_new=*/true);
 }
 
 void holding_transaction::append(table where, std::string_view key, std::string_view value) {
-  if (!holds_files(where)) return below_.tables.append(where, key, value);
+  if (!is_holding_table(where)) return below_.tables.append(where, key, value);
   write(&table_transaction::append, where, key, value, /*is_new=*/true);
 }
 
 void holding_transaction::replace(table where, std::string_view key, std::string_view value) {
-  if (!holds_files(where)) return below_.tables.replace(where, key, value);
+  if (!is_holding_table(where)) return below_.tables.replace(where, key, value);
   write(&table_transaction::replace, where, key, value, /*is_new=*/false);
 }
 
 bool holding_transaction::erase(table where, std::string_view key) {
-  if (!holds_files(where) || !names_files(where, key)) return below_.tables.erase(where, key);
+  if (!is_holding_table(where) || !names_files(where, key)) return below_.tables.erase(where, key);
   const std::string owner = owner_of_row(where, key);
   below_.tables.erase(where, key);
   set_holds(below_, owner, {});

@@ -4,7 +4,7 @@
 #include <optional>
 #include <string_view>
 
-#include "core/files/file_uses.hpp"
+#include "core/records/file_rows.hpp"
 #include "core/records/hold_rows.hpp"
 #include "core/state/machine_state.hpp"
 #include "core/tables/forwarding_reader.hpp"
@@ -14,7 +14,7 @@ namespace hive::core {
 /// Makes the owner hold exactly these trees. A tree that loses its last use stays until a later command.
 void set_holds(context& on, std::string_view owner, const tree_set& trees);
 
-/// The tables as the rules see them. From rules level 21, writing or erasing a row of a holding table also updates the
+/// The tables as the rules see them. Writing or erasing a row of a holding table also updates the
 /// row's holds (core/records/hold_rows.hpp), so no rule has to think of the files in the values that it stores.
 class holding_transaction final : public forwarding_reader<holding_transaction, table_transaction> {
  public:
@@ -31,9 +31,6 @@ class holding_transaction final : public forwarding_reader<holding_transaction, 
  private:
   using writer = void (table_transaction::*)(table, std::string_view, std::string_view);
 
-  [[nodiscard]] bool holds_files(table where) const {
-    return is_holding_table(where) && below_.has(feature::row_file_holds);
-  }
   void write(writer how, table where, std::string_view key, std::string_view value, bool is_new);
   /// Whether the row names a file before it is changed.
   bool names_files(table where, std::string_view key);

@@ -6,7 +6,6 @@
 #include "base/file_tree.hpp"
 #include "core/expr/json.hpp"
 #include "core/expr/text_template.hpp"
-#include "core/files/file_uses.hpp"
 #include "core/files/output_paths.hpp"
 #include "core/files/step_inputs.hpp"
 #include "core/files/trees.hpp"
@@ -16,11 +15,8 @@
 namespace hive::core {
 
 result<void> fill_files(const context& on, expr::scope& names, expr::budget& cost, v1::TaskSpec& spec) {
-  if (!on.has_level_20()) return {};
-  if (on.has(feature::output_patterns)) {
-    if (auto filled = fill_output_paths(names, cost, spec); !filled) return filled;
-  }
-  if (auto checked = check_derived_inputs(on, spec); !checked) return checked;
+  if (auto filled = fill_output_paths(names, cost, spec); !filled) return filled;
+  if (auto checked = check_derived_inputs(spec); !checked) return checked;
   // The list only has to send the step to a worker that supports files: the plan holds whatever is beyond its limit.
   for (const std::string& hash : trees_named_in(spec.payload())) {
     if (spec.files_size() == spec_files_max) break;
@@ -36,7 +32,6 @@ result<void> fill_files(const context& on, expr::scope& names, expr::budget& cos
 }
 
 bool has_input_with_parts(const context& on, expr::scope& names, const v1::TaskSpec& spec) {
-  if (!on.has(feature::folder_parts)) return false;
   expr::budget cost;
   return std::any_of(spec.input_files().begin(), spec.input_files().end(), [&](const v1::FileInput& input) {
     const auto source = expr::text_template::parse(input.source());
@@ -47,8 +42,8 @@ bool has_input_with_parts(const context& on, expr::scope& names, const v1::TaskS
   });
 }
 
-result<void> list_files_as_items(context& on, plan_id plan, std::string& items, bool skips_hidden) {
-  if (!on.has_level_20() || !items.starts_with(R"({"$file":")")) return {};
+result<void> list_files_as_items(context& on, std::string& items, bool skips_hidden) {
+  if (!items.starts_with(R"({"$file":")")) return {};
   expr::budget cost;
   const auto reference = expr::read_stored_json(items, cost);
   if (!reference) return {};
@@ -63,7 +58,6 @@ result<void> list_files_as_items(context& on, plan_id plan, std::string& items, 
     v1::TreeListing single;
     *single.add_entries() = std::move(entry);
     const v1::FileRef file = put_tree(on, single);
-    hold_tree(on, task_owner(plan), file.tree());
     values.emplace_back(expr::map{
         {"$file", file.tree()}, {"bytes", static_cast<std::int64_t>(file.bytes())}, {"path", std::move(path)}});
   }

@@ -26,7 +26,7 @@ result<void> set_input(const context& on, const v1::TaskSpec& spec, const expr::
                            in_quotes(value.as_string()) + " is only text; declare it, or its folder, as `external`");
     // The same step would get a file for a path, and a scan of its folder would silently miss the URL.
     if (is_url(value.as_string())) {
-      const std::string url = on.has(feature::input_details) ? shown_location(value.as_string()) : value.as_string();
+      const std::string url = shown_location(value.as_string());
       return invalid_field(field, in_quotes(url) +
                                       " is a URL, so it cannot appear as a file; write its parameter or column in the "
                                       "command, as in curl -fLO ${{ item.reads }}");
@@ -86,7 +86,6 @@ result<v1::FileRef> find_file(const context& on, const expr::value& reference, c
 
 result<void> fill_input_files(const context& on, expr::scope& names, expr::budget& cost, bool takes_lists,
                               v1::TaskSpec& spec) {
-  if (!on.has_level_20()) return {};
   const int written = spec.input_files_size();
   for (int i = 0; i < written; ++i) {
     v1::FileInput& input = *spec.mutable_input_files(i);
@@ -111,13 +110,13 @@ result<void> fill_input_files(const context& on, expr::scope& names, expr::budge
   return {};
 }
 
-result<void> check_derived_inputs(const context& on, const v1::TaskSpec& filled) {
+result<void> check_derived_inputs(const v1::TaskSpec& filled) {
   for (const v1::FileInput& input : filled.input_files()) {
     if (!input.is_derived()) continue;
     const auto output = std::ranges::find(filled.outputs(), input.path(), &v1::OutputSpec::path);
     if (output == filled.outputs().end()) continue;
     const char* advice = ", or write files: {PATH: FILE} to change the file in place";
-    if (!input.external().empty() && on.has(feature::input_notes)) {
+    if (!input.external().empty()) {
       advice = std::ranges::count(filled.worker_features(), worker_feature::guarded_inputs) != 0
                    ? ". For a single file, files: {PATH: FILE} gives a copy that the step may change"
                    : ", because writing to this link would change the external input itself";

@@ -21,7 +21,7 @@ result<void> fill_input_files(const context& on, expr::scope& names, expr::budge
 
 /// Refuses a file whose own name is the path of an output: the command would overwrite it, or pass it off as its
 /// result.
-result<void> check_derived_inputs(const context& on, const v1::TaskSpec& filled);
+result<void> check_derived_inputs(const v1::TaskSpec& filled);
 
 /// The scope of a command, in which a file stands for its path. Adds each such file to the task's inputs, unless
 /// fill_input_files() has already placed it under its own name.

@@ -19,7 +19,6 @@ void note_uploader(context& on, upload_kind kind, std::string_view hash) {
 }
 
 void forget_uploaders(context& on, upload_kind kind, std::string_view hash) {
-  if (!on.has(feature::scopes)) return;
   const std::string prefix = uploaders_prefix(kind, hash);
   for (const std::string& name : keys_after(on.tables, table::file_uploader, prefix))
     on.tables.erase(table::file_uploader, joined(prefix, name));
@@ -62,7 +61,7 @@ class piece_edit {
 void count_missing(context& on, const std::string& hash, bool is_missing) {
   auto tree = read_tree(on.tables, hash);
   if (!tree) throw broken_invariant{"a piece is used by tree " + hash + ", which does not exist"};
-  tree->set_pieces_missing(is_missing ? tree->pieces_missing() + 1 : one_less(on, tree->pieces_missing()));
+  tree->set_pieces_missing(is_missing ? tree->pieces_missing() + 1 : one_less(tree->pieces_missing()));
   put_message(on, table::file_tree, hash, *tree);
   if (is_missing) drop_entries_with_tree(on, hash);
   if (tree->pieces_missing() != (is_missing ? 1U : 0U)) return;
@@ -126,19 +125,17 @@ void arm_file_timer(context& on, std::int64_t due_unix_ms, file_timer kind, std:
 v1::FileRef put_tree(context& on, const v1::TreeListing& listing) {
   v1::FileRef file = reference_to(listing);
   // The caller may fail before it stores a value that names the tree.
-  if (write_tree(on, file, listing) && on.has(feature::row_file_holds))
-    arm_file_timer(on, on.now, file_timer::tree, file.tree());
+  if (write_tree(on, file, listing)) arm_file_timer(on, on.now, file_timer::tree, file.tree());
   return file;
 }
 
 void collect_tree(context& on, std::string_view tree) {
   const auto record = read_tree(on.tables, tree);
   if (!record || record->held_until_unix_ms() > on.now || has_key_with(on.tables, table::file_tree_use, tree)) return;
-  if (are_holds_incomplete(on.tables)) return;
   piece_edit edit{on};
   const v1::TreeListing listing = require_listing(on.tables, tree);
   // Paths without pieces of their own write no rows, yet one tick must not read all parts of a large folder.
-  for (int i = 1; i < listing.entries_size() && on.has(feature::folder_parts); ++i) on.state.undo.count_row();
+  for (int i = 1; i < listing.entries_size(); ++i) on.state.undo.count_row();
   for (const auto& [hash, bytes] : pieces_of(listing)) {
     on.tables.erase(table::file_piece_use, joined(hash, tree));
     edit.collect(hash);
@@ -191,8 +188,7 @@ v1::Outcome note_stored(context& on, const v1::ChangeFiles::Object& object) {
   auto piece = read_piece(on.tables, object.hash());
   const bool is_current = piece && piece->generation() == object.generation();
   // A restored cluster counts from a new random start, which may be below the generations of its older pieces.
-  if (!(is_current && on.has(feature::restored_generations)) &&
-      object.generation() > read_file_ledger(on.tables).generations())
+  if (!is_current && object.generation() > read_file_ledger(on.tables).generations())
     return refuse(invalid("generation", "has not been handed out"));
   v1::Outcome outcome;
   if (is_current) note_uploader(on, upload_kind::piece, object.hash());
@@ -213,11 +209,7 @@ v1::Outcome note_damaged(context& on, const v1::ChangeFiles::Object& object) {
   auto piece = read_piece(on.tables, object.hash());
   if (!piece || piece->generation() != object.generation() || !piece->is_stored()) return {};
   piece_edit edit{on};
-  // From level 21 the object keeps its name and is not removed, because it may come back.
-  if (!on.has(feature::recoverable_pieces)) {
-    edit.trash(object.hash(), piece->generation());
-    piece->set_generation(edit.take_generation());
-  }
+  // The object keeps its name and is not removed, because it may come back.
   piece->set_is_stored(false);
   put_message(on, table::file_piece, object.hash(), *piece);
   edit.totals().set_pieces_damaged(edit.totals().pieces_damaged() + 1);
@@ -238,8 +230,7 @@ v1::Outcome note_removed(context& on, const v1::ChangeFiles::Removed& removed) {
 
 v1::Outcome add_tree(context& on, const v1::ChangeFiles& command) {
   v1::TreeListing listing = command.add_tree();
-  if (const auto normal = normalize_listing(listing, listing_bytes_max_of(on)); !normal)
-    return refuse(normal.failure());
+  if (const auto normal = normalize_listing(listing, listing_bytes_max); !normal) return refuse(normal.failure());
   if (const auto failure = check_pieces_stored(on, listing)) return refuse(*failure);
   v1::Outcome outcome;
   const v1::FileRef& file = *outcome.mutable_files()->mutable_file() = reference_to(listing);

@@ -18,16 +18,11 @@ void change_file_totals(context& on, const Change& change) {
   put_message(on, table::meta, file_ledger_key, ledger);
 }
 
-/// The limit for normalize_listing() at the current rules level.
-inline std::size_t listing_bytes_max_of(const context& on) {
-  return on.has(feature::large_listings) ? listing_bytes_max : level_20_listing_bytes_max;
-}
-
 /// For a tree or a cache key.
 void arm_file_timer(context& on, std::int64_t due_unix_ms, file_timer kind, std::string_view hash);
 
 /// Writes a tree whose pieces all have rows, unless it exists. `listing` is in its normal form. The caller stores a
-/// value that names the tree, or a later tick collects it; at rules level 20, the caller must give it a use.
+/// value that names the tree, or a later tick collects it.
 v1::FileRef put_tree(context& on, const v1::TreeListing& listing);
 /// Erases the tree unless it is used or held, and marks the pieces that it alone used for removal.
 void collect_tree(context& on, std::string_view tree);

@@ -37,7 +37,7 @@ stored_text why_unanswered(const context& on, const sender_record& sent) {
   if (status)
     what = status->journal().generation() == sent.journal.generation ? "is " + to_string(status->state())
                                                                      : "has restarted";
-  return hive_text(on, to_string(id) + " " + what + ", and has not replied", "unanswered");
+  return hive_text(to_string(id) + " " + what + ", and has not replied", "unanswered");
 }
 
 void close_ask(const open_journal& journal, v1::JournalEntry& ask, const sender_record& sent,
@@ -47,7 +47,7 @@ void close_ask(const open_journal& journal, v1::JournalEntry& ask, const sender_
   if (sent.state != sender_state::replied)
     return fail_delivery(journal, ask, "Rejected", user_text(sent.reply), before);
   if (const auto full = check_journal_room(journal.status, 0, sent.reply.size()))
-    return fail_delivery(journal, ask, "Unanswered", hive_text(on, *full), before);
+    return fail_delivery(journal, ask, "Unanswered", hive_text(*full), before);
   ask.set_value(sent.reply);
   close_entry(journal, ask, v1::JournalEntry::OUTCOME_COMPLETED, before);
 }

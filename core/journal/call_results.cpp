@@ -22,7 +22,7 @@ void close_call(const open_journal& journal, v1::JournalEntry& entry, const v1::
   if (auto kept = child.has_result() ? load_result(on, task_id{entry.child_task_id()}) : std::nullopt) {
     if (const auto full = check_journal_room(journal.status, 0, kept->payload().size())) {
       outcome = v1::JournalEntry::OUTCOME_FAILED;
-      set_message(on, entry, hive_text(on, *full));
+      set_message(on, entry, hive_text(*full));
     } else {
       entry.set_value(std::move(*kept->mutable_payload()));
       entry.set_content_type(kept->content_type());

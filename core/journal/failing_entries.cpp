@@ -25,8 +25,7 @@ void note_failed_try(const open_journal& journal, const v1::JournalEntry& entry)
   const std::string& traceback = entry.error().traceback();
   const std::string work =
       entry.error().type() + " " + (views::error_origin(traceback).empty() ? entry.key().name() : "");
-  views::error_grouping{journal.on.tables}.mark_failed_try(
-      journal.status, journal.on.has(feature::persistent_work) ? user_text(work) : message, traceback);
+  views::error_grouping{journal.on.tables}.mark_failed_try(journal.status, user_text(work), traceback);
 }
 
 void park_for_entry(const open_journal& journal, const v1::JournalEntry& entry) {

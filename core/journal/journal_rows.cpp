@@ -2,7 +2,6 @@
 
 #include <array>
 
-#include "core/files/file_uses.hpp"
 #include "core/records/ask_rows.hpp"
 #include "core/records/undo_rows.hpp"
 #include "core/tasks/lost_work.hpp"
@@ -45,7 +44,7 @@ void warn_if_large(const open_journal& journal) {
     return;
   summary.set_is_large(true);
   emit_task(journal.on, event_name::task_journal_large, journal.id, journal.status,
-            {.message = hive_text(journal.on, "the journal is half full: restart the function before it fills up")});
+            {.message = hive_text("the journal is half full: restart the function before it fills up")});
 }
 
 }  // namespace
@@ -110,7 +109,6 @@ void write_entry(const open_journal& journal, const v1::JournalEntry& entry, con
   }
   count_entry(journal.summary(), entry, 1);
   put_message(on, table::journal, entry_row(name, entry.key()), entry);
-  hold_files_named_in(on, task_owner(journal.id), entry.value());
   if (entry.has_undo() && before == nullptr)
     on.tables.put(table::journal_index, index_row(name, journal_part::undo, entry.key()), {});
   if (journal.summary().failing_steps() == 0 && is_parked_for(journal.status, parking_status::CAUSE_STEP))
@@ -212,10 +210,10 @@ void end_pause(const open_journal& journal, const v1::JournalEntry& before) {
 
 void count_arrival(const open_journal& journal) {
   if (!is_suspended(journal.status)) return;  // another entry of this command has woken it
-  journal.summary().set_needed(one_less(journal.on, journal.summary().needed()));
+  journal.summary().set_needed(one_less(journal.summary().needed()));
   if (journal.summary().needed() == 0) return wake(journal);
   // Its remaining waits may now be a deadlock.
-  if (journal.on.has(feature::deliveries) && has_waiting_asks(journal.on.tables))
+  if (has_waiting_asks(journal.on.tables))
     arm_timer(journal.on, journal.on.now, timer_kind::ask_check, journal.id.value);
 }
 

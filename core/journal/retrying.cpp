@@ -123,8 +123,7 @@ std::uint32_t count_repeated_cleanups(const open_journal& journal, const retry_s
   std::uint32_t failed = 0;
   std::uint32_t repeated = 0;
   // Without a stop or an undo, a cancel has cut a hand-written compensation, with which the workflow now continues.
-  const bool was_cut = journal.on.has(feature::repeated_undos) && scope.is_structured &&
-                       scope.journal.generation == 0 && journal.summary().undo_entries() == 0 &&
+  const bool was_cut = scope.is_structured && scope.journal.generation == 0 && journal.summary().undo_entries() == 0 &&
                        !has_entity_state(journal.on.tables, journal.id);
   bool is_unfinished = was_cut || read_ended_stop(journal.on.tables, journal.name()).has_value();
   scan_index(journal.on.tables, journal.name(), journal_part::undo, {}, [&](std::string_view at, std::string_view) {
@@ -157,7 +156,7 @@ void forget_failures(const open_journal& journal) {
 void note_repeated_undo(const open_journal& journal, std::uint32_t number) {
   const std::uint32_t earlier = journal.summary().repeated_undo_number();
   journal.summary().set_repeated_undo_number(earlier != 0 ? std::min(earlier, number) : number);
-  require_journal_level(journal.on, journal.status, persistent_journal_level);
+  require_journal_level(journal.status, persistent_journal_level);
 }
 
 void begin_retry(const open_journal& journal, v1::TaskState from) {
@@ -176,7 +175,7 @@ void continue_retry(const open_journal& journal) {
     forget_batch(journal, cursor);
   } else if (const auto why = check_workflow_retry(on, journal.id, journal.status)) {
     return finish_task(on, journal.id, journal.status,
-                       {refused->state, refused->reason, hive_text(on, "not retried: " + why->message, "not_retried")});
+                       {refused->state, refused->reason, hive_text("not retried: " + why->message, "not_retried")});
   } else {
     forget_failures(journal);
   }

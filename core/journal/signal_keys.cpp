@@ -57,7 +57,7 @@ void set_signal_key_total(context& on, task_id id, std::uint32_t total) {
 void forget_signal_key(context& on, task_id id, const signal_key_age& old) {
   on.tables.erase(table::signal_key, old.row(id.value));
   on.tables.erase(table::signal_key, sent_signal_row(id.value, old.idempotency_key));
-  set_signal_key_total(on, id, one_less(on, count_signal_keys(on.tables, id.value)));
+  set_signal_key_total(on, id, one_less(count_signal_keys(on.tables, id.value)));
 }
 
 std::int64_t expiry_of(const context& on, const signal_key_age& age) {
@@ -93,7 +93,6 @@ std::optional<v1::Outcome> answer_repeated_signal(const open_journal& journal, c
   const std::string& idempotency_key = command.idempotency_key();
   if (idempotency_key.empty()) return std::nullopt;
   if (const auto count = find_level_20_count(journal, idempotency_key)) return replay_signal(journal, *count);
-  if (!journal.on.has(feature::lasting_signal_keys)) return std::nullopt;
   const auto row = journal.on.tables.get(table::signal_key, sent_signal_row(journal.id.value, idempotency_key));
   if (!row) return std::nullopt;
   const sent_signal first = sent_signal::of(*row);
@@ -113,8 +112,6 @@ void remember_signal_key(const open_journal& journal, const v1::SignalTaskReques
   context& on = journal.on;
   const std::string& idempotency_key = command.idempotency_key();
   if (idempotency_key.empty()) return;
-  if (!on.has(feature::lasting_signal_keys))
-    return on.tables.put(table::journal_index, level_20_key_row(journal.name(), 1, idempotency_key), key{}.u32(count));
   const std::uint64_t task = journal.id.value;
   if (count_signal_keys(on.tables, task) >= signal_keys_max)
     forget_signal_key(on, journal.id, oldest_signal_key(on, journal.id).value());
@@ -126,14 +123,13 @@ void remember_signal_key(const open_journal& journal, const v1::SignalTaskReques
 
 void watch_signal_keys(const open_journal& journal) {
   context& on = journal.on;
-  if (!on.has(feature::lasting_signal_keys)) return;
   const auto oldest = oldest_signal_key(on, journal.id);
   if (oldest && oldest->can_expire_in(journal.name().generation))
     arm_timer(on, std::max(expiry_of(on, *oldest), on.now), timer_kind::journal_purge, journal.id.value);
 }
 
 void expire_signal_keys(context& on, task_id id) {
-  auto status = on.has(feature::lasting_signal_keys) ? load_status(on, id) : std::nullopt;
+  auto status = load_status(on, id);
   if (!status) return;
   while (const auto oldest = oldest_signal_key(on, id)) {
     if (!oldest->can_expire_in(status->journal().generation()) || expiry_of(on, *oldest) > on.now) break;

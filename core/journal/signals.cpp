@@ -127,7 +127,7 @@ void carry_signal(journal_id from, const open_journal& to, v1::JournalEntry& sig
 void remove_untaken(const open_journal& journal, const v1::JournalEntry& signal) {
   journal.on.tables.erase(table::journal_index, index_row(journal.name(), journal_part::untaken, signal.key()));
   v1::JournalStatus& summary = journal.summary();
-  summary.set_untaken_signals(one_less(journal.on, summary.untaken_signals()));
+  summary.set_untaken_signals(one_less(summary.untaken_signals()));
   summary.set_untaken_bytes(summary.untaken_bytes() - signal.value().size());
 }
 
@@ -162,7 +162,7 @@ void mark_taken(const open_journal& journal, const v1::JournalKey& last, std::ui
                if (one.name() != last.name() || one.count() > last.count() || read_u32(value, 0) >= end_number)
                  return false;
                taken.push_back(std::move(one));
-               summary.set_untaken_signals(one_less(journal.on, summary.untaken_signals()));
+               summary.set_untaken_signals(one_less(summary.untaken_signals()));
                summary.set_untaken_bytes(summary.untaken_bytes() - read_u64(value, 4));
                return true;
              });
@@ -185,7 +185,7 @@ void reject_untaken(const open_journal& journal, const v1::JournalKey& name, sen
   erase_entry(journal, signal);
   signal.set_is_rejected(true);
   write_entry(journal, signal, nullptr);
-  require_journal_level(on, journal.status);
+  require_journal_level(journal.status);
   answer_sender(journal, signal, outcome, cut_text(why, on.state.limits.reason_text_bytes_max));
   emit_task(on, event_name::task_signal_rejected, journal.id, journal.status,
             {.message = user_text(counted_name(signal.key()))});
@@ -193,7 +193,7 @@ void reject_untaken(const open_journal& journal, const v1::JournalKey& name, sen
 
 bool reject_signal(context& on, task_id id, v1::TaskStatus& status, const v1::JournalNote& note) {
   const open_journal journal{on, id, status};
-  if (!on.has(feature::rejected_signals) || !find_untaken(journal, note.rejected_signal())) return false;
+  if (!find_untaken(journal, note.rejected_signal())) return false;
   reject_untaken(journal, note.rejected_signal(), sender_state::malformed, reported_failure(on));
   return true;
 }

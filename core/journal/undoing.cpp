@@ -122,7 +122,7 @@ void resume_stop(const open_journal& journal) {
   const auto stop = read_ended_stop(on.tables, journal.name());
   if (!stop) return;
   on.tables.erase(table::journal_index, index_prefix(journal.name(), journal_part::ended));
-  const stored_text text = hive_text(on, "a retry has repeated only its cleanup", "cleanup_repeated");
+  const stored_text text = hive_text("a retry has repeated only its cleanup", "cleanup_repeated");
   set_stop(journal, {stop->state, stop->reason, text});
   journal.summary().mutable_stop()->set_first_number(stop->first_number);
   journal.summary().set_is_active(true);

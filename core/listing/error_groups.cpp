@@ -11,7 +11,6 @@
 #include "core/records/record_reader.hpp"
 #include "core/records/stored_text.hpp"
 #include "core/tables/content_hash.hpp"
-#include "core/tables/features.hpp"
 
 namespace hive::core::views {
 namespace {
@@ -181,8 +180,7 @@ std::string error_grouping::group_of(const v1::TaskStatus& status, bool with_ret
   const auto failure = listed_failure_of(status, with_retried);
   if (!failure) return {};
   if (failure->retried != nullptr && !failure->retried->error_group().empty()) {
-    if (!needs_operator(status) || !has_feature(tables_, feature::persistent_work))
-      return failure->retried->error_group();
+    if (!needs_operator(status)) return failure->retried->error_group();
     // Such runs form a group of their own, because nothing is retrying them.
     content_hash stalled;
     stalled.add(failure->retried->error_group());
@@ -193,7 +191,7 @@ std::string error_grouping::group_of(const v1::TaskStatus& status, bool with_ret
 }
 
 void error_grouping::mark_past_attempt(v1::TaskStatus& status) {
-  if (status.past_attempts().empty() || !has_feature(tables_, feature::attempt_filters)) return;
+  if (status.past_attempts().empty()) return;
   v1::PastAttempt& past = *status.mutable_past_attempts()->rbegin();
   // As for a step's try, the message of a child that keeps trying does not count.
   const bool is_outage = is_persistent_child(status) && status.error().attempt() == status.attempt();
@@ -213,11 +211,10 @@ std::string error_grouping::hash_failure(const v1::TaskStatus& status, v1::Reaso
   content_hash hash;
   hash.add(type_of(status));
   hash.add(std::to_string(reason));
-  const bool has_origins = has_feature(tables_, feature::error_origins);
   const std::string message{text.user_part()};
-  hash.add(error_pattern(has_origins ? mask_uuids(message) : message));
+  hash.add(error_pattern(mask_uuids(message)));
   if (text.code()) hash.add(error_pattern(*text.code()));
-  if (!traceback.empty() && has_origins) {
+  if (!traceback.empty()) {
     if (const std::string origin = error_origin(traceback); !origin.empty()) hash.add(origin);
   }
   return to_hex(hash.value(), id_digits);

@@ -32,7 +32,7 @@ std::optional<listed_failure> listed_failure_of(const v1::TaskStatus& status, bo
 /// Bulk changes use this, so it leaves out hive's wording, which differs between versions.
 bool has_error_text(const v1::TaskStatus& status, std::string_view part);
 
-/// Which tasks failed alike: by type, reason, pattern of the message and, from level 22, origin of the exception. Where
+/// Which tasks failed alike: by type, reason, pattern of the message and origin of the exception. Where
 /// hive worded the message, its code counts instead of its wording. Bulk changes select by group, so a group depends
 /// only on the task's row and the rules level, and is the same on every node.
 class error_grouping {
@@ -42,7 +42,7 @@ class error_grouping {
   /// 16 hexadecimal digits; empty for a task without a listed failure.
   std::string group_of(const v1::TaskStatus& status, bool with_retried = false);
   /// Call when a failed attempt has just become the task's last past attempt. That has no traceback and only the start
-  /// of the message, so from level 22 it records its group.
+  /// of the message, so it records its group.
   void mark_past_attempt(v1::TaskStatus& status);
   /// Call when a try with this whole message has just become the task's `failed_try`. Records its group.
   void mark_failed_try(v1::TaskStatus& status, const stored_text& message, const std::string& traceback);

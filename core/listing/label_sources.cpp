@@ -155,22 +155,21 @@ void add_queue_place(const table_reader& tables, std::uint64_t id, queue_places&
     add_if_ready(array->signature_id(), array->priority(), id);
 }
 
-bool can_use_label_index(const table_reader& tables, const label_list& labels) {
-  return std::any_of(labels.begin(), labels.end(), [](const v1::Label& label) { return !label.key().empty(); }) &&
-         is_label_index_complete(tables);
+bool can_use_label_index(const label_list& labels) {
+  return std::any_of(labels.begin(), labels.end(), [](const v1::Label& label) { return !label.key().empty(); });
 }
 
 }  // namespace
 
 std::unique_ptr<task_source> narrow_by_labels(const table_reader& tables, std::unique_ptr<task_source> source,
                                               const label_list& labels, bool newest_first) {
-  if (!can_use_label_index(tables, labels)) return source;
+  if (!can_use_label_index(labels)) return source;
   return std::make_unique<labeled_tasks>(tables, std::move(source), labels, newest_first);
 }
 
 std::unique_ptr<task_source> queued_tasks_with_labels(const table_reader& tables, const label_list& labels,
                                                       const std::optional<page_position>& behind) {
-  if (!can_use_label_index(tables, labels)) return nullptr;
+  if (!can_use_label_index(labels)) return nullptr;
   labeled_tasks source{tables, tasks_in_range(tables, 0, ~std::uint64_t{0}, false), labels, false};
   std::vector<std::uint64_t> ids;
   while (const auto candidate = source.next()) {

@@ -140,10 +140,6 @@ bool task_filter::passes_in_any_state(std::uint64_t id, const v1::TaskStatus& st
   return passes_attempt_filters(request_, status) && is_visible(id, status);
 }
 
-bool task_filter::passes(const v1::TaskSpec& spec) const {
-  return contains_text(spec.title(), request_.title_contains()) && has_all_labels(spec.labels(), request_.labels());
-}
-
 bool task_filter::passes(std::uint64_t id, const v1::TaskStatus& status, const v1::TaskSpec& spec) const {
   if (!has_all_labels(spec.labels(), request_.labels())) return false;
   if (contains_text(spec.title(), request_.title_contains())) return true;

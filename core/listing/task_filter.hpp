@@ -58,8 +58,6 @@ class task_filter {
   [[nodiscard]] bool has_annotations() const { return !request_.stage().empty() || !request_.annotations().empty(); }
   /// The labels, and the title as lists show it: a step's name and an item's value count as parts of the title.
   [[nodiscard]] bool passes(std::uint64_t id, const v1::TaskStatus& status, const v1::TaskSpec& spec) const;
-  /// The labels and the spec's own title, as bulk changes compare them below rules level 20.
-  [[nodiscard]] bool passes(const v1::TaskSpec& spec) const;
 
  private:
   bool is_visible(std::uint64_t id, const v1::TaskStatus& status);

@@ -30,7 +30,7 @@ v1::Task make_task_view(const table_reader& tables, std::uint64_t id, v1::TaskSp
     }
   }
   describe_part(tables, id, status, task);
-  // Rules below level 20 do not store the time of the last change.
+  // Release 1.0.0 did not store the time of the last change.
   if (status.updated_unix_ms() == 0) {
     status.set_updated_unix_ms(std::max({status.created_unix_ms(), status.queued_unix_ms(), status.leased_unix_ms(),
                                          status.started_unix_ms(), status.finished_unix_ms()}));

@@ -28,7 +28,6 @@
 #include "core/requests/plan_create.hpp"
 #include "core/requests/task_rules.hpp"
 #include "core/schedules/schedules.hpp"
-#include "core/state/rules_level.hpp"
 #include "core/sub_plans/sub_plans.hpp"
 #include "core/time/timer_rules.hpp"
 #include "core/tokens/signing_key.hpp"
@@ -71,7 +70,6 @@ constexpr subject about(table where) {
 
 v1::Outcome apply_report_of_worker(context& on, const v1::Command& command) {
   const worker_id worker{command.reporting_worker_id()};
-  if (!on.has_level_20()) return apply_report_at_level_19(on, worker, command.report());
   if (const auto failure = check_held_end(on, command)) return refuse(*failure);
   on.report = &command.report();
   if (uses_journal(command.report())) return apply_journal_report(on, command);
@@ -169,11 +167,6 @@ std::optional<error> check_revision(const table_reader& tables, const v1::Comman
 bool needs_room(const v1::Command& command) {
   const auto* kind = find_kind(command);
   return kind != nullptr && kind->needs_room;
-}
-
-std::uint32_t level_of(const v1::Command& command) {
-  const bool is_large = command.change_files().add_tree().ByteSizeLong() > level_20_listing_bytes_max;
-  return std::max(needed_level(command), is_large ? first_level_of(feature::large_listings) : rules_level_min);
 }
 
 v1::Outcome apply_command(context& on, const v1::Command& command) {

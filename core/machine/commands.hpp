@@ -10,10 +10,6 @@ namespace hive::core {
 /// New work, which is refused while the store is full; what ends or removes work goes on.
 bool needs_room(const v1::Command& command);
 
-/// The level of the rules from which on a command means what it says (core/state/rules_level.hpp). Below it no such
-/// command may come into the log: older programs would understand something else.
-std::uint32_t level_of(const v1::Command& command);
-
 /// By its kind; invalid_argument for a command without a body.
 v1::Outcome apply_command(context& on, const v1::Command& command);
 

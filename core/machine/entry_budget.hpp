@@ -5,7 +5,6 @@
 
 #include "core/machine/machine.hpp"
 #include "core/state/row_budget.hpp"
-#include "core/state/rules_level.hpp"
 
 namespace hive::core {
 
@@ -15,8 +14,7 @@ class entry_budget {
  public:
   /// Call before `rules` applies the command. A tick keeps its budget, because it does what the others have left.
   void assign(v1::Command& command, const machine& rules) const {
-    command.set_has_small_budget(rows_ >= command_budget_rows && rules.rules_level() >= level_20 &&
-                                 !command.has_tick());
+    command.set_has_small_budget(rows_ >= command_budget_rows && !command.has_tick());
   }
   /// Call after `rules` has applied a command. Small commands are free, however many there are.
   void count(const machine& rules) { rows_ += std::max(rules.rows_written(), small_budget_rows) - small_budget_rows; }

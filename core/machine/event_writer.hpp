@@ -9,7 +9,7 @@
 
 namespace hive::core {
 
-/// Writes table::event from rules level 20 on. Rules only number their events and advance meta first_event. The machine
+/// Writes table::event. Rules only number their events and advance meta first_event. The machine
 /// calls this after a command has succeeded, so there is nothing to undo.
 ///
 /// The newest row stays open until it is full, so the rows do not depend on where entries or commits end. They do

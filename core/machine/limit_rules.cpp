@@ -106,7 +106,7 @@ v1::Outcome apply_set_limits(context& on, const v1::SetLimits& command) {
     on.tables.put(table::meta, key_of(row), key{}.u64(static_cast<std::uint64_t>(row.get(limits))));
   on.state.limits = limits;
   on.state.are_limits_stored = true;
-  if (on.has_level_19() && has_excess_events(on)) arm_timer(on, on.now, timer_kind::event_retention, 1);
+  if (has_excess_events(on)) arm_timer(on, on.now, timer_kind::event_retention, 1);
   return {};
 }
 

@@ -2,8 +2,6 @@
 
 #include <string>
 
-#include "core/state/assignment_size.hpp"
-#include "core/state/rules_level.hpp"
 #include "core/tables/assertion.hpp"
 #include "hive/v1/replication.pb.h"
 
@@ -14,7 +12,9 @@ namespace {
   throw table_error{errc::data_loss, "entry " + std::to_string(index) + " of the log " + what};
 }
 
-v1::CommandBatch read_batch(std::uint64_t index, std::string_view payload) {
+}  // namespace
+
+v1::CommandBatch read_logged_entry(std::uint64_t index, std::string_view payload) {
   if (payload.size() < entry_head_bytes) raise_entry_damage(index, "is truncated");
   payload.remove_prefix(entry_head_bytes);
   v1::CommandBatch batch;
@@ -23,14 +23,11 @@ v1::CommandBatch read_batch(std::uint64_t index, std::string_view payload) {
   return batch;
 }
 
-}  // namespace
-
 void apply_logged_entry(machine& rules, std::uint64_t index, std::string_view payload, table_transaction& tables,
                         effects& out, const command_observer& on_applied) {
-  const v1::CommandBatch batch = read_batch(index, payload);
+  const v1::CommandBatch batch = read_logged_entry(index, payload);
   const auto& failed_rules = batch.verdict().failed_rules();
   auto failed = failed_rules.begin();
-  std::uint64_t assigned_bytes = 0;  // counted without a verdict only
   for (int place = 0; place < batch.commands_size(); ++place) {
     const v1::Command& command = batch.commands(place);
     if (failed != failed_rules.end() && failed->command() == static_cast<std::uint32_t>(place)) {
@@ -38,23 +35,17 @@ void apply_logged_entry(machine& rules, std::uint64_t index, std::string_view pa
       ++failed;
       continue;
     }
-    // A leader that did not execute first made offers beyond what an entry may lease.
-    if (command.has_offer_slots() && assigned_bytes >= entry_assignment_bytes_max && rules.rules_level() >= level_19)
-      continue;
     const v1::Outcome outcome = rules.apply(command, tables, out);
     if (on_applied) on_applied(command, outcome);
-    if (rules.failed_at() && batch.has_verdict()) {
+    if (rules.failed_at()) {
       throw contradiction{errc::data_loss, "entry " + std::to_string(index) +
                                                " of the log succeeded on the leader, but on this node " +
                                                outcome.status().message() +
                                                "; run the leader's hive version on this node, or replace the node"};
     }
-    if (!batch.has_verdict()) {
-      for (const auto& made : out.assignments) assigned_bytes += size_of(made);
-    }
     out.assignments.clear();  // the node that made the entry has the sessions
   }
-  HIVE_ASSERT_AT(rules.rules_level(), failed == failed_rules.end());  // every failed command was skipped
+  HIVE_ASSERT(failed == failed_rules.end());  // every failed command was skipped
 }
 
 }  // namespace hive::core

@@ -5,10 +5,7 @@
 #include <new>
 #include <span>
 
-#include "base/argument_limits.hpp"
-#include "base/syntax_scope.hpp"
 #include "base/task_scope.hpp"
-#include "base/wording.hpp"
 #include "core/admission/admission.hpp"
 #include "core/admission/offer_order.hpp"
 #include "core/admission/placement_view.hpp"
@@ -18,7 +15,6 @@
 #include "core/machine/event_writer.hpp"
 #include "core/machine/level_rules.hpp"
 #include "core/machine/limit_rules.hpp"
-#include "core/records/event_numbering.hpp"
 #include "core/recovery/failed_rules.hpp"
 #include "core/runs/run_options.hpp"
 #include "core/state/row_caches.hpp"
@@ -93,11 +89,7 @@ struct machine::state : machine_state {
 
   /// Makes table::event follow a command that has succeeded. `before`: the numbers as they were before it.
   void store_events(const meta_values& before, effects& out, table_transaction& tables, content_hash* digest) {
-    if (meta.rules_level < level_20) return;
-    // Only a raise of the level can skip numbers.
-    const std::uint64_t count = meta.rules_level == before.rules_level
-                                    ? meta.next_event - before.next_event
-                                    : event_numbering{tables}.count(before.next_event, meta.next_event);
+    const std::uint64_t count = meta.next_event - before.next_event;
     events.append(std::span{out.events}.last(count), tables, digest);
     if (meta.first_event == before.first_event) return;
     events.erase_before(meta.first_event, tables);
@@ -130,8 +122,7 @@ result<void> machine::load(const table_reader& tables) {
     state_->next_schedule.reset();
     state_->cached_wakings = {};
     state_->counters.load(tables);
-    // Earlier versions did not count the tasks of a signature.
-    state_->signatures.load(tables, state_->counters, state_->meta.signatures_counted != 0);
+    state_->signatures.load(tables, state_->counters);
     state_->meta.signatures_counted = 1;
     load_workers(*state_, tables);
     load_admission(*state_, tables);
@@ -148,34 +139,28 @@ v1::Outcome machine::apply(const v1::Command& command, table_transaction& tables
   const effects::sizes sizes = out.count();
   const meta_values meta = state_->meta;
   state_->undo.clear();
-  state_->undo.reset_rows(has_feature(meta.rules_level, feature::byte_budgets));
+  state_->undo.reset_rows();
   state_->moved = {};
   state_->timer_at_work.clear();
   state_->task_at_work = {};
   state_->failed_at.reset();
   state_->changed_workers.clear();
   state_->counters.begin_changes();
-  const bool has_level_20 = meta.rules_level >= level_20;
-  const bool is_digested = has_level_20 ? !state_->skips_digest : meta.digest != 0;
+  const bool is_digested = !state_->skips_digest;
   content_hash digest = meta.digest != 0 ? content_hash{meta.digest} : content_hash{};
   if (command.has_tick()) state_->events.flush(tables);  // retention reads the events
-  noted_transaction noted(tables, state_->undo, is_digested ? &digest : nullptr, has_level_20);
-  const level_20_syntax_scope syntax{!has_feature(meta.rules_level, feature::newer_syntax)};
-  const large_arguments_scope argument_limit{has_feature(meta.rules_level, feature::large_arguments)};
-  const wording_scope wording{!has_level_20};
+  noted_transaction noted(tables, state_->undo, is_digested ? &digest : nullptr);
   const std::int64_t now = std::max(command.time_unix_ms(), state_->meta.applied_time);
   holding_transaction holding{{*state_, noted, out, now, command.by()}};
   context on{*state_, holding, out, now, command.by()};
   on.has_small_budget = command.has_small_budget();
-  on.is_space_short = command.is_space_short() && on.has(feature::byte_budgets);
-  if (on.has(feature::scopes)) {
-    on.caller = &command.caller();
-    on.scope = scope_in(command.caller());
-  }
-  if (on.has(feature::step_key_seeds) || command.has_raise_rules()) on.seed = seed_of(command);
+  on.is_space_short = command.is_space_short();
+  on.caller = &command.caller();
+  on.scope = scope_in(command.caller());
+  on.seed = seed_of(command);
   try {
     v1::Outcome outcome = apply_command(on, command);
-    HIVE_ASSERT(on, state_->moved.are_all_stored());
+    HIVE_ASSERT(state_->moved.are_all_stored());
     state_->undo.finish(tables);
     state_->store_events(meta, out, tables, is_digested ? &digest : nullptr);
     if (state_->undo.rows() != 0) state_->meta.digest = is_digested ? digest.value() : 0;
@@ -195,7 +180,6 @@ v1::Outcome machine::apply(const v1::Command& command, table_transaction& tables
     state_->counters.take_back();
     state_->meta = meta;
     state_->failed_at = state_->timer_at_work;
-    if (!has_feature(meta.rules_level, feature::failure_recovery)) state_->task_at_work = {};
     skip(command, *state_->failed_at, tables, out, state_->task_at_work);
     // The other caches are read anew. If that fails, no command can run, so the node stops as it would at its start.
     flush(tables);

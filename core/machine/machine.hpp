@@ -47,7 +47,7 @@ class machine {
   machine(machine&&) noexcept;
   machine& operator=(machine&&) noexcept;
 
-  /// For a node without a replicated log, where nobody compares digests: from level 20 on, digest() is 0. A machine
+  /// For a node without a replicated log, where nobody compares digests: digest() is 0. A machine
   /// that was not told so starts a new digest at its next command on those tables.
   void skip_digest();
 
@@ -57,7 +57,7 @@ class machine {
   v1::Outcome apply(const v1::Command& command, table_transaction& tables, effects& out);
   /// Set if the rule of the last apply() has thrown: the key of the timer at which it did, or an empty one.
   [[nodiscard]] const std::optional<std::string>& failed_at() const;
-  /// With failed_at(): the task that the rule was working on, if any. Never set below level 21.
+  /// With failed_at(): the task that the rule was working on, if any.
   [[nodiscard]] task_id failed_task() const;
   /// Does what apply() has left on a machine where the rule has thrown, without running it. `timer` and `task` are that
   /// machine's failed_at() and failed_task().
@@ -104,10 +104,10 @@ class machine {
 
   /// Those that the rules use now.
   [[nodiscard]] const core_limits& limits() const;
-  /// Of the rules that apply: see core/state/rules_level.hpp.
+  /// Of the rules that apply: see core/state/rules_level.hpp. 0 in a new folder, until the first raise.
   [[nodiscard]] std::uint32_t rules_level() const;
   /// A hash of all that commands have written since the level was last raised, in order. It is the same on every
-  /// machine that has applied the same log, whenever it was loaded and flushed. 0 at level 5.
+  /// machine that has applied the same log, whenever it was loaded and flushed.
   [[nodiscard]] std::uint64_t digest() const;
   /// The limits came from the command SetLimits, so every machine with these tables uses the same ones.
   [[nodiscard]] bool are_limits_stored() const;

@@ -1,11 +1,9 @@
 #include "core/machine/restored_sequences.hpp"
 
-#include <algorithm>
 #include <string_view>
 
 #include "base/ids.hpp"
 #include "core/records/event_numbering.hpp"
-#include "core/state/rules_level.hpp"
 #include "core/tables/keys.hpp"
 
 namespace hive::core {
@@ -45,12 +43,21 @@ void skip_used_sequences(table_transaction& tables, std::int64_t now_unix_ms) {
     store(name, first_unused(stored_number(tables, name), ids_per_ms, now_unix_ms));
 
   const event_span log{stored_number(tables, "first_event"), stored_number(tables, "next_event")};
-  const std::uint64_t used_end = std::max(log.end, pending_event_skip(tables));
-  const std::uint64_t next = first_unused(used_end, event_numbers_per_ms, now_unix_ms);
-  if (!has_feature(tables, feature::event_number_skips)) return store(pending_event_skip_key, next);
+  const std::uint64_t next = first_unused(log.end, event_numbers_per_ms, now_unix_ms);
   const event_span skipped = skip_event_numbers(tables, log, next);
   store("first_event", skipped.first);
   store("next_event", skipped.end);
+}
+
+v1::Command return_of_lease(worker_id worker, task_id id, const v1::TaskStatus& status, const std::string& why) {
+  v1::Command command;
+  command.set_reporting_worker_id(worker.value);
+  v1::TaskReport& report = *command.mutable_report();
+  report.set_task_id(id.value);
+  report.set_attempt(status.attempt());
+  report.mutable_returned()->set_why(why);
+  report.mutable_returned()->set_is_workers_cause(true);
+  return command;
 }
 
 }  // namespace hive::core

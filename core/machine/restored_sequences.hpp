@@ -1,8 +1,11 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 
+#include "base/ids.hpp"
 #include "core/tables/table.hpp"
+#include "hive/v1/command.pb.h"
 
 namespace hive::core {
 
@@ -13,5 +16,8 @@ namespace hive::core {
 /// Nothing tells how far those nodes got, so the new values follow from the time of the restore: they grow faster than
 /// a node uses numbers on average. Each restore therefore starts beyond all earlier ones, from whichever backup.
 void skip_used_sequences(table_transaction& tables, std::int64_t now_unix_ms);
+
+/// The command that takes an attempt back from its worker, without counting it against the task.
+v1::Command return_of_lease(worker_id worker, task_id id, const v1::TaskStatus& status, const std::string& why);
 
 }  // namespace hive::core

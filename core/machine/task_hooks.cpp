@@ -27,13 +27,13 @@ bool admit_task(context& on, task_id id, v1::TaskStatus& status) {
 }
 
 void on_member_ended(context& on, task_id id, const v1::TaskStatus& status) {
-  HIVE_ASSERT(on, is_final(status.state()) && on.state.moved.is_stored(id));
+  HIVE_ASSERT(is_final(status.state()) && on.state.moved.is_stored(id));
   if (is_item(status)) return on_item_ended(on, id, status);
   on_step_ended(on, id, status);
 }
 
 void on_awaited_task_ended(context& on, task_id id, const v1::TaskStatus& status, task_id successor) {
-  HIVE_ASSERT(on, is_final(status.state()) && on.state.moved.is_stored(id));
+  HIVE_ASSERT(is_final(status.state()) && on.state.moved.is_stored(id));
   if (status.has_parent()) on_child_ended(on, id, status);
   if (successor.is_set()) start_successor(on, id, task_id{status.after_task_id()}, successor);
 }
@@ -41,7 +41,7 @@ void on_awaited_task_ended(context& on, task_id id, const v1::TaskStatus& status
 void on_child_failing(context& on, task_id id, const v1::TaskStatus& status) { park_caller(on, id, status); }
 
 void on_signals_left(context& on, task_id id, v1::TaskStatus& status) {
-  HIVE_ASSERT(on, is_final(status.state()) && on.state.moved.is_stored(id));
+  HIVE_ASSERT(is_final(status.state()) && on.state.moved.is_stored(id));
   pass_on_signals(on, id, status);
 }
 

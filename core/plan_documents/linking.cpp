@@ -110,6 +110,7 @@ class definition_linker {
     if (auto checked = check_name(*name, limits_.name_bytes_max, "definition"); !checked) return checked;
     auto stored = read_definition(tables_, *name, plan.reference().version());
     if (!stored) return stored.failure();
+    if (auto usable = check_usable(*stored); !usable) return usable;
     const v1::BeginPlan& begin = stored->create_plan().begin();
     bytes_ += stored->create_plan().ByteSizeLong();
     const std::vector<std::uint32_t> numbers = adopt(begin.documents());

@@ -322,7 +322,6 @@ class expression_checker {
   }
 
   std::string item_files_fault(const std::vector<std::string>& reference, position at) const {
-    if (!item_files_scope::current()) return "item_files needs all nodes of the cluster to run release 1.4.0 or later";
     if (!graph_.index.has_items[at]) return "step '" + reference[1] + "' has no items; use files instead of item_files";
     std::vector<std::string> as_step{"steps", reference[1], "files"};
     if (reference.size() > 4) as_step.push_back(reference[4]);

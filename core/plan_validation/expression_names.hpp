@@ -4,7 +4,6 @@
 #include <span>
 #include <string_view>
 
-#include "base/thread_setting.hpp"
 #include "core/expr/expression.hpp"
 #include "hive/v1/plan.pb.h"
 
@@ -23,8 +22,6 @@ constexpr std::span<const std::string_view> fields_of_step(bool is_array) {
 }
 /// Of a step with items too, but not a part of its record: the outputs of each item, by the item's name or index.
 inline constexpr std::string_view item_files_field = "item_files";
-/// While a scope with the value false lives, validation in its thread refuses that field, which older nodes lack.
-using item_files_scope = thread_setting<struct item_files_tag, true>;
 /// In the fields of a step with items.
 inline constexpr std::array<std::string_view, 2> item_names = {"item", "item_index"};
 /// Of the step itself, when an attempt has ended: in `until` and `retry.when`.

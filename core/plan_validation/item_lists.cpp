@@ -7,7 +7,6 @@
 
 #include "base/edition.hpp"
 #include "base/json_scanner.hpp"
-#include "base/wording.hpp"
 #include "core/expr/json.hpp"
 #include "core/expr/spelling.hpp"
 #include "core/plan_validation/item_groups.hpp"
@@ -60,9 +59,7 @@ result<expr::list> read_list(const std::string& json, const std::string& field, 
   if (json.empty()) return expr::list{};
   const auto value = read(json, field, from);
   if (!value) return value.failure();
-  if (!value->is_list())
-    return invalid_field(field,
-                         reworded("must be a list, got ", "must be a list, is ") + std::string{value->type_name()});
+  if (!value->is_list()) return invalid_field(field, "must be a list, got " + std::string{value->type_name()});
   return value->as_list();
 }
 
@@ -80,9 +77,7 @@ result<std::vector<axis>> read_axes(const v1::FanOut& made, item_fields& from) {
 result<std::vector<axis>> to_axes(const expr::map& from) {
   std::vector<axis> axes;
   for (const auto& [name, values] : from) {
-    if (!values.is_list())
-      return invalid_field(name,
-                           reworded("must be a list, got ", "must be a list, is ") + std::string{values.type_name()});
+    if (!values.is_list()) return invalid_field(name, "must be a list, got " + std::string{values.type_name()});
     axes.push_back({name, values.as_list()});
   }
   return axes;
@@ -170,13 +165,9 @@ result<expr::list> list_values(const v1::FanOut& made, item_fields& from) {
     return axes ? combine(*axes, *excluded, cost) : axes.failure();
   }
   if (!items->is_list()) {
-    return invalid_field("items",
-                         reworded("must be a list or a map of lists, got ", "must be a list, or a map of lists, is ") +
-                             std::string{items->type_name()});
+    return invalid_field("items", "must be a list or a map of lists, got " + std::string{items->type_name()});
   }
-  if (!excluded->empty())
-    return invalid_field(
-        "exclude", reworded("can be used only with a matrix of several lists", "is for combinations of several lists"));
+  if (!excluded->empty()) return invalid_field("exclude", "can be used only with a matrix of several lists");
   return items->as_list();
 }
 
@@ -212,8 +203,7 @@ result<item_values> list_items(const v1::FanOut& made, expr::budget& cost, array
     items.list = *std::move(groups);
   }
   if (items.list.size() > items_max)
-    return invalid_field("items", reworded("an array can have at most " + std::to_string(items_max) + " items",
-                                           "there are more than " + std::to_string(items_max)));
+    return invalid_field("items", "an array can have at most " + std::to_string(items_max) + " items");
   items.count = static_cast<std::uint32_t>(items.list.size());
   return items;
 }

@@ -31,7 +31,7 @@ using type = v1::PlanParameter;
 expr::budget value_budget() {
   expr::budget cost;
   cost.work_left = work_max;
-  if (large_arguments_scope::current()) cost.widen();
+  cost.widen();
   return cost;
 }
 
@@ -188,11 +188,9 @@ result<checked_parameter> check_parameter(const v1::PlanParameter& says, int i, 
 }
 
 result<void> check_arguments_size(std::size_t bytes) {
-  const std::size_t bytes_max =
-      large_arguments_scope::current() ? plan_arguments_bytes_max : inline_arguments_bytes_max;
-  if (bytes <= bytes_max) return {};
-  return invalid("arguments", "are " + std::to_string(bytes) + " bytes in total; at most " + std::to_string(bytes_max) +
-                                  " are allowed");
+  if (bytes <= plan_arguments_bytes_max) return {};
+  return invalid("arguments", "are " + std::to_string(bytes) + " bytes in total; at most " +
+                                  std::to_string(plan_arguments_bytes_max) + " are allowed");
 }
 
 result<expr::map> read_given(const v1::PlanDocument& document, expr::budget& cost) {

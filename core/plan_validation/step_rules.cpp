@@ -4,7 +4,6 @@
 #include <bitset>
 #include <string>
 
-#include "base/wording.hpp"
 #include "core/validation/limits.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -22,9 +21,7 @@ std::optional<error> check_wait(const v1::StepWait& wait, const std::string& pat
   const int kinds = (wait.duration_ms() != 0 ? 1 : 0) + (wait.until_unix_ms() != 0 ? 1 : 0) +
                     (wait.until_cron().empty() ? 0 : 1) + (wait.is_approval() ? 1 : 0) +
                     (wait.signal().empty() ? 0 : 1);
-  if (kinds != 1)
-    return invalid(path, reworded("needs exactly one of a duration, a time, a cron line, an approval or a signal",
-                                  "is for exactly one of a duration, a time, a cron line and an approval"));
+  if (kinds != 1) return invalid(path, "needs exactly one of a duration, a time, a cron line, an approval or a signal");
   if (auto checked = check_duration(wait.duration_ms(), path + ".duration_ms"); !checked) return checked.failure();
   if (wait.until_unix_ms() < 0) return invalid(path + ".until_unix_ms", "is negative");
   if (auto checked = check_duration(wait.timeout_ms(), path + ".timeout_ms"); !checked) return checked.failure();
@@ -34,15 +31,14 @@ std::optional<error> check_wait(const v1::StepWait& wait, const std::string& pat
     if (wait.signal().find('#') != std::string::npos || wait.signal().find("${{") != std::string::npos)
       return invalid(path + ".signal", "cannot contain '#' or an expression");
   } else if (has_timeout && !wait.is_approval())
-    return invalid(path + ".timeout_ms", reworded("applies only to approvals and signals", "is for approvals only"));
+    return invalid(path + ".timeout_ms", "applies only to approvals and signals");
   if (!wait.approvers().empty() && !wait.is_approval())
-    return invalid(path + ".approvers", reworded("applies only to approvals", "is for approvals only"));
+    return invalid(path + ".approvers", "applies only to approvals");
   if (wait.allows_early_answer() && !wait.is_approval())
-    return invalid(path + ".allows_early_answer", reworded("applies only to approvals", "is for approvals only"));
+    return invalid(path + ".allows_early_answer", "applies only to approvals");
   if (!wait.time_zone().empty() && wait.until_cron().empty())
-    return invalid(path + ".time_zone", reworded("applies only to a cron line", "is for a cron line"));
-  if (wait.approvers_size() > approvers_max)
-    return invalid(path + ".approvers", reworded("at most 100 approvers are allowed", "at most 100"));
+    return invalid(path + ".time_zone", "applies only to a cron line");
+  if (wait.approvers_size() > approvers_max) return invalid(path + ".approvers", "at most 100 approvers are allowed");
   for (int i = 0; i < wait.approvers_size(); ++i) {
     auto checked = check_name(wait.approvers(i), approver_bytes_max, path + ".approvers" + index_path(i));
     if (!checked) return checked.failure();
@@ -182,12 +178,9 @@ v1::PlanStep rules_of(const v1::PlanStepSpec& step) {
 
 std::optional<error> check_array_rules(const v1::PlanStep& step, const std::string& path) {
   if (step.wait().allows_early_answer())
-    return invalid(path + "wait",
-                   reworded("a step with items cannot take early answers, because its items do not exist yet",
-                            "an item cannot be answered early: it is not there before it waits"));
+    return invalid(path + "wait", "a step with items cannot take early answers, because its items do not exist yet");
   if (step.needs_no_worker() && !step.has_wait())
-    return invalid(path + "task.type", reworded("a step with items needs a task to run for each item",
-                                                "a step with items needs something to run for each"));
+    return invalid(path + "task.type", "a step with items needs a task to run for each item");
   return std::nullopt;
 }
 
@@ -199,39 +192,24 @@ std::optional<error> check_step_rules(const v1::PlanStep& step, const std::strin
   if (!v1::PlanEnd_IsValid(step.ends_plan())) return invalid(path + "ends_plan", "unknown value");
   const bool ends_plan = step.ends_plan() != v1::PLAN_END_UNSPECIFIED;
   if (ends_plan && step.has_wait()) return invalid(path + "ends_plan", "a wait cannot end the plan");
-  if (ends_plan && step.is_finally())
-    return invalid(path + "ends_plan",
-                   reworded("a `finally` step cannot end the plan", "the plan has ended when `finally` steps run"));
+  if (ends_plan && step.is_finally()) return invalid(path + "ends_plan", "a `finally` step cannot end the plan");
   if (step.fails_plan() && !step.is_finally()) {
-    return invalid(path + "fails_plan",
-                   reworded("applies only to `finally` steps; other steps fail the plan by default",
-                            "is for `finally` steps: a plan fails with all others unless they say otherwise"));
+    return invalid(path + "fails_plan", "applies only to `finally` steps; other steps fail the plan by default");
   }
   const bool is_work = !step.needs_no_worker();
-  if (ends_plan && is_work)
-    return invalid(path + "ends_plan", reworded("a step that ends the plan cannot also run a task",
-                                                "a step that ends the plan is no work: it has no type"));
-  if (step.has_wait() && is_work)
-    return invalid(path + "wait", reworded("a step that waits cannot also run a task",
-                                           "a step that waits is no work: it has no type"));
-  if (!is_work && !step.on_exit().empty())
-    return invalid(path + "on_exit",
-                   reworded("applies only to steps that run a process", "is for steps that run a process"));
-  if (!is_work && step.has_placement())
-    return invalid(path + "placement",
-                   reworded("applies only to steps that run a task", "is for steps that run something"));
+  if (ends_plan && is_work) return invalid(path + "ends_plan", "a step that ends the plan cannot also run a task");
+  if (step.has_wait() && is_work) return invalid(path + "wait", "a step that waits cannot also run a task");
+  if (!is_work && !step.on_exit().empty()) return invalid(path + "on_exit", "applies only to steps that run a process");
+  if (!is_work && step.has_placement()) return invalid(path + "placement", "applies only to steps that run a task");
   if (auto wrong = check_placement(step.placement(), path + "placement.")) return wrong;
   if (step.allow_failure() && !step.failure_condition().empty())
-    return invalid(path + "failure_condition", reworded("cannot be combined with allow_failure",
-                                                        "stands in the place of allow_failure, not beside it"));
+    return invalid(path + "failure_condition", "cannot be combined with allow_failure");
   if (auto checked = check_duration(step.retry_time_ms(), path + "retry_time_ms"); !checked) return checked.failure();
   if (step.has_wait()) {
     if (auto wrong = check_wait(step.wait(), path + "wait")) return wrong;
   }
   if (step.has_repeat()) {
-    if (!is_work)
-      return invalid(path + "repeat",
-                     reworded("applies only to steps that run a task", "is for steps that run something"));
+    if (!is_work) return invalid(path + "repeat", "applies only to steps that run a task");
     if (auto wrong = check_repeat(step.repeat(), path + "repeat")) return wrong;
   }
   return check_exit_rules(step, path + "on_exit");

@@ -12,7 +12,7 @@ namespace hive::core {
 
 /// Whether the plan has more to read of this step before it starts or ends than its needs and its trigger.
 bool has_step_rules(const v1::PlanStep& step);
-/// Whether anything is said of this step that plans cannot say at level 5 of the rules.
+/// Whether the step has more than a name and needs.
 bool is_ruled(const v1::PlanStep& step);
 
 /// Whether a document says more of a step than its task and its needs.

@@ -58,7 +58,7 @@ void turn_into_waiter(context& on, task_id id, v1::TaskStatus& status, std::uint
   if (status.reason() == v1::REASON_PLAN_PARALLEL)
     on.tables.erase(table::plan_waiting, step_key(owner, status.step_index()));
   if (auto plan = status.has_place() ? load_plan(on, owner) : std::nullopt) {
-    leave_place(on, *plan, status);
+    leave_place(*plan, status);
     store_plan(on, *plan);
     arm_timer(on, on.now, timer_kind::plan_sweep, owner.value);
   }

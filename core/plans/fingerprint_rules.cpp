@@ -8,7 +8,7 @@
 #include "base/file_tree.hpp"
 #include "base/hex_text.hpp"
 #include "base/utf8.hpp"
-#include "core/files/file_uses.hpp"
+#include "core/files/result_files.hpp"
 #include "core/plan_documents/document_rows.hpp"
 #include "core/plan_validation/fingerprint_step.hpp"
 #include "core/records/argument_rows.hpp"
@@ -26,13 +26,13 @@ input_list unchecked_inputs(context& on, const plan_record& plan, const v1::Task
   input_list inputs;
   if (document) {
     inputs = inputs_in_arguments(document->head(), whole_arguments(on.tables, plan.id.value, plan.spec),
-                                 on.has(feature::input_details) ? std::string_view{step.payload()} : "");
+                                 std::string_view{step.payload()});
   }
   for (external_input& written : read_input_list(step.payload())) inputs.push_back(std::move(written));
   on.work_done += inputs.size();
   sort_inputs(inputs);
   for (external_input& one : inputs) {
-    if (on.has(feature::input_details)) one.data_stamp = no_fingerprint;
+    one.data_stamp = no_fingerprint;
     one.is_guarded = plan.spec.has_guarded_inputs();
   }
   if (const known_inputs above{on.tables, plan.status}; !above.empty())

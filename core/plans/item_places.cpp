@@ -16,7 +16,7 @@ bool lacks_place(const context& on, const array_record& array, task_id id) {
 
 bool leave_under_way(context& on, array_record& array, task_id id) {
   on.tables.erase(table::array_item, item_row(array, item_kind::under_way, id));
-  array.row.set_under_way(one_less(on, array.row.under_way()));
+  array.row.set_under_way(one_less(array.row.under_way()));
   if (!lacks_place(on, array, id)) return true;
   set_has_place(on, array, id, true);
   return false;

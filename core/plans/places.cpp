@@ -28,10 +28,10 @@ bool take_place(context& on, plan_record& plan, std::uint32_t index, v1::TaskSta
   return false;
 }
 
-void leave_place(const context& on, plan_record& plan, v1::TaskStatus& status) {
+void leave_place(plan_record& plan, v1::TaskStatus& status) {
   if (!status.has_place()) return;
   status.set_has_place(false);
-  plan.status.set_steps_under_way(one_less(on, plan.status.steps_under_way()));
+  plan.status.set_steps_under_way(one_less(plan.status.steps_under_way()));
 }
 
 bool take_item_place(context& on, array_record& array, const v1::TaskStatus& status) {
@@ -53,7 +53,7 @@ void leave_item_place(context& on, const v1::Array& row, plan_id id) {
   if (!row.takes_places()) return;
   auto plan = load_plan(on, id);
   if (!plan) throw broken_invariant{"an array of " + to_string(id) + " has no plan"};
-  plan->status.set_steps_under_way(one_less(on, plan->status.steps_under_way()));
+  plan->status.set_steps_under_way(one_less(plan->status.steps_under_way()));
   fill_places(on, *plan);
   store_plan(on, *plan);
 }

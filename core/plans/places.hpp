@@ -11,7 +11,7 @@ namespace hive::core {
 bool take_place(context& on, plan_record& plan, std::uint32_t index, v1::TaskStatus& status);
 
 /// Does not store the step.
-void leave_place(const context& on, plan_record& plan, v1::TaskStatus& status);
+void leave_place(plan_record& plan, v1::TaskStatus& status);
 
 /// Of an array whose plan lets only so many steps be under way, each item takes a place in its stead. False: there is
 /// none, and the array waits for one.

@@ -24,7 +24,7 @@ void put_default_result(context& on, const plan_record& plan, v1::TaskStatus& pa
 result<void> put_plan_outputs(context& on, const plan_record& plan, v1::TaskStatus& parent);
 /// Gives `to` the result of `from`, with its files. Does not store the status.
 void copy_result(context& on, task_id from, task_id to, v1::TaskStatus& status);
-/// The same for a step and its sub-plan. Fails if an output names no stored file, which level 20 did not check.
+/// The same for a step and its sub-plan. Fails if an output names no stored file, which release 1.1.0 did not check.
 result<void> take_sub_plan_result(context& on, plan_id from, task_id to, v1::TaskStatus& status);
 
 ended_step ended_from(const v1::TaskStatus& status);
@@ -48,8 +48,8 @@ inline bool waits_for_space(const context& on, const plan_record& plan) {
          !plan.status.is_finishing();
 }
 /// Whether `cancel --all` can still skip something: cleanup steps, or a result that waits for space.
-inline bool can_cut_short(const context& on, const plan_record& plan) {
-  const bool has_result = on.has(feature::byte_budgets) && !plan.spec.result().empty();
+inline bool can_cut_short(const plan_record& plan) {
+  const bool has_result = !plan.spec.result().empty();
   return (plan.status.has_rules() || has_result) && !plan.status.is_cut_short();
 }
 /// A step that was decided to run: queued, scheduled by its not_before, or parked while the plan is paused. Without a
@@ -63,7 +63,7 @@ void begin_round(context& on, plan_record& plan, v1::TaskStatus& status, std::de
 void hold_back(context& on, const plan_record& plan, std::uint32_t index, v1::TaskStatus& status, v1::Reason reason,
                table where);
 /// How a need has ended, for what becomes of the step.
-void note_need(const context& on, const plan_record& plan, v1::TaskStatus& status, const ended_step& need);
+void note_need(const plan_record& plan, v1::TaskStatus& status, const ended_step& need);
 /// The work of expressions since it was asked last, as rows of a sweep.
 std::uint64_t take_rows_evaluated(const context& on, plan_record& plan);
 /// Fills `batch` with the next dependents of `from`, at most `count_max`; true if there are more.

@@ -22,7 +22,7 @@ v1::Outcome refuse_action(const plan_record& plan, const std::string& action) {
 
 v1::Outcome pause(context& on, plan_record& plan, const stored_text& message) {
   // A pause that came from the plan above becomes the sub-plan's own, so that it outlasts a resume of that plan.
-  const bool takes_over = plan.status.is_paused_by_parent() && on.has(feature::own_sub_plan_pauses);
+  const bool takes_over = plan.status.is_paused_by_parent();
   if (plan.status.state() == v1::PLAN_STATE_PAUSED && !takes_over) return accept_plan(plan, true);
   if (!is_releasing(plan.status.state())) return refuse_action(plan, "paused");
   set_plan_state(on, plan, v1::PLAN_STATE_PAUSED);
@@ -58,7 +58,7 @@ v1::Outcome unpause(context& on, plan_record& plan, const stored_text& message) 
 /// `with_all`: nothing runs on, neither what runs after a cancel nor `finally` steps.
 v1::Outcome cancel(context& on, plan_record& plan, const stored_text& message, bool with_all) {
   const v1::PlanState state = plan.status.state();
-  const bool cuts_short = with_all && can_cut_short(on, plan);
+  const bool cuts_short = with_all && can_cut_short(plan);
   const bool is_known = state == v1::PLAN_STATE_CANCELED || (state == v1::PLAN_STATE_CANCELING && !cuts_short);
   if (is_known) return accept_plan(plan, true);
   if (is_final(state)) return refuse_action(plan, "canceled");
@@ -73,7 +73,7 @@ v1::Outcome cancel(context& on, plan_record& plan, const stored_text& message, b
 /// sweep finds out.
 bool may_have_failed_items(const context& on, const plan_record& plan) {
   constexpr std::uint32_t steps_read_max = 10'000;
-  if (!on.has_level_20() || !plan.status.has_rules()) return false;
+  if (!plan.status.has_rules()) return false;
   if (plan.spec.step_count() > steps_read_max) return true;
   for (std::uint32_t index = 0; index < plan.spec.step_count(); ++index) {
     if (has_completed_with_failures(on, require_step(on, step_task(plan, index)))) return true;
@@ -107,7 +107,7 @@ void on_deadline(context& on, plan_record& plan) {
   if (!is_open || plan.status.deadline_unix_ms() == 0 || on.now < plan.status.deadline_unix_ms()) return;
   if (plan.status.is_finishing()) return;  // it is for the work, not for what comes behind
   begin_canceling(on, plan, v1::REASON_PLAN_DEADLINE,
-                  hive_text(on, "the plan's deadline of " + std::to_string(plan.spec.deadline_ms()) + " ms passed"));
+                  hive_text("the plan's deadline of " + std::to_string(plan.spec.deadline_ms()) + " ms passed"));
   settle(on, plan);
   store_plan(on, plan);
 }
@@ -115,7 +115,7 @@ void on_deadline(context& on, plan_record& plan) {
 void on_upload_timer(context& on, plan_record& plan) {
   if (plan.status.state() != v1::PLAN_STATE_STAGED || plan.status.sweep() != v1::PlanStatus::SWEEP_UNSPECIFIED) return;
   // No client can abandon a sub-plan: its step commits or drops it, however long it has to wait for space.
-  const bool is_kept = plan.spec.parent_step_id() != 0 && on.has(feature::byte_budgets);
+  const bool is_kept = plan.spec.parent_step_id() != 0;
   const std::int64_t due = due_after(is_kept ? on.now : plan.status.created_unix_ms(), on.state.limits.plan_upload_ms);
   if (on.now < due) return arm_timer(on, due, timer_kind::plan_upload, plan.id.value);  // or the limit was raised
   drop_staged(on, plan);
@@ -316,8 +316,8 @@ v1::Outcome apply_control_plan(context& on, const v1::ControlPlan& command) {
   if (plan->spec.parent_step_id() != 0 && (is_cancel || action == v1::ControlPlan::ACTION_RETRY))
     return refuse(belongs_to_step(on, plan->id, is_cancel ? "canceled" : "retried"));
   // Below a paused plan, it goes on only with that one.
-  if (on.has(feature::own_sub_plan_pauses) && plan->spec.parent_step_id() != 0 &&
-      action == v1::ControlPlan::ACTION_RESUME && plan->status.state() == v1::PLAN_STATE_PAUSED)
+  if (plan->spec.parent_step_id() != 0 && action == v1::ControlPlan::ACTION_RESUME &&
+      plan->status.state() == v1::PLAN_STATE_PAUSED)
     arm_timer(on, on.now, timer_kind::sub_plan, plan->spec.parent_step_id());
   return control_plan(on, *plan, action, user_text(command.message()));
 }

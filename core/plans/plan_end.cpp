@@ -1,7 +1,6 @@
 #include <string>
 #include <utility>
 
-#include "base/wording.hpp"
 #include "core/plans/places.hpp"
 #include "core/plans/plan_changes.hpp"
 #include "core/records/plan_outcome.hpp"
@@ -78,7 +77,7 @@ stored_text describe_first_bad_step(const context& on, const plan_record& plan) 
   if (rows.empty()) return {};
   const std::uint32_t index = read_u32(rows.front(), 8);
   const v1::TaskStatus step = require_step(on, step_task(plan, index));
-  return describe_step_end(on, require_plan_step(on, plan.id, index).name(), step, reason_text_of(step));
+  return describe_step_end(require_plan_step(on, plan.id, index).name(), step, reason_text_of(step));
 }
 
 void explain_failure(const context& on, plan_record& plan) {
@@ -88,7 +87,7 @@ void explain_failure(const context& on, plan_record& plan) {
   const std::string counts =
       std::to_string(status.steps_failed()) + " failed, " + std::to_string(status.steps_canceled()) + " canceled, " +
       std::to_string(status.steps_skipped()) + " skipped of " + std::to_string(plan.spec.step_count()) + " steps";
-  stored_text text = hive_text(on, counts);
+  stored_text text = hive_text(counts);
   if (plan.spec.has_guarded_steps())
     text = text.followed_by("; ", describe_first_bad_step(on, plan)).cut(on.state.limits.reason_text_bytes_max);
   set_reason_text(status, text);
@@ -106,7 +105,6 @@ result<void> store_plan_result(context& on, const plan_record& plan, v1::TaskSta
 }
 
 /// Stores the value of the plan's `result` as its parent's. Returns false if it has none, and the plan has to fail.
-/// Below level 20 the plan completes all the same.
 bool put_plan_result(context& on, plan_record& plan, v1::TaskStatus& parent) {
   const bool keeps_finished_items = plan.status.state() == v1::PLAN_STATE_FAILED && plan.spec.has_guarded_steps() &&
                                     plan.spec.parent_step_id() == 0 && plan.status.reason() == v1::REASON_PLAN_FAILED;
@@ -115,12 +113,10 @@ bool put_plan_result(context& on, plan_record& plan, v1::TaskStatus& parent) {
   if (plan.status.state() != v1::PLAN_STATE_COMPLETED) return true;
   const result<void> made = store_plan_result(on, plan, parent);
   if (made) return true;
-  if (on.has_level_20()) put_result(on, plan.id, parent, {}, {});
+  put_result(on, plan.id, parent, {}, {});
   plan.status.set_reason(v1::REASON_BAD_EXPRESSION);
-  set_reason_text(plan.status,
-                  hive_text(on, reworded("the plan's result could not be evaluated: ", "it has no result: ") +
-                                    made.failure().message));
-  return !on.has_level_20();
+  set_reason_text(plan.status, hive_text("the plan's result could not be evaluated: " + made.failure().message));
+  return false;
 }
 
 }  // namespace

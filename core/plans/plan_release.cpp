@@ -4,7 +4,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/wording.hpp"
 #include "core/files/cache_warnings.hpp"
 #include "core/journal/journal.hpp"
 #include "core/plans/fingerprint_rules.hpp"
@@ -32,12 +31,12 @@ void release_one(context& on, plan_record& plan, const ended_step& from, std::ui
     throw broken_invariant{"step " + hive::to_string(id) + " was released more often than it has needs"};
   }
   status.set_unmet_needs(status.unmet_needs() - 1);
-  note_need(on, plan, status, from);
+  note_need(plan, status, from);
   if (from.is_completed && is_longer(from, status.path_ms(), status.path_steps())) {
     set_path(status, from);
   }
   if (status.unmet_needs() > 0) {
-    if (on.has_level_20()) status.set_updated_unix_ms(on.now);  // spares store_status() a copy
+    status.set_updated_unix_ms(on.now);  // spares store_status() a copy
     store_status(on, id, status);
   } else {
     decide_step(on, plan, to, status, ended);
@@ -52,7 +51,7 @@ bool is_ended_early(const plan_record& plan) {
 /// `ended`: the step, or one of its items.
 void strike_with_exit_rule(const context& on, plan_record& plan, const v1::TaskStatus& ended) {
   const std::string name = require_plan_step(on, plan.id, ended.step_index()).name();
-  const stored_text text = hive_text(on, "step " + name + " has ended the plan: ", "step=" + name);
+  const stored_text text = hive_text("step " + name + " has ended the plan: ", "step=" + name);
   strike_plan(plan, {plan.status.early_end(), text.followed_by("", reason_text_of(ended))});
 }
 
@@ -63,7 +62,7 @@ void on_fingerprint_step_ended(context& on, plan_record& plan, const v1::TaskSta
   if (!is_releasing(plan.status.state())) return;
   if (!is_completed) {
     const std::string name = require_plan_step(on, plan.id, 0).name();
-    begin_failing(on, plan, v1::REASON_PLAN_FAILED, describe_step_end(on, name, status, reason_text_of(status)));
+    begin_failing(on, plan, v1::REASON_PLAN_FAILED, describe_step_end(name, status, reason_text_of(status)));
   } else if (plan.status.sweep() != v1::PlanStatus::SWEEP_RETRY) {
     start_sweep(on, plan, v1::PlanStatus::SWEEP_START);
   }
@@ -118,12 +117,12 @@ void end_step(context& on, plan_record& plan, std::uint32_t index, v1::TaskStatu
   collect_cache_warnings(on, step_task(plan, index), status, *plan.status.mutable_cache_warnings());
 }
 
-void note_need(const context& on, const plan_record& plan, v1::TaskStatus& status, const ended_step& need) {
+void note_need(const plan_record& plan, v1::TaskStatus& status, const ended_step& need) {
   if (need.end == need_end::bad) status.set_is_upstream_failed(true);
   if (!plan.status.has_rules()) return;
   if (need.end == need_end::good) status.set_has_good_need(true);
   if (need.end == need_end::passed_over) status.set_has_passed_over_need(true);
-  if (need.is_unapproved && on.has_level_20()) status.set_has_unapproved_need(true);
+  if (need.is_unapproved) status.set_has_unapproved_need(true);
 }
 
 std::uint64_t take_rows_evaluated(const context& on, plan_record& plan) {
@@ -177,7 +176,7 @@ void on_step_ended(context& on, task_id id, const v1::TaskStatus& status) {
     strike_with_exit_rule(on, *plan, status);
   } else if (is_strike && is_releasing(plan->status.state())) {
     const std::string name = require_plan_step(on, plan->id, ended.index).name();
-    begin_failing(on, *plan, v1::REASON_PLAN_FAILED, describe_step_end(on, name, status, reason_text_of(status)));
+    begin_failing(on, *plan, v1::REASON_PLAN_FAILED, describe_step_end(name, status, reason_text_of(status)));
   }
   if (is_releasing(plan->status.state()) || plan->status.has_rules()) {
     if (plan->status.sweep() == v1::PlanStatus::SWEEP_RETRY) {
@@ -246,17 +245,14 @@ std::optional<error> check_step_may_return(const context& on, task_id id, const 
   }
   std::vector<std::uint32_t> dependents;
   if (read_dependents(on, *plan, {status.step_index()}, 0, dependents)) {
-    return refuse_for(
-        reworded("other steps depend on this one and have already seen it fail: retry the plan when it has ended",
-                 "steps that need this one have been told that it did not complete: retry the plan when it has ended"));
+    return refuse_for("other steps depend on this one and have already seen it fail: retry the plan when it has ended");
   }
   if (plan->status.sweep() == v1::PlanStatus::SWEEP_RETRY) return refuse_for("its plan is being retried");
   // It ran, and did so in this life of the plan: what its rules say of it stands.
   const bool has_items = !status.is_array() || status.array_id() != 0;
   const bool was_decided = status.attempt() > 0 && status.unmet_needs() == 0 && has_items;
   if (!was_decided && (status.has_rules() || is_finally(*plan, status.step_index()))) {
-    return refuse_for(reworded("the plan has not started this step yet: retry the plan when it has ended",
-                               "its plan has not let it run yet: retry the plan when it has ended"));
+    return refuse_for("the plan has not started this step yet: retry the plan when it has ended");
   }
   if (was_decided && plan->status.has_rules()) return std::nullopt;
   const v1::PlanStep step = require_plan_step(on, plan->id, status.step_index());
@@ -281,10 +277,8 @@ std::optional<error> check_plan_has_begun(const context& on, const v1::TaskStatu
   if (status.plan_id() == 0 || status.state() != v1::TASK_STATE_BLOCKED) return std::nullopt;
   const auto plan = views::read_plan_status(on.tables, status.plan_id());
   if (!plan || plan->state() != v1::PLAN_STATE_WAITING) return std::nullopt;
-  return error{errc::failed_precondition,
-               reworded("the step's plan has not started: cancel the plan, or wait until it starts",
-                        "its plan has not begun: cancel the plan, or wait"),
-               {}};
+  return error{
+      errc::failed_precondition, "the step's plan has not started: cancel the plan, or wait until it starts", {}};
 }
 
 bool admit_function(context& on, task_id id, v1::TaskStatus& status) {

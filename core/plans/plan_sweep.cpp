@@ -5,7 +5,6 @@
 #include "core/admission/signature_budget.hpp"
 #include "core/calls/remembered_calls.hpp"
 #include "core/definitions/definitions.hpp"
-#include "core/files/file_uses.hpp"
 #include "core/journal/journal.hpp"
 #include "core/plan_documents/document_rows.hpp"
 #include "core/plans/places.hpp"
@@ -80,7 +79,7 @@ bool stop_items(context& on, plan_record& plan, std::uint32_t index, v1::TaskSta
   const bool has_begun = array.next() != 0;
   const v1::Reason reason = is_canceling ? cancel_reason_of(plan) : v1::REASON_PLAN_FAILED;
   const bool is_skipped = !has_begun && (!is_canceling || reason == v1::REASON_PLAN_ENDED_EARLY);
-  const stored_text text = hive_text(on, describe_losses(array));
+  const stored_text text = hive_text(describe_losses(array));
   const ending how{is_skipped ? v1::TASK_STATE_SKIPPED : v1::TASK_STATE_CANCELED, reason, text};
   if (!stop_array(on, status, {how, is_canceling})) return false;
   end_step(on, plan, index, status, how);
@@ -116,7 +115,7 @@ void finish_step(context& on, plan_record& plan, std::uint32_t index, std::deque
   arm_if_unarmed(on, id, status);
   if (const auto due = plan.status.finally_due_unix_ms(); due != 0)
     arm_timer(on, due, timer_kind::total_timeout, id.value);
-  status.set_unmet_needs(one_less(on, status.unmet_needs()));
+  status.set_unmet_needs(one_less(status.unmet_needs()));
   if (status.unmet_needs() > 0) return store_status(on, id, status);
   decide_step(on, plan, index, status, ended);
 }
@@ -147,7 +146,7 @@ bool is_set_back(const context& on, const plan_record& plan, const v1::PlanStep&
 /// `is_for_items`: the step is a completed array, of which only the failed items run again.
 void revive(context& on, plan_record& plan, task_id id, v1::TaskStatus& status, bool is_for_items) {
   count_final_step(on, plan, status, true);
-  leave_place(on, plan, status);
+  leave_place(plan, status);
   // What went well runs again as a whole, and so does `finally`; else those items do that have not ended well.
   if (is_for_items) {
     mark_reopened(on, status);
@@ -215,7 +214,7 @@ std::uint64_t retry_step(context& on, plan_record& plan, std::uint32_t index) {
       status.set_unmet_needs(status.unmet_needs() + 1);
       continue;
     }
-    note_need(on, plan, status, ended);  // bad: it has ended again since it was revived
+    note_need(plan, status, ended);  // bad: it has ended again since it was revived
     if (ended.is_completed && is_longer(ended, status.path_ms(), status.path_steps())) set_path(status, ended);
   }
   if (is_revived && !is_for_items && status.array_id() != 0 && has_new_need(on, plan, step)) drop_array(on, status);
@@ -321,7 +320,6 @@ void erase_head(context& on, const plan_record& plan, bool is_purge) {
   unindex_definition_run(on, plan.id, plan.spec);
   if (plan.spec.has_documents() || !plan.spec.large_arguments().empty()) erase_documents(on.tables, plan.id.value);
   // Documents and the reused results of a rerun hold files before the plan has a task that would release them.
-  if (!is_purge && plan.spec.has_staged_parent()) release_files(on, task_owner(plan.id));
   on.tables.erase(table::plan, plan_key(plan.id));
   on.tables.erase(table::plan_status, plan_key(plan.id));
   release_signature_charge(on, plan.id);

@@ -2,7 +2,6 @@
 #include <string>
 #include <utility>
 
-#include "base/wording.hpp"
 #include "core/files/declared_files.hpp"
 #include "core/files/lineage.hpp"
 #include "core/plan_validation/item_naming.hpp"
@@ -59,17 +58,6 @@ v1::Reason skip_reason_of(const v1::TaskStatus& status) {
   return status.has_unapproved_need() ? v1::REASON_NOT_APPROVED : v1::REASON_BRANCH_NOT_TAKEN;
 }
 
-/// Level 19 did not note in a step that an approval before it had timed out, so a plan that spans the upgrade must
-/// look.
-void find_unapproved_need(const context& on, const plan_record& plan, v1::TaskStatus& status) {
-  const bool may_have_one = status.has_passed_over_need() && !status.has_unapproved_need();
-  if (!may_have_one || !on.has_level_20() || plan.spec.expression_edition() != 0) return;
-  const v1::PlanStep step = require_plan_step(on, plan.id, status.step_index());
-  status.set_has_unapproved_need(std::any_of(step.needs().begin(), step.needs().end(), [&](std::uint32_t need) {
-    return ended_from(require_step(on, step_task(plan, need))).is_unapproved;
-  }));
-}
-
 /// Ends a step that no worker has had, and lets its dependents know.
 void end_undone(context& on, plan_record& plan, v1::TaskStatus& status, const ending& how,
                 std::deque<ended_step>& ended) {
@@ -80,11 +68,11 @@ void end_undone(context& on, plan_record& plan, v1::TaskStatus& status, const en
 
 void fail_undone(context& on, plan_record& plan, const v1::PlanStep& step, v1::TaskStatus& status, const error& why,
                  std::deque<ended_step>& ended) {
-  const stored_text text = hive_text(on, why);
+  const stored_text text = hive_text(why);
   end_undone(on, plan, status, {v1::TASK_STATE_FAILED, v1::REASON_BAD_EXPRESSION, text}, ended);
   const bool is_strike = ended.back().end == need_end::bad && !is_finally(plan, status.step_index()) &&
                          (plan.spec.failure_policy() != v1::FAILURE_POLICY_CONTINUE || step.takes_fingerprints());
-  if (is_strike) strike_plan(plan, {v1::PLAN_END_UNSPECIFIED, describe_step_end(on, step.name(), status, text)});
+  if (is_strike) strike_plan(plan, {v1::PLAN_END_UNSPECIFIED, describe_step_end(step.name(), status, text)});
 }
 
 /// The step's items are known from here on. After a retry of the plan they are those of before.
@@ -108,16 +96,14 @@ result<void> expand(context& on, const plan_record& plan, const v1::PlanStep& st
                             (step.has_templates() && has_requirement_templates(spec)) ||
                             (items->count <= queued_items_max && values.shares_large_folder(spec));
   if (queues_items && !has_sub_plan && items->count > queued_items_max) {
-    return error{errc::resource_exhausted,
-                 "has " + std::to_string(items->count) + " items; at most " + std::to_string(queued_items_max) +
-                     (step.has_wait()    ? " can wait"
-                      : step.is_cached() ? " can use the cache"
-                      : step.has_placement()
-                          ? reworded(" are allowed when an expression sets the type, queue, priority or fairness",
-                                     " can have a type, queue, priority or fairness that an expression gives")
-                          : reworded(" are allowed when requires or worker_labels contains a template",
-                                     " can each ask for workers of their own (requires, worker_labels)")),
-                 "foreach"};
+    return error{
+        errc::resource_exhausted,
+        "has " + std::to_string(items->count) + " items; at most " + std::to_string(queued_items_max) +
+            (step.has_wait()        ? " can wait"
+             : step.is_cached()     ? " can use the cache"
+             : step.has_placement() ? " are allowed when an expression sets the type, queue, priority or fairness"
+                                    : " are allowed when requires or worker_labels contains a template"),
+        "foreach"};
   }
   const bool takes_places = plan.spec.max_parallel() != 0 && !step.has_wait();
   if (const std::uint32_t asked = spec.fan_out().max_parallel();
@@ -247,12 +233,10 @@ void decide_step(context& on, plan_record& plan, std::uint32_t index, v1::TaskSt
   if (plan.status.tracks_lineage()) record_needs(on, plan, status);
   drop_outdated_reuse(on, plan, step, status);
   if (is_final(step.reuse().state())) return end_reused(on, plan, step, status, ended);
-  find_unapproved_need(on, plan, status);
   const v1::Reason why = step.is_left_out() ? v1::REASON_NOT_TARGETED : skip_reason_of(status);
   if (why != v1::REASON_UNSPECIFIED) {
-    const stored_text text = why == v1::REASON_NOT_APPROVED
-                                 ? hive_text(on, "an approval before this step timed out", "behind")
-                                 : stored_text{};
+    const stored_text text =
+        why == v1::REASON_NOT_APPROVED ? hive_text("an approval before this step timed out", "behind") : stored_text{};
     return end_undone(on, plan, status, {v1::TASK_STATE_SKIPPED, why, text}, ended);
   }
   if (status.has_rules() && !evaluate_step(on, plan, step, status, ended)) return;
@@ -262,7 +246,7 @@ void decide_step(context& on, plan_record& plan, std::uint32_t index, v1::TaskSt
 }
 
 bool resume_postponed_step(context& on, v1::TaskStatus& status) {
-  if (!on.has(feature::byte_budgets) || status.plan_id() == 0 || is_item(status)) return false;
+  if (status.plan_id() == 0 || is_item(status)) return false;
   const bool is_open_array = status.is_array() && status.state() == v1::TASK_STATE_RUNNING;
   if (!is_open_array && (status.state() != v1::TASK_STATE_BLOCKED || status.reason() != v1::REASON_DEPENDENCIES))
     return false;
@@ -317,7 +301,7 @@ void begin_step(context& on, plan_record& plan, std::uint32_t index, v1::TaskSta
       end_undone(on, plan, status, {v1::TASK_STATE_COMPLETED, v1::REASON_UNSPECIFIED}, ended);
       if (step.ends_plan() != v1::PLAN_END_UNSPECIFIED) {
         const stored_text why = user_text(require_spec(on, step_task(plan, index)).title());
-        const stored_text text = hive_text(on, "step " + step.name() + " has ended the plan", "step=" + step.name());
+        const stored_text text = hive_text("step " + step.name() + " has ended the plan", "step=" + step.name());
         strike_plan(plan, {step.ends_plan(), text.followed_by(": ", why)});
       }
       return;

@@ -10,7 +10,7 @@
 #include "core/expr/json.hpp"
 #include "core/files/cache_warnings.hpp"
 #include "core/files/declared_files.hpp"
-#include "core/files/file_uses.hpp"
+#include "core/files/result_files.hpp"
 #include "core/plans/plan_changes.hpp"
 #include "core/scope/array_rows.hpp"
 #include "core/scope/fingerprints.hpp"
@@ -63,7 +63,6 @@ std::optional<std::string> last_outputs(const context& on, const plan_record& pl
 v1::TaskResult copy_payload(context& on, task_id from, task_id to, v1::TaskStatus& status) {
   v1::TaskResult source = load_result(on, from).value_or(v1::TaskResult{});
   put_result(on, to, status, source.payload(), source.content_type());
-  hold_files_named_in(on, task_owner(task_id{status.plan_id()}), source.payload());
   if (const auto maker = load_status(on, from))
     collect_cache_warnings(on, from, *maker, *status.mutable_cache_warnings());
   return source;

@@ -53,8 +53,7 @@ class tree_holders {
   }
   [[nodiscard]] bool has_rows(table where, std::uint64_t id) const { return first_from(where, id) == id; }
   [[nodiscard]] bool has_own_rows(std::uint64_t id) const {
-    return has_rows(table::task_spec, id) || has_rows(table::task_payload, id) || has_rows(table::journal, id) ||
-           tables_.get(table::file_owner, joined(task_owner_bytes(id), tree_));  // as rules level 20 holds it
+    return has_rows(table::task_spec, id) || has_rows(table::task_payload, id) || has_rows(table::journal, id);
   }
 
   /// Items get their ids when their array starts, so this looks at each later task or array that holds the tree.
@@ -76,13 +75,6 @@ class tree_holders {
   std::string_view tree_;
 };
 
-/// A payload that rules level 20 stored has no holds until the hold sweep has reached it.
-bool is_in_payload(const table_reader& tables, std::uint64_t task, const std::string& tree) {
-  tree_set trees;
-  add_mentioned_files(views::read_spec(tables, task).value_or(v1::TaskSpec{}).payload(), trees);
-  return trees.contains(tree);
-}
-
 }  // namespace
 
 bool is_known_to_plan(const table_reader& tables, std::uint64_t plan, const v1::PlanSpec& spec,
@@ -95,8 +87,7 @@ bool is_named_by_task(const table_reader& tables, std::uint64_t task, const v1::
                       const std::string& tree) {
   const auto belongs = [&](const std::string& hash) {
     const tree_holders holders{tables, hash};
-    return holders.has_task(task, status) || (status.plan_id() != 0 && holders.has_plan(status.plan_id())) ||
-           is_in_payload(tables, task, hash);
+    return holders.has_task(task, status) || (status.plan_id() != 0 && holders.has_plan(status.plan_id()));
   };
   return belongs(tree) || std::ranges::any_of(folders_with_part(tables, tree), belongs);
 }

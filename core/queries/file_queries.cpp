@@ -109,19 +109,6 @@ result<std::uint64_t> check_wanted(const table_reader& tables, const v1::WantPie
   return bytes;
 }
 
-std::vector<std::string> cache_keys_with_piece(const table_reader& tables, const std::string& hash) {
-  std::vector<std::string> keys;
-  for (const std::string& tree : keys_after(tables, table::file_piece_use, hash)) {
-    std::vector<std::string> trees = folders_with_part(tables, tree);
-    trees.push_back(tree);
-    for (const std::string& one : trees) {
-      const auto more = keys_after(tables, table::file_tree_use, joined(one, cache_owner_bytes({})));
-      keys.insert(keys.end(), more.begin(), more.end());
-    }
-  }
-  return keys;
-}
-
 error lost_piece(const table_reader& tables, const std::string& tree, const std::string& hash, const v1::Caller& caller,
                  std::uint64_t task) {
   const auto found = get_tree(tables, tree);

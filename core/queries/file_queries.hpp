@@ -26,8 +26,6 @@ std::optional<v1::PieceRecord> read_needed_piece(const table_reader& tables, con
 std::vector<std::string> list_pieces(const table_reader& tables, const std::string& after, std::size_t count_max);
 /// Validates an announcement of up to `count_max` pieces. Returns the bytes of those that have no row yet.
 result<std::uint64_t> check_wanted(const table_reader& tables, const v1::WantPiecesRequest& wanted, int count_max);
-/// The keys of the cache entries whose files have this piece.
-std::vector<std::string> cache_keys_with_piece(const table_reader& tables, const std::string& hash);
 /// data_loss that names the file with this piece, and the step that made it, if that is in the caller's scope.
 /// If a worker reads it for a `task`, the error names the maker only if both are in one plan.
 error lost_piece(const table_reader& tables, const std::string& tree, const std::string& hash, const v1::Caller& caller,

@@ -56,7 +56,7 @@ result<v1::GetJournalResponse> get_journal(const table_reader& tables, const v1:
     page->set_is_guarded(status->run().is_guarded());
   }
   for (v1::JournalEntry& entry : *page->mutable_entries()) {
-    if (entry.key().kind() == v1::JournalKey::KIND_APPROVAL) entry.set_id(question_id(tables, entry));
+    if (entry.key().kind() == v1::JournalKey::KIND_APPROVAL) entry.set_id(question_id(entry));
   }
   v1::GetJournalResponse response;
   *response.mutable_journal() = *std::move(page);

@@ -266,7 +266,7 @@ std::uint64_t id_by_name(const table_reader& tables, plan_id plan, const v1::Pla
   return 0;
 }
 
-/// The failed step that the plan's reason names, or 0. From rules level 20, the reason's code is "step=NAME", followed
+/// The failed step that the plan's reason names, or 0. The reason's code is "step=NAME", followed
 /// by further codes after commas. A name can contain commas too.
 std::uint64_t find_failed_step(const table_reader& tables, const v1::Plan& plan) {
   constexpr std::string_view mark = "step=";

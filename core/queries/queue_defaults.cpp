@@ -1,7 +1,6 @@
 #include "core/queries/queries.hpp"
 #include "core/records/limit_table.hpp"
 #include "core/records/record_reader.hpp"
-#include "core/tables/features.hpp"
 
 namespace hive::core {
 
@@ -15,7 +14,7 @@ void take_queue_defaults(const table_reader& tables, const v1::RetryPolicy& aske
     own.set_max_attempts(retry.max_attempts());
     own.clear_has_default_attempts();
     // A worker takes a number that equals the fallback for the default, and then keeps trying its steps.
-    if (has_feature(tables, feature::persistent_work)) own.clear_fallback_attempts();
+    own.clear_fallback_attempts();
   }
   if (asked.backoff_initial_ms() == 0 && retry.backoff_initial_ms() != 0)
     own.set_backoff_initial_ms(retry.backoff_initial_ms());

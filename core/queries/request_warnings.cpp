@@ -11,7 +11,6 @@
 #include "core/records/definition_rows.hpp"
 #include "core/records/limit_table.hpp"
 #include "core/records/record_reader.hpp"
-#include "core/tables/features.hpp"
 #include "core/views/worker_resources.hpp"
 
 namespace hive::core {
@@ -164,7 +163,6 @@ std::string warn_of_unset_limits(const table_reader& tables,
                                  const google::protobuf::RepeatedPtrField<v1::LimitUse>& uses) {
   for (const v1::LimitUse& use : uses) {
     if (has_template_mark(use.name()) || tables.get(table::limit, limit_settings_row(use.name()))) continue;
-    if (!has_feature(tables, feature::setting_warnings)) break;
     return unset_limit_warning(use.name());
   }
   return {};

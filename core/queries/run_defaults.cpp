@@ -2,7 +2,6 @@
 
 #include "core/queries/queries.hpp"
 #include "core/records/record_reader.hpp"
-#include "core/tables/features.hpp"
 #include "core/tables/keys.hpp"
 #include "core/validation/spec_rules.hpp"
 #include "hive/v1/command.pb.h"
@@ -12,7 +11,7 @@ namespace hive::core {
 void take_run_defaults(const table_reader& tables, const core_limits& limits, v1::TaskSpec& task) {
   const v1::RetryPolicy asked = task.retry();
   take_queue_defaults(tables, asked, task);
-  if (has_feature(tables, feature::default_attempts)) choose_attempts(*task.mutable_retry(), limits);
+  choose_attempts(*task.mutable_retry(), limits);
   v1::TaskSpec policies;  // the other fields are in their stored form already
   policies.set_type("task");
   *policies.mutable_retry() = task.retry();

@@ -37,8 +37,6 @@ bool scoped_files::has_tree(const std::string& tree) {
 
 // NOLINTNEXTLINE(misc-no-recursion): a part has no parts
 bool scoped_files::is_in_scope(std::string_view owner) {
-  // Until the hold sweep has replaced what rules level 20 wrote.
-  if (static_cast<owner_kind>(owner.front()) == owner_kind::task) return view_.has_task(read_u64(owner, 1));
   const auto row = row_of_owner(owner);
   if (!row) return false;
   switch (row->where) {

@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "core/records/version_rows.hpp"
-#include "core/tables/features.hpp"
 #include "core/tables/scans.hpp"
 
 namespace hive::core {
@@ -40,7 +39,6 @@ void add_worker_to_version(const table_reader& tables, const v1::Worker& worker,
 
 v1::ListWorkerVersionsResponse list_worker_versions(const table_reader& tables) {
   v1::ListWorkerVersionsResponse response;
-  if (!has_feature(tables, feature::worker_versions)) return response;
   std::map<std::string, v1::WorkerVersion> versions;
   tables.scan(table::worker_version, {}, [&](std::string_view version, std::string_view value) {
     versions.emplace(version, parse_row<v1::WorkerVersion>(table::worker_version, value));

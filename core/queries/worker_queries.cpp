@@ -49,13 +49,7 @@ void count_queued(const table_reader& tables, counts_by_type& by_type) {
     if (counts == by_type.end()) return;
     counts->second.set_by_state(v1::TASK_STATE_QUEUED, counts->second.by_state(v1::TASK_STATE_QUEUED) + count);
   };
-  if (has_level_20(tables))
-    return for_each_counter(tables, "i",
-                            [&](std::string_view name, std::uint64_t count) { add(name.substr(1), count); });
-  for (auto& [type, counts] : by_type) counts.set_by_state(v1::TASK_STATE_QUEUED, 0);
-  for_each_counter(tables, "r", [&](std::string_view name, std::uint64_t count) {
-    if (const auto record = read_signature(tables, read_u32(name, 1))) add(record->type(), count);
-  });
+  for_each_counter(tables, "i", [&](std::string_view name, std::uint64_t count) { add(name.substr(1), count); });
 }
 
 }  // namespace

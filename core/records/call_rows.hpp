@@ -7,7 +7,7 @@
 
 #include "core/records/record_reader.hpp"
 
-/// The rows of table::call, which remembers the answers to calls from rules level 21 on:
+/// The rows of table::call, which remembers the answers to calls:
 ///
 ///     'a' | stored ms | id -> ""          the calls, oldest first
 ///     'c' | id             -> CallRecord

@@ -33,6 +33,12 @@ error no_such_definition(std::string_view name);
 /// One version of a definition; version 0 is the newest. not_found, in the field "name" or "version".
 result<v1::StoredDefinition> read_definition(const table_reader& tables, std::string_view name, std::uint32_t version);
 
+/// failed_precondition if the conversion of older data has found that this version must not be started or linked.
+inline result<void> check_usable(const v1::StoredDefinition& stored) {
+  if (stored.refusal().empty()) return {};
+  return error{errc::failed_precondition, stored.refusal(), {}};
+}
+
 /// Visits the schedules that start a definition until `visit` returns false. `version` is 0 unless it is pinned.
 void scan_definition_schedules(const table_reader& tables, std::string_view name,
                                const std::function<bool(std::uint64_t schedule, std::uint32_t version)>& visit);

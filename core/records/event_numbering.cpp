@@ -14,11 +14,6 @@ constexpr std::size_t skipped_span_bytes = 16;
 
 }  // namespace
 
-std::uint64_t pending_event_skip(const table_reader& tables) {
-  const auto row = tables.get(table::meta, pending_event_skip_key);
-  return row ? read_u64(*row, 0) : 0;
-}
-
 event_numbering::event_numbering(const table_reader& tables) {
   const std::string_view row = tables.get(table::meta, skipped_events_key).value_or("");
   if (row.size() % skipped_span_bytes != 0) throw table_error(errc::data_loss, "meta skipped_events is truncated");

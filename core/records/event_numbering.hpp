@@ -9,13 +9,6 @@
 
 namespace hive::core {
 
-/// In table::meta below rules level 21: the number (u64) to which a restore wants the events to skip. Older versions
-/// cannot handle skipped numbers, so the raise to level 21 carries it out.
-inline constexpr std::string_view pending_event_skip_key = "pending_event_skip";
-
-/// That number, or 0.
-std::uint64_t pending_event_skip(const table_reader& tables);
-
 /// Arithmetic with event numbers. They are consecutive, except that a restore skips the numbers that the original node
 /// may have used after the backup.
 class event_numbering {

@@ -34,7 +34,7 @@ bool scan_event_row(std::uint64_t first, std::string_view row, std::uint64_t fro
 /// The number of events in that row.
 std::uint64_t count_events(std::uint64_t first, std::string_view row);
 
-/// False for a row from below rules level 20, which is one serialized event.
+/// False for a row of release 1.0.0 or earlier, which is one serialized event.
 bool is_shared_event_row(std::string_view row);
 
 }  // namespace hive::core

@@ -59,7 +59,6 @@ task_id owner_of_timer(const table_reader& tables, std::string_view row, std::st
     case timer_kind::call_expiry:
     case timer_kind::sender_key_expiry:
     case timer_kind::stream_trim:
-    case timer_kind::label_sweep:
     case timer_kind::ask_check:
     case timer_kind::drain_sweep:
       break;

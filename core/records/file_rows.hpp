@@ -23,7 +23,6 @@ enum class file_timer : char {
   tree = 't',           // its hold ends, or its last use has
   cache_entry = 'e',    // it expires
   cache_waiters = 'w',  // the step that ran with this key has ended
-  hold_sweep = 's'      // without a hash: see core/files/hold_sweep.hpp
 };
 
 /// The first byte of a key of table::cache.
@@ -33,7 +32,6 @@ enum class cache_row : char {
   by_name = 'n',    // hash of a step's name -> key of its last entry
   runner = 'r',     // key -> the task that does the work now
   waiter = 'w',     // key | task -> ""; exactly the tasks that are blocked behind a runner
-  inputs = 'i',     // array -> hash of the outputs of its needs, while its items start; only in plans of level 20
   candidate = 'c',  // key | task -> ""; tasks that have missed the cache, and that no worker has
   share_sum = 's'   // array or sub-plan -> see core/records/lineage_digest.hpp
 };
@@ -65,13 +63,9 @@ inline bool has_key_with(const table_reader& tables, table where, std::string_vi
   return !keys_after(tables, where, prefix, 1).empty();
 }
 
-/// The first byte of an owner in table::file_owner. Values are stored: never renumber. From rules level 21 there are
-/// only `result`, `cache` and `row` (core/records/hold_rows.hpp).
-enum class owner_kind : std::uint8_t { task = 1, result = 2, cache = 3, schedule = 4, definition = 5, row = 6 };
+/// The first byte of an owner in table::file_owner (core/records/hold_rows.hpp). Values are stored: never renumber.
+enum class owner_kind : std::uint8_t { result = 2, cache = 3, row = 6 };
 
-/// The bytes by which a task stands in table::file_owner: for its spec and journal, and for its result.
-inline std::string task_owner_bytes(std::uint64_t id) { return std::string{key{}.u8(1).u64(id).view()}; }
-inline std::string result_owner_bytes(std::uint64_t id) { return std::string{key{}.u8(2).u64(id).view()}; }
 inline std::string cache_owner_bytes(std::string_view cache_key) { return joined("\3", cache_key); }
 
 /// Whether the entry was made by a step of this name, or by one of its items.

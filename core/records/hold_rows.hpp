@@ -13,7 +13,7 @@
 #include "core/tables/keys.hpp"
 #include "core/tables/table.hpp"
 
-/// Which rows hold which files, from rules level 21. A row holds each tree that it names, whether that tree is stored
+/// Which rows hold which files. A row holds each tree that it names, whether that tree is stored
 /// or not, so table::file_owner and table::file_tree_use follow from these rows alone.
 namespace hive::core {
 
@@ -31,18 +31,6 @@ constexpr bool is_holding_table(table where) {
     return made;
   }();
   return flags[static_cast<std::size_t>(where)];
-}
-
-/// The row of table::meta that exists while the sweep of core/files/hold_sweep.hpp has work left: its stage (u8), and
-/// the first key that is left to do. Stage n walks holding_tables[n], and two more follow.
-inline constexpr std::string_view hold_sweep_key = "file_hold_sweep";
-inline constexpr std::size_t old_holds_stage = holding_tables.size();
-inline constexpr std::size_t unused_trees_stage = old_holds_stage + 1;
-
-/// Whether the sweep has yet to make the holds exact. No tree may be collected until then.
-inline bool are_holds_incomplete(const table_reader& tables) {
-  const auto row = tables.get(table::meta, hold_sweep_key);
-  return row && read_number(*row, 0, 1) < unused_trees_stage;
 }
 
 /// The trees that a row of a holding table names, as {"$file": HASH} or in a v1::FileRef. A row that names none is not
@@ -65,7 +53,7 @@ struct row_address {
   table where = table::meta;
   std::string at;
 };
-/// The reverse of owner_of_row(). Nothing for the kinds of owner that only rules level 20 writes.
+/// The reverse of owner_of_row(). Nothing if the bytes name no row.
 std::optional<row_address> row_of_owner(std::string_view owner);
 
 /// The trees that the owner's row names; none if there is no such row.

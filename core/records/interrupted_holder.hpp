@@ -8,7 +8,6 @@
 #include "core/records/key_holder_rows.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/stream_rows.hpp"
-#include "core/tables/features.hpp"
 
 namespace hive::core {
 
@@ -28,7 +27,7 @@ inline bool is_guarded_entity(const table_reader& tables, task_id id, const v1::
 /// and it is guarded or a sender has set `keeps_signals`. A key that lasts always needs no such protection.
 inline bool keeps_first_signals(const table_reader& tables, task_id id, const v1::TaskStatus& status) {
   if (!status.has_keyed() || status.keyed().has_taken_signal() || status.journal().untaken_signals() == 0) return false;
-  if (status.unique_while() != v1::Unique::ACTIVE || !has_feature(tables, feature::kept_signals)) return false;
+  if (status.unique_while() != v1::Unique::ACTIVE) return false;
   if (tables.get(table::replaced, key{}.u64(id.value))) return false;
   const auto asks = [](const std::optional<v1::TaskSpec>& spec) { return spec && spec->unique().keeps_signals(); };
   return status.run().is_guarded() || asks(views::read_spec_without_payload(tables, id.value)) ||

@@ -8,7 +8,6 @@
 
 #include "core/records/record_reader.hpp"
 #include "core/records/stream_rows.hpp"
-#include "core/tables/features.hpp"
 
 namespace hive::core {
 namespace {
@@ -82,9 +81,9 @@ std::string counted_name(const v1::JournalKey& entry) {
 
 std::string describe_key(const v1::JournalKey& entry) { return kind_word(entry.kind()) + " " + counted_name(entry); }
 
-std::string question_id(const table_reader& tables, const v1::JournalEntry& approval) {
+std::string question_id(const v1::JournalEntry& approval) {
   const std::string counted = approval.key().name() + "#" + std::to_string(approval.key().count());
-  return has_feature(tables, feature::question_ids) ? counted + "@" + std::to_string(approval.attempt()) : counted;
+  return counted + "@" + std::to_string(approval.attempt());
 }
 
 std::optional<v1::JournalEntry> read_entry(const table_reader& tables, journal_id journal,

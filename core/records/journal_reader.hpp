@@ -74,9 +74,8 @@ std::string kind_word(v1::JournalKey::Kind kind);
 std::string counted_name(const v1::JournalKey& entry);
 /// "step plan#2".
 std::string describe_key(const v1::JournalKey& entry);
-/// "payout#2@7", which names an approval in all of its task's journals, because attempt numbers never repeat. Below
-/// rules level 22, "payout#2".
-std::string question_id(const table_reader& tables, const v1::JournalEntry& approval);
+/// "payout#2@7", which names an approval in all of its task's journals, because attempt numbers never repeat.
+std::string question_id(const v1::JournalEntry& approval);
 
 std::optional<v1::JournalEntry> read_entry(const table_reader& tables, journal_id journal, const v1::JournalKey& entry);
 /// Of an entry that an index names: throws broken_invariant if it is missing.

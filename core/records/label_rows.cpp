@@ -5,7 +5,6 @@
 
 #include "core/records/record_reader.hpp"
 #include "core/tables/content_hash.hpp"
-#include "core/tables/features.hpp"
 
 namespace hive::core {
 
@@ -47,10 +46,6 @@ std::set<std::string> item_label_rows(const table_reader& tables, std::uint64_t 
   for (const v1::Label& label : labels_in_spec(*shared))
     rows.emplace(key{}.u64(hash_of_label(label, label_owner::items)).u64(id + array.count() - 1).u64(id).view());
   return rows;
-}
-
-bool is_label_index_complete(const table_reader& tables) {
-  return has_feature(tables, feature::label_index) && !tables.get(table::meta, label_sweep_key);
 }
 
 }  // namespace hive::core

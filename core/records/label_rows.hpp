@@ -10,7 +10,7 @@
 #include "hive/v1/array.pb.h"
 #include "hive/v1/task.pb.h"
 
-/// The rows of table::task_label, which exist from rules level 21. They have no values.
+/// The rows of table::task_label. They have no values.
 ///
 ///   hash u64 | task u64                         for each label in a row of table::task_spec
 ///   hash u64 | last item u64 | first item u64   for each label in the spec that the items of an array share
@@ -31,12 +31,5 @@ label_list labels_in_spec(std::string_view spec);
 std::set<std::string> task_label_rows(const label_list& labels, std::uint64_t task);
 /// Reads the shared spec of the array with this id.
 std::set<std::string> item_label_rows(const table_reader& tables, std::uint64_t id, const v1::Array& array);
-
-/// The row of table::meta that exists while older tasks are still being indexed: a label_owner (u8), and an id (u64).
-/// The sweep goes down through the tasks and then through the arrays, and has yet to see those below that id.
-inline constexpr std::string_view label_sweep_key = "label_sweep";
-
-/// Whether every label of every task is in the index.
-bool is_label_index_complete(const table_reader& tables);
 
 }  // namespace hive::core

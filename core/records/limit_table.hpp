@@ -150,7 +150,7 @@ inline bool is_limit_row(std::string_view row) { return static_cast<unsigned cha
 inline std::string limit_part(std::string_view row) { return std::string{row.substr(0, row.find('\0'))}; }
 inline std::string_view key_part(std::string_view row) { return row.substr(row.find('\0') + 1); }
 
-/// The hold of a restore with --paused. It holds every task type, schedule and webhook. From rules level 21.
+/// The hold of a restore with --paused. It holds every task type, schedule and webhook.
 inline constexpr std::string_view restore_hold = "restore";
 /// Names of holds.
 inline std::string type_hold(std::string_view type) { return "type:" + std::string{type}; }

@@ -7,7 +7,6 @@
 #include "core/records/interrupted_holder.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/retry_scope.hpp"
-#include "core/tables/features.hpp"
 
 namespace hive::core {
 namespace {
@@ -98,7 +97,7 @@ std::optional<error> check_resolvable(const table_reader& tables, task_id id, co
 std::string warn_of_repeated_step(const table_reader& tables, task_id id, const v1::TaskStatus& status,
                                   std::optional<std::uint32_t> rerun_from) {
   const bool has_ended_badly = status.state() == v1::TASK_STATE_FAILED || status.state() == v1::TASK_STATE_CANCELED;
-  if (!has_ended_badly || !status.has_journal() || !has_feature(tables, feature::resolved_steps)) return {};
+  if (!has_ended_badly || !status.has_journal()) return {};
   const retry_scope scope = retry_scope::of(tables, id.value, status);
   std::optional<v1::JournalEntry> found;
   const auto visit = [&](const v1::JournalKey& one) {

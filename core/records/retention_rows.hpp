@@ -10,14 +10,14 @@
 #include "core/tables/keys.hpp"
 #include "core/tables/table.hpp"
 
-/// Rows of timer_kind::retention. From rules level 20, tasks with neighboring ids and one due time share a row: its key
+/// Rows of timer_kind::retention. Tasks with neighboring ids and one due time share a row: its key
 /// has the first id of their group, and its value has one bit for each task. A row without a value has one task.
 namespace hive::core {
 
 inline constexpr std::uint64_t retention_group_size = 64;
 inline constexpr std::int64_t retention_step_ms = 1'000;
 
-/// With feature::grouped_purges, due times are rounded up like this, so that one tick purges many tasks.
+/// Due times are rounded up like this, so that one tick purges many tasks.
 constexpr std::int64_t grouped_retention_due(std::int64_t due_unix_ms) {
   if (due_unix_ms > std::numeric_limits<std::int64_t>::max() - retention_step_ms) return due_unix_ms;
   return (due_unix_ms + retention_step_ms - 1) / retention_step_ms * retention_step_ms;

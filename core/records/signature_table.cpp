@@ -381,7 +381,7 @@ void signature_table::clear() {
   limits_.clear();
 }
 
-void signature_table::load(const table_reader& tables, counter_table& counters, bool are_tasks_counted) {
+void signature_table::load(const table_reader& tables, counter_table& counters) {
   clear();
   limits_.load(tables);
   tables.scan(table::signature, {}, [&](std::string_view, std::string_view value) {
@@ -398,9 +398,6 @@ void signature_table::load(const table_reader& tables, counter_table& counters, 
     if (one.has_limits() && one.tasks->value != 0) ++change(one.record.worker_signature_id()).limited_in_use;
   }
   for (std::uint32_t id = 1; id <= size(); ++id) note_use(id);
-  if (are_tasks_counted) return;
-  scan_records<v1::TaskStatus>(tables, table::task_status,
-                               [&](const v1::TaskStatus& status) { count_task(status.signature_id(), 1, counters); });
 }
 
 void signature_table::put(v1::Signature record, std::string canonical, counter_table& counters,

@@ -35,7 +35,7 @@ bool serves(const v1::WorkerSpec& worker, const v1::Signature& signature);
 /// The same of its scope, if it has one.
 bool is_in_scope_of(const v1::Worker& worker, const v1::Signature& signature);
 
-/// The name of the counter of a type's array items that a worker could take now. Kept from rules level 20 on.
+/// The name of the counter of a type's array items that a worker could take now.
 inline std::string items_counter(std::string_view type) { return "i" + std::string{type}; }
 /// The name of the counter of a type's tasks with TaskStatus.is_retrying.
 inline std::string retrying_counter(std::string_view type) { return "y" + std::string{type}; }
@@ -70,7 +70,6 @@ class signature_table {
     limited_key* unkeyed = nullptr;  // the fairness key that stands for its queue's tasks without one
     ready_rows rows;
     std::optional<ready_place> first;  // of `rows`; not set while an offer leaves the signature out
-    bool is_left_out = false;
     // Of one without limits:
     bool has_room = true;    // its queue has
     bool is_paused = false;  // its type is
@@ -172,8 +171,8 @@ class signature_table {
   usage_changes take_usage();
 
   void clear();
-  /// After the counters were loaded. `are_tasks_counted`: else the tasks of each signature are counted here.
-  void load(const table_reader& tables, counter_table& counters, bool are_tasks_counted);
+  /// After the counters were loaded.
+  void load(const table_reader& tables, counter_table& counters);
 
  private:
   void put(v1::Signature record, std::string canonical, counter_table& counters, const table_reader& tables);

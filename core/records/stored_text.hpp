@@ -19,7 +19,7 @@ namespace hive::core {
 class stored_text {
  public:
   stored_text() = default;
-  /// A text as it is stored. `mark` is null for a user's text, and for every text stored below level 20.
+  /// A text as it is stored. `mark` is null for a user's text, and for every text stored before release 1.1.0.
   stored_text(std::string_view text, const v1::Wording* mark);
 
   /// This text of hive's, then `separator` and `detail`. An empty detail adds no separator.

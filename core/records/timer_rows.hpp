@@ -7,7 +7,7 @@
 #include "core/tables/keys.hpp"
 #include "core/tables/table.hpp"
 
-/// Reading timers. A timer is a row of table::timer until it is due. From rules level 21, due timers that one tick
+/// Reading timers. A timer is a row of table::timer until it is due. Due timers that one tick
 /// cannot fire move to table::timer_backlog, where a lane precedes their key: a timer_class and an owner.
 namespace hive::core {
 

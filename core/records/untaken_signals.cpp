@@ -5,7 +5,6 @@
 #include "core/records/journal_reader.hpp"
 #include "core/records/key_holder_rows.hpp"
 #include "core/records/record_reader.hpp"
-#include "core/tables/features.hpp"
 
 namespace hive::core {
 
@@ -22,7 +21,7 @@ std::vector<untaken_signal> read_untaken_signals(const table_reader& tables, jou
 }
 
 bool is_only_run_of_key(const table_reader& tables, std::uint64_t task, const v1::TaskStatus& status) {
-  if (status.unique_while() != v1::Unique::ALWAYS || !has_feature(tables, feature::single_run_keys)) return false;
+  if (status.unique_while() != v1::Unique::ALWAYS) return false;
   const auto spec = views::read_spec_without_payload(tables, task);
   return spec && read_unique_holder(tables, spec->unique().key(), status.updated_unix_ms()) == task_id{task};
 }

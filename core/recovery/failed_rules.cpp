@@ -55,13 +55,12 @@ void arm_recovery(context& on, task_id task, const recovery& next) {
 key failed_task_row(task_id task) { return timer_key(0, timer_kind::recovery, task.value); }
 
 void set_timer_aside(context& on, std::string_view timer) {
-  if (on.has_level_20() && kind_of_timer(timer) == timer_kind::retention) {
+  if (kind_of_timer(timer) == timer_kind::retention) {
     // The key names one task. The others of its row stay armed.
     on.tables.put(table::failed_timer, timer, {});
     return disarm_retention(on, static_cast<std::int64_t>(read_u64(timer, 0)), task_id{read_u64(timer, 9)});
   }
-  if (on.has_level_19())
-    on.tables.put(table::failed_timer, timer, std::string{on.tables.get(table::timer, timer).value_or("")});
+  on.tables.put(table::failed_timer, timer, std::string{on.tables.get(table::timer, timer).value_or("")});
   on.tables.erase(table::timer, timer);
 }
 
@@ -168,13 +167,7 @@ void recover_steps(context& on, plan_id id, std::uint32_t first) {
 }  // namespace
 
 void note_failed_rule(context& on, const v1::Command& command, std::string_view timer, task_id task) {
-  task_id failing;
-  if (on.has(feature::failure_recovery)) {
-    failing = timer.empty() ? recover_from_command(on, command, task) : recover_from_timer(on, timer, task);
-  } else if (!timer.empty()) {
-    set_timer_aside(on, timer);
-  }
-  if (!on.has_level_19()) return;
+  const task_id failing = timer.empty() ? recover_from_command(on, command, task) : recover_from_timer(on, timer, task);
   v1::Event event;
   event.mutable_rule()->set_name(std::string{event_text(event_name::rule_failed)});
   if (const auto* kind = v1::Command::descriptor()->FindFieldByNumber(command.body_case()))

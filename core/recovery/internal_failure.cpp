@@ -11,9 +11,9 @@
 namespace hive::core {
 namespace {
 
-ending internal_ending(const context& on) {
+ending internal_ending() {
   return {v1::TASK_STATE_FAILED, v1::REASON_INTERNAL_ERROR,
-          hive_text(on, "hive hit an internal error; the leader's log has the details"), /*is_revoked=*/true};
+          hive_text("hive hit an internal error; the leader's log has the details"), /*is_revoked=*/true};
 }
 
 bool is_running_array(const v1::TaskStatus& status) { return status.is_array() && is_held(status.state()); }
@@ -68,7 +68,7 @@ bool is_failing_internally(const context& on, task_id id) {
 bool fail_in_order(context& on, task_id id) {
   auto status = load_status(on, id);
   if (!status || is_final(status->state())) return true;
-  const ending how = internal_ending(on);
+  const ending how = internal_ending();
   if (status->is_plan_parent()) {
     fail_plan_in_order(on, id, how);
   } else if (is_running_array(*status)) {
@@ -85,7 +85,7 @@ bool fail_in_order(context& on, task_id id) {
 plan_id fail_alone(context& on, task_id id) {
   auto status = load_status(on, id);
   if (!status || is_final(status->state())) return {};
-  const ending how = internal_ending(on);
+  const ending how = internal_ending();
   const plan_id sub_plan = running_sub_plan(on, *status);
   abandon_sub_plan(on, id, *status);
   if (status->is_plan_parent()) fail_plan_record(on, id, how);
@@ -105,7 +105,7 @@ plan_id fail_alone(context& on, task_id id) {
 task_id fail_status_only(context& on, task_id id) {
   auto status = load_status(on, id);
   if (!status || is_final(status->state())) return {};
-  const ending how = internal_ending(on);
+  const ending how = internal_ending();
   if (status->is_plan_parent()) fail_plan_record(on, id, how);
   if (is_held(status->state())) revoke(on, id, *status, how.reason);
   transition(on, id, *status, how.state, how.reason, how.text);

@@ -38,14 +38,12 @@ std::optional<error> check_step_may_reopen(const context& on, task_id id, const 
   const v1::PlanState state = plan->status.state();
   if (state == v1::PLAN_STATE_COMPLETED) {
     // Its step has taken the result, so nothing would wait for the sub-plan or cancel it.
-    if (on.has(feature::completed_sub_plans) && plan->spec.parent_step_id() != 0) {
+    if (plan->spec.parent_step_id() != 0) {
       return cannot_retry("its sub-plan has completed: use hivectl plan rerun " +
                           to_string(plan_id{plan->spec.root_plan_id()}) + " --from STEP");
     }
     const v1::TaskStatus parent = require_step(on, plan->id);
-    if (on.has(feature::replaced_plans)) {
-      if (auto replaced = check_journal_retry(on, plan->id, parent)) return replaced;
-    }
+    if (auto replaced = check_journal_retry(on, plan->id, parent)) return replaced;
     if (!parent.has_limits()) return std::nullopt;
     return cannot_retry("its plan has completed and must take its limits again: retry the plan");
   }
@@ -110,10 +108,10 @@ void put_item_back(context& on, task_id id, v1::TaskStatus& item, bool is_array_
   on.tables.put(table::array_item, item_key(array.id, item_kind::set_aside, index), {});
   row.set_set_aside(row.set_aside() + 1);
   if (item.state() == v1::TASK_STATE_CANCELED) {
-    row.set_canceled(one_less(on, row.canceled()));
+    row.set_canceled(one_less(row.canceled()));
   } else {
-    row.set_failed(one_less(on, row.failed()));
-    if (item.allows_failure()) row.set_failures_allowed(one_less(on, row.failures_allowed()));
+    row.set_failed(one_less(row.failed()));
+    if (item.allows_failure()) row.set_failures_allowed(one_less(row.failures_allowed()));
   }
   if (!is_array_open) row.set_is_held_up(true);
   store_array(on, array);
@@ -174,7 +172,7 @@ std::optional<error> check_any_retry(const context& on, task_id id, const v1::Ta
 
 v1::Outcome apply_retry(context& on, const v1::RetryTask& command) {
   const task_id id{command.task_id()};
-  auto status = on.has_level_20() ? load_visible_status(on, id) : std::nullopt;
+  auto status = load_visible_status(on, id);
   if (status && status->journal().has_parking()) return retry_parked(on, id, *status);
   const std::string warning = status ? warn_of_repeated_step(on.tables, id, *status) : "";
   const auto warned = [&](v1::Outcome outcome) {

@@ -4,7 +4,7 @@
 
 #include "core/state/machine_state.hpp"
 
-/// Internal to core: retries of single items, and of the failed items of an array that has completed. From level 20.
+/// Internal to core: retries of single items, and of the failed items of an array that has completed.
 namespace hive::core {
 
 /// The rule of the command RetryTask. It passes everything but items and completed arrays on to apply_retry_task.

@@ -7,13 +7,11 @@
 #include "base/argument_limits.hpp"
 #include "base/edition.hpp"
 #include "base/plan_flags.hpp"
-#include "base/wording.hpp"
 #include "core/admission/admission.hpp"
 #include "core/admission/plan_units.hpp"
 #include "core/admission/signature_budget.hpp"
 #include "core/admission/task_index.hpp"
 #include "core/definitions/definitions.hpp"
-#include "core/files/file_uses.hpp"
 #include "core/files/lineage.hpp"
 #include "core/journal/retried_calls.hpp"
 #include "core/listing/scope_view.hpp"
@@ -69,8 +67,7 @@ std::optional<v1::Outcome> find_by_unique_key(context& on, const plan_record& pl
   const auto taken = [](const std::string& why) { return refuse(errc::already_exists, why, "parent_spec.unique.key"); };
   if (!is_ok(answered->status())) return taken(answered->status().message());
   if (const auto holder = load_plan(on, plan_id{answered->id()})) return accept_plan(*holder, true);
-  return taken("task " + to_string(task_id{answered->id()}) +
-               reworded(" holds the unique key and is not a plan", " has the key, and is no plan"));
+  return taken("task " + to_string(task_id{answered->id()}) + " holds the unique key and is not a plan");
 }
 
 /// A rerun stays within the scope of the plan that it runs again, whoever asks for it.
@@ -91,13 +88,12 @@ result<plan_record> check_begin(const context& on, const v1::BeginPlan& command)
   if (command.parent_task_id() == 0) {
     auto spec = plan_parent_spec(on, command);
     if (!spec) return spec.failure();
-    if (on.has_level_19() && spec->has_fan_out()) {
-      return invalid("parent_spec.fan_out", reworded("a plan's parent task cannot be an array; put the items on a step",
-                                                     "the parent of a plan runs nothing: let a step have the items"));
+    if (spec->has_fan_out()) {
+      return invalid("parent_spec.fan_out", "a plan's parent task cannot be an array; put the items on a step");
     }
     *plan.spec.mutable_staged_parent() = std::move(*spec);
   } else {
-    if (on.has_level_19() && !command.document().limits().empty())
+    if (!command.document().limits().empty())
       return invalid("document.limits", "a plan that is attached to an existing task cannot have limits");
     if (!command.document().labels().empty())
       return invalid("document.labels", "a plan that is attached to an existing task uses that task's labels");
@@ -123,13 +119,11 @@ result<plan_record> check_begin(const context& on, const v1::BeginPlan& command)
   plan.spec.set_finally_timeout_ms(document.finally_timeout_ms());
   copy_plan_flags(document, plan.spec);
   plan.spec.set_description(document.description());
-  if (on.has_level_20()) *plan.spec.mutable_no_cache() = document.no_cache();
-  if (on.has_level_20()) {
-    *plan.spec.mutable_outputs() = document.outputs();
-    plan.spec.set_rerun_of_plan_id(command.rerun_of_plan_id());
-    plan.spec.set_has_documents(command.has_documents());
-  }
-  if (command.rerun_of_plan_id() != 0 && on.has(feature::lineage_keys))
+  *plan.spec.mutable_no_cache() = document.no_cache();
+  *plan.spec.mutable_outputs() = document.outputs();
+  plan.spec.set_rerun_of_plan_id(command.rerun_of_plan_id());
+  plan.spec.set_has_documents(command.has_documents());
+  if (command.rerun_of_plan_id() != 0)
     plan.spec.set_outer_side_effects(side_effects_for_rerun(on.tables, plan_id{command.rerun_of_plan_id()}));
   if (command.rerun_of_plan_id() != 0 && document.has_hermetic_cache()) {
     if (const auto earlier = views::read_plan(on.tables, command.rerun_of_plan_id()))
@@ -140,10 +134,8 @@ result<plan_record> check_begin(const context& on, const v1::BeginPlan& command)
   if (auto taken = take_scope(on, command, plan.spec); !taken) return taken.failure();
   plan.spec.set_idempotency_key(command.idempotency_key());
   plan.spec.set_content_hash(command.content_hash());
-  if (on.has_level_20()) {
-    plan.spec.set_definition(command.definition());
-    plan.spec.set_definition_version(command.definition_version());
-  }
+  plan.spec.set_definition(command.definition());
+  plan.spec.set_definition_version(command.definition_version());
   return plan;
 }
 
@@ -174,8 +166,7 @@ void write_begin(context& on, plan_record& plan, const v1::PlanDocuments& docume
     put_documents(on.tables, plan.id.value, documents);
     // Only a plan that tracks its lineage passes its scheduled time down, so that older plans finish without it.
     const bool passes_time_down = plan.spec.staged_parent().has_made_for() && !documents.plans().empty();
-    plan.status.set_tracks_lineage(on.has(feature::lineage_keys) && (passes_time_down || needs_lineage(documents)));
-    hold_document_files(on, task_owner(plan.id), documents);
+    plan.status.set_tracks_lineage(passes_time_down || needs_lineage(documents));
   }
   arm_timer(on, due_after(on.now, on.state.limits.plan_upload_ms), timer_kind::plan_upload, plan.id.value);
 }
@@ -187,12 +178,9 @@ void write_step(context& on, const plan_record& plan, std::uint32_t index, const
   v1::TaskSpec spec = planned.task();
   spec.set_plan_id(plan.id.value);
   spec.set_step_index(index);
-  if (on.has(feature::lineage_keys) && plan.spec.staged_parent().has_made_for())
-    *spec.mutable_made_for() = plan.spec.staged_parent().made_for();
+  if (plan.spec.staged_parent().has_made_for()) *spec.mutable_made_for() = plan.spec.staged_parent().made_for();
   if (on.made_for != nullptr) *spec.mutable_made_for() = *on.made_for;
-  leave_out_held(on, plan.spec.staged_parent().limits(), *spec.mutable_limits());
   insert_spec(on, id, spec);
-  if (!names_files(spec)) hold_spec_files(on, task_owner(id), spec);  // otherwise insert_spec() has done this
 
   v1::TaskStatus status = new_status(on, spec);
   charge_new_task(on, plan.id, status);
@@ -227,11 +215,10 @@ void write_part(context& on, plan_record& plan, const step_list& steps) {
       holds_more |= cover_step(on, *plan.spec.mutable_staged_parent()->mutable_limits(), step.task());
     edges += static_cast<std::uint64_t>(step.step().needs_size());
     // A sub-plan does as the plan above it, which may have been submitted at an earlier level.
-    if (on.has(feature::lineage_keys) && plan.spec.parent_step_id() == 0 && needs_lineage(step))
-      plan.status.set_tracks_lineage(true);
+    if (plan.spec.parent_step_id() == 0 && needs_lineage(step)) plan.status.set_tracks_lineage(true);
     if (step.step().takes_fingerprints()) plan.status.mutable_fingerprints()->set_has_step(true);
     if (step.step().is_finally()) plan.status.set_finally_steps(plan.status.finally_steps() + 1);
-    if (is_ruled(step.step()) || (on.has_level_19() && step.task().has_fan_out())) plan.status.set_has_rules(true);
+    if (is_ruled(step.step()) || step.task().has_fan_out()) plan.status.set_has_rules(true);
   }
   if (holds_more) put_message(on, table::plan, plan_key(plan.id), plan.spec);
   plan.status.set_steps_arrived(index);
@@ -280,7 +267,7 @@ bool create_parent(context& on, const plan_record& plan, task_id after) {
   put_index(on, id, status);
   count_task(on, status, 1);
   if (status.schedule_id() != 0) on_scheduled_task_changed(on, id, status, v1::TASK_STATE_UNSPECIFIED);
-  if (on.has_level_19() && spec.has_unique()) take_unique_key(on, id, status, spec);
+  if (spec.has_unique()) take_unique_key(on, id, status, spec);
   status.set_created_seq(emit_task(on, event_name::task_created, id, status).value);
   arm_total_timeout(on, id, status, spec);
   store_status(on, id, status);
@@ -293,7 +280,6 @@ bool create_parent(context& on, const plan_record& plan, task_id after) {
 v1::Outcome start_plan(context& on, plan_record& plan, task_id after) {
   bool runs = true;
   disarm_upload(on, plan);
-  hold_files_named_in(on, task_owner(plan.id), plan.spec.arguments());
   for (const auto& arrived : plan.status.staged_counts()) {
     v1::TaskStatus status;
     status.set_state(v1::TASK_STATE_BLOCKED);
@@ -340,10 +326,10 @@ result<plan_record> find_staged(const context& on, plan_id id) {
 }
 
 error incomplete(const char* what, std::uint64_t arrived, std::uint64_t promised) {
-  return {errc::failed_precondition,
-          reworded("the plan is incomplete: received ", "the plan is not whole: ") + std::to_string(arrived) + " of " +
-              std::to_string(promised) + " " + what,
-          {}};
+  return {
+      errc::failed_precondition,
+      "the plan is incomplete: received " + std::to_string(arrived) + " of " + std::to_string(promised) + " " + what,
+      {}};
 }
 
 }  // namespace

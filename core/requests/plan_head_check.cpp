@@ -4,7 +4,6 @@
 #include <string>
 
 #include "base/argument_limits.hpp"
-#include "base/wording.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -28,9 +27,7 @@ std::optional<error> check_plan_head(const v1::BeginPlan& command, const core_li
       (!has_own_limit && document.arguments().size() > limits.payload_bytes_max)) {
     return invalid("document.arguments", "is longer than " + std::to_string(limits.payload_bytes_max) + " bytes");
   }
-  if (document.steps_size() != 0)
-    return invalid("document.steps",
-                   reworded("send the steps separately from the document", "steps arrive apart from the document"));
+  if (document.steps_size() != 0) return invalid("document.steps", "send the steps separately from the document");
   if (command.step_count() == 0 || command.step_count() > limits.plan_steps_max) {
     return out_of_range("step_count", command.step_count(), 1, limits.plan_steps_max);
   }

@@ -4,7 +4,6 @@
 #include <set>
 #include <string>
 
-#include "base/wording.hpp"
 #include "core/admission/admission.hpp"
 #include "core/admission/signature_budget.hpp"
 #include "core/plan_validation/step_rules.hpp"
@@ -26,8 +25,7 @@ std::optional<error> check_needs(const v1::PlanStep& step, std::uint32_t index, 
   for (int i = 0; i < step.needs_size(); ++i) {
     if (step.needs(i) >= index) return invalid(path + "needs" + index_path(i), "must be below the step's own index");
     if (i > 0 && step.needs(i) <= step.needs(i - 1)) {
-      return invalid(path + "needs" + index_path(i),
-                     reworded("needs must be in ascending order, without duplicates", "needs must ascend, each once"));
+      return invalid(path + "needs" + index_path(i), "needs must be in ascending order, without duplicates");
     }
   }
   return std::nullopt;
@@ -51,14 +49,11 @@ std::optional<error> check_rules(const v1::PlannedStep& planned, bool is_array, 
   }
   if (step.is_finally()) names.first_finally = std::min(names.first_finally, index);
   if (index > names.first_finally && !step.is_finally()) {
-    return invalid(path + "step.is_finally",
-                   reworded("`finally` steps must come last", "`finally` steps are the last ones"));
+    return invalid(path + "step.is_finally", "`finally` steps must come last");
   }
   const bool needs_others =
       step.is_finally() && !step.needs().empty() && step.needs(0) < names.first_finally;  // they ascend
-  if (needs_others)
-    return invalid(path + "step.needs", reworded("a `finally` step can need only other `finally` steps",
-                                                 "a `finally` step can need only others of its kind"));
+  if (needs_others) return invalid(path + "step.needs", "a `finally` step can need only other `finally` steps");
   return std::nullopt;
 }
 
@@ -73,27 +68,19 @@ std::optional<error> check_step(const context& on, const arrival& to, std::uint3
     return invalid(path + "step.name", "duplicate step name " + in_quotes(step.name()));
   }
   if (auto wrong = check_needs(step, index, limits, path + "step.")) return wrong;
-  const bool is_array = on.has_level_19() && task.has_fan_out();
+  const bool is_array = task.has_fan_out();
   if (auto wrong = check_rules(planned, is_array, index, names, path)) return wrong;
   if (auto wrong = check_spec(limits, task, path + "task.")) return wrong;
   if (auto wrong = check_items(on, task, path + "task.")) return wrong;
   if (auto wrong = check_asks(on, task, path + "task.")) return wrong;
   if (!task.idempotency_key().empty()) {
-    return invalid(path + "task.idempotency_key", reworded("a step cannot have an idempotency key; set it on the plan",
-                                                           "a step has none; give the plan one"));
+    return invalid(path + "task.idempotency_key", "a step cannot have an idempotency key; set it on the plan");
   }
-  if (on.has_level_19() && task.has_unique())
-    return invalid(path + "task.unique", reworded("a step cannot have a unique key", "a step has none"));
+  if (task.has_unique()) return invalid(path + "task.unique", "a step cannot have a unique key");
   std::string canonical = signature_table::canonical(task);
   if (on.state.signatures.has_tasks(canonical)) return std::nullopt;
   names.new_signatures.insert(std::move(canonical));
   if (is_below_signatures_max(on, names.new_signatures.size())) return std::nullopt;
-  if (!on.has(feature::signature_budgets)) {
-    return error{errc::resource_exhausted,
-                 "there would be tasks of more than " + std::to_string(limits.signatures_max) +
-                     " combinations of type, capabilities and worker selector",
-                 path + "task"};
-  }
   auto failure = check_signature_budget(on, asker_of_new(on, to.plan), names.new_signatures.size());
   if (failure) failure->field = path + "task";
   return failure;
@@ -117,7 +104,7 @@ std::optional<error> check_part(const context& on, const arrival& to, const step
   std::uint64_t edges = 0;
   for (int i = 0; i < steps.size(); ++i) {
     const std::uint32_t index = to.first_index + static_cast<std::uint32_t>(i);
-    auto wrong = check_step(on, to, index, steps[i], names, refused_step_path(on, steps[i], i));
+    auto wrong = check_step(on, to, index, steps[i], names, refused_step_path(steps[i]));
     if (wrong) return wrong;
     edges += static_cast<std::uint64_t>(steps[i].step().needs_size());
   }

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/json_scanner.hpp"
-#include "core/files/file_uses.hpp"
+#include "core/files/result_files.hpp"
 #include "core/journal/journal.hpp"
 #include "core/plans/plan_changes.hpp"
 #include "core/records/record_reader.hpp"
@@ -91,7 +91,7 @@ void complete_failed_step(context& on, plan_record& plan, v1::TaskStatus& step, 
   put_result_files(on, id, step, {});
   const std::string note = (on.by.empty() ? "resolved" : "resolved by " + std::string{on.by}) +
                            (step.has_journal() ? ", which skipped the rest of this workflow" : "");
-  const stored_text by = on.by.empty() && !step.has_journal() ? stored_text{} : hive_text(on, note, "resolved");
+  const stored_text by = on.by.empty() && !step.has_journal() ? stored_text{} : hive_text(note, "resolved");
   end_step(on, plan, step.step_index(), step, {v1::TASK_STATE_COMPLETED, v1::REASON_RESOLVED, by});
   note_path(plan, ended_from(step));
   store_plan(on, plan);

@@ -5,7 +5,7 @@
 namespace hive::core {
 
 result<plan_id> find_replaced_plan(const context& on, const v1::PlanSpec& rerun, const v1::CommitPlan& command) {
-  if (!on.has(feature::replaced_plans) || !command.replaces_earlier_plan()) return plan_id{};
+  if (!command.replaces_earlier_plan()) return plan_id{};
   const auto earlier = load_plan(on, plan_id{rerun.rerun_of_plan_id()});
   if (!earlier || is_hidden(*earlier)) return plan_id{};
   if (!is_final(earlier->status.state()))

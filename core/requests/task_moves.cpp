@@ -2,7 +2,6 @@
 // worker version for a durable function.
 #include "base/duration.hpp"
 #include "base/task_scope.hpp"
-#include "base/wording.hpp"
 #include "core/admission/admission.hpp"
 #include "core/admission/aging.hpp"
 #include "core/admission/array_record.hpp"
@@ -30,17 +29,14 @@ bool changes_place(const v1::MoveTask& command) {
   return !command.queue().empty() || command.has_priority() || command.has_delay_ms();
 }
 
-bool changes_version(const context& on, const v1::MoveTask& command) {
-  return command.has_to_version() && on.has(feature::worker_versions);
-}
+bool changes_version(const v1::MoveTask& command) { return command.has_to_version(); }
 
 std::optional<error> check_move(const context& on, const v1::MoveTask& command) {
   const core_limits& limits = on.state.limits;
-  if (changes_version(on, command)) {
+  if (changes_version(command)) {
     if (const auto checked = check_version(command.to_version(), "to_version"); !checked) return checked.failure();
   } else if (!changes_place(command)) {
-    return invalid(
-        "queue", reworded("a move needs a queue, a priority or delay_ms", "must be given, or a priority or delay_ms"));
+    return invalid("queue", "a move needs a queue, a priority or delay_ms");
   }
   if (!command.queue().empty()) {
     if (const auto checked = check_name(command.queue(), limits.name_bytes_max, "queue"); !checked)
@@ -54,21 +50,16 @@ std::optional<error> check_move(const context& on, const v1::MoveTask& command) 
 std::optional<error> check_waits(const context& on, const v1::TaskStatus& status) {
   const auto refusal = [](std::string why) { return error{errc::failed_precondition, std::move(why), {}}; };
   if (is_item(status)) return refusal("the task is an item: move its array");
-  if (status.is_plan_parent())
-    return refusal(reworded("the task is the parent of a plan: move its waiting steps instead",
-                            "the task is the parent of a plan: move the steps that wait"));
+  if (status.is_plan_parent()) return refusal("the task is the parent of a plan: move its waiting steps instead");
   if (status.is_array() && status.state() == v1::TASK_STATE_RUNNING) {
     const v1::Array row = require_array(on, status.array_id()).row;
     if (row.are_items_queued())
-      return refusal(reworded("cannot move this array, because each of its items is queued separately",
-                              "each item of the array asks for something else, and waits by itself"));
-    if (row.has_ending() || waiting_items(row) == 0)
-      return refusal(reworded("cannot move the array: it has no waiting items", "no item of the array waits any more"));
+      return refusal("cannot move this array, because each of its items is queued separately");
+    if (row.has_ending() || waiting_items(row) == 0) return refusal("cannot move the array: it has no waiting items");
     return std::nullopt;
   }
   if (is_held(status.state()) || is_final(status.state()))
-    return refusal("the task is " + to_string(status.state()) +
-                   reworded(": only waiting tasks can be moved", ": only one that waits can be moved"));
+    return refusal("the task is " + to_string(status.state()) + ": only waiting tasks can be moved");
   return std::nullopt;
 }
 
@@ -82,9 +73,9 @@ bool only_sets_delay(const v1::MoveTask& command) {
 }
 
 /// Whether the move does nothing to the task's place but start its next attempt now.
-bool only_ends_pause(const context& on, const v1::MoveTask& command, const v1::TaskStatus& status) {
+bool only_ends_pause(const v1::MoveTask& command, const v1::TaskStatus& status) {
   return only_sets_delay(command) && command.delay_ms() == 0 &&
-         (status.journal().has_parking() || is_part_in_backoff(on, status));
+         (status.journal().has_parking() || is_part_in_backoff(status));
 }
 
 /// Whether a suspended run awaits only timers that end at this time or later.
@@ -105,7 +96,7 @@ bool sleeps_until(const context& on, journal_id journal, std::uint32_t attempt, 
 /// Empty unless the move only sets a start time, and the task waits for something else that ends later.
 std::string describe_useless_move(const context& on, const v1::MoveTask& command, const v1::TaskStatus& status) {
   const task_id id{command.task_id()};
-  if (!on.has(feature::useless_calls) || !only_sets_delay(command) || changes_version(on, command)) return {};
+  if (!only_sets_delay(command) || changes_version(command)) return {};
   if (status.state() != v1::TASK_STATE_BLOCKED || status.not_before_unix_ms() > on.now) return {};
   const std::int64_t start = due_after(on.now, command.delay_ms());
   if (start > on.now &&
@@ -120,15 +111,10 @@ std::string describe_useless_move(const context& on, const v1::MoveTask& command
 std::optional<error> check_delay(const v1::MoveTask& command, const v1::TaskStatus& status) {
   if (!command.has_delay_ms() || ends_parked_pause(command, status)) return std::nullopt;
   if (status.plan_id() != 0)
-    return error{
-        errc::failed_precondition,
-        reworded("cannot delay a step: pause its plan instead", "its plan says when a step starts: pause the plan"),
-        "delay_ms"};
+    return error{errc::failed_precondition, "cannot delay a step: pause its plan instead", "delay_ms"};
   if (status.state() == v1::TASK_STATE_RUNNING)
     return error{errc::failed_precondition,
-                 reworded("cannot delay an array that has started: put its type or a label on hold instead",
-                          "the array has started: hold its type, or a label"),
-                 "delay_ms"};
+                 "cannot delay an array that has started: put its type or a label on hold instead", "delay_ms"};
   return std::nullopt;
 }
 
@@ -141,8 +127,7 @@ std::optional<error> check_placement(const context& on, const v1::MoveTask& comm
   const bool is_queue = !command.queue().empty() && !said.queue().empty();
   if (!is_queue && !(command.has_priority() && !said.priority().empty())) return std::nullopt;
   return error{errc::failed_precondition,
-               reworded("cannot move the step until the expression that sets this field has been evaluated",
-                        "an expression of its plan says that when the step becomes ready"),
+               "cannot move the step until the expression that sets this field has been evaluated",
                is_queue ? "queue" : "priority"};
 }
 
@@ -199,7 +184,7 @@ void change_start(context& on, task_id id, v1::TaskStatus& status, std::int64_t 
     status.set_due_unix_ms(not_before_unix_ms);
     return arm_timer(on, status.due_unix_ms(), timer_kind::ready, id.value);
   }
-  if (is_suspended(status) && !lies_ahead && on.has(feature::hurried_steps)) {
+  if (is_suspended(status) && !lies_ahead) {
     retry_parked(on, id, status);  // ends the backoff of its steps, whether or not they have parked it
     return;
   }
@@ -211,33 +196,32 @@ void change_start(context& on, task_id id, v1::TaskStatus& status, std::int64_t 
 
 /// The run of a schedule stays in the queue that a move names, until the schedule gets another queue or function.
 void note_moved_run(context& on, const v1::MoveTask& command, v1::TaskStatus& status) {
-  if (status.schedule_id() == 0 || command.queue().empty() || !on.has(feature::moved_runs)) return;
+  if (status.schedule_id() == 0 || command.queue().empty()) return;
   status.set_routed_seq(on.state.meta.next_event);
   store_status(on, task_id{command.task_id()}, status);
 }
 
-std::string describe(const context& on, const v1::MoveTask& command) {
+std::string describe(const v1::MoveTask& command) {
   std::string text;
   const auto add = [&text](const std::string& part) { text += (text.empty() ? "" : ", ") + part; };
   if (!command.queue().empty()) add("queue " + command.queue());
   if (command.has_priority()) add("priority " + std::to_string(command.priority()));
   if (command.has_delay_ms()) add(command.delay_ms() == 0 ? "now" : "in " + format_duration_ms(command.delay_ms()));
-  if (changes_version(on, command))
-    add(command.to_version().empty() ? "any version" : "version " + command.to_version());
+  if (changes_version(command)) add(command.to_version().empty() ? "any version" : "version " + command.to_version());
   return text;
 }
 
 }  // namespace
 
-bool is_part_in_backoff(const context& on, const v1::TaskStatus& status) {
-  return on.has(feature::hurried_steps) && (status.plan_id() != 0 || is_item(status)) &&
+bool is_part_in_backoff(const v1::TaskStatus& status) {
+  return (status.plan_id() != 0 || is_item(status)) &&
          (status.is_retrying() ||
           (status.state() == v1::TASK_STATE_SCHEDULED && status.reason() == v1::REASON_RETRY_BACKOFF));
 }
 
 std::optional<error> check_task_move(const context& on, const v1::MoveTask& command, const v1::TaskStatus& status) {
-  if (auto failure = changes_version(on, command) ? check_pin(on, command, status) : std::nullopt) return failure;
-  if (only_ends_pause(on, command, status) || !changes_place(command)) return std::nullopt;
+  if (auto failure = changes_version(command) ? check_pin(on, command, status) : std::nullopt) return failure;
+  if (only_ends_pause(command, status) || !changes_place(command)) return std::nullopt;
   if (auto failure = check_waits(on, status)) return failure;
   if (auto failure = check_placement(on, command, status)) return failure;
   if (auto failure = check_plan_queue(on, command, status)) return failure;
@@ -251,12 +235,12 @@ v1::Outcome apply_move_task(context& on, const v1::MoveTask& command) {
   auto status = load_visible_status(on, id);
   if (!status) return refuse(no_such_task(id));
   if (const auto failure = check_task_move(on, command, *status)) return refuse(*failure);
-  const bool has_version = changes_version(on, command);
-  const bool is_retry = only_ends_pause(on, command, *status);
+  const bool has_version = changes_version(command);
+  const bool is_retry = only_ends_pause(command, *status);
   if (is_retry || !changes_place(command)) {
     if (has_version) {
       change_version(on, id, *status, command.to_version());
-      emit_task(on, event_name::task_moved, id, *status, {.message = hive_text(on, describe(on, command))});
+      emit_task(on, event_name::task_moved, id, *status, {.message = hive_text(describe(command))});
     }
     v1::Outcome outcome = is_retry ? retry_parked(on, id, *status) : accept(id, *status);
     if (has_version) outcome.clear_is_replay();
@@ -286,7 +270,7 @@ v1::Outcome apply_move_task(context& on, const v1::MoveTask& command) {
   change_spec(on, id, *status, spec);
   note_moved_run(on, command, *status);
   if (has_version) change_version(on, id, *status, command.to_version());
-  emit_task(on, event_name::task_moved, id, *status, {.message = hive_text(on, describe(on, command))});
+  emit_task(on, event_name::task_moved, id, *status, {.message = hive_text(describe(command))});
   if (command.has_delay_ms()) {
     change_start(on, id, *status, not_before_unix_ms);
     store_status(on, id, *status);

@@ -1,7 +1,6 @@
 #include "core/requests/task_rules.hpp"
 
 #include "base/task_scope.hpp"
-#include "base/wording.hpp"
 #include "core/admission/admission.hpp"
 #include "core/admission/request_advice.hpp"
 #include "core/admission/signature_budget.hpp"
@@ -38,7 +37,7 @@ std::optional<error> check_update(const context& on, const v1::UpdateTaskStatus&
   const auto invalid = [](const char* message, const char* field) {
     return error{errc::invalid_argument, message, field};
   };
-  if (update.state() == v1::TASK_STATE_UNSPECIFIED && !update.has_progress() && !is_annotating(on, update)) {
+  if (update.state() == v1::TASK_STATE_UNSPECIFIED && !update.has_progress() && !is_annotating(update)) {
     return invalid("the update needs a state, progress, a stage or annotations", "state");
   }
   if (update.has_progress() && update.progress_ppm() > progress_ppm_max) {
@@ -148,8 +147,7 @@ v1::Outcome force_update(context& on, const v1::UpdateTaskStatus& update) {
 /// All of an update but its stage and annotations.
 v1::Outcome update_state(context& on, const v1::UpdateTaskStatus& update) {
   const task_id id{update.task_id()};
-  if (update.force() && update.state() != v1::TASK_STATE_UNSPECIFIED && on.has_level_20())
-    return force_update(on, update);
+  if (update.force() && update.state() != v1::TASK_STATE_UNSPECIFIED) return force_update(on, update);
   if (update.state() == v1::TASK_STATE_CANCELED) {
     v1::CancelTask cancel;
     cancel.set_task_id(id.value);
@@ -193,18 +191,16 @@ v1::Outcome update_state(context& on, const v1::UpdateTaskStatus& update) {
 std::optional<error> check_task_form(const context& on, const v1::TaskSpec& spec, const char* path) {
   if (auto failure = check_spec(on.state.limits, spec, path)) return failure;
   if (auto failure = check_items(on, spec, path)) return failure;
-  if (on.has_level_20() && (!spec.description().empty() || !spec.stage().empty() || !spec.annotations().empty())) {
+  if (!spec.description().empty() || !spec.stage().empty() || !spec.annotations().empty()) {
     if (const auto checked = check_spec_annotations(spec, path); !checked) return checked.failure();
   }
   if (const auto checked = check_resources(spec, /*allows_templates=*/false); !checked)
     return error{checked.failure().code, checked.failure().message, path + checked.failure().field};
   const auto set_by_node = [path](const char* field) {
-    return error{errc::invalid_argument,
-                 reworded("is set by the node; leave it out", "is set by the state machine only"),
-                 std::string{path} + field};
+    return error{errc::invalid_argument, "is set by the node; leave it out", std::string{path} + field};
   };
   if (spec.plan_id() != 0 || spec.step_index() != 0) return set_by_node("plan_id");
-  if (on.has_level_19() && spec.has_made_for() && on.made_for == nullptr) return set_by_node("made_for");
+  if (spec.has_made_for() && on.made_for == nullptr) return set_by_node("made_for");
   return std::nullopt;
 }
 
@@ -246,10 +242,9 @@ v1::Outcome create_task_or_rerun(context& on, const v1::CreateTask& command, tas
   // Only now: a create that is repeated is answered as it was, whatever a limit has become since.
   if (const auto failure = check_task_needs(on, spec, "spec.")) return refuse(*failure);
   std::optional<item_values> items;
-  if (on.has_level_19() && spec.has_fan_out()) {
+  if (spec.has_fan_out()) {
     expr::budget cost;
-    auto listed = list_items(spec.fan_out(), cost);
-    if (on.has(feature::item_depth_limit)) listed = with_readable_depth(std::move(listed));
+    auto listed = with_readable_depth(list_items(spec.fan_out(), cost));
     if (!listed)
       return refuse(listed.failure().code, listed.failure().message, "spec.fan_out." + listed.failure().field);
     if (const auto named = name_items(spec.fan_out(), *listed); !named)
@@ -257,9 +252,7 @@ v1::Outcome create_task_or_rerun(context& on, const v1::CreateTask& command, tas
     if (const auto denied = on.scope != nullptr ? check_made_items(spec.fan_out(), *listed) : std::nullopt)
       return refuse(denied->code, denied->message, "spec.fan_out." + denied->field);
     if (listed->count == 0)
-      return refuse(errc::invalid_argument,
-                    reworded("an array needs at least one item", "an array needs an item at least"),
-                    "spec.fan_out.items");
+      return refuse(errc::invalid_argument, "an array needs at least one item", "spec.fan_out.items");
     items = *std::move(listed);
   }
   if (const auto full = check_queue_room(on, spec, "spec."); full && !needs_no_place(on, spec)) return refuse(*full);
@@ -278,7 +271,7 @@ v1::Outcome create_task_or_rerun(context& on, const v1::CreateTask& command, tas
 
 v1::Outcome apply_update_task_status(context& on, const v1::UpdateTaskStatus& update) {
   if (const auto failure = check_update(on, update)) return refuse(*failure);
-  if (!is_annotating(on, update)) return update_state(on, update);
+  if (!is_annotating(update)) return update_state(on, update);
   const task_id id{update.task_id()};
   auto status = load_visible_status(on, id);
   if (!status) return refuse(no_such_task(id));
@@ -345,11 +338,9 @@ std::optional<error> check_task_retry(const context& on, task_id id, const v1::T
     return error{errc::failed_precondition, "the task is the parent of a plan: retry the plan", {}};
   }
   if (is_item(status)) {
-    return error{
-        errc::failed_precondition,
-        reworded("the task is an array item: when the array has ended, retry the array to run its failed items again",
-                 "the task is an item: retry its array when that has ended, and all items that failed run again"),
-        {}};
+    return error{errc::failed_precondition,
+                 "the task is an array item: when the array has ended, retry the array to run its failed items again",
+                 {}};
   }
   return check_journal_retry(on, id, status);
 }
@@ -386,8 +377,7 @@ std::optional<error> check_task_purge(const context& on, task_id id, const v1::T
   }
   if (!is_final(status.state())) {
     return error{errc::failed_precondition,
-                 "the task is " + to_string(status.state()) +
-                     reworded(": only finished tasks can be purged", ": only final tasks can be purged"),
+                 "the task is " + to_string(status.state()) + ": only finished tasks can be purged",
                  {}};
   }
   return std::nullopt;
@@ -399,11 +389,9 @@ v1::Outcome apply_purge_task(context& on, const v1::PurgeTask& command) {
   if (!status) return refuse(no_such_task(id));
   if (const auto failure = check_task_purge(on, id, *status)) return refuse(*failure);
   // Or it would stay until the retention is over, and there may be many.
-  if (on.has_level_19()) {
-    const std::int64_t due = due_after(status->finished_unix_ms(), retention_of(on, id, *status));
-    disarm_retention(on, due, id);
-    if (on.has(feature::grouped_purges)) disarm_retention(on, grouped_retention_due(due), id);
-  }
+  const std::int64_t due = due_after(status->finished_unix_ms(), retention_of(on, id, *status));
+  disarm_retention(on, due, id);
+  disarm_retention(on, grouped_retention_due(due), id);
   if (status->is_plan_parent()) {
     purge_plan(on, id);
   } else {

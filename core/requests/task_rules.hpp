@@ -30,7 +30,7 @@ v1::Outcome apply_purge_task(context& on, const v1::PurgeTask& command);
 
 v1::Outcome apply_move_task(context& on, const v1::MoveTask& command);
 /// Whether the task is a step or item that waits for a retry, which a move with a delay of 0 can start.
-bool is_part_in_backoff(const context& on, const v1::TaskStatus& status);
+bool is_part_in_backoff(const v1::TaskStatus& status);
 /// task.purged, then all its rows go. Not for steps and plan parents.
 void purge_single_task(context& on, task_id id, const v1::TaskStatus& status);
 

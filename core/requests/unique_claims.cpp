@@ -20,7 +20,7 @@ namespace {
 
 /// The task is canceled. Answers who has to end before another one may take its place; not set: nobody.
 task_id make_way(context& on, task_id id, v1::TaskStatus& status) {
-  const stored_text text = hive_text(on, "a newer task took its unique key");
+  const stored_text text = hive_text("a newer task took its unique key");
   const task_id before{status.after_task_id()};
   mark_replaced(on, id);
   if (status.is_plan_parent()) {
@@ -40,8 +40,8 @@ task_id make_way(context& on, task_id id, v1::TaskStatus& status) {
 /// Whether a new task takes the key and starts behind the holder, because the holder will not do its work and is about
 /// to release the key.
 bool starts_behind(const context& on, const v1::Unique& unique, task_id holder, const v1::TaskStatus& status) {
-  return on.has_level_20() && unique.on_conflict() != v1::Unique::REJECT &&
-         status.unique_while() != v1::Unique::ALWAYS && is_being_stopped(on, holder, status);
+  return unique.on_conflict() != v1::Unique::REJECT && status.unique_while() != v1::Unique::ALWAYS &&
+         is_being_stopped(on, holder, status);
 }
 
 /// Whether the task is a child that is canceled with its parent.
@@ -58,14 +58,14 @@ bool cannot_merge(const context& on, const v1::Unique& unique, task_id holder, c
 
 /// Empty unless the holder is canceled with its parent.
 std::string warn_of_holder_parent(const context& on, task_id holder, const v1::TaskStatus& status) {
-  if (!on.has(feature::serial_keys) || !ends_with_parent(on, holder, status)) return {};
+  if (!ends_with_parent(on, holder, status)) return {};
   return "the unique key belongs to " + to_string(holder) + ", a child that is canceled if the workflow " +
          to_string(task_id{status.parent().task_id()}) + " ends first; detach the child, or give it another key";
 }
 
 /// Empty unless the holder of the spec's unique key has another type.
 std::string warn_of_holder(const context& on, const v1::TaskSpec& spec, task_id holder, const v1::TaskStatus& status) {
-  if (!on.has(feature::holder_types) || type_of(on, status) == spec.type()) return {};
+  if (type_of(on, status) == spec.type()) return {};
   return "the unique key " + in_quotes(spec.unique().key()) + " belongs to " + to_string(holder) +
          ", which has the type " + in_quotes(type_of(on, status)) + ", not " + in_quotes(spec.type()) +
          "; give each type its own keys";
@@ -74,7 +74,7 @@ std::string warn_of_holder(const context& on, const v1::TaskSpec& spec, task_id 
 /// Empty unless the holder waits in another queue than the spec names, which may have no workers any more.
 std::string warn_of_holder_queue(const context& on, const v1::TaskSpec& spec, task_id holder,
                                  const v1::TaskStatus& status) {
-  if (!on.has(feature::holder_types) || status.state() != v1::TASK_STATE_QUEUED) return {};
+  if (status.state() != v1::TASK_STATE_QUEUED) return {};
   const auto named = [](const std::string& queue) {
     return in_quotes(queue.empty() ? default_queue : std::string_view{queue});
   };
@@ -136,8 +136,7 @@ bool is_being_stopped(const context& on, task_id id, const v1::TaskStatus& statu
 }
 
 bool needs_no_place(const context& on, const v1::TaskSpec& spec) {
-  const auto holder =
-      on.has_level_19() && spec.has_unique() ? find_unique_holder(on, spec.unique().key()) : std::nullopt;
+  const auto holder = spec.has_unique() ? find_unique_holder(on, spec.unique().key()) : std::nullopt;
   if (!holder) return false;
   const auto status = load_status(on, *holder);
   if (status && cannot_merge(on, spec.unique(), *holder, *status)) return false;
@@ -149,7 +148,7 @@ bool needs_no_place(const context& on, const v1::TaskSpec& spec) {
 }
 
 unique_claim claim_unique_key(context& on, const v1::TaskSpec& spec, task_id rerun_of) {
-  if (!on.has_level_19() || !spec.has_unique()) return {};
+  if (!spec.has_unique()) return {};
   const v1::Unique& unique = spec.unique();
   const auto holder = find_unique_holder(on, unique.key());
   if (!holder) {
@@ -191,7 +190,7 @@ void start_successor(context& on, task_id ended, task_id before_ended, task_id i
   auto status = load_status(on, id);
   if (!status || status->state() != v1::TASK_STATE_BLOCKED) return;
   if (status->reason() != v1::REASON_RESTARTING && status->reason() != v1::REASON_PREVIOUS_HOLDER) return;
-  if (on.has(feature::serial_keys) && is_predecessor(on, before_ended, ended)) {
+  if (is_predecessor(on, before_ended, ended)) {
     stand_behind(on, before_ended, id, *status);
     return store_status(on, id, *status);
   }

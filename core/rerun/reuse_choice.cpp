@@ -11,6 +11,7 @@
 #include "base/nearest_name.hpp"
 #include "core/plan_documents/linking.hpp"
 #include "core/records/file_rows.hpp"
+#include "core/records/hold_rows.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/step_end.hpp"
 #include "core/rerun/earlier_uploads.hpp"
@@ -25,7 +26,6 @@
 #include "core/scope/array_rows.hpp"
 #include "core/scope/nested_approvals.hpp"
 #include "core/scope/nested_work.hpp"
-#include "core/tables/features.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -101,7 +101,7 @@ std::string fault_of_outcome(const v1::PlanStep& step, const v1::TaskStatus& sta
 }
 
 bool has_lost_file(const table_reader& tables, std::uint64_t task) {
-  const auto owned = keys_after(tables, table::file_owner, result_owner_bytes(task));
+  const auto owned = keys_after(tables, table::file_owner, owner_of_row(table::task_result, key{}.u64(task)));
   return std::any_of(owned.begin(), owned.end(), [&](const std::string& hash) {
     const auto tree = read_tree(tables, hash);
     return tree && tree->pieces_missing() != 0;
@@ -288,7 +288,7 @@ class reuse_chooser {
     if (why.empty()) why = change;
     if (why.empty() && request_.only_steps().empty()) {
       why = fault_of_inputs(index, *status);
-    } else if (why.empty() && has_feature(tables_, feature::unchecked_reuse)) {
+    } else if (why.empty()) {
       choice.has_unchecked_inputs = reads_new_inputs_[index] || !fault_of_inputs(index, *status).empty();
     }
     if (why.empty() && choice.is_stale) why = "a retry has changed its inputs since it ran";

@@ -18,7 +18,6 @@
 #include "core/expr/text_template.hpp"
 #include "core/plan_validation/template_references.hpp"
 #include "core/records/lineage_digest.hpp"
-#include "core/tables/features.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -99,19 +98,19 @@ bool has_other_queue(const v1::PlannedStep& was, const v1::PlannedStep& is) {
   return was.task().queue() != is.task().queue() || was.step().placement().queue() != is.step().placement().queue();
 }
 
-/// The bytes by which a sub-plan's head is compared. With `is_work_only`, only the work counts.
-std::string comparable_head(const v1::PreparedPlan& plan, bool is_work_only) {
+/// The bytes by which a sub-plan's head is compared. Only the work counts.
+std::string comparable_head(const v1::PreparedPlan& plan) {
   v1::PreparedPlan head;
   *head.mutable_head() = plan.head();
   head.set_definition(plan.definition());
-  if (is_work_only) keep_only_work(*head.mutable_head());
+  keep_only_work(*head.mutable_head());
   return head.SerializeAsString();
 }
 
 /// The bytes by which a step of a sub-plan is compared. A sub-plan is reused whole, so they also cover what a rerun
 /// checks by itself for the plan's own steps.
-std::string comparable_step(const v1::PreparedPlan& plan, const v1::PlannedStep& planned, bool is_work_only) {
-  v1::PlannedStep kept = is_work_only ? work_of_step(planned) : planned;
+std::string comparable_step(const v1::PreparedPlan& plan, const v1::PlannedStep& planned) {
+  v1::PlannedStep kept = work_of_step(planned);
   v1::PlanStep& step = *kept.mutable_step();
   v1::TaskSpec& task = *kept.mutable_task();
   clear_hints(task);
@@ -120,7 +119,7 @@ std::string comparable_step(const v1::PreparedPlan& plan, const v1::PlannedStep&
   task.set_payload(planned.task().payload());
   step.clear_sub_plan();
   step.clear_zone_offsets();
-  if (is_work_only) step.set_has_templates(planned.step().has_templates() && expr::may_have_templates(task.payload()));
+  step.set_has_templates(planned.step().has_templates() && expr::may_have_templates(task.payload()));
   step.set_fails_plan(planned.step().fails_plan());
   std::string bytes;
   add_sized(bytes, kept.SerializeAsString());
@@ -194,9 +193,7 @@ step_changes::version::version(const table_reader& tables, const stored_plan& ea
       scope(tables, {earlier.id, spec, earlier.status}, earlier.status.finished_unix_ms(), nullptr) {}
 
 step_changes::step_changes(const table_reader& tables, const stored_plan& earlier, const plan_draft& next)
-    : old_(tables, earlier, earlier.draft),
-      new_(tables, earlier, next),
-      compares_only_nested_work_(has_feature(tables, feature::nested_step_changes)) {
+    : old_(tables, earlier, earlier.draft), new_(tables, earlier, next) {
   auto was = given_values(earlier.draft.begin, old_.scope);
   for (const auto& [name, value] : given_values(next.begin, new_.scope)) {
     if (was[name] != value) changed_values_.insert(name);
@@ -217,8 +214,7 @@ step_changes::difference step_changes::compare_sub_plans(const v1::PlanStep& was
 
 step_changes::difference step_changes::compare_documents(const v1::PreparedPlan& earlier,
                                                          const v1::PreparedPlan& next) const {
-  if (earlier.steps_size() != next.steps_size() ||
-      comparable_head(earlier, compares_only_nested_work_) != comparable_head(next, compares_only_nested_work_))
+  if (earlier.steps_size() != next.steps_size() || comparable_head(earlier) != comparable_head(next))
     return difference::work;
   std::map<std::string_view, const v1::PlannedStep*> by_name;
   for (const v1::PlannedStep& was : earlier.steps()) by_name.emplace(was.step().name(), &was);
@@ -227,9 +223,7 @@ step_changes::difference step_changes::compare_documents(const v1::PreparedPlan&
     const auto same = by_name.find(is.step().name());
     if (same == by_name.end()) return difference::work;
     const v1::PlannedStep& was = *same->second;
-    if (comparable_step(earlier, was, compares_only_nested_work_) !=
-            comparable_step(next, is, compares_only_nested_work_) ||
-        !find_source_change(was, is).empty())
+    if (comparable_step(earlier, was) != comparable_step(next, is) || !find_source_change(was, is).empty())
       return difference::work;
     if (has_other_queue(was, is)) found = std::max(found, difference::queue);
     found = std::max(found, compare_sub_plans(was.step(), is.step()));

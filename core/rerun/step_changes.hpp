@@ -49,7 +49,6 @@ class step_changes {
   version old_;
   version new_;
   std::set<std::string> changed_values_;  // such as "params.size" and "plan.name"
-  bool compares_only_nested_work_;
   mutable std::map<std::pair<std::uint32_t, std::uint32_t>, difference> differences_;  // by the documents' numbers
 };
 

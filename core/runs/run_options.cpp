@@ -33,10 +33,8 @@ bool has_older_worker(const machine_state& state, std::string_view type) {
 }
 
 /// For a worker that knows workflows.
-std::uint32_t journal_level_of(const context& on, const v1::WorkerSpec& worker) {
-  if (on.has(feature::persistent_work)) return std::min(worker.journal_level(), persistent_journal_level);
-  return std::min(worker.journal_level(),
-                  on.has(feature::guarded_runs) ? guarded_journal_level : workflow_journal_level);
+std::uint32_t journal_level_of(const v1::WorkerSpec& worker) {
+  return std::min(worker.journal_level(), persistent_journal_level);
 }
 
 void choose_options(const context& on, v1::TaskStatus& status, const v1::WorkerSpec& worker, const std::string& type) {
@@ -48,7 +46,7 @@ void choose_options(const context& on, v1::TaskStatus& status, const v1::WorkerS
     run.set_is_structured(workflow->is_structured());
     run.set_keeps_limits(workflow->keeps_limits());
     run.set_is_guarded(workflow->is_guarded() && workflow->is_structured() &&
-                       journal_level_of(on, worker) >= guarded_journal_level);
+                       journal_level_of(worker) >= guarded_journal_level);
     if (run.is_guarded()) run.set_journal_level(guarded_journal_level);
   } else if (has_digests) {
     status.mutable_run()->clear_is_structured();
@@ -111,8 +109,8 @@ void end_run_attempt(context& on, task_id id, v1::TaskStatus& status, v1::TaskSt
 
 void begin_run_attempt(const context& on, task_id id, v1::TaskStatus& status, const v1::WorkerSpec& worker,
                        v1::TaskAssignment& message) {
-  if (!knows_workflows(worker) || !on.has(feature::step_key_seeds)) return;
-  message.set_journal_level(journal_level_of(on, worker));
+  if (!knows_workflows(worker)) return;
+  message.set_journal_level(journal_level_of(worker));
   if (message.journal_level() >= guarded_journal_level) message.set_failures(status.failures());
   if (!status.has_run() || !status.run().is_fixed()) choose_options(on, status, worker, message.spec().type());
   if (has_new_keys(status)) message.set_step_key_prefix(step_key_prefix(id, status));
@@ -124,7 +122,7 @@ void begin_run_attempt(const context& on, task_id id, v1::TaskStatus& status, co
 }
 
 void fix_run(context& on, v1::TaskStatus& status) {
-  if (!on.has(feature::step_key_seeds) || status.run().is_fixed()) return;
+  if (status.run().is_fixed()) return;
   run_of_lease(status).set_is_fixed(true);
   const auto holder = on.state.workers.find(status.worker_id());
   if (holder == on.state.workers.end() || !status.run().version().empty()) return;
@@ -133,16 +131,14 @@ void fix_run(context& on, v1::TaskStatus& status) {
   if (!version.empty() && check_version(version, {})) pin_run(on, status, version);
 }
 
-void require_journal_level(const context& on, v1::TaskStatus& status, std::uint32_t level) {
-  if (!on.has(feature::step_key_seeds)) return;
+void require_journal_level(v1::TaskStatus& status, std::uint32_t level) {
   v1::RunOptions& run = run_of_lease(status);
   run.set_journal_level(std::max(run.journal_level(), level));
 }
 
 void note_run_transition(context& on, task_id id, v1::TaskStatus& status, v1::TaskState to) {
   const v1::TaskState from = status.state();
-  if (is_held(from) && !is_held(to) && status.worker_id() != 0 && on.has(feature::step_key_seeds))
-    end_run_attempt(on, id, status, to);
+  if (is_held(from) && !is_held(to) && status.worker_id() != 0) end_run_attempt(on, id, status, to);
   if (status.has_run() && is_final(from) != is_final(to))
     count_pinned_run(on, status.run().version(), is_final(to) ? -1 : 1);
 }

@@ -6,7 +6,7 @@
 #include "core/state/machine_state.hpp"
 
 /// Internal to core: the options of a durable function's run (TaskStatus.run), and the workers that may continue it
-/// (docs/internals/runs.md). Nothing here stores the status, and nothing has an effect below rules level 21.
+/// (docs/internals/runs.md). Nothing here stores the status.
 namespace hive::core {
 
 /// The task is about to be leased: chooses its run's options, unless they are fixed, and puts them into the assignment.
@@ -19,7 +19,7 @@ void fix_run(context& on, v1::TaskStatus& status);
 
 /// The journal of a held task gets something that a worker below this level could misread, so no such worker gets the
 /// task again before it restarts.
-void require_journal_level(const context& on, v1::TaskStatus& status, std::uint32_t level = workflow_journal_level);
+void require_journal_level(v1::TaskStatus& status, std::uint32_t level = workflow_journal_level);
 
 /// Call before the task's state changes to `to`.
 void note_run_transition(context& on, task_id id, v1::TaskStatus& status, v1::TaskState to);

@@ -57,7 +57,7 @@ std::optional<error> check_version_room(const context& on, const std::string& ve
 void count_pinned_run(context& on, const std::string& version, std::int64_t delta) {
   if (version.empty()) return;
   v1::WorkerVersion row = read_version(on.tables, version);
-  HIVE_ASSERT(on, delta > 0 || row.runs() > 0);
+  HIVE_ASSERT(delta > 0 || row.runs() > 0);
   row.set_runs(row.runs() + static_cast<std::uint64_t>(delta));
   store_version(on, row);
 }

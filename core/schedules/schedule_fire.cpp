@@ -4,7 +4,6 @@
 
 #include "base/edition.hpp"
 #include "base/trace_context.hpp"
-#include "base/wording.hpp"
 #include "core/definitions/definitions.hpp"
 #include "core/journal/journal_rows.hpp"
 #include "core/listing/scope_view.hpp"
@@ -35,9 +34,8 @@ constexpr std::size_t canceled_max = 100;
 constexpr std::size_t moved_runs_max = 100;
 
 /// Each time has a trace of its own, if the schedule was made to be traced.
-void begin_trace(const context& on, const v1::ScheduledTime& time, v1::ScheduledWork& work) {
+void begin_trace(const context& on, v1::ScheduledWork& work) {
   const auto renew = [&](v1::TaskSpec& spec) {
-    if (!on.has_level_20()) return renew_trace_at_level_19(time, on.now, spec);
     if (!parse_trace_parent(spec.trace_parent())) return;
     // No two firings begin at the same task id.
     const std::string trace = derive_trace_id(on.state.meta.next_task, static_cast<std::uint64_t>(on.now));
@@ -84,7 +82,6 @@ v1::Outcome create_defined_plan(context& on, const v1::ScheduledTime& time, cons
 
 /// Makes the task or the plan, by the rules that hold for any other.
 v1::Outcome make_work(context& on, const v1::ScheduledTime& time, v1::ScheduledWork&& work) {
-  const edition_scope of_schedule{work.expression_edition()};
   const tree_set named = on.scope != nullptr ? files_named_in(work) : tree_set{};
   expr::budget cost;
   v1::Outcome outcome;
@@ -104,9 +101,7 @@ v1::Outcome make_work(context& on, const v1::ScheduledTime& time, v1::ScheduledW
   }
   on.work_done += cost.work_done;
   if (is_ok(outcome.status()) && outcome.is_replay())
-    return refuse(errc::already_exists,
-                  reworded(to_string(task_id{outcome.id()}) + " already has the same key",
-                           "there is " + to_string(task_id{outcome.id()}) + " already, which has its key"));
+    return refuse(errc::already_exists, to_string(task_id{outcome.id()}) + " already has the same key");
   return outcome;
 }
 
@@ -126,7 +121,7 @@ v1::Outcome start_firing(context& on, v1::Schedule& schedule, const v1::Schedule
   time.set_schedule_id(schedule.id());
   time.set_fire_unix_ms(firing.fire_unix_ms());
   time.set_takes_turns(takes_turns);
-  begin_trace(on, time, work);
+  begin_trace(on, work);
   const std::string_view by = on.by;
   const std::string name = "schedule " + schedule.spec().name();
   if (by.empty()) on.by = name;
@@ -161,10 +156,8 @@ void end_schedule(context& on, v1::Schedule& schedule) {
 
 void skip_refused(context& on, v1::Schedule& schedule, const v1::ScheduleFiring& firing, const error& failure) {
   const stored_text why =
-      failure.field.empty() ? hive_text(on, failure.message, to_string(failure.code)) : hive_text(on, failure);
-  skip_times(on, schedule, firing, 1,
-             hive_text(on, reworded("the task or plan was refused", "what it makes was refused"), "refused")
-                 .followed_by(": ", why));
+      failure.field.empty() ? hive_text(failure.message, to_string(failure.code)) : hive_text(failure);
+  skip_times(on, schedule, firing, 1, hive_text("the task or plan was refused", "refused").followed_by(": ", why));
 }
 
 /// Starts a time of the schedule, or says why that cannot be. Does not store.
@@ -175,10 +168,7 @@ void fire_now(context& on, v1::Schedule& schedule, const v1::ScheduleFiring& fir
   note_fired(on, schedule, firing, made.id(), {});
   const std::uint64_t firings_max = schedule.spec().max_firings();
   if (firings_max == 0 || schedule.status().firings() < firings_max) return;
-  drop_waiting(
-      on, schedule,
-      hive_text(on, reworded("the schedule has reached max_firings", "the schedule has fired as often as it may"),
-                "max_firings"));
+  drop_waiting(on, schedule, hive_text("the schedule has reached max_firings", "max_firings"));
   end_schedule(on, schedule);
 }
 
@@ -188,7 +178,7 @@ void cancel_runs(context& on, const v1::Schedule& schedule) {
     if (!is_waiting) runs.push_back(run.value);
     return runs.size() < canceled_max;
   });
-  const stored_text why = hive_text(on, "the schedule " + in_quotes(schedule.spec().name()) + " has fired again");
+  const stored_text why = hive_text("the schedule " + in_quotes(schedule.spec().name()) + " has fired again");
   for (const std::uint64_t run : runs) {
     mark_replaced(on, task_id{run});
     cancel_task(on, task_id{run}, why);
@@ -200,9 +190,7 @@ void wait_in_line(context& on, v1::Schedule& schedule, const v1::ScheduleFiring&
   if (static_cast<std::uint32_t>(waiting.size()) < waiting_max) {
     *waiting.Add() = firing;
   } else {
-    skip_times(on, schedule, firing, 1,
-               hive_text(on, reworded("too many runs are already waiting", "as many wait already as may"),
-                         "too_many_waiting"));
+    skip_times(on, schedule, firing, 1, hive_text("too many runs are already waiting", "too_many_waiting"));
   }
 }
 
@@ -222,21 +210,15 @@ void fire_by_policy(context& on, v1::Schedule& schedule, const v1::ScheduleFirin
       return wait_in_line(on, schedule, firing, asked == 0 ? catch_up_max_default : asked);
     }
     case v1::OVERLAP_POLICY_CANCEL_OTHER:
-      drop_waiting(on, schedule,
-                   hive_text(on, reworded("replaced by a later run", "a later time has taken its place"), "replaced"));
+      drop_waiting(on, schedule, hive_text("replaced by a later run", "replaced"));
       cancel_runs(on, schedule);
       return is_busy() ? wait_in_line(on, schedule, firing, 1) : fire_now(on, schedule, firing);
     default: {
       const task_id run = first_run(on, schedule.id());
       if (!run.is_set())
-        return skip_times(
-            on, schedule, firing, 1,
-            hive_text(on, reworded("an earlier run is still waiting", "an earlier time waits"), "waiting"));
-      return skip_times(
-          on, schedule, firing, 1,
-          hive_text(on,
-                    reworded("the previous run is still active: ", "what it made before still runs: ") + to_string(run),
-                    "running=" + to_string(run)));
+        return skip_times(on, schedule, firing, 1, hive_text("an earlier run is still waiting", "waiting"));
+      return skip_times(on, schedule, firing, 1,
+                        hive_text("the previous run is still active: " + to_string(run), "running=" + to_string(run)));
     }
   }
 }
@@ -256,9 +238,8 @@ v1::Outcome fire_by_hand(context& on, v1::Schedule& schedule, const v1::Schedule
   const bool takes_turns = is_backfill && schedule.spec().overlap() != v1::OVERLAP_POLICY_ALLOW;
   v1::Outcome made = start_firing(on, schedule, firing, /*is_by_hand=*/true, takes_turns);
   if (!is_ok(made.status())) return made;
-  note_fired(
-      on, schedule, firing, made.id(),
-      is_backfill ? hive_text(on, "backfilled", "backfill") : hive_text(on, reworded("triggered manually", "by hand")));
+  note_fired(on, schedule, firing, made.id(),
+             is_backfill ? hive_text("backfilled", "backfill") : hive_text("triggered manually"));
   if (takes_turns) arm_timer(on, on.now, timer_kind::schedule_start, schedule.id());
   store_schedule(on, schedule);
   return made;
@@ -269,7 +250,7 @@ void replace_run(context& on, v1::Schedule& schedule, task_id id, const v1::Task
                  const v1::ScheduledTime& time) {
   if (is_held(status.state()) || has_begun_run(status)) return;
   mark_replaced(on, id);
-  cancel_task(on, id, hive_text(on, "its schedule now starts another function, and has replaced this run"));
+  cancel_task(on, id, hive_text("its schedule now starts another function, and has replaced this run"));
   release_unique_key(on, id, status, v1::Unique::ALWAYS);
   v1::ScheduleFiring firing;
   firing.set_fire_unix_ms(time.fire_unix_ms());
@@ -277,7 +258,7 @@ void replace_run(context& on, v1::Schedule& schedule, task_id id, const v1::Task
   const v1::Outcome made = start_firing(on, schedule, firing, /*is_by_hand=*/true, time.takes_turns());
   if (!is_ok(made.status())) return skip_refused(on, schedule, firing, to_error(made.status()));
   if (time.takes_turns()) arm_timer(on, on.now, timer_kind::schedule_start, schedule.id());
-  note_fired(on, schedule, firing, made.id(), hive_text(on, "replaces " + to_string(id), "replaces=" + to_string(id)));
+  note_fired(on, schedule, firing, made.id(), hive_text("replaces " + to_string(id), "replaces=" + to_string(id)));
 }
 
 /// A module that is not known matches any other.
@@ -289,7 +270,7 @@ bool is_same_function(const v1::TaskSpec& one, const v1::TaskSpec& other) {
 /// Whether the task is an unfinished run that was created, and last moved, before its schedule got another queue or
 /// function.
 bool follows_schedule(const context& on, const v1::Schedule& schedule, task_id id, const v1::TaskStatus& status) {
-  if (!on.has(feature::moved_runs) || !schedule.spec().has_task()) return false;
+  if (!schedule.spec().has_task()) return false;
   if (is_final(status.state()) || status.is_plan_parent() || status.has_rerun()) return false;
   if (std::max(status.created_seq(), status.routed_seq()) >= schedule.status().routed_seq()) return false;
   const v1::TaskScope* const scope = scope_in(schedule.status());
@@ -354,7 +335,7 @@ v1::Outcome apply_fire_schedule(context& on, const v1::FireSchedule& command) {
   v1::ScheduleFiring firing;
   firing.set_fire_unix_ms(command.fire_unix_ms());
   firing.set_fire_time(command.fire_time());
-  if (command.is_by_hand()) return fire_by_hand(on, *schedule, firing, on.has_level_20() && command.is_backfill());
+  if (command.is_by_hand()) return fire_by_hand(on, *schedule, firing, command.is_backfill());
   if (const auto wrong = check_fire(command, *schedule)) return refuse(*wrong);
   const std::uint64_t firings = schedule->status().firings();
   if (command.missed() != 0) {
@@ -368,8 +349,7 @@ v1::Outcome apply_fire_schedule(context& on, const v1::FireSchedule& command) {
   if (command.fire_unix_ms() != 0) fire_by_policy(on, *schedule, firing);
   if (command.fire_unix_ms() == 0 && command.missed() == 0)
     emit_schedule(on, event_name::schedule_changed, *schedule,
-                  hive_text(on, reworded("the next run time changed because the time zone's rules changed",
-                                         "the rules of its time zone have changed, and so has its next time")));
+                  hive_text("the next run time changed because the time zone's rules changed"));
   if (command.next_fire_unix_ms() == 0) end_schedule(on, *schedule);
   store_schedule(on, *schedule);
   v1::Outcome outcome;

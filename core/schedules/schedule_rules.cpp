@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "base/task_scope.hpp"
-#include "core/files/file_uses.hpp"
 #include "core/listing/scope_view.hpp"
 #include "core/records/definition_rows.hpp"
 #include "core/schedules/backfill.hpp"
@@ -90,7 +89,7 @@ bool has_same_times(const v1::ScheduleSpec& one, const v1::ScheduleSpec& other) 
 /// Whether the next time has come and has not fired yet, most often because it waits for its jitter.
 bool has_due_time(const context& on, const v1::Schedule& schedule) {
   const std::int64_t next = schedule.status().next_fire_unix_ms();
-  return on.has_level_20() && next != 0 && next <= on.now;
+  return next != 0 && next <= on.now;
 }
 
 /// Reports that time as skipped, if there is one. Call before it is dropped. Does not store.
@@ -106,25 +105,23 @@ void skip_due_time(context& on, v1::Schedule& schedule, const stored_text& why) 
 void update_next(context& on, v1::Schedule& schedule, const v1::ScheduleSpec& before, const v1::SetSchedule& command) {
   const v1::ScheduleSpec& spec = schedule.spec();
   const std::int64_t next = schedule.status().next_fire_unix_ms();
-  const bool is_outdated =
-      on.has_level_20() && next != 0 && command.next_fire_unix_ms() != 0 && command.next_fire_unix_ms() <= on.now;
+  const bool is_outdated = next != 0 && command.next_fire_unix_ms() != 0 && command.next_fire_unix_ms() <= on.now;
   const bool is_still_wanted = has_same_times(before, spec) && !has_fired_enough(schedule) &&
                                (spec.end_unix_ms() == 0 || next <= spec.end_unix_ms());
   if (is_still_wanted && (is_outdated || has_due_time(on, schedule))) {
     return set_next(on, schedule, next,
                     std::min(schedule.status().next_start_unix_ms(), due_after(next, spec.jitter_ms())));
   }
-  skip_due_time(on, schedule, hive_text(on, "the schedule's times were changed before this run started", "changed"));
+  skip_due_time(on, schedule, hive_text("the schedule's times were changed before this run started", "changed"));
   take_next(on, schedule, command.next_fire_unix_ms(), command.next_start_unix_ms());
 }
 
 /// Whether the command pauses or resumes the schedule, or replaces its pause.
-bool changes_pause(const context& on, const v1::PauseSchedule& command, const v1::ScheduleStatus& status,
-                   std::string_view why) {
+bool changes_pause(const v1::PauseSchedule& command, const v1::ScheduleStatus& status, std::string_view why) {
   if (!status.is_paused()) return command.is_paused();
   if (command.is_automatic()) return !command.is_paused() && status.is_paused_automatically();
   if (!command.is_paused() || status.is_paused_automatically()) return true;
-  return !why.empty() && why != status.pause_text() && on.has(feature::pause_messages);
+  return !why.empty() && why != status.pause_text();
 }
 
 }  // namespace
@@ -152,7 +149,7 @@ v1::Outcome apply_set_schedule(context& on, const v1::SetSchedule& command) {
   }
   schedule_content content = content_of(on, command);
   v1::Schedule schedule = known ? *known : v1::Schedule{};
-  content.spec.set_apply_set(next_apply_set(on, content.spec, schedule.spec()));
+  content.spec.set_apply_set(next_apply_set(content.spec, schedule.spec()));
   *schedule.mutable_spec() = std::move(content.spec);
   if (scope != nullptr) {
     *schedule.mutable_status()->mutable_scope() = *scope;
@@ -161,7 +158,7 @@ v1::Outcome apply_set_schedule(context& on, const v1::SetSchedule& command) {
   }
   const std::uint64_t event = on.state.meta.next_event;  // of this change: no other one has it
   schedule.set_revision(std::to_string(event));
-  if (known && on.has(feature::moved_runs) && !has_same_route(known->spec().task(), schedule.spec().task()))
+  if (known && !has_same_route(known->spec().task(), schedule.spec().task()))
     schedule.mutable_status()->set_routed_seq(event);
   if (!known) {
     // After a restore, event numbers can have more bits than an id's sequence.
@@ -175,7 +172,6 @@ v1::Outcome apply_set_schedule(context& on, const v1::SetSchedule& command) {
   if (known) unindex_by_definition(on, *known);
   index_by_definition(on, schedule);
   emit_schedule(on, known ? event_name::schedule_changed : event_name::schedule_created, schedule);
-  hold_schedule_files(on, name, command);
   update_next(on, schedule, known ? known->spec() : schedule.spec(), command);
   move_waiting_runs(on, schedule);
   // The new overlap policy may let backfilled runs start.
@@ -187,14 +183,13 @@ v1::Outcome apply_set_schedule(context& on, const v1::SetSchedule& command) {
 v1::Outcome apply_delete_schedule(context& on, const v1::DeleteSchedule& command) {
   auto schedule = find_schedule(on, command.name());
   if (!schedule) return no_such_schedule(command.name());
-  const stored_text deleted = hive_text(on, "the schedule was deleted", "deleted");
-  if (on.has_level_20()) drop_waiting(on, *schedule, deleted);
+  const stored_text deleted = hive_text("the schedule was deleted", "deleted");
+  drop_waiting(on, *schedule, deleted);
   skip_due_time(on, *schedule, deleted);
   set_next(on, *schedule, 0, 0);
   on.tables.erase(table::schedule, key{}.u64(schedule->id()));
   on.tables.erase(table::schedule_work, key{}.u64(schedule->id()));
   on.tables.erase(table::schedule_name, key{}.bytes(command.name()));
-  release_files(on, named_owner(owner_kind::schedule, command.name()));
   unindex_by_definition(on, *schedule);
   on.state.counters.add(schedules_counter, -1);
   emit_schedule(on, event_name::schedule_deleted, *schedule);
@@ -208,17 +203,16 @@ v1::Outcome apply_pause_schedule(context& on, const v1::PauseSchedule& command) 
     return refuse(invalid("next_start_unix_ms", "is before next_fire_unix_ms"));
   v1::ScheduleStatus& status = *schedule->mutable_status();
   const std::string_view why = cut_text(command.message(), on.state.limits.reason_text_bytes_max);
-  if (!changes_pause(on, command, status, why)) return accept(*schedule, true);
+  if (!changes_pause(command, status, why)) return accept(*schedule, true);
   const bool is_repeat = status.is_paused() == command.is_paused();
-  status.set_is_paused_automatically(command.is_paused() && command.is_automatic() &&
-                                     on.has(feature::automatic_pauses));
+  status.set_is_paused_automatically(command.is_paused() && command.is_automatic());
   status.set_is_paused(command.is_paused());
   status.set_pause_text(command.is_paused() ? std::string{why} : "");
   status.set_paused_by(command.is_paused() ? std::string{on.by} : "");
   emit_schedule(on, command.is_paused() ? event_name::schedule_paused : event_name::schedule_resumed, *schedule,
                 user_text(why));
   if (command.is_paused() && !is_repeat) {
-    const stored_text paused = hive_text(on, "the schedule was paused", "paused");
+    const stored_text paused = hive_text("the schedule was paused", "paused");
     drop_waiting(on, *schedule, paused);
     skip_due_time(on, *schedule, paused);
   }

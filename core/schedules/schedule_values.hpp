@@ -19,7 +19,4 @@ result<void> fill_scheduled_plan(v1::CreatePlan& plan, const v1::ScheduledTime& 
 result<v1::DefinitionCall> fill_scheduled_call(v1::DefinitionCall call, const v1::ScheduledTime& time,
                                                expr::budget& cost);
 
-/// Gives a traced task the trace of this time, as rules level 19 derives it.
-void renew_trace_at_level_19(const v1::ScheduledTime& time, std::int64_t now_unix_ms, v1::TaskSpec& spec);
-
 }  // namespace hive::core

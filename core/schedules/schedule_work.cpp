@@ -44,27 +44,30 @@ schedule_content split_content(const v1::SetSchedule& command, bool defers_defau
   return content;
 }
 
-/// The bytes by which two contents are compared. From level 20 only the presence of a trace counts: each request
+/// The bytes by which two contents are compared. Only the presence of a trace counts: each request
 /// brings a new one, and each firing replaces it.
-std::pair<std::string, std::string> comparable(const context& on, schedule_content content) {
+std::pair<std::string, std::string> comparable(schedule_content content) {
   const auto hide_trace = [](v1::TaskSpec& task) {
     if (!task.trace_parent().empty()) task.set_trace_parent("traced");
     task.clear_trace_state();
   };
-  if (on.has_level_20() && content.work.has_task()) {
+  if (content.work.has_task()) {
     hide_trace(*content.spec.mutable_task());
     hide_trace(*content.work.mutable_task());
-  } else if (on.has_level_20()) {
+  } else {
     v1::CreatePlan& plan = *content.work.mutable_create_plan();
     hide_trace(*plan.mutable_begin()->mutable_parent_spec());
-    plan.mutable_begin()->clear_documents();  // they follow from the plan, and level 19 did not store them
+    plan.mutable_begin()->clear_documents();  // they follow from the plan, and release 1.0.0 did not store them
     for (v1::PlannedStep& step : *plan.mutable_steps()) hide_trace(*step.mutable_task());
   }
-  if (on.has(feature::default_attempts)) {
-    for_each_part<v1::TaskSpec>(content.spec, clear_attempts_mark);
-    for_each_part<v1::TaskSpec>(content.work, clear_attempts_mark);
-  }
+  for_each_part<v1::TaskSpec>(content.spec, clear_attempts_mark);
+  for_each_part<v1::TaskSpec>(content.work, clear_attempts_mark);
   return {content.spec.SerializeAsString(), content.work.SerializeAsString()};
+}
+
+void clear_code_hints(v1::TaskSpec& task) {
+  task.clear_type_module();
+  if (task.has_cache()) task.mutable_cache()->clear_source_hash();
 }
 
 v1::ScheduledWork require_work(const context& on, const v1::Schedule& schedule) {
@@ -77,7 +80,7 @@ v1::ScheduledWork require_work(const context& on, const v1::Schedule& schedule) 
 }  // namespace
 
 schedule_content content_of(const context& on, const v1::SetSchedule& command) {
-  schedule_content content = split_content(command, on.has_level_20() && command.has_asked());
+  schedule_content content = split_content(command, command.has_asked());
   content.work.set_expression_edition(edition_number());
   set_seed(content.work, on.seed);
   return content;
@@ -87,17 +90,17 @@ bool is_same_schedule(const context& on, const v1::Schedule& known, const v1::Se
   schedule_content stored{known.spec(), require_work(on, known)};
   // A schedule of an earlier release is compared in that release's form, so setting it again leaves it as it is.
   schedule_content asked = split_content(command, stored.work.takes_queue_defaults() && command.has_asked());
-  asked.spec.set_apply_set(next_apply_set(on, asked.spec, stored.spec));
+  asked.spec.set_apply_set(next_apply_set(asked.spec, stored.spec));
   asked.work.set_expression_edition(stored.work.expression_edition());
   set_seed(asked.work, seed_of(stored.work));
   // A repeated create is a replay from any module. Any other request updates the modules.
-  if (command.is_new() && on.has(feature::type_modules)) {
+  if (command.is_new()) {
     for (schedule_content* const content : {&stored, &asked}) {
-      drop_fields_of_level(content->spec, first_level_of(feature::type_modules));
-      drop_fields_of_level(content->work, first_level_of(feature::type_modules));
+      for_each_part<v1::TaskSpec>(content->spec, clear_code_hints);
+      for_each_part<v1::TaskSpec>(content->work, clear_code_hints);
     }
   }
-  return comparable(on, std::move(stored)) == comparable(on, std::move(asked));
+  return comparable(std::move(stored)) == comparable(std::move(asked));
 }
 
 v1::ScheduledWork load_work(const context& on, const v1::Schedule& schedule) {

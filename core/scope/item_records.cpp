@@ -35,7 +35,7 @@ result<expr::value> item_records::record(std::uint32_t index, expr::budget& cost
                         : std::nullopt;
   if (left) {
     const auto own = row_.are_items_queued() ? views::read_signature(tables_, status->signature_id()) : std::nullopt;
-    step_output output = read_all_output(tables_, *left, own ? own->type() : type_, cost);
+    step_output output = read_all_output(*left, own ? own->type() : type_, cost);
     if (output.is_decoded && output.output.bytes() + output.json.bytes() > decoded_bytes_max &&
         output.failure.empty()) {
       output.output = output.json = {};
@@ -59,7 +59,6 @@ std::uint32_t item_records::append_lines(std::uint32_t first, std::size_t bytes_
                                          expr::budget& cost) {
   const auto head = views::read_status(tables_, row_.task_id());
   const auto plan = head ? views::read_plan(tables_, head->plan_id()) : std::nullopt;
-  const edition_scope of_plan{plan ? plan->expression_edition() : edition_number()};
   const expr::key_order_scope key_order{plan && plan->has_guarded_steps()};
   std::uint32_t index = first;
   for (; index < count() && lines.size() < bytes_max; ++index) {

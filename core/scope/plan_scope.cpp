@@ -5,7 +5,6 @@
 
 #include "base/argument_limits.hpp"
 #include "base/text.hpp"
-#include "base/wording.hpp"
 #include "core/expr/json.hpp"
 #include "core/expr/spelling.hpp"
 #include "core/plan_validation/expression_names.hpp"
@@ -18,7 +17,6 @@
 #include "core/scope/parsed_arguments.hpp"
 #include "core/scope/step_files_value.hpp"
 #include "core/scope/step_output.hpp"
-#include "core/tables/features.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -74,8 +72,7 @@ result<expr::scope::found> plan_scope::find(std::span<const std::string> path, e
   if (path.front() == "plan") return find_plan(path, cost);
   if (item_ && path.front() == "item") return found{item_->first, 1};
   if (item_ && path.front() == "item_index") return found{std::int64_t{item_->second}, 1};
-  if (item_ && array_ != 0 && path.front() == "item_name" && has_feature(tables_, feature::named_items))
-    return found{item_label(tables_, array_, item_->second), 1};
+  if (item_ && array_ != 0 && path.front() == "item_name") return found{item_label(tables_, array_, item_->second), 1};
   return own_ != nullptr ? find_own(path, cost) : no_such_name(path.first(1));
 }
 
@@ -91,7 +88,7 @@ result<expr::scope::found> plan_scope::find_own(std::span<const std::string> pat
   const std::size_t used = is_last ? 2 : 1;
   const auto left = own_->has_result() ? read_result(own_id_) : std::nullopt;
   if (!left) return found{expr::value{}, used};
-  auto value = read_output(tables_, *left, type_of(*own_), field, cost);
+  auto value = read_output(*left, type_of(*own_), field, cost);
   if (!value) return error{value.failure().code, field + " " + value.failure().message, {}};
   return found{*std::move(value), used};
 }
@@ -120,19 +117,13 @@ result<expr::scope::found> plan_scope::find_parameter(std::span<const std::strin
 }
 
 result<expr::scope::found> plan_scope::find_step(std::span<const std::string> path, expr::budget& cost) {
-  if (path.size() < 2)
-    return error{
-        errc::invalid_argument,
-        reworded("steps needs a step name, as in steps.NAME.output", "steps needs the name of one: steps.NAME.output"),
-        {}};
+  if (path.size() < 2) return error{errc::invalid_argument, "steps needs a step name, as in steps.NAME.output", {}};
   const auto row = tables_.get(table::plan_step_name, key{}.u64(plan_.id.value).bytes(path[1]));
   if (!row) return no_such_name(path.first(2));
   const task_id id = task_id{plan_.spec.first_step_task_id() + read_u32(*row, 0)};
   const v1::TaskStatus status = read_step_status(id);
-  if (path.size() > 2 && path[2] == "item" && has_feature(tables_, feature::named_items))
-    return find_earlier(path, status, cost);
-  if (path.size() > 2 && path[2] == item_files_field && has_feature(tables_, feature::item_files))
-    return find_item_files(path, id, status, cost);
+  if (path.size() > 2 && path[2] == "item") return find_earlier(path, status, cost);
+  if (path.size() > 2 && path[2] == item_files_field) return find_item_files(path, id, status, cost);
   if (path.size() > 2) {
     auto field = field_of_step(status, id, path[2], cost);
     if (!field)
@@ -146,8 +137,7 @@ result<expr::scope::found> plan_scope::find_step(std::span<const std::string> pa
     expr::value& member = record[std::string{name}];
     if (field) {
       member = *std::move(field);
-    } else if (status.state() == v1::TASK_STATE_COMPLETED && (name != "json" || record["output"].is_unreadable()) &&
-               has_feature(tables_, feature::exact_outputs)) {
+    } else if (status.state() == v1::TASK_STATE_COMPLETED && (name != "json" || record["output"].is_unreadable())) {
       member = expr::value::unreadable("steps." + path[1] + "." + std::string{name} + " " + field.failure().message);
     }
   }
@@ -211,7 +201,7 @@ result<expr::value> plan_scope::field_of_step(const v1::TaskStatus& status, task
   if (status.is_array()) return field_of_array(status, name, cost);
   if (!views::is_final_state(status.state()) || !status.has_result()) return expr::value{};
   const auto left = read_result(id);
-  return left ? read_output(tables_, *left, type_of(status), name, cost) : expr::value{};
+  return left ? read_output(*left, type_of(status), name, cost) : expr::value{};
 }
 
 result<expr::value> plan_scope::field_of_array(const v1::TaskStatus& status, std::string_view name,
@@ -247,9 +237,7 @@ result<expr::value> plan_scope::field_of_array(const v1::TaskStatus& status, std
 }
 
 result<expr::scope::found> plan_scope::find_plan(std::span<const std::string> path, expr::budget& cost) const {
-  if (path.size() < 2)
-    return error{
-        errc::invalid_argument, reworded("plan needs a field, as in plan.state", "plan needs a field: plan.state"), {}};
+  if (path.size() < 2) return error{errc::invalid_argument, "plan needs a field, as in plan.state", {}};
   const v1::PlanStatus& status = plan_.status;
   const std::string& name = path[1];
   if (name == "id") return found{hive::to_string(plan_.id), 2};

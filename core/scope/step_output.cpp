@@ -8,9 +8,7 @@
 #include "base/edition.hpp"
 #include "base/text_file.hpp"
 #include "base/utf8.hpp"
-#include "base/wording.hpp"
 #include "core/expr/json.hpp"
-#include "core/tables/features.hpp"
 
 namespace hive::core {
 namespace {
@@ -36,20 +34,12 @@ expr::value exit_code_of(const expr::value& outcome) {
   return signal.is_int() ? expr::value{by_signal + signal.as_int()} : outcome.member("exit_code");
 }
 
-error truncated_output(const table_reader& tables) {
-  if (has_feature(tables, feature::exact_outputs)) {
-    return unreadable(
-        "was truncated because it is longer than output_bytes_max; raise that limit, or pass the data as a file");
-  }
-  return unreadable(reworded("was truncated because it is longer than output_bytes_max",
-                             "was cut, since it is longer than output_bytes_max"));
+error truncated_output() {
+  return unreadable(
+      "was truncated because it is longer than output_bytes_max; raise that limit, or pass the data as a file");
 }
 
-error binary_output(const table_reader& tables) {
-  return unreadable(has_feature(tables, feature::exact_outputs)
-                        ? "is not UTF-8; encode it as text, or pass the data as a file"
-                        : "is not UTF-8");
-}
+error binary_output() { return unreadable("is not UTF-8; encode it as text, or pass the data as a file"); }
 
 error omitted_output() {
   return unreadable("is missing: the sub-plan's outputs are too large or not text; give the sub-plan a `result`");
@@ -68,11 +58,10 @@ result<std::string> decode_process_output(const expr::value& outcome) {
 }
 
 /// The standard output of a process, whose result says more than that. It may not be UTF-8.
-result<std::string> read_process_output(const table_reader& tables, const expr::value& outcome) {
+result<std::string> read_process_output(const expr::value& outcome) {
   const expr::value is_cut = outcome.member("stdout_truncated");
-  if (is_cut.is_bool() && is_cut.as_bool()) return truncated_output(tables);
+  if (is_cut.is_bool() && is_cut.as_bool()) return truncated_output();
   const expr::value text = outcome.member("stdout");
-  if (!text.is_string() && !has_feature(tables, feature::exact_outputs)) return binary_output(tables);
   result<std::string> output =
       text.is_string() ? result<std::string>{text.as_string()} : decode_process_output(outcome);
   if (output) drop_newline(*output);
@@ -81,8 +70,7 @@ result<std::string> read_process_output(const table_reader& tables, const expr::
 
 }  // namespace
 
-step_output read_all_output(const table_reader& tables, const v1::TaskResult& left, std::string_view type,
-                            expr::budget& cost) {
+step_output read_all_output(const v1::TaskResult& left, std::string_view type, expr::budget& cost) {
   step_output all;
   if (!cost.spend_bytes(left.payload().size())) return all;
   result<std::string> text = left.payload();
@@ -90,15 +78,14 @@ step_output read_all_output(const table_reader& tables, const v1::TaskResult& le
     if (left.payload().empty()) return all;
     const auto outcome = expr::read_json(left.payload(), cost);
     if (outcome) all.exit_code = exit_code_of(*outcome);
-    text = outcome ? read_process_output(tables, *outcome) : unreadable("cannot be read: " + outcome.failure().message);
+    text = outcome ? read_process_output(*outcome) : unreadable("cannot be read: " + outcome.failure().message);
     all.is_decoded = text && !outcome->member("stdout").is_string();
   }
-  if (left.content_type() == omitted_result_type && has_feature(tables, feature::exact_outputs))
-    text = omitted_output();
+  if (left.content_type() == omitted_result_type) text = omitted_output();
   all.is_binary = text && !is_utf8(*text);
-  if (all.is_binary) text = binary_output(tables);
+  if (all.is_binary) text = binary_output();
   if (!text) {
-    if (has_feature(tables, feature::exact_outputs)) all.failure = text.failure().message;
+    all.failure = text.failure().message;
     return all;
   }
   // Decoded text has been paid for twice, as base64. A third charge would fail expressions that only read `state`.
@@ -108,23 +95,23 @@ step_output read_all_output(const table_reader& tables, const v1::TaskResult& le
   return all;
 }
 
-result<expr::value> read_output(const table_reader& tables, const v1::TaskResult& left, std::string_view type,
-                                std::string_view field, expr::budget& cost) {
+result<expr::value> read_output(const v1::TaskResult& left, std::string_view type, std::string_view field,
+                                expr::budget& cost) {
   if (!cost.spend_bytes(left.payload().size())) return expr::out_of_work(cost);
   result<std::string> output = left.payload();
   if (type == process_type) {
     const auto outcome = expr::read_json(left.payload(), cost);
     if (!outcome) return unreadable("cannot be read: " + outcome.failure().message);
     if (field == "exit_code") return exit_code_of(*outcome);
-    output = read_process_output(tables, *outcome);
+    output = read_process_output(*outcome);
     if (!output) return output.failure();
   }
   if (field == "exit_code") return expr::value{};
   if (left.content_type() == omitted_result_type) return omitted_output();
-  if (!is_utf8(*output)) return binary_output(tables);
+  if (!is_utf8(*output)) return binary_output();
   if (field == "output") return expr::value{*std::move(output)};
   auto parsed = read_printed_json(*output, cost);
-  if (!parsed) return unreadable(reworded("is not JSON: ", "is no JSON: ") + parsed.failure().message);
+  if (!parsed) return unreadable("is not JSON: " + parsed.failure().message);
   return parsed;
 }
 

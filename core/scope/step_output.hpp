@@ -19,20 +19,19 @@ inline constexpr const char* omitted_result_type = "application/vnd.hive.omitted
 ///   json       that text parsed
 ///   exit_code  of a process; 128 + n if signal n has ended it. Else null
 /// invalid_argument, to stand behind the field's name, if it cannot be had: it was cut, is no text, or no JSON.
-result<expr::value> read_output(const table_reader& tables, const v1::TaskResult& left, std::string_view type,
-                                std::string_view field, expr::budget& cost);
+result<expr::value> read_output(const v1::TaskResult& left, std::string_view type, std::string_view field,
+                                expr::budget& cost);
 
 /// All three, read once; null where one cannot be had.
 struct step_output {
   expr::value output;
   expr::value json;
   expr::value exit_code;
-  /// Why there is no `output`, to stand behind that word. Always empty without feature::exact_outputs.
+  /// Why there is no `output`, to stand behind that word.
   std::string failure;
   bool is_binary = false;   // the failure is that it is not UTF-8, so it is not JSON either
   bool is_decoded = false;  // it was stored as base64
 };
-step_output read_all_output(const table_reader& tables, const v1::TaskResult& left, std::string_view type,
-                            expr::budget& cost);
+step_output read_all_output(const v1::TaskResult& left, std::string_view type, expr::budget& cost);
 
 }  // namespace hive::core

@@ -6,8 +6,8 @@
 
 namespace hive::core {
 
-// Every member builds the assignments of an entry that it applies, so these bounds are rules: they hold from
-// level 19 on. The assignment that reaches one is the last; a single one is never too large.
+// Every member builds the assignments of an entry that it applies, so these bounds are rules.
+// The assignment that reaches one is the last; a single one is never too large.
 
 /// An offer leases no further task once its assignments have this size.
 inline constexpr std::uint64_t offer_bytes_max = 4ULL << 20;

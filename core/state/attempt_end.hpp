@@ -19,7 +19,7 @@ inline bool has_failed_attempt(const v1::TaskStatus& status) {
 /// neither started nor failed has no outcome.
 inline void mark_attempt_end(context& on, const v1::TaskStatus& status) {
   const bool has_failed = has_failed_attempt(status);
-  if (!on.has(feature::attempt_versions) || (!status.has_ran_ms() && !has_failed)) return;
+  if (!status.has_ran_ms() && !has_failed) return;
   v1::TaskEvent& event = *on.out.events.back().mutable_task();
   event.set_ran_ms(status.ran_ms());
   event.set_is_attempt_failed(has_failed);
@@ -28,7 +28,6 @@ inline void mark_attempt_end(context& on, const v1::TaskStatus& status) {
 
 /// Does not store. Counts the task among those that wait for a retry, until its next transition.
 inline void mark_retrying(context& on, v1::TaskStatus& status) {
-  if (!on.has(feature::retry_counts)) return;
   count_task(on, status, -1);
   status.set_is_retrying(true);
   count_task(on, status, 1);

@@ -67,12 +67,12 @@ std::optional<v1::TaskStatus> load_status(const context& on, task_id id) {
 
 void store_status(context& on, task_id id, const v1::TaskStatus& status) {
   // A change of state has set the time already, which spares the copy on the hot path.
-  if (on.has_level_20() && status.updated_unix_ms() != on.now) {
+  if (status.updated_unix_ms() != on.now) {
     v1::TaskStatus updated = status;
     updated.set_updated_unix_ms(on.now);
     return store_status(on, id, updated);
   }
-  HIVE_ASSERT(on, on.state.moved.is_current(id, status.state()));
+  HIVE_ASSERT(on.state.moved.is_current(id, status.state()));
   on.state.moved.note_stored(id);
   if (status.has_journal()) on.out.news.push_back(id.value);
   put_message(on, table::task_status, key{}.u64(id.value), status);
@@ -111,16 +111,15 @@ std::optional<v1::TaskResult> load_result(const context& on, task_id id) {
 
 // ---- messages -------------------------------------------------------------------------------
 
-stored_text hive_text(const context& on, std::string_view wording, std::string_view code) {
-  if (!on.has_level_20()) return user_text(wording);
+stored_text hive_text(std::string_view wording, std::string_view code) {
   constexpr std::size_t code_bytes_max = 256;
   v1::Wording mark;
   mark.set_code(std::string{cut_utf8(code, code_bytes_max)});
   return {wording, &mark};
 }
 
-stored_text hive_text(const context& on, const error& failure) {
-  return hive_text(on, failure.field + ": " + failure.message, hive::to_string(failure.code) + "," + failure.field);
+stored_text hive_text(const error& failure) {
+  return hive_text(failure.field + ": " + failure.message, hive::to_string(failure.code) + "," + failure.field);
 }
 
 // ---- outcomes -------------------------------------------------------------------------------
@@ -170,11 +169,7 @@ event_seq seal_newest_event(context& on) {
   event.set_time_unix_ms(on.now);
   if (!on.by.empty()) event.set_by(std::string{on.by});
   if (on.called_by != nullptr) *event.mutable_called_by() = *on.called_by;
-  if (on.has_level_20()) {
-    on.state.undo.count_row();  // the event_writer stores it when the command has succeeded
-  } else {
-    append_message(on, table::event, key{}.u64(seq.value), event);
-  }
+  on.state.undo.count_row();  // the event_writer stores it when the command has succeeded
   return seq;
 }
 
@@ -195,7 +190,7 @@ event_seq emit_task(context& on, event_name name, task_id id, const v1::TaskStat
   task.set_worker_id(status.worker_id());
   task.set_reason(status.reason());
   task.set_type(type_of(on, status));
-  if (on.has(feature::scopes)) task.set_queue(on.state.signatures.at(status.signature_id()).record.queue());
+  task.set_queue(on.state.signatures.at(status.signature_id()).record.queue());
   task.set_plan_id(status.plan_id());
   task.set_step_index(status.step_index());
   task.set_progress_ppm(status.progress_ppm());
@@ -248,9 +243,7 @@ std::int64_t purge_due(const context& on, std::int64_t since_unix_ms, std::int64
 }
 
 void arm_timer(context& on, std::int64_t due_unix_ms, timer_kind kind, std::uint64_t id, std::string_view value) {
-  if (kind == timer_kind::retention && on.has(feature::grouped_purges))
-    due_unix_ms = grouped_retention_due(due_unix_ms);
-  if (kind == timer_kind::retention && on.has_level_20()) return arm_retention(on, due_unix_ms, task_id{id});
+  if (kind == timer_kind::retention) return arm_retention(on, grouped_retention_due(due_unix_ms), task_id{id});
   on.tables.put(table::timer, timer_key(due_unix_ms, kind, id), value);
 }
 

@@ -69,8 +69,8 @@ struct meta_values {
   std::uint64_t next_signature = 1;
   std::int64_t applied_time = 0;         // time of the last command that changed something
   std::uint64_t signatures_counted = 0;  // 1: there are counters of the tasks of each signature
-  std::uint64_t rules_level = rules_level_min;
-  std::uint64_t digest = 0;  // of all that commands have written since the level was raised; 0 at level 5
+  std::uint64_t rules_level = 0;         // 0 in a new folder, until the first raise
+  std::uint64_t digest = 0;              // of all that commands have written since the level was raised
 
   friend bool operator==(const meta_values&, const meta_values&) = default;
 };
@@ -117,7 +117,6 @@ struct context {
   std::uint64_t work_done = 0;                  // of expressions, in units of expr::budget
   const v1::ScheduledTime* made_for = nullptr;  // while a schedule makes a task or a plan
   bool has_small_budget = false;                // see core/state/row_budget.hpp
-  bool lacks_room = false;                      // see Tick.lacks_room
   bool is_space_short = false;                  // see Command.is_space_short
   const v1::FamilyPlace* family = nullptr;      // while a call or a sub-plan creates tasks: where they belong
   /// Set while a durable function's call creates its child.
@@ -129,18 +128,12 @@ struct context {
   /// schedule creates the work.
   const v1::TaskScope* scope = nullptr;
 
-  /// Of the rules that apply (core/state/rules_level.hpp).
-  [[nodiscard]] std::uint64_t level() const { return state.meta.rules_level; }
-  /// At level 5, fields that came later have no effect: a program that does not know them still passes them on.
-  [[nodiscard]] bool has_level_19() const { return level() >= level_19; }
-  [[nodiscard]] bool has_level_20() const { return level() >= level_20; }
-  [[nodiscard]] bool has(feature wanted) const { return has_feature(level(), wanted); }
+  [[nodiscard]] bool has(feature wanted) const { return has_feature(state.meta.rules_level, wanted); }
 };
 
 /// `count` - 1. Asserts that the count does not wrap around.
-inline std::uint32_t one_less(const context& on, std::uint32_t count, const char* file = __builtin_FILE(),
-                              int line = __builtin_LINE()) {
-  if (count == 0) fail_assertion(on.level(), "count > 0", file, line);
+inline std::uint32_t one_less(std::uint32_t count, const char* file = __builtin_FILE(), int line = __builtin_LINE()) {
+  if (count == 0) fail_assertion("count > 0", file, line);
   return count - 1;
 }
 
@@ -175,11 +168,10 @@ bool read_message(const table_reader& tables, table where, std::string_view at, 
 // ---- messages -------------------------------------------------------------------------------
 
 /// A message that hive words and stores. `code` (see v1::Wording) tells it from other messages with the same reason,
-/// for error groups and for merging repeats; it has no spaces and never changes. Below level 20 the message is stored
-/// as a user's would be, so its text must stay as it is there: see reworded().
-stored_text hive_text(const context& on, std::string_view wording, std::string_view code = {});
+/// for error groups and for merging repeats; it has no spaces and never changes.
+stored_text hive_text(std::string_view wording, std::string_view code = {});
 /// The same for an error: "field: message".
-stored_text hive_text(const context& on, const error& failure);
+stored_text hive_text(const error& failure);
 
 /// Cut to at most `bytes_max` bytes without splitting a UTF-8 character.
 std::string_view cut_text(std::string_view text, std::size_t bytes_max);

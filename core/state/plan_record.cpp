@@ -30,7 +30,7 @@ std::optional<plan_record> load_plan(const context& on, plan_id id) {
 
 void store_plan(context& on, plan_record& plan) {
   const key row = plan_key(plan.id);
-  HIVE_ASSERT(on, is_unchanged(on, plan.read_at, table::plan_status, row));
+  HIVE_ASSERT(is_unchanged(on, plan.read_at, table::plan_status, row));
   put_message(on, table::plan_status, row, plan.status);
   plan.read_at = on.state.undo.mark();
 }
@@ -75,9 +75,9 @@ void set_plan_state(context& on, plan_record& plan, v1::PlanState to) {
   tell_sub_plans(on, plan);
   if (plan.status.state() == to) return;
   // A sub-plan that fails while a client has it paused remembers that, because its step may retry it.
-  const bool keeps_pause = on.has(feature::own_sub_plan_pauses) && plan.spec.parent_step_id() != 0 &&
-                           plan.status.is_paused() && !plan.status.is_paused_by_parent() &&
-                           to != v1::PLAN_STATE_RUNNING && to != v1::PLAN_STATE_COMPLETED;
+  const bool keeps_pause = plan.spec.parent_step_id() != 0 && plan.status.is_paused() &&
+                           !plan.status.is_paused_by_parent() && to != v1::PLAN_STATE_RUNNING &&
+                           to != v1::PLAN_STATE_COMPLETED;
   plan.status.clear_is_paused_by_parent();
   const auto is_counted = [](v1::PlanState state) {
     return state != v1::PLAN_STATE_STAGED && state != v1::PLAN_STATE_UNSPECIFIED;
@@ -118,9 +118,8 @@ bool may_still_run(const plan_record& plan, const v1::TaskStatus& status) {
   }
 }
 
-stored_text describe_step_end(const context& on, const std::string& name, const v1::TaskStatus& status,
-                              const stored_text& detail) {
-  return hive_text(on, "step " + name + " " + to_string(status.state()),
+stored_text describe_step_end(const std::string& name, const v1::TaskStatus& status, const stored_text& detail) {
+  return hive_text("step " + name + " " + to_string(status.state()),
                    "step=" + name + "," + views::name_of(status.reason()))
       .followed_by(": ", detail);
 }
@@ -146,7 +145,7 @@ void note_last_failure(const context& on, plan_record& plan, const v1::TaskStatu
   if (!rules.fails_plan()) return;
   plan.status.set_early_end(v1::PLAN_END_FAILED);
   plan.status.set_reason(v1::REASON_PLAN_FAILED);
-  set_reason_text(plan.status, describe_step_end(on, rules.name(), step, reason_text_of(step)));
+  set_reason_text(plan.status, describe_step_end(rules.name(), step, reason_text_of(step)));
 }
 
 }  // namespace
@@ -154,11 +153,11 @@ void note_last_failure(const context& on, plan_record& plan, const v1::TaskStatu
 void count_final_step(context& on, plan_record& plan, const v1::TaskStatus& step, bool is_revived) {
   const std::uint32_t one = is_revived ? static_cast<std::uint32_t>(-1) : 1;  // unsigned arithmetic wraps back
   v1::PlanStatus& status = plan.status;
-  HIVE_ASSERT(on, is_revived ? status.steps_final() > 0 : status.steps_final() < plan.spec.step_count());
-  HIVE_ASSERT(on, is_revived || !step.has_place() || status.steps_under_way() > 0);
+  HIVE_ASSERT(is_revived ? status.steps_final() > 0 : status.steps_final() < plan.spec.step_count());
+  HIVE_ASSERT(is_revived || !step.has_place() || status.steps_under_way() > 0);
   status.set_steps_final(status.steps_final() + one);
   if (step.has_place()) status.set_steps_under_way(status.steps_under_way() - one);
-  if (status.tracks_lineage() && on.has(feature::cached_item_counts)) {
+  if (status.tracks_lineage()) {
     if (step.reason() == v1::REASON_CACHED) status.set_steps_cached(status.steps_cached() + one);
     const auto array = step.array_id() == 0
                            ? std::nullopt
@@ -233,7 +232,7 @@ bool is_staged_step(const context& on, const v1::TaskStatus& status) {
 }
 
 ancestor_stop stop_above(const context& on, const plan_record& plan) {
-  if (!on.has(feature::ancestor_stops) || plan.status.state() != v1::PLAN_STATE_RUNNING) return ancestor_stop::none;
+  if (plan.status.state() != v1::PLAN_STATE_RUNNING) return ancestor_stop::none;
   if (plan.is_clear_above) return ancestor_stop::none;
   const ancestor_stop stop = stop_above_plan(on.tables, plan.id.value, plan.status);
   plan.is_clear_above = stop == ancestor_stop::none;
@@ -269,7 +268,7 @@ void tell_sub_plans(context& on, const plan_record& plan) {
   const v1::PlanState state = plan.status.state();
   if (plan.spec.parent_step_id() != 0 && (state == v1::PLAN_STATE_WAITING || state == v1::PLAN_STATE_STAGED))
     look_again(on, plan.spec.parent_step_id());
-  if (on.has_level_20() && plan.status.has_rules() && !read_running_sub_plans(on, plan.id, 0, 1).empty())
+  if (plan.status.has_rules() && !read_running_sub_plans(on, plan.id, 0, 1).empty())
     arm_timer(on, on.now, timer_kind::sub_plan_sweep, plan.id.value, plan_key(plan.id));
 }
 

@@ -96,8 +96,7 @@ bool is_longer(const ended_step& ended, std::int64_t path_ms, std::uint32_t path
 /// Counts a step that is final now, or was final and is not any more: `status` is the one in which it is, or was.
 void count_final_step(context& on, plan_record& plan, const v1::TaskStatus& status, bool is_revived);
 /// "step NAME failed: DETAIL", as the reason why a plan fails.
-stored_text describe_step_end(const context& on, const std::string& name, const v1::TaskStatus& status,
-                              const stored_text& detail);
+stored_text describe_step_end(const std::string& name, const v1::TaskStatus& status, const stored_text& detail);
 /// Notes what a step does to its plan; an early end goes before the failure of another step.
 void strike_plan(plan_record& plan, plan_strike how);
 /// Whether a strike is noted that will change what becomes of the other steps.

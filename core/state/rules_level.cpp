@@ -1,3 +1,3 @@
 #include "core/state/rules_level.hpp"
 
-const std::uint32_t hive::core::rules_level_max = level_23;
+const std::uint32_t hive::core::rules_level_max = rules_level_min + 1;

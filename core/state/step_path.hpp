@@ -9,10 +9,9 @@
 namespace hive::core {
 
 /// Names a step in a refusal by its position in the plan's document, as in "steps[7].". A command has only a part of
-/// the steps, sorted by their needs. Refusals can be stored, so earlier levels still give the index in that part.
-inline std::string refused_step_path(const context& on, const v1::PlannedStep& planned, int index_in_part) {
-  const bool has_position = on.has(feature::refused_step_places);
-  return "steps" + (has_position ? index_path(planned.step().position()) : index_path(index_in_part)) + ".";
+/// the steps, sorted by their needs.
+inline std::string refused_step_path(const v1::PlannedStep& planned) {
+  return "steps" + index_path(planned.step().position()) + ".";
 }
 
 }  // namespace hive::core

@@ -3,8 +3,6 @@
 #include <array>
 #include <cstdint>
 
-#include "base/wording.hpp"
-
 namespace hive::core {
 namespace {
 
@@ -93,9 +91,7 @@ error forbidden_transition(v1::TaskState from, v1::TaskState to) {
                                   ? "cannot cancel: the task has already " +
                                         std::string{from == TASK_STATE_SKIPPED ? "been " : ""} + to_string(from)
                                   : "cannot set the task to " + to_string(to) + ": it is " + to_string(from);
-  return {errc::failed_precondition,
-          reworded(current, "the task is " + to_string(from) + " and cannot become " + to_string(to)),
-          {}};
+  return {errc::failed_precondition, current, {}};
 }
 
 }  // namespace hive::core

@@ -6,10 +6,9 @@
 #include "base/file_tree.hpp"
 #include "core/files/cache_entries.hpp"
 #include "core/files/cache_key.hpp"
-#include "core/files/cache_key_20.hpp"
 #include "core/files/cache_twins.hpp"
-#include "core/files/file_uses.hpp"
 #include "core/files/lineage.hpp"
+#include "core/files/result_files.hpp"
 #include "core/files/trees.hpp"
 #include "core/state/plan_record.hpp"
 #include "core/state/row_budget.hpp"
@@ -28,18 +27,8 @@ v1::TaskSpec spec_to_look_up(const context& on, task_id id, const v1::TaskStatus
   return *std::move(spec);
 }
 
-std::string needs_hash_for(context& on, task_id id, const v1::TaskStatus& status) {
-  if (!views::is_item(status)) return level_20_hash_of_needs(on.tables, id, status);
-  const std::string row = cache_row_key(cache_row::inputs, key{}.u64(status.array_id()));
-  if (const auto known = on.tables.get(table::cache, row)) return std::string{*known};
-  std::string hash = level_20_hash_of_needs(on.tables, id, status);
-  on.tables.insert(table::cache, row, hash);
-  return hash;
-}
-
 v1::CacheStatus key_to_look_up(context& on, task_id id, const v1::TaskStatus& status, const v1::TaskSpec& spec,
                                const v1::PlanStep& step) {
-  if (!status.has_lineage()) return level_20_cache_key_of(on.tables, id, status, spec, needs_hash_for(on, id, status));
   v1::CacheStatus made = cache_key_of(on.tables, id, status, spec, step);
   // A retried function keeps the steps that the other source has recorded.
   made.set_has_other_source(status.cache().has_other_source() && status.journal().entries() != 0);
@@ -60,7 +49,7 @@ void note_changed_parts(const context& on, const std::string& name, v1::CacheSta
   const auto last = last_key ? read_cache_entry(on.tables, *last_key) : std::nullopt;
   if (!last) return;
   for (std::string& part : differing_parts(cache.key_parts(), last->key_parts())) cache.add_changed(std::move(part));
-  if (!cache.changed().empty() && on.has(feature::cache_warnings)) cache.set_compared_task_id(last->task_id());
+  if (!cache.changed().empty()) cache.set_compared_task_id(last->task_id());
 }
 
 }  // namespace
@@ -82,7 +71,12 @@ void wait_for_twin(context& on, task_id id, v1::TaskStatus& status, std::uint64_
 
 cache_answer consult_cache(context& on, task_id id, v1::TaskStatus& status, const v1::PlanSpec& plan,
                            const v1::PlanStep& step) {
-  if (!on.has_level_20()) return cache_answer::miss;
+  // The keys of a plan from before release 2.0 cover less than its steps can see.
+  if (!plan.has_guarded_inputs() || !status.has_lineage()) {
+    leave_key(on, id, status.cache().key());
+    status.clear_cache();
+    return cache_answer::miss;
+  }
   // A step that has waited for its place was looked up before, and a function that has begun must finish.
   if (claims_key_at_lease(status) && (status.reason() == v1::REASON_PLAN_PARALLEL || is_active_function(status)))
     return cache_answer::miss;
@@ -95,7 +89,7 @@ cache_answer consult_cache(context& on, task_id id, v1::TaskStatus& status, cons
   made.set_is_forced(std::any_of(plan.no_cache().begin(), plan.no_cache().end(),
                                  [&](const std::string& name) { return name == "*" || name == step.name(); }));
   *status.mutable_cache() = std::move(made);
-  if (status.has_lineage() ? accepts_twin(status) : !status.cache().is_forced()) {
+  if (accepts_twin(status)) {
     if (const auto entry = find_fresh_entry(on, cache_key, spec)) {
       if (entry->result().payload().size() > small_result_bytes && must_postpone_copy(on)) {
         wait_for_twin(on, id, status, entry->task_id());
@@ -111,12 +105,7 @@ cache_answer consult_cache(context& on, task_id id, v1::TaskStatus& status, cons
     }
   }
   note_changed_parts(on, cached_step_name(on, id, status, step), *status.mutable_cache());
-  if (claims_key_at_lease(status)) {
-    add_candidate(on, id, status);
-    return cache_answer::miss;
-  }
-  if (runner == 0) on.tables.insert(table::cache, cache_row_key(cache_row::runner, cache_key), key{}.u64(id.value));
-  change_file_totals(on, [](v1::FileStoreStatus& totals) { totals.set_cache_misses(totals.cache_misses() + 1); });
+  add_candidate(on, id, status);
   return cache_answer::miss;
 }
 

@@ -9,7 +9,6 @@
 #include "base/argument_limits.hpp"
 #include "base/edition.hpp"
 #include "base/task_scope.hpp"
-#include "base/wording.hpp"
 #include "core/admission/admission.hpp"
 #include "core/admission/plan_units.hpp"
 #include "core/expr/expression.hpp"
@@ -43,17 +42,14 @@ error in_field(const error& failure, std::string field) { return {failure.code, 
 result<bool> to_bool(const result<expr::value>& value, const char* field) {
   if (!value) return value.failure();
   if (value->is_bool()) return value->as_bool();
-  return error{errc::invalid_argument,
-               reworded("must be true or false, got ", "must be true or false, is ") + std::string{value->type_name()},
-               field};
+  return error{errc::invalid_argument, "must be true or false, got " + std::string{value->type_name()}, field};
 }
 
 result<void> set_priority(const std::string& text, v1::TaskSpec& spec) {
   std::int32_t priority = 0;
   const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), priority);
   if (failure != std::errc{} || end != text.data() + text.size())
-    return invalid("priority", reworded("must be a 32-bit integer, got ", "must be a whole number of 32 bits, is ") +
-                                   in_quotes(text));
+    return invalid("priority", "must be a 32-bit integer, got " + in_quotes(text));
   spec.set_priority(priority);
   return {};
 }
@@ -224,8 +220,7 @@ result<void> step_values::fill_placement(const v1::StepPlacement& placement, v1:
   v1::TaskSpec placed;
   copy_placement(placement, spec, placed);
   placed.set_type(type->value_or(spec.type()));
-  if (placed.type() == undecided_type)
-    return invalid("type", reworded("is null, and the step has no default type", "is null, and the step has no other"));
+  if (placed.type() == undecided_type) return invalid("type", "is null, and the step has no default type");
   if (auto checked = check_name(placed.type(), on_.state.limits.name_bytes_max, "type"); !checked) return checked;
   if (*queue) placed.set_queue(**queue);
   if (*priority) {
@@ -262,7 +257,7 @@ result<std::string> step_values::fill_payload(v1::TaskSpec& spec, bool is_proces
 result<void> step_values::check_null_text(const char* field) {
   constexpr std::size_t source_bytes_max = 100;
   const std::string source = scope_.take_null_text();
-  if (source.empty() || !on_.has(feature::input_notes)) return {};
+  if (source.empty()) return {};
   const std::string problem = "a null becomes empty text at " + in_quotes(cut_text(source, source_bytes_max)) +
                               ", which can leave a wrong path; give it a default, skip the step with `if`, or write "
                               "X == null ? '' : X";
@@ -317,8 +312,7 @@ result<void> step_values::fill_templates(v1::TaskSpec& spec, bool is_sub_plan, b
                                       : on_.state.limits.payload_bytes_max;
   if (payload->size() > bytes_max) {
     return error{errc::resource_exhausted,
-                 "has " + std::to_string(payload->size()) +
-                     reworded(" bytes once its templates are filled in; at most ", " bytes with its values; at most ") +
+                 "has " + std::to_string(payload->size()) + " bytes once its templates are filled in; at most " +
                      std::to_string(bytes_max) + " are allowed",
                  "payload"};
   }
@@ -374,7 +368,6 @@ result<void> step_values::fill_requirements(v1::TaskSpec& spec) {
   }
   merge_limit_uses(*spec.mutable_limits());
   // Only now is it known which keys they are.
-  if (!spec.limits().empty()) leave_out_held(on_, require_spec(on_, plan_.id).limits(), *spec.mutable_limits());
   leave_out_outer_limits(plan_.spec, *spec.mutable_limits());
   core_limits limits = on_.state.limits;  // fill_templates() has checked the payload, which may be large arguments
   limits.payload_bytes_max = std::max<std::uint64_t>(limits.payload_bytes_max, spec.payload().size());
@@ -402,26 +395,25 @@ result<item_values> step_values::list(const v1::FanOut& fan_out) {
   scope_.take_edited();  // by the condition
   result<void> filled = fill_json(*made.mutable_items(), "foreach");
   const bool skips_hidden = plan_.spec.has_guarded_steps();
-  if (filled && on_.has(feature::reported_links)) {
+  if (filled) {
     const std::string links = describe_skipped_links(made.items(), stored_listings(on_.tables), skips_hidden);
     if (!links.empty() && plan_.spec.is_strict()) return strict_refusal(links, "foreach");
     if (!links.empty()) notes_.push_back("foreach " + links);
   }
-  if (filled) filled = list_files_as_items(on_, plan_.id, *made.mutable_items(), skips_hidden);
-  if (filled && on_.has(feature::input_details) && made.items().starts_with(R"("/)")) {
+  if (filled) filled = list_files_as_items(on_, *made.mutable_items(), skips_hidden);
+  if (filled && made.items().starts_with(R"("/)")) {
     if (auto paths = listed_files(on_.tables, plan_.status, expr::to_text(expr::read_json_or_null(made.items()))))
       made.set_items(expr::write_json(expr::value{*std::move(paths)}));
   }
   // The files of a large folder take more room than an expression can produce.
-  if (on_.has(feature::folder_parts) && made.items().size() > expr::budget::result_bytes_max) cost_.widen();
+  if (made.items().size() > expr::budget::result_bytes_max) cost_.widen();
   for (auto& axis : *made.mutable_axes()) {
     if (filled) filled = fill_json(*axis.mutable_values(), "foreach");
   }
   if (filled) filled = fill_json(*made.mutable_exclude(), "exclude");
   if (filled) filled = fill_json(*made.mutable_include(), "include");
   if (!filled) return filled.failure();
-  auto items = list_items(made, cost_, array_owner::step);
-  if (on_.has(feature::item_depth_limit)) items = with_readable_depth(std::move(items));
+  auto items = with_readable_depth(list_items(made, cost_, array_owner::step));
   if (const auto denied = items && plan_.spec.has_scope() ? check_made_items(made, *items) : std::nullopt)
     return in_field(*denied, "foreach");
   if (items) {
@@ -430,16 +422,9 @@ result<item_values> step_values::list(const v1::FanOut& fan_out) {
     return items;
   }
   if (lists_external_input({on_.tables, plan_.status}, made)) {
-    if (on_.has(feature::input_details)) {
-      return error{errc::invalid_argument,
-                   "cannot list this external input; declare the folder as a parameter with `type: external`, and "
-                   "write `foreach: ${{ params.NAME }}`",
-                   "foreach"};
-    }
     return error{errc::invalid_argument,
-                 "cannot list an external input, because only workers open it; name its files in a sheet's `external` "
-                 "column, or add a step `list` that runs `find -L FOLDER -type f | sort`, and use "
-                 "${{ steps.list.output.split('\\n') }}",
+                 "cannot list this external input; declare the folder as a parameter with `type: external`, and "
+                 "write `foreach: ${{ params.NAME }}`",
                  "foreach"};
   }
   const std::string& field = items.failure().field;

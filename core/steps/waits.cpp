@@ -5,9 +5,7 @@
 #include <utility>
 
 #include "base/time_text.hpp"
-#include "base/wording.hpp"
 #include "core/expr/json.hpp"
-#include "core/files/file_uses.hpp"
 #include "core/plan_validation/cron_waits.hpp"
 #include "core/scope/nested_approvals.hpp"
 #include "core/state/plan_record.hpp"
@@ -52,7 +50,7 @@ result<v1::StepAnswer> read_answer(const context& on, const v1::UpdateTaskStatus
     fields["answered_as"] = as;
     text += " as " + as;
   }
-  const stored_text said = hive_text(on, text).followed_by(": ", user_text(update.message()));
+  const stored_text said = hive_text(text).followed_by(": ", user_text(update.message()));
   v1::StepAnswer answer;
   answer.set_is_approved(is_approved);
   answer.set_result(expr::write_json(expr::value{std::move(fields)}, expr::whole_double::with_point));
@@ -92,7 +90,7 @@ ending ending_at_limit(v1::OnLimit what, v1::Reason reason, const stored_text& t
 }
 
 std::optional<v1::StepAnswer> find_kept_answer(const context& on, task_id id, const v1::TaskStatus& status) {
-  return on.has(feature::kept_approvals) ? find_nested_answer(on.tables, id, status) : std::nullopt;
+  return find_nested_answer(on.tables, id, status);
 }
 
 void end_with_answer(context& on, task_id id, v1::TaskStatus& status, const v1::StepAnswer& answer) {
@@ -136,14 +134,14 @@ bool end_wait(context& on, task_id id, v1::TaskStatus& status) {
     if (end_with_signal(on, id, status, step.wait().signal())) return true;
     finish_task(on, id, status,
                 ending_at_limit(step.wait().on_timeout(), v1::REASON_NO_SIGNAL,
-                                hive_text(on, "the signal did not arrive in time")));
+                                hive_text("the signal did not arrive in time")));
   } else if (is_answered_early(step)) {
     forget_early_answer(on, status, step);
     end_with_answer(on, id, status, step.early_answer());
   } else {
-    finish_task(on, id, status,
-                ending_at_limit(step.wait().on_timeout(), v1::REASON_NOT_APPROVED,
-                                hive_text(on, reworded("the approval timed out", "nobody answered in time"))));
+    finish_task(
+        on, id, status,
+        ending_at_limit(step.wait().on_timeout(), v1::REASON_NOT_APPROVED, hive_text("the approval timed out")));
   }
   return true;
 }
@@ -168,7 +166,6 @@ v1::Outcome apply_answer(context& on, task_id id, v1::TaskStatus& status, const 
   if (const auto refused = check_approver(step.wait().approvers(), on.by, *on.caller)) return refuse(*refused);
   const auto answer = read_answer(on, update);
   if (!answer) return refuse(answer.failure());
-  hold_files_named_in(on, task_owner(id), answer->result());
   if (status.reason() == v1::REASON_WAITS_FOR_APPROVAL) {
     end_with_answer(on, id, status, *answer);
     return accept(id, status);

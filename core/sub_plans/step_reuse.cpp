@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "core/admission/task_index.hpp"
-#include "core/files/file_uses.hpp"
 #include "core/files/outcomes.hpp"
 #include "core/plans/plan_changes.hpp"
 #include "core/records/revision.hpp"
@@ -63,7 +62,6 @@ void copy_item_values(context& on, task_id id, v1::TaskStatus& status, std::uint
   });
   for (const auto& [first, json] : values) {
     on.tables.put(table::array_value, key{}.u64(array.id).u32(first), json);
-    hold_files_named_in(on, task_owner(plan_id{status.plan_id()}), json);
   }
 }
 

@@ -98,8 +98,7 @@ inputs_of_steps read_inputs_of_steps(const context& on, const plan_record& outer
                                      const v1::PreparedPlan& document) {
   inputs_of_steps found;
   const auto is_external = [](const v1::PlanParameter& one) { return one.external() != v1::FINGERPRINT_UNSPECIFIED; };
-  const bool may_list =
-      on.has(feature::input_details) && std::ranges::any_of(document.head().parameters(), is_external);
+  const bool may_list = std::ranges::any_of(document.head().parameters(), is_external);
   const bool is_stricter =
       document.head().has_guarded_inputs() && outer.status.has_fingerprints() &&
       !views::read_plan(on.tables, root_of(outer.id.value, outer.spec)).value_or(v1::PlanSpec{}).has_guarded_inputs();
@@ -209,7 +208,7 @@ result<void> inherit_placement(const context& on, const plan_record& plan, const
     const v1::RetryPolicy written = task.retry();
     take_queue_defaults(on.tables, written, task);
   }
-  if (on.has(feature::default_attempts)) choose_attempts(*task.mutable_retry(), on.state.limits);
+  choose_attempts(*task.mutable_retry(), on.state.limits);
   return normalize_spec(task, on.state.limits, "task.");
 }
 

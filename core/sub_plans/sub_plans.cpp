@@ -44,7 +44,7 @@ void end_attempt_with(context& on, task_id id, v1::TaskStatus& status, const pla
   const v1::Reason stop = leave_running(on, id, status);
   const bool is_completed = plan.status.state() == v1::PLAN_STATE_COMPLETED;
   if (const result<void> taken = take_sub_plan_result(on, plan.id, id, status); !taken)
-    return fail_attempt(on, id, status, {v1::REASON_SUB_PLAN_FAILED, hive_text(on, taken.failure()), false, false});
+    return fail_attempt(on, id, status, {v1::REASON_SUB_PLAN_FAILED, hive_text(taken.failure()), false, false});
   // Work that was finished in time counts, but no further round may follow it.
   const bool is_done_in_time =
       is_completed && !require_plan_step(on, plan_id{status.plan_id()}, status.step_index()).has_repeat();
@@ -53,14 +53,13 @@ void end_attempt_with(context& on, task_id id, v1::TaskStatus& status, const pla
     if (!end_round(on, id, status)) finish_task(on, id, status, {v1::TASK_STATE_COMPLETED, v1::REASON_UNSPECIFIED});
     return;
   }
-  const stored_text text = hive_text(on, "its sub-plan " + to_string(plan.status.state()), "sub_plan")
+  const stored_text text = hive_text("its sub-plan " + to_string(plan.status.state()), "sub_plan")
                                .followed_by(": ", reason_text_of(plan.status));
   fail_attempt(on, id, status, {v1::REASON_SUB_PLAN_FAILED, text, may_retry(on, id, status, true), false});
 }
 
 /// Whether a cancel or a pause that has not reached the step yet keeps it from creating its sub-plan.
 bool meets_early_stop(context& on, task_id id, v1::TaskStatus& status, const plan_record& outer, bool is_staged) {
-  if (!on.has(feature::ancestor_stops)) return false;
   if (const v1::Array array = is_item(status) ? read_array(on.tables, status.array_id()) : v1::Array{};
       array.sweep() == v1::Array::SWEEP_CANCEL) {
     stop_sub_plan(on, id, status, array.ending().reason(), {});  // as the sweep is about to
@@ -91,12 +90,12 @@ void begin_or_give_up(context& on, task_id id, v1::TaskStatus& status, const pla
   leave_running(on, id, status);
   const error& why = started.failure();
   const stored_text text =
-      hive_text(on, "its sub-plan could not start: " + why.message, "start," + hive::to_string(why.code));
+      hive_text("its sub-plan could not start: " + why.message, "start," + hive::to_string(why.code));
   fail_attempt(on, id, status, {v1::REASON_SUB_PLAN_FAILED, text, false, false});
 }
 
 void cancel_sub_plan(context& on, plan_record& plan, v1::Reason why, const stored_text& text, bool is_whole) {
-  const bool cuts_short = is_whole && can_cut_short(on, plan);
+  const bool cuts_short = is_whole && can_cut_short(plan);
   if (plan.status.state() == v1::PLAN_STATE_CANCELING && !cuts_short) return;
   if (cuts_short) plan.status.set_is_cut_short(true);
   const bool is_late = is_timeout(why) || why == v1::REASON_PLAN_DEADLINE;
@@ -111,7 +110,7 @@ void steer(context& on, const v1::TaskStatus& status, const plan_record& outer, 
   if (const v1::Reason stop = status.sub_plan().stop_reason(); stop != v1::REASON_UNSPECIFIED)
     return cancel_sub_plan(on, plan, stop, reason_text_of(status), outer.status.is_cut_short());
   if (outer.status.state() == v1::PLAN_STATE_FAILING && !is_still_wanted(on, outer, status)) {
-    const stored_text text = hive_text(on, "the plan above it is failing", "outer");
+    const stored_text text = hive_text("the plan above it is failing", "outer");
     if (state == v1::PLAN_STATE_WAITING) return cancel_sub_plan(on, plan, v1::REASON_PLAN_FAILED, text, false);
     if (is_releasing(state) && !plan.status.is_finishing()) {
       begin_failing(on, plan, v1::REASON_PLAN_FAILED, text);
@@ -122,7 +121,7 @@ void steer(context& on, const v1::TaskStatus& status, const plan_record& outer, 
   if (outer.status.state() != v1::PLAN_STATE_PAUSED) {
     if (plan.status.is_paused_by_parent()) control_plan(on, plan, v1::ControlPlan::ACTION_RESUME, {});
   } else if (state == v1::PLAN_STATE_RUNNING) {
-    control_plan(on, plan, v1::ControlPlan::ACTION_PAUSE, hive_text(on, "the plan above it is paused", "outer"));
+    control_plan(on, plan, v1::ControlPlan::ACTION_PAUSE, hive_text("the plan above it is paused", "outer"));
     plan.status.set_is_paused_by_parent(true);
     store_plan(on, plan);
   }

@@ -58,7 +58,7 @@ constexpr std::uint32_t read_u32(std::string_view text, std::size_t offset) {
 }
 constexpr std::uint64_t read_u64(std::string_view text, std::size_t offset) { return read_number(text, offset, 8); }
 
-/// What a timer does when it is due. Values are stored: never renumber.
+/// What a timer does when it is due. Values are stored: never renumber, and never reuse 46.
 enum class timer_kind : std::uint8_t {
   ready = 1,               // task: scheduled -> queued
   queue_timeout = 2,       // task
@@ -95,7 +95,6 @@ enum class timer_kind : std::uint8_t {
   family_turn = 43,        // outermost task: release throttled work of its family
   sender_key_expiry = 44,  // id 0: forget the oldest keys of table::sender_key
   stream_trim = 45,        // task: erase the stream items that it no longer keeps
-  label_sweep = 46,        // id 0: go on indexing the labels of tasks from before rules level 21
   ask_check = 47,          // task: fail the asks that it can no longer answer
   drain_sweep = 48,        // task: wake the idle entities of draining versions, from this id on
   purged_stream = 49,      // value: a unique key: forget its row in table::purged_stream; id: a hash of it

@@ -91,7 +91,7 @@ void noted_transaction::digest_put(table where, std::string_view key, std::strin
   changes_.count_row();
   // Releases may word a message differently, so neither the budget nor the digest includes the wording.
   std::string unworded;
-  if (skips_wording_ && may_have_wording(where, value)) value = unworded = without_wording(where, value);
+  if (may_have_wording(where, value)) value = unworded = without_wording(where, value);
   changes_.count_bytes(key.size() + value.size());
   if (digest_ == nullptr) return;
   digest_->add(static_cast<std::uint64_t>(where));

@@ -15,9 +15,8 @@ namespace hive::core {
 class noted_transaction final : public table_transaction {
  public:
   /// `digest`: takes in, in order, each row that is written or erased; null: nobody asks.
-  /// `skips_wording`: the digest leaves out text that hive worded (core/tables/worded_rows.hpp).
-  noted_transaction(table_transaction& inner, undo_log& changes, content_hash* digest, bool skips_wording)
-      : inner_(inner), changes_(changes), digest_(digest), skips_wording_(skips_wording) {}
+  noted_transaction(table_transaction& inner, undo_log& changes, content_hash* digest)
+      : inner_(inner), changes_(changes), digest_(digest) {}
 
   [[nodiscard]] std::optional<std::string_view> get(table where, std::string_view key) const override;
   void scan(table where, std::string_view from, const scan_visitor& visit) const override;
@@ -42,7 +41,6 @@ class noted_transaction final : public table_transaction {
   table_transaction& inner_;
   undo_log& changes_;
   content_hash* digest_;
-  bool skips_wording_;
   /// The idempotency key that get() last found free, and that nobody has written since: put() need not look again.
   mutable std::optional<core::key> free_key_;
 };

@@ -49,16 +49,13 @@ class undo_log {
   /// Counts a row that was written or erased.
   void count_row() { ++rows_; }
   /// Counts the size of a row or event that was written.
-  void count_bytes(std::uint64_t bytes) { written_bytes_ += counts_bytes_ ? bytes : 0; }
+  void count_bytes(std::uint64_t bytes) { written_bytes_ += bytes; }
   /// Rows counted since the last call of reset_rows(), or as many as the counted bytes fill, if that is more.
   [[nodiscard]] std::uint64_t rows() const { return std::max(rows_, written_bytes_ / bytes_per_row); }
   /// Rows counted, whatever their size. Unlike those of rows(), two readings differ by the rows changed between them.
   [[nodiscard]] std::uint64_t changed_rows() const { return rows_; }
-  /// Call before each command. Unless `counts_bytes`, count_bytes() has no effect.
-  void reset_rows(bool counts_bytes = false) {
-    rows_ = written_bytes_ = 0;
-    counts_bytes_ = counts_bytes;
-  }
+  /// Call before each command.
+  void reset_rows() { rows_ = written_bytes_ = 0; }
   /// The command has succeeded.
   void finish(table_transaction& tables);
 
@@ -80,7 +77,6 @@ class undo_log {
   std::string bytes_;
   std::uint64_t rows_ = 0;
   std::uint64_t written_bytes_ = 0;
-  bool counts_bytes_ = false;
   struct row {
     std::string key;  // empty: none is remembered
     std::string value;

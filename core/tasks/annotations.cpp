@@ -15,9 +15,8 @@ v1::TaskSpec without_annotations(v1::TaskSpec spec) {
   return spec;
 }
 
-bool is_annotating(const context& on, const v1::UpdateTaskStatus& update) {
-  return (update.has_stage() || !update.annotations().empty() || !update.remove_annotations().empty()) &&
-         on.has_level_20();
+bool is_annotating(const v1::UpdateTaskStatus& update) {
+  return update.has_stage() || !update.annotations().empty() || !update.remove_annotations().empty();
 }
 
 result<annotation_list> merge_annotations(const v1::TaskStatus& status, const v1::UpdateTaskStatus& update) {

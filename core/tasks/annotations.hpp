@@ -8,13 +8,13 @@
 namespace hive::core {
 
 /// Whether the spec has first values for them, which are not stored with it.
-inline bool has_first_annotations(const context& on, const v1::TaskSpec& spec) {
-  return (!spec.stage().empty() || !spec.annotations().empty()) && on.has_level_20();
+inline bool has_first_annotations(const v1::TaskSpec& spec) {
+  return !spec.stage().empty() || !spec.annotations().empty();
 }
 v1::TaskSpec without_annotations(v1::TaskSpec spec);
 
 /// Whether the update sets the stage, or sets or removes an annotation.
-bool is_annotating(const context& on, const v1::UpdateTaskStatus& update);
+bool is_annotating(const v1::UpdateTaskStatus& update);
 
 /// Checks the update, and returns the annotations that the task will have after it.
 result<annotation_list> merge_annotations(const v1::TaskStatus& status, const v1::UpdateTaskStatus& update);

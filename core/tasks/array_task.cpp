@@ -51,13 +51,11 @@ void put_array(context& on, task_id id, v1::TaskStatus& status, const v1::TaskSp
   row.set_task_id(id.value);
   row.set_count(items.count);
   if (items.range_first) row.set_range_first(*items.range_first);
-  if (on.has_level_20()) row.set_range_digits(fan_out.range_digits());
-  if (on.has(feature::named_items)) {
-    if (!fan_out.items_of().empty()) row.set_range_digits(items.range_digits);
-    *row.mutable_items_of() = fan_out.items_of();
-    row.set_has_names(!items.names.empty());
-    put_item_names(on.tables, array.id, items.names);
-  }
+  row.set_range_digits(fan_out.range_digits());
+  if (!fan_out.items_of().empty()) row.set_range_digits(items.range_digits);
+  *row.mutable_items_of() = fan_out.items_of();
+  row.set_has_names(!items.names.empty());
+  put_item_names(on.tables, array.id, items.names);
   row.set_max_parallel(fan_out.max_parallel());
   row.set_failures_max(failures_allowed(fan_out, items.count, policy));
   row.set_goes_on(policy.goes_on && !fan_out.has_max_failures() && !fan_out.has_max_failures_percent());
@@ -129,7 +127,7 @@ bool stop_array(context& on, const v1::TaskStatus& status, const array_stop& sto
   }
   if (has_items_left(row)) return false;
   // An array that is gathering has run its items, and ends as if it had not been stopped so late.
-  const bool is_gathering = on.has(feature::batched_gather) && on.tables.get(table::array_item, gather_key(array.id));
+  const bool is_gathering = on.tables.get(table::array_item, gather_key(array.id)).has_value();
   return (!is_gathering || row.ending().reason() == v1::REASON_INTERNAL_ERROR) && has_read_outputs(on, status, row);
 }
 
@@ -159,8 +157,7 @@ bool was_stopped(const v1::Array& row) {
 }
 
 bool has_completed_with_failures(const context& on, const v1::TaskStatus& status) {
-  if (!on.has_level_20() || !status.is_array() || status.state() != v1::TASK_STATE_COMPLETED || status.array_id() == 0)
-    return false;
+  if (!status.is_array() || status.state() != v1::TASK_STATE_COMPLETED || status.array_id() == 0) return false;
   const v1::Array row = read_array(on.tables, status.array_id());
   return row.failed() + row.canceled() != 0 && !was_stopped(row);
 }
@@ -182,7 +179,7 @@ void set_has_place(context& on, array_record& array, task_id id, bool has_place)
   } else {
     on.tables.put(table::array_item, row, {});
   }
-  array.row.set_without_place(has_place ? one_less(on, array.row.without_place()) : array.row.without_place() + 1);
+  array.row.set_without_place(has_place ? one_less(array.row.without_place()) : array.row.without_place() + 1);
 }
 
 key item_row(const array_record& array, item_kind kind, task_id id) {
@@ -192,7 +189,7 @@ key item_row(const array_record& array, item_kind kind, task_id id) {
 void resume_item_without_place(context& on, task_id id, const v1::TaskStatus& status) {
   array_record array = require_array(on, status.array_id());
   if (!on.tables.erase(table::array_item, item_row(array, item_kind::set_aside, id))) return;
-  array.row.set_set_aside(one_less(on, array.row.set_aside()));
+  array.row.set_set_aside(one_less(array.row.set_aside()));
   on.tables.put(table::array_item, item_row(array, item_kind::under_way, id), {});
   array.row.set_under_way(array.row.under_way() + 1);
   set_has_place(on, array, id, false);

@@ -8,7 +8,7 @@ namespace hive::core {
 
 /// Internal to core: the task may no longer be able to reply. A timer tells the functions that still wait for it.
 inline void check_asks_later(context& on, task_id id) {
-  if (on.has(feature::deliveries) && !keys_with_prefix(on.tables, table::ask, waiting_asks_prefix(id.value), 1).empty())
+  if (!keys_with_prefix(on.tables, table::ask, waiting_asks_prefix(id.value), 1).empty())
     arm_timer(on, on.now, timer_kind::ask_check, id.value);
 }
 

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "base/wording.hpp"
 #include "core/records/key_holder_rows.hpp"
 #include "core/tables/scans.hpp"
 #include "core/validation/text_rules.hpp"
@@ -45,7 +44,7 @@ void put_key_holder(context& on, std::string_view row, std::uint64_t id, std::ui
 
 void keep_merged_key(context& on, const v1::CreateTask& request, task_id holder) {
   const v1::TaskSpec& spec = request.spec();
-  if (!spec.keeps_merged_key() || spec.idempotency_key().empty() || !on.has(feature::merged_keys)) return;
+  if (!spec.keeps_merged_key() || spec.idempotency_key().empty()) return;
   put_key_holder(on, task_idempotency_key(spec.idempotency_key()), holder.value, request.content_hash());
   const std::uint64_t number = last_merged_number(on, holder) + 1;
   on.tables.put(table::merged_key, key{}.u64(holder.value).u64(number), spec.idempotency_key());
@@ -65,7 +64,7 @@ void purge_merged_keys(context& on, task_id id) {
 error key_is_taken(std::string_view name, const std::string& what, std::uint64_t holder, std::string field) {
   return {errc::already_exists,
           "the key " + in_quotes(name) + " belongs to " + what + " " + hive::to_string(task_id{holder}) +
-              reworded(", which was created with different content", ", which was created with other content"),
+              ", which was created with different content",
           std::move(field)};
 }
 

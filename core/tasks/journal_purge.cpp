@@ -21,7 +21,7 @@ bool erase_journal_rows(context& on, task_id id, const key& end, std::size_t row
   std::uint64_t bytes = 0;
   for (const table where : {table::journal, table::journal_index, table::signal_key}) {
     // The keys of signals outlive a generation, and go only when `end` is the next task.
-    if (where == table::signal_key && (read_u64(end, 0) == id.value || !on.has(feature::lasting_signal_keys))) break;
+    if (where == table::signal_key && (read_u64(end, 0) == id.value)) break;
     std::vector<std::string> rows;
     bool has_more = false;
     on.tables.scan(where, key{}.u64(id.value), [&](std::string_view at, std::string_view value) {

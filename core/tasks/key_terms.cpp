@@ -44,7 +44,7 @@ void note_purged_items(context& on, const std::string& unique_key, const std::ve
                        std::uint64_t items) {
   const auto last =
       std::find_if(terms.rbegin(), terms.rend(), [items](const key_term& term) { return term.stream_offset < items; });
-  if (last == terms.rend() || !on.has(feature::purged_streams)) return;
+  if (last == terms.rend()) return;
   const std::int64_t expiry = due_after(on.now, purged_stream_ms);
   purged_stream purged = read_purged_stream(on.tables, unique_key);
   if (purged.order == 0) arm_named_timer(on, expiry, timer_kind::purged_stream, unique_key);

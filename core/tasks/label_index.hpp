@@ -6,7 +6,7 @@
 #include "core/records/label_rows.hpp"
 #include "core/state/machine_state.hpp"
 
-/// Internal to core: keeps table::task_label in step with the specs. All of these do nothing below rules level 21.
+/// Internal to core: keeps table::task_label in step with the specs.
 namespace hive::core {
 
 /// For a task that had no spec of its own.
@@ -17,10 +17,5 @@ void reindex_labels(context& on, task_id id, const label_list& labels);
 /// Call after the array's shared spec is stored, and before it is erased.
 void index_item_labels(context& on, std::uint64_t id, const v1::Array& array);
 void unindex_item_labels(context& on, std::uint64_t id, const v1::Array& array);
-
-/// Begins to index the tasks that were stored at earlier levels. Ticks continue until all are seen.
-void start_label_sweep(context& on);
-/// Timer label_sweep.
-void continue_label_sweep(context& on);
 
 }  // namespace hive::core

@@ -7,7 +7,6 @@ namespace hive::core {
 
 void note_lost_work(context& on, task_id id, v1::TaskStatus& status, v1::Reason reason, const stored_text& text) {
   constexpr std::size_t message_bytes_max = 1024;
-  if (!on.has(feature::lost_work)) return;
   const bool is_first = !status.has_lost_work();
   v1::LostWork& lost = *status.mutable_lost_work();
   if (is_first) {
@@ -31,8 +30,7 @@ void forget_lost_work(context& on, task_id id, v1::TaskStatus& status, std::uint
   if (count == 0) return;
   if (v1::LostWork& lost = *status.mutable_lost_work(); lost.count() > count) {
     lost.set_count(lost.count() - count);
-    set_message(lost,
-                hive_text(on, "an earlier cleanup or signal has failed for good; see the task's events", "earlier"));
+    set_message(lost, hive_text("an earlier cleanup or signal has failed for good; see the task's events", "earlier"));
     return;
   }
   on.tables.erase(table::lost_work, key{}.u64(id.value));

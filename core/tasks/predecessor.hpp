@@ -2,7 +2,6 @@
 
 #include "core/state/machine_state.hpp"
 #include "core/state/task_state.hpp"
-#include "core/tables/features.hpp"
 
 namespace hive::core {
 
@@ -10,7 +9,7 @@ namespace hive::core {
 inline bool is_predecessor(const context& on, task_id before, task_id id) {
   const auto status = before.is_set() ? load_status(on, before) : std::nullopt;
   if (!status || is_final(status->state())) return false;
-  return !on.has(feature::checked_successors) || status->successor_task_id() == id.value;
+  return status->successor_task_id() == id.value;
 }
 
 }  // namespace hive::core

@@ -14,15 +14,14 @@ task_id read_newest_holder(const context& on, const std::string& unique_key) {
 }  // namespace
 
 void mark_replaced(context& on, task_id id) {
-  if (!on.has(feature::replaced_tasks)) return;
   on.tables.put(table::replaced, key{}.u64(id.value), {});
   check_asks_later(on, id);  // it no longer keeps its first signals
 }
 
 void replace_previous_task(context& on, task_id id, const v1::Unique& unique) {
   const bool newest_wins = unique.on_conflict() == v1::Unique::REPLACE || unique.on_conflict() == v1::Unique::RESTART;
-  const bool is_serial = unique.is_serial() && on.has(feature::serial_keys);
-  if (!(newest_wins || is_serial) || !on.has(feature::replaced_tasks)) return;
+  const bool is_serial = unique.is_serial();
+  if (!(newest_wins || is_serial)) return;
   if (const task_id previous = read_newest_holder(on, unique.key()); previous.is_set()) mark_replaced(on, previous);
   on.tables.put(table::newest_holder, unique.key(), key{}.u64(id.value));
 }
@@ -33,7 +32,7 @@ bool is_replaced_task(const context& on, task_id id) {
 
 void erase_replacement_rows(context& on, task_id id, const v1::TaskStatus& status) {
   const bool has_key = status.unique_while() != v1::Unique::WHILE_UNSPECIFIED;
-  if (!on.has(feature::replaced_tasks) || (!has_key && status.schedule_id() == 0)) return;
+  if (!has_key && status.schedule_id() == 0) return;
   if (is_replaced_task(on, id)) on.tables.erase(table::replaced, key{}.u64(id.value));
   if (!has_key) return;
   const v1::Unique unique = require_spec_without_payload(on, id).unique();

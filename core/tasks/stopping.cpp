@@ -23,7 +23,7 @@ void limit_grace(context& on, task_id id, v1::TaskStatus& status, std::int64_t g
 }
 
 bool stop_for_timeout(context& on, task_id id, v1::TaskStatus& status, v1::Reason timeout, const stored_text& text) {
-  if (!on.has_level_20() || !is_held(status.state()) || status.worker_id() == 0) return false;
+  if (!is_held(status.state()) || status.worker_id() == 0) return false;
   limit_grace(on, id, status, 0);
   // The total timeout replaces the run timeout, because it rules out a retry.
   if (!status.cancel_requested() && status.timeout_reason() != v1::REASON_TOTAL_TIMEOUT &&

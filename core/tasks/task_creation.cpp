@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/wording.hpp"
 #include "core/admission/signature_budget.hpp"
 #include "core/admission/wakings.hpp"
 #include "core/admission/worker_matching.hpp"
@@ -113,23 +112,17 @@ std::optional<error> check_spec(const core_limits& limits, const v1::TaskSpec& s
 }
 
 std::optional<error> check_items(const context& on, const v1::TaskSpec& spec, const field_path& path) {
-  if (!on.has_level_19() || !spec.has_fan_out()) return std::nullopt;
+  if (!spec.has_fan_out()) return std::nullopt;
   const std::uint64_t bytes_max = on.state.limits.payload_bytes_max;
   if (auto failure = check_fan_out(spec.fan_out(), bytes_max, path + "fan_out.")) return failure;
   if (spec.timeouts().queue_ms() == 0) return std::nullopt;
-  return invalid_field(path + "timeouts.queue_ms",
-                       reworded("an array cannot have a queue timeout", "items wait as long as they must"));
+  return invalid_field(path + "timeouts.queue_ms", "an array cannot have a queue timeout");
 }
 
 namespace {
 
 /// What the spec asks of a worker; counts one more task that does.
 std::uint32_t add_signature(context& on, const v1::TaskSpec& spec) {
-  if (!on.has_level_19() && !spec.queue().empty()) {  // a program that does not know queues passes them on
-    v1::TaskSpec known = spec;
-    known.clear_queue();
-    return add_signature(on, known);
-  }
   machine_state& state = on.state;
   bool is_new = false;
   const std::uint32_t signature =
@@ -161,26 +154,24 @@ v1::TaskStatus new_status(context& on, const v1::TaskSpec& spec) {
   status.set_priority(spec.priority());
   status.set_created_unix_ms(on.now);
   set_seed(status, new_seed(on, spec));
-  if (on.has_level_20()) {
-    status.set_updated_unix_ms(on.now);
-    status.set_stage(spec.stage());
-    *status.mutable_annotations() = spec.annotations();
-    sort_annotations(*status.mutable_annotations());
-  }
+  status.set_updated_unix_ms(on.now);
+  status.set_stage(spec.stage());
+  *status.mutable_annotations() = spec.annotations();
+  sort_annotations(*status.mutable_annotations());
   const std::int64_t delayed_until = spec.delay_ms() > 0 ? due_after(on.now, spec.delay_ms()) : 0;
   status.set_not_before_unix_ms(std::max(spec.not_before_unix_ms(), delayed_until));
   status.set_plan_id(spec.plan_id());
   if (spec.plan_id() == 0) status.set_created_by(std::string{on.by});  // of a step its plan tells
   status.set_step_index(spec.step_index());
   if (on.family != nullptr) *status.mutable_family() = *on.family;
-  if (on.has_level_19() && spec.has_made_for() && spec.plan_id() == 0) {  // a step ends with its plan
+  if (spec.has_made_for() && spec.plan_id() == 0) {  // a step ends with its plan
     status.set_schedule_id(spec.made_for().schedule_id());
     status.set_fire_unix_ms(spec.made_for().fire_unix_ms());
   }
   const v1::Timeouts& timeouts = spec.timeouts();
-  status.set_is_array(on.has_level_19() && spec.has_fan_out());
-  status.set_has_limits(on.has_level_19() && (!spec.limits().empty() || spec.has_fairness()));
-  status.set_has_own_retention(on.has(feature::outcome_retention) && spec.has_retention());
+  status.set_is_array(spec.has_fan_out());
+  status.set_has_limits((!spec.limits().empty() || spec.has_fairness()));
+  status.set_has_own_retention(spec.has_retention());
   status.set_has_timeouts(timeouts.queue_ms() > 0 || timeouts.run_ms() > 0 || timeouts.total_ms() > 0);
   return status;
 }
@@ -208,14 +199,14 @@ v1::TaskStatus create_task(context& on, task_id id, const v1::TaskSpec& spec, st
   const key row = key{}.u64(id.value);
   insert_spec(on, id, spec);
   if (items != nullptr) {
-    put_array(on, id, status, has_first_annotations(on, spec) ? without_annotations(spec) : spec, *items,
+    put_array(on, id, status, has_first_annotations(spec) ? without_annotations(spec) : spec, *items,
               {/*goes_on=*/true});
   }
   if (!spec.idempotency_key().empty()) {
     put_key_holder(on, task_idempotency_key(spec.idempotency_key()), id.value, content_hash);
   }
-  if (on.has_level_19() && spec.has_unique()) take_unique_key(on, id, status, spec);
-  const bool takes_turns = on.has_level_20() && spec.made_for().takes_turns();
+  if (spec.has_unique()) take_unique_key(on, id, status, spec);
+  const bool takes_turns = spec.made_for().takes_turns();
   if (takes_turns) {  // core/schedules/backfill.cpp starts it, and its total timeout
     transition(on, id, status, v1::TASK_STATE_BLOCKED, v1::REASON_BACKFILL);
   } else if (after.is_set()) {

@@ -11,7 +11,6 @@ namespace {
 /// Behind the log's last row if that is short: one task may report a byte at a time.
 void put_log_chunk(context& on, task_id id, const v1::TaskLogChunk& chunk) {
   const key own_row = key{}.u64(id.value).u64(chunk.offset());
-  if (!on.has_level_19()) return put_message(on, table::task_log, own_row, chunk);
   std::string row{own_row.view()};
   std::string value;
   on.tables.scan_back(table::task_log, own_row, [&](std::string_view last, std::string_view before) {
@@ -45,8 +44,7 @@ void drop_log_middle(context& on, task_id id, v1::TaskStatus& status, std::uint6
 
 void add_log(context& on, task_id id, v1::TaskStatus& status, v1::TaskLogChunk::Stream stream, std::string_view data) {
   const std::uint64_t bytes_max = on.state.limits.log_bytes_max;
-  const bool keeps_end =
-      on.has(feature::persistent_work) && (status.run().is_guarded() || status.parent().is_persistent());
+  const bool keeps_end = (status.run().is_guarded() || status.parent().is_persistent());
   const std::uint64_t room = bytes_max - (keeps_end ? 0 : std::min(bytes_max, status.log_bytes()));
   if (room < data.size()) status.set_log_truncated(true);
   if (room == 0 || data.empty()) return;

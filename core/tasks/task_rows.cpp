@@ -1,6 +1,5 @@
 #include "core/tasks/task_rows.hpp"
 
-#include "core/files/file_uses.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/serialize.hpp"
 #include "core/state/plan_record.hpp"
@@ -17,7 +16,7 @@ constexpr std::size_t apart_bytes_min = 512;
 bool serialize_spec(context& on, const v1::TaskSpec& spec) {
   std::string& row = on.state.scratch;
   serialize(spec, row);
-  if (spec.payload().size() < apart_bytes_min || !on.has_level_19()) return false;
+  if (spec.payload().size() < apart_bytes_min) return false;
   const std::string_view payload = views::find_payload(row);
   row.replace(static_cast<std::size_t>(payload.data() - row.data()), payload.size(), views::payload_mark);
   return true;
@@ -26,8 +25,7 @@ bool serialize_spec(context& on, const v1::TaskSpec& spec) {
 }  // namespace
 
 void insert_spec(context& on, task_id id, const v1::TaskSpec& spec) {
-  if (has_first_annotations(on, spec)) return insert_spec(on, id, without_annotations(spec));
-  if (names_files(spec)) hold_spec_files(on, task_owner(id), spec);
+  if (has_first_annotations(spec)) return insert_spec(on, id, without_annotations(spec));
   if (!spec.labels().empty()) index_labels(on, id, spec.labels());
   const key row = key{}.u64(id.value);
   if (serialize_spec(on, spec)) on.tables.insert(table::task_payload, row, spec.payload());
@@ -35,7 +33,6 @@ void insert_spec(context& on, task_id id, const v1::TaskSpec& spec) {
 }
 
 void replace_spec(context& on, task_id id, const v1::TaskSpec& spec) {
-  if (names_files(spec)) hold_spec_files(on, task_owner(id), spec);
   if (!spec.labels().empty()) reindex_labels(on, id, spec.labels());  // no rule takes labels away
   const key row = key{}.u64(id.value);
   if (!serialize_spec(on, spec)) {

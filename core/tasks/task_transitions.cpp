@@ -6,7 +6,6 @@
 #include <string_view>
 #include <vector>
 
-#include "base/wording.hpp"
 #include "core/admission/abandoned_grants.hpp"
 #include "core/admission/admission.hpp"
 #include "core/admission/aging.hpp"
@@ -21,7 +20,6 @@
 #include "core/calls/remembered_calls.hpp"
 #include "core/files/cache_twins.hpp"
 #include "core/files/file_rules.hpp"
-#include "core/files/file_uses.hpp"
 #include "core/files/outcomes.hpp"
 #include "core/listing/error_groups.hpp"
 #include "core/records/interrupted_holder.hpp"
@@ -70,7 +68,7 @@ event_name final_event(v1::TaskState state) {
 std::int64_t run_time(const context& on, task_id id, const v1::TaskStatus& status) {
   if (status.started_unix_ms() == 0) return 0;
   const bool is_reported = on.report != nullptr && on.report->ran_ms() != 0 && on.report->task_id() == id.value;
-  if (!is_reported || !on.has(feature::reported_run_times)) return on.now - status.started_unix_ms();
+  if (!is_reported) return on.now - status.started_unix_ms();
   const auto leased_ms = static_cast<std::uint64_t>(on.now - status.leased_unix_ms());
   return static_cast<std::int64_t>(std::min<std::uint64_t>(on.report->ran_ms(), leased_ms));
 }
@@ -108,7 +106,7 @@ void note_journal_transition(v1::TaskStatus& status, v1::TaskState to) {
 void keep_attempt(const context& on, v1::TaskStatus& status, std::int64_t ended, v1::Reason reason,
                   const stored_text& text) {
   const bool is_of_worker = status.attempt() != 0 && !status.is_plan_parent() && !status.is_array();
-  if (!on.has_level_19() || !is_of_worker) return;
+  if (!is_of_worker) return;
   auto& past = *status.mutable_past_attempts();
   if (!past.empty() && past.rbegin()->attempt() == status.attempt()) return;
   if (past.size() == past_attempts_max) past.DeleteSubrange(0, 1);
@@ -130,7 +128,7 @@ void keep_attempt(const context& on, v1::TaskStatus& status, std::int64_t ended,
 void note_worker_version(const context& on, v1::TaskStatus& status) {
   status.clear_worker_version();
   const auto worker = on.state.workers.find(status.worker_id());
-  if (!on.has(feature::attempt_versions) || worker == on.state.workers.end()) return;
+  if (worker == on.state.workers.end()) return;
   const std::string& version = worker->second.record.spec().version();
   if (!version.empty()) status.set_worker_version(version);
 }
@@ -167,7 +165,7 @@ void transition(context& on, task_id id, v1::TaskStatus& status, v1::TaskState t
                 const stored_text& text) {
   const v1::TaskState from = status.state();
   if (!is_allowed(from, to)) throw broken_invariant{to_string(id) + ": " + forbidden_transition(from, to).message};
-  HIVE_ASSERT(on, to != v1::TASK_STATE_LEASED);  // only take_lease() takes the units of its limits
+  HIVE_ASSERT(to != v1::TASK_STATE_LEASED);  // only take_lease() takes the units of its limits
   if (status.reason() == v1::REASON_WAITS_FOR_SIGNAL) leave_signal_wait(on, id, status);
   const worker_id worker{status.worker_id()};
   const bool was_keeping = status.has_limits() && is_keeping_attempt(status);
@@ -195,8 +193,8 @@ void transition(context& on, task_id id, v1::TaskStatus& status, v1::TaskState t
   if (!is_held(to) && !is_final(to)) status.set_worker_id(0);
   if (from == v1::TASK_STATE_RUNNING) status.set_ran_ms(run_time(on, id, status));
   if (!is_held(to)) status.clear_timeout_reason();
-  if (on.has_level_20()) status.set_updated_unix_ms(on.now);
-  if (is_final(from) && !is_final(to) && on.has_level_20()) {
+  status.set_updated_unix_ms(on.now);
+  if (is_final(from) && !is_final(to)) {
     v1::Rerun& rerun = *status.mutable_rerun();
     rerun.set_count(rerun.count() + 1);
     rerun.set_after_attempt(status.attempt());
@@ -236,12 +234,12 @@ void enter_ready(context& on, task_id id, v1::TaskStatus& status, v1::Reason rea
     return;
   }
   // A lease must end in the queue that counts it. Only then can the item follow an array that was moved.
-  const bool follows_later = is_item(status) && is_held(status.state()) && on.has_level_20();
+  const bool follows_later = is_item(status) && is_held(status.state());
   if (is_item(status) && !follows_later) follow_array(on, status);
   if (status.has_sub_plan()) return open_sub_plan(on, id, status);
   if (status.has_journal() || status.has_run()) sign_for_queue(on, status);
   ask_for_limits(on, id, status, spec);
-  if (on.has_level_19()) set_age(on, id, status);
+  set_age(on, id, status);
   if (status.is_array()) {
     open_array(on, id, status);
     return release_unique_key(on, id, status, v1::Unique::WAITING);
@@ -286,7 +284,7 @@ void make_ready(context& on, task_id id, v1::TaskStatus& status, v1::Reason reas
 }
 
 void end_task(context& on, task_id id, v1::TaskStatus& status, const ending& how) {
-  HIVE_ASSERT(on, is_final(how.state));
+  HIVE_ASSERT(is_final(how.state));
   const bool was_held = is_held(status.state());
   const bool was_on_worker = is_on_worker(status);
   if (how.is_revoked && was_held) abandon_attempt(on, id, status, how.reason);
@@ -334,8 +332,7 @@ void end_task(context& on, task_id id, v1::TaskStatus& status, const ending& how
     arm_timer(on, due_after(on.now, retention_of(on, id, status)), timer_kind::retention, id.value);
   }
   store_status(on, id, status);
-  if (has_untaken && how.state == v1::TASK_STATE_COMPLETED && on.has(feature::signal_starts))
-    on_signals_left(on, id, status);
+  if (has_untaken && how.state == v1::TASK_STATE_COMPLETED) on_signals_left(on, id, status);
   if (status.has_children()) cancel_children(on, id);
   if (status.has_parent() || successor.is_set()) on_awaited_task_ended(on, id, status, successor);
 }
@@ -369,8 +366,8 @@ void fail_or_stall(context& on, task_id id, v1::TaskStatus& status, const ending
 void take_lease(context& on, task_id id, v1::TaskStatus& status, worker_id worker, v1::TaskState to,
                 v1::Reason reason) {
   const bool is_new = status.state() == v1::TASK_STATE_UNSPECIFIED;  // items are leased when they are made
-  HIVE_ASSERT(on, is_new ? is_item(status) : status.state() == v1::TASK_STATE_QUEUED);
-  HIVE_ASSERT(on, to == (worker.is_set() ? v1::TASK_STATE_LEASED : v1::TASK_STATE_RUNNING));
+  HIVE_ASSERT(is_new ? is_item(status) : status.state() == v1::TASK_STATE_QUEUED);
+  HIVE_ASSERT(to == (worker.is_set() ? v1::TASK_STATE_LEASED : v1::TASK_STATE_RUNNING));
   if (status.has_run() || status.journal().is_waking()) sign_for_lease(on, id, status);
   if (status.journal().has_cached()) {
     status.mutable_journal()->clear_cached();
@@ -402,7 +399,7 @@ void take_lease(context& on, task_id id, v1::TaskStatus& status, worker_id worke
   status.set_started_unix_ms(to == v1::TASK_STATE_RUNNING ? on.now : 0);
   status.clear_ran_ms();
   status.clear_error();
-  if (on.has_level_20()) status.set_updated_unix_ms(on.now);
+  status.set_updated_unix_ms(on.now);
   put_index(on, id, status);
   count_task(on, status, 1);
   release_unique_key(on, id, status, v1::Unique::WAITING);
@@ -418,7 +415,7 @@ void requeue_task(context& on, task_id id, v1::TaskStatus& status, v1::Reason re
 
 void begin_anew(context& on, task_id id, v1::TaskStatus& status) {
   // The attempt's error group depends on the traceback, which is cleared below.
-  if (status.state() == v1::TASK_STATE_FAILED && on.has(feature::attempt_filters)) keep_last_attempt(on, status);
+  if (status.state() == v1::TASK_STATE_FAILED) keep_last_attempt(on, status);
   status.set_failures(0);
   status.set_workers_lost(0);
   status.set_returns(0);
@@ -429,13 +426,12 @@ void begin_anew(context& on, task_id id, v1::TaskStatus& status) {
 
 void return_task(context& on, task_id id, v1::TaskStatus& status, const stored_text& text, bool is_pausing,
                  bool is_counted) {
-  HIVE_ASSERT(on, is_held(status.state()));
+  HIVE_ASSERT(is_held(status.state()));
   if (is_counted) status.set_returns(status.returns() + 1);
   const std::uint32_t returns_max = on.state.limits.returns_max;
   if (is_counted && returns_max != 0 && status.returns() >= returns_max) {
     const stored_text why =
-        hive_text(on, reworded("workers returned the task " + std::to_string(status.returns()) + " times in a row",
-                               "it was given back " + std::to_string(status.returns()) + " times in a row"))
+        hive_text("workers returned the task " + std::to_string(status.returns()) + " times in a row")
             .followed_by("; the last time: ", text);
     return fail_or_stall(on, id, status, {v1::TASK_STATE_FAILED, v1::REASON_RETURNED_TOO_OFTEN, why});
   }
@@ -454,7 +450,7 @@ void return_task(context& on, task_id id, v1::TaskStatus& status, const stored_t
 
 void fail_attempt(context& on, task_id id, v1::TaskStatus& status, const attempt_failure& how,
                   std::int64_t retry_after_ms) {
-  HIVE_ASSERT(on, is_held(status.state()));
+  HIVE_ASSERT(is_held(status.state()));
   status.set_failures(status.failures() + 1);
   status.set_returns(0);
   if (status.cancel_requested()) {
@@ -506,7 +502,7 @@ void fail_attempt(context& on, task_id id, v1::TaskStatus& status, const attempt
 
 void request_cancel(context& on, task_id id, v1::TaskStatus& status, v1::Reason reason, const stored_text& text,
                     std::int64_t grace_ms) {
-  HIVE_ASSERT(on, is_held(status.state()));
+  HIVE_ASSERT(is_held(status.state()));
   if (status.cancel_requested()) return;
   if (status.has_sub_plan()) return stop_sub_plan(on, id, status, reason, text);
   if (status.is_array()) {
@@ -529,8 +525,8 @@ void request_cancel(context& on, task_id id, v1::TaskStatus& status, v1::Reason 
 }
 
 void erase_task(context& on, task_id id, const v1::TaskStatus& status, bool is_counted) {
-  HIVE_ASSERT(on, !is_held(status.state()));  // its units and its worker's slot would never be freed
-  HIVE_ASSERT(on, on.state.signatures.at(status.signature_id()).tasks->value > 0);
+  HIVE_ASSERT(!is_held(status.state()));  // its units and its worker's slot would never be freed
+  HIVE_ASSERT(on.state.signatures.at(status.signature_id()).tasks->value > 0);
   const key row = key{}.u64(id.value);
   erase_index(on, id, status);
   if (is_counted) count_task(on, status, -1);
@@ -573,7 +569,6 @@ void erase_task(context& on, task_id id, const v1::TaskStatus& status, bool is_c
   }
   release_unique_key(on, id, status, v1::Unique::ALWAYS);
   erase_replacement_rows(on, id, status);
-  release_task_files(on, id, status);
   if (status.has_lineage()) forget_outcome(on, status);
   on.tables.erase(table::task_spec, row);
   on.tables.erase(table::task_payload, row);
@@ -585,7 +580,7 @@ void erase_task(context& on, task_id id, const v1::TaskStatus& status, bool is_c
 }
 
 void start_task(context& on, task_id id, v1::TaskStatus& status) {
-  HIVE_ASSERT(on, status.state() == v1::TASK_STATE_LEASED);
+  HIVE_ASSERT(status.state() == v1::TASK_STATE_LEASED);
   const std::int64_t due = status.due_unix_ms();
   const stored_text text = reason_text_of(status);
   transition(on, id, status, v1::TASK_STATE_RUNNING, is_stopping(status) ? status.reason() : v1::REASON_EXECUTING,

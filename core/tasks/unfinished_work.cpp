@@ -81,9 +81,7 @@ void add_end_note(const context& on, v1::TaskStatus& status, const stored_text& 
 
 /// Whether the worker has reported that the cancel has ended a step that may have been a compensation. No retry repeats
 /// that step as cleanup, because it has no shield.
-bool has_cut_cleanup(const context& on, const v1::TaskStatus& status) {
-  return on.has(feature::repeated_undos) && status.error().type() == "CutCleanup";
-}
+bool has_cut_cleanup(const v1::TaskStatus& status) { return status.error().type() == "CutCleanup"; }
 
 /// Whether another attempt could get further with the cleanup of a workflow that has just ended.
 bool is_cleanup_left(const context& on, const v1::TaskStatus& status, const retry_scope& scope, bool has_met_cancel) {
@@ -94,7 +92,7 @@ bool is_cleanup_left(const context& on, const v1::TaskStatus& status, const retr
   if (status.journal().undo_entries() != 0 && scope.find_removed(is_failed_undo)) return true;
   if (report->has_canceled() || report->has_completed() || report->has_restarted()) return false;
   // An error of the code itself can be fixed by a deployment.
-  if (has_met_cancel && report->journal().failed_number() == 0 && !has_cut_cleanup(on, status)) return true;
+  if (has_met_cancel && report->journal().failed_number() == 0 && !has_cut_cleanup(status)) return true;
   return scope.find_removed(&v1::JournalEntry::is_shielded).has_value();
 }
 
@@ -103,22 +101,22 @@ bool is_cleanup_left(const context& on, const v1::TaskStatus& status, const retr
 void note_left_signals(const context& on, task_id id, v1::TaskStatus& status) {
   const std::uint32_t left = count_left_signals(on.tables, id.value, status);
   if (left == 0) return;
-  const stored_text note = hive_text(on, "signals that it never took: " + std::to_string(left), "untaken");
-  if (status.reason_text().empty()) return set_reason_text(status, note);  // uncut, as below level 22
+  const stored_text note = hive_text("signals that it never took: " + std::to_string(left), "untaken");
+  if (status.reason_text().empty()) return set_reason_text(status, note);  // uncut
   add_end_note(on, status, note);
 }
 
 void name_unfinished_work(const context& on, task_id id, v1::TaskStatus& status) {
   const bool has_completed = status.state() == v1::TASK_STATE_COMPLETED;
   const std::uint32_t open = has_completed ? status.journal().open_entries() : status.journal().open_shielded();
-  if (open == 0 || !on.has(feature::unfinished_work)) return;
+  if (open == 0) return;
   const journal_id journal = journal_of(id.value, status);
   const unfinished_keys keys =
       has_completed ? find_steps_and_children(on, journal) : find_shielded(on, journal, status.attempt());
   if (keys.empty()) return;
   const stored_text note = has_completed
-                               ? hive_text(on, "unfinished when it returned: " + list_keys(keys), "unfinished")
-                               : hive_text(on, "shielded work that was stopped: " + list_keys(keys), "shield_stopped");
+                               ? hive_text("unfinished when it returned: " + list_keys(keys), "unfinished")
+                               : hive_text("shielded work that was stopped: " + list_keys(keys), "shield_stopped");
   add_end_note(on, status, note);
 }
 
@@ -140,7 +138,7 @@ void note_workflow_end(context& on, task_id id, v1::TaskStatus& status, const v1
                                 on.report->task_id() == id.value && on.report->journal().failed_number() == 0 &&
                                 !scope.find_removed(&v1::JournalEntry::is_shielded);
   const std::string when = is_code_at_fault ? " once the code is fixed" : "";
-  add_end_note(on, status, hive_text(on, "hivectl task retry repeats the cleanup" + when, "cleanup_left"));
+  add_end_note(on, status, hive_text("hivectl task retry repeats the cleanup" + when, "cleanup_left"));
 }
 
 void note_failed_cleanup(context& on, task_id id, v1::TaskStatus& status, bool was_undoing) {
@@ -153,7 +151,7 @@ void note_failed_cleanup(context& on, task_id id, v1::TaskStatus& status, bool w
   } else if (was_undoing && may_have_undone(status.journal())) {
     is_left = is_left || on.report == nullptr || on.report->has_failed();
   }
-  if (is_left || has_cut_cleanup(on, status))
+  if (is_left || has_cut_cleanup(status))
     note_lost_work(on, id, status, v1::REASON_CLEANUP_FAILED, reason_text_of(status));
 }
 

@@ -19,9 +19,7 @@ void put_holder(context& on, task_id id, const v1::Unique& unique, std::int64_t 
 }
 
 /// Whether the task's key lasts while it waits, so that another task may have to wait for its end.
-bool is_serial_candidate(const context& on, const v1::TaskStatus& status) {
-  return status.unique_while() == v1::Unique::WAITING && on.has(feature::serial_keys);
-}
+bool is_serial_candidate(const v1::TaskStatus& status) { return status.unique_while() == v1::Unique::WAITING; }
 
 /// Frees the key, but leaves the task in its row until it ends, so that the next task can wait for it.
 void put_previous_holder(context& on, task_id id, const std::string& name) {
@@ -52,21 +50,20 @@ std::optional<task_id> find_unique_holder(const context& on, const std::string& 
 }
 
 bool waits_for_task(const context& on, const v1::Unique& unique, task_id id, const v1::TaskStatus& status) {
-  if (unique.lasting() != v1::Unique::WAITING || !is_serial_candidate(on, status) || is_final(status.state()))
-    return false;
+  if (unique.lasting() != v1::Unique::WAITING || !is_serial_candidate(status) || is_final(status.state())) return false;
   const v1::Unique own = require_spec_without_payload(on, id).unique();
   return own.key() == unique.key() && (own.is_serial() || unique.is_serial());
 }
 
 std::optional<task_id> find_previous_holder(const context& on, const v1::Unique& unique) {
-  if (unique.lasting() != v1::Unique::WAITING || !on.has(feature::serial_keys)) return std::nullopt;
+  if (unique.lasting() != v1::Unique::WAITING) return std::nullopt;
   const task_id id{read_u64(on.tables.get(table::unique, unique.key()).value_or(""), 0)};
   const auto status = id.is_set() ? load_status(on, id) : std::nullopt;
   return status && waits_for_task(on, unique, id, *status) ? std::optional{id} : std::nullopt;
 }
 
 v1::Reason reason_behind(const context& on, task_id after) {
-  return is_serial_candidate(on, load_status(on, after).value()) ? v1::REASON_PREVIOUS_HOLDER : v1::REASON_RESTARTING;
+  return is_serial_candidate(load_status(on, after).value()) ? v1::REASON_PREVIOUS_HOLDER : v1::REASON_RESTARTING;
 }
 
 void stand_behind(context& on, task_id after, task_id id, v1::TaskStatus& status) {
@@ -109,7 +106,7 @@ std::optional<error> retake_unique_key(context& on, task_id id, v1::TaskStatus& 
   if (auto taken = check_key_retake(on, id, unique)) return taken;
   put_holder(on, id, unique, on.now);
   resume_term(on, id, status, unique.key());
-  if (on.has(feature::checked_successors)) status.clear_after_task_id();
+  status.clear_after_task_id();
   return std::nullopt;
 }
 
@@ -121,16 +118,15 @@ void release_unique_key(context& on, task_id id, const v1::TaskStatus& status, v
   // Another one has it if it had the key for a time only.
   if (!row || read_u64(*row, 0) != id.value) return;
   if (reached == v1::Unique::WAITING) {
-    const bool is_remembered = on.has(feature::serial_keys);
-    if (status.is_array() && !(is_remembered && unique.is_serial())) return;
-    if (is_remembered) return put_previous_holder(on, id, name);
+    if (!status.is_array() || unique.is_serial()) put_previous_holder(on, id, name);
+    return;
   }
   on.tables.erase(table::unique, name);
   on.out.key_news.push_back(name);
   // It has waited for the end of the one that had the key before: that one has it again until then.
   const task_id before{status.after_task_id()};
   if (!is_predecessor(on, before, id)) return;
-  if (is_serial_candidate(on, load_status(on, before).value())) return put_previous_holder(on, before, name);
+  if (is_serial_candidate(load_status(on, before).value())) return put_previous_holder(on, before, name);
   put_holder(on, before, require_spec_without_payload(on, before).unique(), on.now);
 }
 

@@ -24,7 +24,6 @@ inline std::uint64_t awaiting_task_of(const context& on, const v1::TaskStatus& s
 
 /// The nearest unfinished run above the task that has recorded an undo block, as workers do from edition 2028.
 inline task_id find_run_with_undo(const context& on, const v1::TaskStatus& status) {
-  if (!on.has(feature::persistent_work)) return {};
   for (task_id id{awaiting_task_of(on, status)}; id.is_set();) {
     const auto run = load_status(on, id);
     if (!run || is_final(run->state())) break;

@@ -37,7 +37,7 @@ v1::Outcome apply_note_gap(context& on, const v1::NoteGap& command) {
   if (command.gap_ms() < 1) return refuse(errc::invalid_argument, "must be at least 1", "gap_ms");
   auto& gaps = on.state.gaps;
   // A task's own retention can be longer than any other, so gaps stay while there is room for them.
-  const std::size_t kept_min = on.has(feature::outcome_retention) ? gaps_max - 1 : 0;
+  const std::size_t kept_min = gaps_max - 1;
   while (gaps.size() > kept_min && is_oldest_over(on)) gaps.erase(gaps.begin());
   if (gaps.size() == gaps_max) {
     gaps[1].ms = due_after(gaps[1].ms, gaps[0].ms);

@@ -31,7 +31,7 @@ bool is_tick_spent(const context& on) { return on.work_done >= tick_work_max || 
 /// only 100, and requests get in between. Purges that are late go at full speed, or they might never catch up.
 std::size_t purge_weight(const context& on, std::int64_t due_unix_ms) {
   constexpr std::size_t paced_weight = 10;
-  return on.has(feature::grouped_purges) && on.now - due_unix_ms < retention_step_ms ? paced_weight : 1;
+  return on.now - due_unix_ms < retention_step_ms ? paced_weight : 1;
 }
 
 /// Fires the tasks of a row of timer_kind::retention as timers of their own, so that the budget can end between two.
@@ -70,7 +70,7 @@ std::size_t fire_within_budget(context& on, const std::vector<due_timer>& due, s
   std::size_t popped = 0;
   for (const due_timer& timer : due) {
     if (popped >= count_max || is_tick_spent(on)) {
-      if (on.has(feature::timer_lanes)) store_lane_cursors(on, {});  // the rest takes turns
+      store_lane_cursors(on, {});  // the rest takes turns
       break;
     }
     popped += fire_row(on, timer, count_max - popped);
@@ -78,7 +78,7 @@ std::size_t fire_within_budget(context& on, const std::vector<due_timer>& due, s
   return popped;
 }
 
-/// A tick under load, from level 21. The lanes of each class take turns. Deadlines go first with half of the budget,
+/// A tick under load. The lanes of each class take turns. Deadlines go first with half of the budget,
 /// then background work, and then deadlines again with what is left.
 class lane_tick {
  public:
@@ -146,9 +146,8 @@ class lane_tick {
   std::size_t popped_ = 0;
 };
 
-/// How much of a tick's limit these rows need. Below level 22, a shared retention row counts as one.
+/// How much of a tick's limit these rows need.
 std::size_t weight_of_rows(const context& on, const std::vector<due_timer>& due) {
-  if (!on.has(feature::grouped_purges)) return due.size();
   std::size_t weight = 0;
   for (const due_timer& timer : due) {
     if (kind_of_timer(timer.row) == timer_kind::retention) {
@@ -163,8 +162,6 @@ std::size_t weight_of_rows(const context& on, const std::vector<due_timer>& due)
 
 std::size_t fire_due(context& on, std::size_t count_max) {
   // Timers are collected or sorted first: what they arm for now waits for the next tick, so that a tick stays bounded.
-  if (!on.has_level_20()) return fire_at_level_19(on, collect_due(on, count_max));
-  if (!on.has(feature::timer_lanes)) return fire_within_budget(on, collect_due(on, count_max), count_max);
   if (!has_timer_backlog(on)) {
     const std::vector<due_timer> due = collect_due(on, count_max + 1);
     if (weight_of_rows(on, due) <= count_max) return fire_within_budget(on, due, count_max);
@@ -176,7 +173,6 @@ std::size_t fire_due(context& on, std::size_t count_max) {
 
 v1::Outcome apply_tick(context& on, const v1::Tick& command) {
   if (command.limit() == 0) return refuse(errc::invalid_argument, "must be at least 1", "limit");
-  on.lacks_room = command.lacks_room();
   v1::Outcome outcome;
   outcome.set_count(static_cast<std::uint32_t>(fire_due(on, std::min(command.limit(), timers_max))));
   return outcome;

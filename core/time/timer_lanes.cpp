@@ -58,7 +58,6 @@ timer_class class_of_timer(timer_kind kind) {
     case timer_kind::call_expiry:
     case timer_kind::sender_key_expiry:
     case timer_kind::stream_trim:
-    case timer_kind::label_sweep:
     case timer_kind::ask_check:
     case timer_kind::drain_sweep:
     case timer_kind::recovery:

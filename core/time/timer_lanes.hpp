@@ -9,7 +9,7 @@
 #include "core/records/timer_rows.hpp"
 #include "core/state/machine_state.hpp"
 
-/// Internal to core: the lanes in which due timers take turns, from rules level 21 (core/records/timer_rows.hpp).
+/// Internal to core: the lanes in which due timers take turns (core/records/timer_rows.hpp).
 ///
 /// A lane has the timers of one class and one owner, oldest first. The owner is the task's family, or the signature of
 /// a task that has none; other timers share a lane by their kind. Retention timers never move, because queries read

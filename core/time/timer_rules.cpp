@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/wording.hpp"
 #include "core/admission/aging.hpp"
 #include "core/admission/holds.hpp"
 #include "core/admission/key_state.hpp"
@@ -21,7 +20,6 @@
 #include "core/families/ancestor_holds.hpp"
 #include "core/families/throttled_time.hpp"
 #include "core/files/cache_entries.hpp"
-#include "core/files/hold_sweep.hpp"
 #include "core/files/trees.hpp"
 #include "core/journal/asks.hpp"
 #include "core/journal/sender_keys.hpp"
@@ -39,7 +37,6 @@
 #include "core/steps/waits.hpp"
 #include "core/sub_plans/sub_plans.hpp"
 #include "core/tasks/key_terms.hpp"
-#include "core/tasks/label_index.hpp"
 #include "core/tasks/lost_work.hpp"
 #include "core/tasks/streams.hpp"
 #include "core/tasks/task_creation.hpp"
@@ -64,12 +61,12 @@ void on_queue_timeout(context& on, task_id id, v1::TaskStatus& status) {
   const auto since = waits_since(on, status, spec);
   // A hold can last for days, so a short timeout must not set the pace at which its end is looked for.
   constexpr std::int64_t held_check_ms_min = 1'000;
-  const std::int64_t wait_ms_min = !since && on.has(feature::paced_hold_checks) ? held_check_ms_min : 0;
+  const std::int64_t wait_ms_min = !since ? held_check_ms_min : 0;
   const std::int64_t due = due_after(since.value_or(on.now), std::max(spec.timeouts().queue_ms(), wait_ms_min));
   if (!since || due > on.now) return arm_timer(on, due, timer_kind::queue_timeout, id.value);
   finish_task(
       on, id, status,
-      {v1::TASK_STATE_FAILED, v1::REASON_QUEUE_TIMEOUT, hive_text(on, "no worker took it within timeouts.queue_ms")});
+      {v1::TASK_STATE_FAILED, v1::REASON_QUEUE_TIMEOUT, hive_text("no worker took it within timeouts.queue_ms")});
 }
 
 void on_run_timeout(context& on, task_id id, v1::TaskStatus& status) {
@@ -82,10 +79,7 @@ void on_total_timeout(context& on, task_id id, v1::TaskStatus& status) {
   if (is_final(status.state())) return;
   if (is_finally_overdue(on, status))
     return end_overdue(on, id, status,
-                       hive_text(on,
-                                 reworded("the step did not finish within the plan's finally_timeout",
-                                          "it was not done within the plan's finally_timeout"),
-                                 "finally"),
+                       hive_text("the step did not finish within the plan's finally_timeout", "finally"),
                        /*is_revoked=*/true);
   if (!is_over(on, id, total_since(status), &v1::Timeouts::total_ms)) return;  // armed anew since
   end_out_of_time(on, id, status, /*is_revoked=*/true);
@@ -96,7 +90,7 @@ void note_unknown_outcome(context& on, task_id run, task_id child) {
   v1::TaskStatus status = load_status(on, run).value();
   const std::string text = "the outcome of " + to_string(child) +
                            " is unknown: it did not stop in time, so an undo may have run before its effect";
-  note_lost_work(on, run, status, v1::REASON_CLEANUP_FAILED, hive_text(on, text, "unknown_outcome"));
+  note_lost_work(on, run, status, v1::REASON_CLEANUP_FAILED, hive_text(text, "unknown_outcome"));
   store_status(on, run, status);
 }
 
@@ -109,8 +103,7 @@ void on_cancel_grace(context& on, task_id id, v1::TaskStatus& status) {
     // The worker has been told already; once more does no harm, and may be the first it hears of it.
     finish_task(on, id, status,
                 {v1::TASK_STATE_CANCELED, status.cancel_reason(),
-                 hive_text(on, reworded("the worker did not confirm the cancellation within the grace period",
-                                        "its worker did not confirm in time")),
+                 hive_text("the worker did not confirm the cancellation within the grace period"),
                  /*is_revoked=*/true});
   }
   if (run.is_set() && is_final(status.state())) note_unknown_outcome(on, run, id);
@@ -170,8 +163,6 @@ void on_file_timer(context& on, std::string_view value) {
       return expire_cache_entry(on, hashes);
     case file_timer::cache_waiters:
       return wake_cache_waiters(on, hashes);
-    case file_timer::hold_sweep:
-      return continue_hold_sweep(on);
   }
   throw table_error{errc::data_loss, "a timer of files has an unknown kind"};
 }
@@ -238,8 +229,6 @@ void fire_timer(context& on, const due_timer& timer) {
       return expire_sender_keys(on);
     case timer_kind::stream_trim:
       return on_stream_timer(on, task_id{id});
-    case timer_kind::label_sweep:
-      return continue_label_sweep(on);
     case timer_kind::ask_check:
       break_deadlock(on, task_id{id});
       return settle_asks_to(on, task_id{id});

@@ -10,8 +10,6 @@ namespace hive::core {
 void fire_timer(context& on, const due_timer& timer);
 
 v1::Outcome apply_tick(context& on, const v1::Tick& command);
-/// Fires due timers as a tick does below level 20. Returns how many.
-std::size_t fire_at_level_19(context& on, const std::vector<due_timer>& due);
 
 v1::Outcome apply_note_gap(context& on, const v1::NoteGap& command);
 std::vector<time_gap> load_gaps(const table_reader& tables);

@@ -39,8 +39,8 @@ std::optional<token_row> find_by_name(const table_reader& tables, std::string_vi
 std::string scoped_token_key(std::string_view hash) { return std::string{hash} + 's'; }
 
 /// Not set for a token without a scope.
-result<v1::TaskScope> scope_of_token(const context& on, const v1::CreateToken& command) {
-  if (!on.has(feature::scopes) || !command.has_scope()) return v1::TaskScope{};
+result<v1::TaskScope> scope_of_token(const v1::CreateToken& command) {
+  if (!command.has_scope()) return v1::TaskScope{};
   if (command.role() == v1::TOKEN_ROLE_OPERATOR || command.role() == v1::TOKEN_ROLE_ADMIN)
     return invalid("role", "only a reader, submitter or worker can be limited to types and queues");
   return make_scope(command.scope());
@@ -69,7 +69,7 @@ v1::Outcome apply_create_token(context& on, const v1::CreateToken& command) {
   if (auto checked = check_duration(command.lifetime_ms(), "lifetime_ms"); !checked) return refuse(checked.failure());
   if (command.secret_hash().size() != token_hash_bytes)
     return refuse(invalid("secret_hash", "must be " + std::to_string(token_hash_bytes) + " bytes long"));
-  const auto scope = scope_of_token(on, command);
+  const auto scope = scope_of_token(command);
   if (!scope) return refuse(scope.failure());
   const bool has_scope = !scope->task_types().empty() || !scope->queues().empty();
   const std::string row = has_scope ? scoped_token_key(command.secret_hash()) : command.secret_hash();

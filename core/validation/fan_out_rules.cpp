@@ -7,7 +7,6 @@
 #include "base/count_text.hpp"
 #include "base/edition.hpp"
 #include "base/text.hpp"
-#include "base/wording.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
@@ -27,25 +26,21 @@ std::optional<error> check_range(const v1::FanOut& fan_out, const std::string& p
       static_cast<std::uint64_t>(fan_out.range_last()) - static_cast<std::uint64_t>(fan_out.range_first());
   if (count >= items_max) return invalid(path + "range_last", "an array has at most 1000000 items");
   if (fan_out.include().empty()) return std::nullopt;
-  return invalid(path + "include", reworded("can be used with a list or with axes, but not with a range",
-                                            "goes with a list or with axes, not with a range"));
+  return invalid(path + "include", "can be used with a list or with axes, but not with a range");
 }
 
 std::optional<error> check_axes(const v1::FanOut& fan_out, const std::string& path) {
-  if (fan_out.axes_size() > axes_max)
-    return invalid(path + "axes", reworded("at most 16 lists can be combined", "at most 16 can be combined"));
+  if (fan_out.axes_size() > axes_max) return invalid(path + "axes", "at most 16 lists can be combined");
   std::set<std::string> names;
   for (int i = 0; i < fan_out.axes_size(); ++i) {
     const auto& axis = fan_out.axes(i);
     const std::string at = path + "axes" + index_path(i);
     if (axis.name().empty()) return invalid(at + ".name", "must not be empty");
-    if (!names.insert(axis.name()).second)
-      return invalid(at + ".name", reworded("duplicate name ", "there is another ") + in_quotes(axis.name()));
+    if (!names.insert(axis.name()).second) return invalid(at + ".name", "duplicate name " + in_quotes(axis.name()));
     if (axis.values().empty()) return invalid(at + ".values", "must not be empty");
   }
   if (fan_out.exclude().empty() || fan_out.axes_size() != 0 || !fan_out.items().empty()) return std::nullopt;
-  return invalid(path + "exclude",
-                 reworded("can be used only with a matrix of several lists", "is for combinations of several lists"));
+  return invalid(path + "exclude", "can be used only with a matrix of several lists");
 }
 
 std::optional<error> check_item_sources(const v1::FanOut& fan_out, const std::string& path) {
@@ -132,18 +127,15 @@ std::optional<error> check_fan_out(const v1::FanOut& fan_out, std::uint64_t byte
       (fan_out.items().empty() ? 0 : 1) + (fan_out.axes_size() != 0 ? 1 : 0) + (fan_out.has_range_first() ? 1 : 0);
   if (auto wrong = check_item_sources(fan_out, path)) return wrong;
   if (kinds != 1 && fan_out.items_of().empty())
-    return invalid(path + "items", reworded("an array needs exactly one of items, axes or a range",
-                                            "an array has exactly one of items, axes and a range"));
+    return invalid(path + "items", "an array needs exactly one of items, axes or a range");
   if (fan_out.ByteSizeLong() > bytes_max) {
-    return invalid(path + "items",
-                   reworded("the items are larger than ", "have more than ") + std::to_string(bytes_max) + " bytes");
+    return invalid(path + "items", "the items are larger than " + std::to_string(bytes_max) + " bytes");
   }
   if (auto wrong = check_range(fan_out, path)) return wrong;
   if (auto wrong = check_grouping(fan_out, path)) return wrong;
   if (auto wrong = check_axes(fan_out, path)) return wrong;
   if (fan_out.has_max_failures() && fan_out.has_max_failures_percent()) {
-    return invalid(path + "max_failures",
-                   reworded("give a number or a percentage, not both", "is a number or a percentage, not both"));
+    return invalid(path + "max_failures", "give a number or a percentage, not both");
   }
   if (fan_out.max_failures_percent() > percent_max) return invalid(path + "max_failures_percent", "is more than 100");
   return std::nullopt;

@@ -5,7 +5,6 @@
 #include "base/resources.hpp"
 #include "base/spec_edits.hpp"
 #include "base/trace_context.hpp"
-#include "base/wording.hpp"
 #include "base/worker_features.hpp"
 #include "core/validation/annotation_rules.hpp"
 #include "core/validation/fan_out_rules.hpp"
@@ -128,9 +127,7 @@ result<void> check_spec_texts(const v1::TaskSpec& spec, const core_limits& limit
   if (auto checked = check_text(spec.type_module(), type_module_bytes_max, path + "type_module"); !checked)
     return checked;
   if (!spec.trace_parent().empty() && !parse_trace_parent(spec.trace_parent()))
-    return invalid(path + "trace_parent",
-                   reworded("must be a W3C traceparent: 00-<32 hex digits>-<16 hex digits>-01",
-                            "must be as the header traceparent of W3C: 00-, 32 digits, -, 16 digits, -01"));
+    return invalid(path + "trace_parent", "must be a W3C traceparent: 00-<32 hex digits>-<16 hex digits>-01");
   if (spec.trace_state() != accept_trace_state(spec.trace_state()))
     return invalid(path + "trace_state",
                    "must be a W3C tracestate of at most 512 bytes, without spaces around its entries");
@@ -173,8 +170,7 @@ result<void> normalize_spec(v1::TaskSpec& spec, const core_limits& limits, const
     if (v1::FanOut& items = *spec.mutable_fan_out(); items.name_by().empty() && !items.group_by().empty())
       items.set_name_by(items.group_by(0));
     if (spec.timeouts().queue_ms() != 0) {
-      return invalid(path + "timeouts.queue_ms",
-                     reworded("an array cannot have a queue timeout", "items of an array wait as long as they must"));
+      return invalid(path + "timeouts.queue_ms", "an array cannot have a queue timeout");
     }
   }
 

@@ -13,7 +13,7 @@ namespace hive::core {
 result<void> normalize_spec(v1::TaskSpec& spec, const core_limits& limits, const field_path& path);
 
 /// Before normalize_spec(): a policy without `max_attempts` takes its fallback, or else is marked as having the
-/// default. A rule may call this only with feature::default_attempts.
+/// default.
 void choose_attempts(v1::RetryPolicy& retry, const core_limits& limits);
 
 /// After normalize_spec(), and never in a rule: checks the context labels, and makes labels of them.

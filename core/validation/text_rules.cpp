@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/utf8.hpp"
-#include "base/wording.hpp"
 
 namespace hive::core {
 namespace {
@@ -59,7 +58,7 @@ result<void> check_name(std::string_view text, std::uint64_t bytes_max, const fi
     const auto byte = static_cast<unsigned char>(c);
     return byte < 0x20 || byte == 0x7F;
   });
-  if (has_control) return invalid(path, reworded("must not contain control characters", "has a control character"));
+  if (has_control) return invalid(path, "must not contain control characters");
   return {};
 }
 

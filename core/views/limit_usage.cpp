@@ -8,7 +8,6 @@
 #include "core/records/lingering_rows.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/records/signature_table.hpp"
-#include "core/tables/features.hpp"
 
 namespace hive::core::views {
 namespace {
@@ -57,11 +56,6 @@ std::string at_time(std::int64_t unix_ms, std::int64_t now_unix_ms) {
 std::string colon_text(const std::string& text) { return text.empty() ? "" : ": " + text; }
 
 }  // namespace
-
-bool has_level_20(const table_reader& tables) {
-  constexpr std::uint64_t level = 20;
-  return stored_level(tables) >= level;
-}
 
 std::vector<std::string> label_holds_of(const table_reader& tables, const v1::TaskSpec& spec) {
   std::set<std::string> names;
@@ -260,7 +254,7 @@ obstacle limit_usage::describe_full(const ask& one, bool is_exempt) const {
   if (one.units > bounds.max_running) {
     full.details.push_back(
         "It asks for more units than the limit allows, so it cannot start until the limit is raised.");
-  } else if (one.units > 1 && reservation.units() == 0 && has_level_20(tables_)) {
+  } else if (one.units > 1 && reservation.units() == 0) {
     full.details.push_back("Smaller requests may overtake it until it has waited " +
                            format_duration_ms(bounds.reserve_after_ms) + "; then freed units are reserved for it.");
   }
@@ -292,9 +286,7 @@ std::vector<obstacle> limit_usage::obstacles(const v1::Signature& signature, con
   look_for_hold(type_hold(signature.type()), "Tasks of type \"" + signature.type() + "\"");
   for (const auto& label : spec.labels())
     look_for_hold(label_hold(label), "Tasks with the label " + label.key() + "=" + label.value());
-  if (const auto plan = spec.plan_id() != 0 && has_level_20(tables_)
-                            ? read_spec_without_payload(tables_, spec.plan_id())
-                            : std::nullopt) {
+  if (const auto plan = spec.plan_id() != 0 ? read_spec_without_payload(tables_, spec.plan_id()) : std::nullopt) {
     for (const auto& label : plan->labels())
       look_for_hold(label_hold(label), "Plans with the label " + label.key() + "=" + label.value());
   }

@@ -28,9 +28,6 @@ struct obstacle {
   std::string scoped_summary = {};          // for callers with a scope, if `summary` tells of another task
 };
 
-/// Whether the tables were written by the rules of level 20 or later.
-bool has_level_20(const table_reader& tables);
-
 /// The names that holds would have for the labels of a task and of its plan, sorted.
 std::vector<std::string> label_holds_of(const table_reader& tables, const v1::TaskSpec& spec);
 

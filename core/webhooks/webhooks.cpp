@@ -5,7 +5,6 @@
 #include <optional>
 #include <string>
 
-#include "base/wording.hpp"
 #include "core/queries/queries.hpp"
 #include "core/records/event_numbering.hpp"
 #include "core/state/apply_sets.hpp"
@@ -92,8 +91,7 @@ void give_up(const context& on, v1::Webhook& webhook, const v1::WebhookPost& pos
   append(*webhook.mutable_given_up(), post);
   // Nobody can tell any more which of the purged events the filter would have let through.
   const std::uint64_t purged = event_numbering{on.tables}.count(post.first_seq(), post.last_seq() + 1);
-  if (on.has_level_20())
-    webhook.set_events_given_up(webhook.events_given_up() + (post.events() != 0 ? post.events() : purged));
+  webhook.set_events_given_up(webhook.events_given_up() + (post.events() != 0 ? post.events() : purged));
   webhook.set_cursor(cursor);
   begin_anew(webhook);
 }
@@ -101,17 +99,13 @@ void give_up(const context& on, v1::Webhook& webhook, const v1::WebhookPost& pos
 void note_failure(context& on, v1::Webhook& webhook, const v1::WebhookPost& post, std::uint64_t cursor) {
   if (webhook.failures() == 0) webhook.set_failing_since_unix_ms(on.now);
   webhook.set_failures(webhook.failures() + 1);
-  if (post.status() == status_gone)
-    return pause(on, webhook,
-                 hive_text(on, reworded("the receiver answered 410 Gone", "its address says that it is gone (410)")));
+  if (post.status() == status_gone) return pause(on, webhook, hive_text("the receiver answered 410 Gone"));
   if (refusals_in_a_row(webhook) >= refusals_max) return give_up(on, webhook, post, cursor);
   if (on.now - webhook.failing_since_unix_ms() >= patience_ms)
-    return pause(
-        on, webhook,
-        hive_text(on, reworded("every delivery failed for three days", "nobody took its posts for three days")));
+    return pause(on, webhook, hive_text("every delivery failed for three days"));
   std::int64_t pause_ms = pause_ms_min;
   for (std::uint32_t i = 1; i < webhook.failures() && pause_ms < pause_ms_max; ++i) pause_ms *= 2;
-  const std::int64_t asked_ms = on.has_level_20() ? std::min(post.retry_after_ms(), retry_after_ms_max) : 0;
+  const std::int64_t asked_ms = std::min(post.retry_after_ms(), retry_after_ms_max);
   webhook.set_next_try_unix_ms(due_after(on.now, std::max(std::min(pause_ms, pause_ms_max), asked_ms)));
 }
 
@@ -157,7 +151,7 @@ v1::Outcome apply_set_webhook(context& on, const v1::SetWebhook& command) {
     webhook->set_cursor(on.state.meta.next_event - 1);
   }
   webhook->set_url(asked.url());
-  webhook->set_apply_set(next_apply_set(on, asked, *webhook));
+  webhook->set_apply_set(next_apply_set(asked, *webhook));
   *webhook->mutable_filter() = asked.filter();
   if (!asked.secret().empty()) webhook->set_secret(asked.secret());
   begin_anew(*webhook);  // what was wrong with the old address does not hold up the new one

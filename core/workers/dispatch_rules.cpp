@@ -59,7 +59,7 @@ v1::TaskAssignment describe(const context& on, task_id id, v1::TaskStatus& statu
   const bool is_command = message.spec().type() == "process";
   // A guarded command is checked even in a plan without a cache, because it may have overwritten an original.
   const bool is_guarded = std::ranges::count(message.spec().worker_features(), worker_feature::guarded_inputs) != 0 &&
-                          message.spec().content_type() != input_list_type && on.has(feature::input_notes);
+                          message.spec().content_type() != input_list_type;
   if ((status.lineage().has_inputs() && (is_command || status.has_cache())) || (is_command && is_guarded)) {
     const bool gets_item = std::ranges::count(status.cache().withheld_variables(), cache_variable::item) == 0;
     input_list inputs = inputs_of_task(on.tables, message.spec(), gets_item ? message.item() : "");
@@ -79,9 +79,7 @@ struct receiver {
   bool has_passed_item = false;     // an item needed another worker, and may have hidden some that this one can run
   bool is_cut_short = false;        // the specs of its items, or the lists of inputs, have used up their budget
 
-  [[nodiscard]] bool takes_more(const context& on) const {
-    return !is_cut_short && (bytes < offer_bytes_max || !on.has_level_19());
-  }
+  [[nodiscard]] bool takes_more() const { return !is_cut_short && bytes < offer_bytes_max; }
 };
 
 void lease(context& on, task_id id, v1::TaskStatus& status, receiver& to, v1::TaskAssignment&& described) {
@@ -94,15 +92,14 @@ void lease(context& on, task_id id, v1::TaskStatus& status, receiver& to, v1::Ta
   if (status.has_journal()) assign_journal(on, id, status, worker, message);
   to.bytes += size_of(made);
   to.checked_bytes += message.spec().checked_inputs().size();
-  if (to.checked_bytes >= offer_bytes_max && on.has(feature::input_details)) to.is_cut_short = true;
+  if (to.checked_bytes >= offer_bytes_max) to.is_cut_short = true;
   message.set_must_confirm_start(status.reason() == v1::REASON_WORKER_LOST || status.workers_lost() > 0);
   if (claims_key_at_lease(status)) claim_cache_key(on, id, status);
   take_lease(on, id, status, made.worker, v1::TASK_STATE_LEASED, v1::REASON_ASSIGNED);
   message.set_task_id(id.value);
   message.set_attempt(status.attempt());
   message.set_session(worker.session());
-  if (on.has(feature::attempts_left))
-    message.set_attempts_left(attempts_left_of(status, message.spec().retry(), on.state.limits));
+  message.set_attempts_left(attempts_left_of(status, message.spec().retry(), on.state.limits));
   if (status.has_grant()) *message.mutable_grant() = status.grant();
   if (status.has_timeouts()) {
     arm_run_timeout(on, id, status, message.spec());
@@ -122,7 +119,7 @@ std::uint32_t lease_items(context& on, task_id id, v1::TaskStatus& array, receiv
   if (!admit_array(on, id, array) || !to.resources.admit(id, array)) return 0;
   item_source items{on, array};
   std::uint32_t count = 0;
-  for (; count < count_max && to.takes_more(on) && on.state.signatures.has_room(array.signature_id()); ++count) {
+  for (; count < count_max && to.takes_more() && on.state.signatures.has_room(array.signature_id()); ++count) {
     // The templates of each item are expressions: one command evaluates only so many.
     if (count > 0 && on.work_done >= expression_work_max) break;
     if (count > 0 && !to.resources.admit_next_item()) break;
@@ -171,7 +168,7 @@ v1::Outcome apply_offer_slots(context& on, const v1::OfferSlots& command) {
   const std::uint32_t slots = std::min(command.slots(), on.state.limits.slots_max);
   if (slots == 0 || !takes_tasks(on, found->second)) return outcome;
   resource_offer resources{on, found->second, command};
-  const auto order = order_offer(on, resources.room(), slots);
+  const auto order = order_offer(on, resources.room());
   offer_order& ready = *order;
   // Steps that their plan holds back are moved away at once, but only so many in one command.
   std::uint32_t held_back_left = on.state.limits.sweep_steps_max;
@@ -179,7 +176,7 @@ v1::Outcome apply_offer_slots(context& on, const v1::OfferSlots& command) {
   const std::size_t made_before = on.out.assignments.size();
   receiver to{worker, resources};
   start_gate gate{on};
-  while (outcome.count() < slots && to.takes_more(on) && held_back_left > 0 && holds_left > 0 &&
+  while (outcome.count() < slots && to.takes_more() && held_back_left > 0 && holds_left > 0 &&
          !is_isolated(found->second) && !resources.is_done()) {
     auto task = ready.next();
     if (!task && resources.begin_prefetch()) task = ready.next();

@@ -45,7 +45,7 @@ void isolate_blocker(context& on, task_id id, worker_id worker) {
 
 bool is_suspect(const context& on, const v1::TaskStatus& status) {
   const std::uint32_t lost_max = on.state.limits.poison_workers_lost;
-  return lost_max != 0 && status.workers_lost() >= lost_max && on.has_level_20();
+  return lost_max != 0 && status.workers_lost() >= lost_max;
 }
 
 bool takes_tasks(context& on, worker_entry& worker) {

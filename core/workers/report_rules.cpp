@@ -12,7 +12,7 @@
 #include "core/files/cache_twins.hpp"
 #include "core/files/cache_warnings.hpp"
 #include "core/files/file_rules.hpp"
-#include "core/files/file_uses.hpp"
+#include "core/files/result_files.hpp"
 #include "core/journal/journal.hpp"
 #include "core/journal/published_state.hpp"
 #include "core/records/interrupted_holder.hpp"
@@ -205,8 +205,7 @@ void end_lease(context& on, task_id id, v1::TaskStatus& status, const v1::TaskRe
   }
   if (report.has_parked()) return end_parked(on, id, status, report);
   const bool is_untouched = report.returned().is_untouched() && status.state() == v1::TASK_STATE_LEASED;
-  if (is_untouched && status.timeout_reason() == v1::REASON_RUN_TIMEOUT && status.returns() < unstarted_returns_max &&
-      on.has(feature::isolated_blockers))
+  if (is_untouched && status.timeout_reason() == v1::REASON_RUN_TIMEOUT && status.returns() < unstarted_returns_max)
     return return_task(on, id, status, user_text(report.returned().why()), /*is_pausing=*/true);
   // A result that comes after the timeout does not count: the handler may have cut its work short.
   if (is_timed_out(status)) return end_timed_out(on, id, status, /*is_grace_over=*/false);
@@ -266,7 +265,7 @@ v1::Outcome apply_report(context& on, worker_id worker, const v1::TaskReport& re
   const std::int64_t retry_after_ms = report.failed().retry_after_ms();
   if (retry_after_ms < 0 || retry_after_ms > retry_after_ms_max)
     return refuse(out_of_range("failed.retry_after_ms", retry_after_ms, 0, retry_after_ms_max));
-  if (report.source_hash().size() > source_hash_bytes_max && on.has(feature::lineage_keys))
+  if (report.source_hash().size() > source_hash_bytes_max)
     return refuse(invalid("source_hash", "is longer than " + std::to_string(source_hash_bytes_max) + " bytes"));
   if (!worker.is_set()) return refuse(errc::invalid_argument, "is missing", "reporting_worker_id");
   auto found = load_visible_status(on, id);

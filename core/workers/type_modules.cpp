@@ -51,7 +51,7 @@ std::optional<error> compare_modules(const context& on, const v1::WorkerSpec& sp
 }  // namespace
 
 std::optional<error> check_type_modules(const context& on, const v1::WorkerSpec& spec) {
-  if (spec.type_modules().empty() || !on.has_level_20()) return std::nullopt;
+  if (spec.type_modules().empty()) return std::nullopt;
   for (const auto& [id, worker] : on.state.workers) {
     if (worker.record.spec().name() == spec.name()) continue;
     if (auto conflict = compare_modules(on, spec, worker.record)) return conflict;

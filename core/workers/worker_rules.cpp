@@ -1,7 +1,6 @@
 #include "core/workers/worker_rules.hpp"
 #include <algorithm>
 
-#include "base/wording.hpp"
 #include "core/admission/abandoned_grants.hpp"
 #include "core/admission/lingering.hpp"
 #include "core/admission/worker_matching.hpp"
@@ -42,7 +41,7 @@ std::optional<error> check_names(const google::protobuf::RepeatedPtrField<std::s
   return std::nullopt;
 }
 
-std::optional<error> check_worker(const v1::RegisterWorker& command, const core_limits& limits, bool has_level_20) {
+std::optional<error> check_worker(const v1::RegisterWorker& command, const core_limits& limits) {
   const v1::WorkerSpec& spec = command.spec();
   if (spec.name().empty() || spec.name().size() > limits.name_bytes_max) {
     return invalid_field("spec.name", "must be 1 to " + std::to_string(limits.name_bytes_max) + " bytes");
@@ -53,10 +52,9 @@ std::optional<error> check_worker(const v1::RegisterWorker& command, const core_
   if (spec.slots() > limits.slots_max) {
     return invalid_field("spec.slots", "is more than " + std::to_string(limits.slots_max));
   }
-  // A leader of release 1.0.0 passes on the fields that it does not know, and they must have no effect.
-  if (has_level_20 && spec.grants_max() > limits.slots_max)
+  if (spec.grants_max() > limits.slots_max)
     return invalid_field("spec.grants_max", "is more than " + std::to_string(limits.slots_max));
-  const std::uint32_t running_max = has_level_20 ? held_attempts_max(spec, limits) : limits.slots_max;
+  const std::uint32_t running_max = held_attempts_max(spec, limits);
   if (static_cast<std::uint32_t>(command.running_size()) > running_max) {
     return invalid_field("running", "has more than " + std::to_string(running_max) + " entries");
   }
@@ -103,26 +101,24 @@ std::vector<task_id> leases_of(const context& on, worker_id worker) {
 /// The worker was lost while it held this task: again, or poison. `was_alone`: the worker held no other task.
 void lose_task(context& on, task_id id, v1::TaskStatus& status, bool was_alone) {
   if (status.cancel_requested()) {
-    finish_task(on, id, status,
-                {v1::TASK_STATE_CANCELED, status.cancel_reason(), hive_text(on, "its worker was lost")});
+    finish_task(on, id, status, {v1::TASK_STATE_CANCELED, status.cancel_reason(), hive_text("its worker was lost")});
     return;
   }
   // What was still on its way to the worker, or waited in its line, did not end it.
   if (status.state() == v1::TASK_STATE_LEASED) {
     return requeue_task(on, id, status, v1::REASON_WORKER_LOST,
-                        hive_text(on, reworded("its worker was lost before the task started",
-                                               "its worker was lost before it had started")));
+                        hive_text("its worker was lost before the task started"));
   }
   status.set_workers_lost(status.workers_lost() + 1);
   if (is_suspect(on, status) && !was_alone) {
     return requeue_task(on, id, status, v1::REASON_WORKER_LOST,
-                        hive_text(on, "its worker also ran other tasks, so it will run alone next", "suspect"));
+                        hive_text("its worker also ran other tasks, so it will run alone next", "suspect"));
   }
   const std::uint32_t lost_max = on.state.limits.poison_workers_lost;
   if (lost_max != 0 && status.workers_lost() >= lost_max) {
     fail_or_stall(on, id, status,
                   {v1::TASK_STATE_FAILED, v1::REASON_POISON,
-                   hive_text(on, "lost " + std::to_string(status.workers_lost()) + " workers in a row")});
+                   hive_text("lost " + std::to_string(status.workers_lost()) + " workers in a row")});
     return;
   }
   requeue_task(on, id, status, v1::REASON_WORKER_LOST);
@@ -139,11 +135,9 @@ bool take_away(context& on, worker_id worker, task_id id, bool is_lost, bool was
     lose_task(on, id, *status, was_alone);
   } else if (status->cancel_requested()) {
     finish_task(on, id, *status,
-                {v1::TASK_STATE_CANCELED, status->cancel_reason(),
-                 hive_text(on, reworded("its worker no longer has the task", "its worker gave it up"))});
+                {v1::TASK_STATE_CANCELED, status->cancel_reason(), hive_text("its worker no longer has the task")});
   } else {
-    return_task(on, id, *status,
-                hive_text(on, reworded("its worker no longer has the task", "its worker does not have it")),
+    return_task(on, id, *status, hive_text("its worker no longer has the task"),
                 /*is_pausing=*/false);
   }
   return true;
@@ -196,15 +190,13 @@ void purge_worker(context& on, const v1::Worker& record) {
 
 /// A worker that only reconnects keeps its version, however many others there are by now.
 std::optional<error> check_code(const context& on, const v1::WorkerSpec& spec, const v1::Worker* connected) {
-  if (on.has(feature::worker_versions)) {
-    if (const auto checked = check_worker_code(spec, on.state.limits); !checked) return checked.failure();
-    const bool is_new_version = connected == nullptr || connected->spec().version() != spec.version();
-    if (auto full = is_new_version ? check_version_room(on, spec.version(), "spec.version") : std::nullopt) return full;
-  }
+  if (const auto checked = check_worker_code(spec, on.state.limits); !checked) return checked.failure();
+  const bool is_new_version = connected == nullptr || connected->spec().version() != spec.version();
+  if (auto full = is_new_version ? check_version_room(on, spec.version(), "spec.version") : std::nullopt) return full;
   const auto lacks_base = [&spec](const v1::WorkflowType& one) {
     return one.is_guarded() && (!one.is_structured() || spec.journal_level() < guarded_journal_level);
   };
-  if (on.has(feature::guarded_runs) && std::ranges::any_of(spec.workflows(), lacks_base))
+  if (std::ranges::any_of(spec.workflows(), lacks_base))
     return invalid_field("spec.workflows", "is_guarded needs is_structured and a journal_level of at least 22");
   return connected != nullptr ? std::nullopt : check_type_modules(on, spec);
 }
@@ -214,19 +206,17 @@ v1::Outcome refuse_worker(worker_id id) {
 }
 
 v1::Outcome register_worker(context& on, const v1::RegisterWorker& command) {
-  if (const auto failure = check_worker(command, on.state.limits, on.has_level_20())) return refuse(*failure);
+  if (const auto failure = check_worker(command, on.state.limits)) return refuse(*failure);
   const std::uint32_t queues_max = on.state.limits.worker_capabilities_max;
-  if (on.has_level_19()) {
-    const auto failure = check_names(command.spec().queues(), on.state.limits, queues_max, "spec.queues");
-    if (failure) return refuse(*failure);
-  }
+  if (const auto failure = check_names(command.spec().queues(), on.state.limits, queues_max, "spec.queues"))
+    return refuse(*failure);
   auto known = find_worker(on, command.spec().name());
   if (const auto taken =
           known && on.scope != nullptr ? check_worker_name(*on.caller, command.spec(), *known) : std::nullopt)
     return refuse(*taken);
   const bool is_full = !known && on.tables.size(table::worker) >= on.state.limits.workers_max;
   // Workers that are started on demand have ever new names.
-  const auto displaced = is_full && on.has_level_20() ? find_ended_worker(on) : std::nullopt;
+  const auto displaced = is_full ? find_ended_worker(on) : std::nullopt;
   if (is_full && !displaced) {
     return refuse(errc::resource_exhausted,
                   "the limit of " + std::to_string(on.state.limits.workers_max) + " known workers has been reached");
@@ -260,12 +250,12 @@ v1::Outcome register_worker(context& on, const v1::RegisterWorker& command) {
   record.set_session(record.session() + 1);
   record.set_registered_unix_ms(on.now);
   // A process keeps its pools and the end of its lifetime, because its leases rely on them.
-  if (on.has_level_20() && is_same_process && !known->spec().resources().empty()) {
+  if (is_same_process && !known->spec().resources().empty()) {
     *record.mutable_spec()->mutable_resources() = known->spec().resources();
     record.mutable_spec()->set_grants_max(known->spec().grants_max());
   }
   if (is_same_process) record.set_retires_unix_ms(known->retires_unix_ms());
-  if (on.has_level_20() && record.retires_unix_ms() == 0 && command.spec().lifetime_ms() > 0)
+  if (record.retires_unix_ms() == 0 && command.spec().lifetime_ms() > 0)
     record.set_retires_unix_ms(due_after(on.now, command.spec().lifetime_ms()));
   count_worker(on, record.state(), 1);
   store_worker(on, record);
@@ -346,8 +336,7 @@ v1::Outcome apply_drain_version(context& on, const v1::DrainVersion& command) {
     outcome.set_is_replay(true);
   } else {
     if (const auto failure = set_version_draining(on, version, is_draining)) return refuse(*failure);
-    if (is_draining && on.has(feature::guarded_runs) && read_version(on.tables, version).runs() != 0)
-      arm_timer(on, on.now, timer_kind::drain_sweep, 0);
+    if (is_draining && read_version(on.tables, version).runs() != 0) arm_timer(on, on.now, timer_kind::drain_sweep, 0);
     for (const auto& [id, worker] : on.state.workers) {
       if (worker.record.spec().version() != version) continue;
       v1::Worker record = worker.record;

@@ -8,7 +8,6 @@
 namespace hive::core {
 
 v1::Outcome apply_report(context& on, worker_id worker, const v1::TaskReport& report);
-v1::Outcome apply_report_at_level_19(context& on, worker_id worker, v1::TaskReport report);
 
 v1::Outcome apply_register_worker(context& on, const v1::RegisterWorker& command);
 v1::Outcome apply_drain_worker(context& on, const v1::DrainWorker& command);

@@ -25,7 +25,6 @@ constexpr std::string_view creator_row = "created_by";
 constexpr const char* data_file_name = "data.mdb";
 constexpr const char* lmdb_lock_file_name = "lock.mdb";
 constexpr const char* staging_folder_name = "creating";
-constexpr const char* former_folder_name = "format-1";
 /// Also on ARM kernels with larger pages: the estimates of a row's size assume it (file_bytes_of), and a snapshot
 /// brings the page size of its file to every other member.
 constexpr std::uint32_t new_page_bytes = 4096;
@@ -178,18 +177,6 @@ result<void> check_conversion_room(const std::filesystem::path& file) {
   return to_failure(ENOSPC, "cannot convert the storage without 4 MiB of free space", file);
 }
 
-std::filesystem::path part_in(const std::filesystem::path& target) {
-  return target / (std::string{data_file_name} + ".part");
-}
-
-/// A copy has its final name only when it is complete and on disk.
-result<void> publish_copy(const std::filesystem::path& target) {
-  const auto part = part_in(target);
-  if (std::rename(part.c_str(), (target / data_file_name).c_str()) != 0)
-    return to_failure(errno, "cannot create the copy", part);
-  return sync_folder(target);
-}
-
 }  // namespace
 
 void lmdb_file::env_closer::operator()(MDB_env* env) const { lmdb::env_close(env); }
@@ -265,30 +252,11 @@ void lmdb_file::add_tables() {
   if (open_trees(context_, transaction.get(), MDB_CREATE).empty()) transaction.commit();
 }
 
-/// The file keeps its format until the copy is durable, so that a start that was killed begins anew.
-result<void> lmdb_file::keep_former_format(const std::filesystem::path& target) {
-  std::error_code ignored;
-  std::filesystem::remove(target / data_file_name, ignored);  // of such a start; there may be no room for two
-  auto copied = create_folder(target);
-  if (copied) copied = write_copy(part_in(target));
-  if (copied) copied = check_conversion_room(context_.file);
-  if (copied) return publish_copy(target);
-  std::filesystem::remove(part_in(target), ignored);
-  std::filesystem::remove(target, ignored);  // if it is empty
-  error why = copied.failure();
-  why.message += "; nothing was converted: free disk space for this copy, or start hived with --upgrade-in-place";
-  return why;
-}
-
 result<void> lmdb_file::start(const store_options& options) {
   ::mdb_reader_check(context_.env, nullptr);  // of a process that was killed
   const auto format =
       check_version(scoped_transaction{context_.env, MDB_RDONLY}.get(), context_.version_table, context_.file);
   if (!format) return format.failure();
-  if (*format == former_format_version && options.on_conversion_copy) {
-    options.on_conversion_copy(options.folder / former_folder_name);
-    if (auto kept = keep_former_format(options.folder / former_folder_name); !kept) return kept;
-  }
   if (*format == former_format_version) {
     if (auto room = check_conversion_room(context_.file); !room) return room;
   }
@@ -331,14 +299,6 @@ result<void> lmdb_file::write_redo(const redo_point& point) {
   }
   redo_ = point;
   return {};
-}
-
-result<void> lmdb_file::write_copy(const std::filesystem::path& part) {
-  const unique_fd target{::open(part.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600)};
-  if (!target.is_open()) return to_failure(errno, "cannot create the copy", part);
-  int code = ::mdb_env_copyfd2(context_.env, target.get(), MDB_CP_COMPACT);
-  if (code == MDB_SUCCESS && ::fsync(target.get()) != 0) code = errno;
-  return code == MDB_SUCCESS ? result<void>{} : to_failure(code, "cannot copy the storage", part);
 }
 
 }  // namespace hive::persistence

@@ -46,9 +46,7 @@ class lmdb_file {
 
   explicit lmdb_file(MDB_env* env, const std::filesystem::path& file);
   result<void> start(const store_options& options);
-  result<void> keep_former_format(const std::filesystem::path& target);
   void add_tables();
-  result<void> write_copy(const std::filesystem::path& part);
 
   std::unique_ptr<MDB_env, env_closer> env_;
   lmdb_context context_;

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/tables/features.hpp"
 #include "core/tables/keys.hpp"
 
 namespace hive::persistence {
@@ -65,7 +64,7 @@ run_writer::run_writer(lmdb_context& file, lmdb_write_transaction& transaction, 
       list_(run_list::read(blocks_, file.filters, where)) {}
 
 bool run_writer::are_scattered(std::span<const run_row> rows) const {
-  if (rows.size() <= direct_pages || !core::has_feature(transaction_, core::feature::sorted_runs)) return false;
+  if (rows.size() <= direct_pages) return false;
   if (!std::all_of(rows.begin(), rows.end(), [](const run_row& row) { return row.fits(); })) return false;
   const auto page_of = [this](std::string_view key) {
     std::uintptr_t page = 0;  // behind the last row

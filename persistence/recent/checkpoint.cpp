@@ -4,7 +4,6 @@
 #include <string>
 #include <vector>
 
-#include "core/tables/features.hpp"
 #include "persistence/lmdb/lmdb_failure.hpp"
 #include "persistence/lmdb/run_writer.hpp"
 
@@ -51,18 +50,8 @@ class checkpoint_writer {
  private:
   void begin() {
     transaction_.emplace(file_);
-    if (transaction_->layout() == row_layout::plain && allows_checksums()) transaction_->use_checksums();
+    if (transaction_->layout() == row_layout::plain) transaction_->use_checksums();
     if (splits_values_) transaction_->split_values();
-  }
-
-  /// A later level counts too, so that an upgrade frees a checkpoint that finds no run of pages for a large value.
-  [[nodiscard]] bool allows_checksums() const {
-    for (const recent_rows* one : {later_, &rows_}) {
-      const recent_row* level =
-          one == nullptr ? nullptr : find_row(one->root(core::table::meta), std::string_view{"rules_level"});
-      if (level != nullptr) return has_feature(core::read_u64(level->value(), 0), core::feature::row_checksums);
-    }
-    return has_feature(*transaction_, core::feature::row_checksums);
   }
 
   /// Returns false if the rows belong in the B-tree. Advances the merges in either case.

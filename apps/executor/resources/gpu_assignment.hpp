@@ -28,8 +28,7 @@ class gpu_assignment {
   [[nodiscard]] std::vector<std::pair<std::string, std::string>> variables(const v1::ResourceShare& share) const;
   /// Whether the worker declares worker_feature::lone_mig_slices.
   [[nodiscard]] bool has_lone_slices() const { return !lone_slices_.empty(); }
-  /// Why the task must go back to the node: a process could not use all the GPUs of its grant. Below rules level 21,
-  /// the node makes such grants.
+  /// Why the task must go back to the node: a process could not use all the GPUs of its grant.
   [[nodiscard]] std::optional<std::string> find_refusal(const v1::ResourceGrant& grant, const v1::TaskSpec& task) const;
 
  private:

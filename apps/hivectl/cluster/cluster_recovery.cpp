@@ -9,6 +9,7 @@
 #include "config/config.hpp"
 #include "core/machine/logged_entry.hpp"
 #include "core/tables/keys.hpp"
+#include "migration/conversion.hpp"
 #include "persistence/store.hpp"
 #include "replication/log/table_log_store.hpp"
 #include "replication/members/configuration.hpp"
@@ -61,7 +62,7 @@ result<void> apply_whole_log(core::table_transaction& tables, const replication:
       return error{errc::data_loss, "entry " + std::to_string(applied.index) + " of the log is missing", {}};
     applied.term = entry->term;
     // The node applies membership changes when it starts, whatever the applied index is.
-    if (entry->type != replication::entry_type::command) continue;
+    if (entry->type != replication::entry_type::command || applied.index <= found.origin.converted_through) continue;
     core::effects unused;
     core::apply_logged_entry(rules, applied.index, entry->payload, tables, unused);
     rules.flush(tables);
@@ -111,6 +112,7 @@ result<void> recover_cluster(const std::filesystem::path& data_dir, std::uint64_
   if (const auto address = config::parse_reachable_endpoint(endpoint, "--endpoint"); !address) return address.failure();
   const auto opened = open_stopped(data_dir);
   if (!opened) return opened.failure();
+  if (auto converted = migration::convert_if_old(**opened); !converted) return converted;
   try {
     const auto transaction = (*opened)->write();
     replication::table_log_store log{*transaction};

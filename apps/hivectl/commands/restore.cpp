@@ -27,8 +27,8 @@
 #include "core/queries/restore_hold.hpp"
 #include "core/records/cluster_id.hpp"
 #include "core/records/file_rows.hpp"
-#include "core/tables/features.hpp"
 #include "core/tables/scans.hpp"
+#include "migration/conversion.hpp"
 #include "persistence/folder.hpp"
 #include "persistence/last_backup_name.hpp"
 #include "persistence/lmdb/file_check.hpp"
@@ -213,7 +213,21 @@ std::uint64_t count_unfinished_runs(const core::table_reader& tables) {
   return count;
 }
 
-result<restored_store> check_tables(const core::table_reader& tables) {
+/// A backup is the state up to its applied entry, so its log must not be applied. Returns what the log was.
+result<restored_store> drop_log(persistence::store& store) {
+  const auto change = store.write();
+  restored_store facts;
+  facts.log_entries = change->size(core::table::log);
+  facts.was_member = change->size(core::table::log_meta) > 0;
+  const replication::state_point applied = replication::read_applied(*change);
+  facts.applied_index = applied.index;
+  facts.applied_term = applied.term;
+  for (const auto where : std::array{core::table::log, core::table::log_meta}) clear(*change, where);
+  if (auto done = change->commit(); !done) return done.failure();
+  return facts;
+}
+
+result<restored_store> check_tables(const core::table_reader& tables, restored_store facts) {
   const auto checked = core::check(tables);
   if (!checked.violations().empty()) {
     std::string text = "the backup is inconsistent and was not restored:";
@@ -221,21 +235,15 @@ result<restored_store> check_tables(const core::table_reader& tables) {
       text += "\n  " + checked.violations(i);
     return error{errc::data_loss, text, {}};
   }
-  restored_store facts;
   facts.cluster_id = core::read_cluster_id(tables);
   facts.tasks = checked.tasks();
   facts.plans = checked.plans();
   facts.tokens = tables.size(core::table::token);
   facts.unfinished_runs = count_unfinished_runs(tables);
-  facts.log_entries = tables.size(core::table::log);
-  facts.was_member = tables.size(core::table::log_meta) > 0;
   core::machine rules;
   if (auto loaded = rules.load(tables); !loaded) return loaded.failure();
   facts.time_unix_ms = rules.applied_unix_ms();
   facts.rules_level = rules.rules_level();
-  const replication::state_point applied = replication::read_applied(tables);
-  facts.applied_index = applied.index;
-  facts.applied_term = applied.term;
   for (const v1::BackupPiece& piece : core::list_backup_pieces(tables)) {
     ++facts.pieces_named;
     facts.piece_bytes_named += piece.bytes();
@@ -250,15 +258,13 @@ result<restored_store> prepare(const fs::path& folder, const std::string& mark, 
   persistence::verification all;
   if (auto intact = (*store)->verify(all, UINT64_MAX); !intact) return intact.failure();
   try {
-    auto facts = check_tables(*(*store)->read());
+    auto facts = drop_log(**store);
     if (!facts) return facts;
-    result<void> done;
-    if (facts->was_member) {
-      const auto change = (*store)->write();
-      for (const auto where : std::array{core::table::log, core::table::log_meta}) clear(*change, where);
-      done = change->commit();
-    }
-    if (auto ledger = core::read_file_ledger(*(*store)->read()); done && !ledger.mark().empty()) {
+    result<void> done = migration::convert_if_old(**store);
+    if (!done) return done.failure();
+    facts = check_tables(*(*store)->read(), *std::move(facts));
+    if (!facts) return facts;
+    if (auto ledger = core::read_file_ledger(*(*store)->read()); !ledger.mark().empty()) {
       // The cluster that made the backup may still use the file store, so this copy must not pass for its owner.
       ledger.clear_mark();
       const auto change = (*store)->write();
@@ -269,7 +275,6 @@ result<restored_store> prepare(const fs::path& folder, const std::string& mark, 
       const auto change = (*store)->write();
       done = continue_after_rewind(
           *change, {"the node was restored from a backup", facts->pieces_named != 0 ? mark : "", is_paused});
-      facts->rules_level = std::max(facts->rules_level, static_cast<std::uint32_t>(core::stored_level(*change)));
       if (done) done = change->commit();
     }
     facts->is_paused = core::is_paused_by_restore(*(*store)->read());

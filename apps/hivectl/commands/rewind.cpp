@@ -11,16 +11,12 @@
 #include "core/queries/restore_hold.hpp"
 #include "core/records/cluster_id.hpp"
 #include "core/records/record_reader.hpp"
-#include "core/state/rules_level.hpp"
 #include "core/tables/keys.hpp"
 
 namespace hive::hivectl {
 namespace {
 
-void add_pause(const core::machine& rules, std::vector<v1::Command>& commands) {
-  // The hold needs this level, which also makes an older node refuse the folder instead of ignoring the pause.
-  constexpr std::uint32_t level = first_level_of(core::feature::restore_holds);
-  if (rules.rules_level() < level) commands.emplace_back().mutable_raise_rules()->set_level(level);
+void add_pause(std::vector<v1::Command>& commands) {
   v1::HoldTasks& hold = *commands.emplace_back().mutable_hold_tasks();
   hold.set_name(std::string{core::restore_hold});
   hold.set_is_held(true);
@@ -36,13 +32,7 @@ void add_returns(const core::table_reader& tables, const std::string& reason, st
     const auto status = core::views::read_status(tables, id);
     const auto spec = core::views::read_spec_without_payload(tables, id);
     if (!status || (spec && spec->type() == "process")) return true;
-    v1::Command& command = commands.emplace_back();
-    command.set_reporting_worker_id(core::read_u64(lease, 0));
-    v1::TaskReport& report = *command.mutable_report();
-    report.set_task_id(id);
-    report.set_attempt(status->attempt());
-    report.mutable_returned()->set_why(reason);
-    report.mutable_returned()->set_is_workers_cause(true);  // so it does not count against the task
+    commands.push_back(core::return_of_lease({core::read_u64(lease, 0)}, {id}, *status, reason));
     return true;
   });
 }
@@ -61,7 +51,7 @@ result<void> continue_after_rewind(core::table_transaction& tables, const rewind
 
   std::vector<v1::Command> commands;
   if (!options.store_mark.empty()) commands.emplace_back().mutable_change_files()->set_set_mark(options.store_mark);
-  if (options.is_paused) add_pause(rules, commands);
+  if (options.is_paused) add_pause(commands);
   add_returns(tables, options.reason, commands);
   if (commands.empty()) return {};
   if (const std::int64_t last_unix_ms = rules.applied_unix_ms(); last_unix_ms != 0 && now_unix_ms > last_unix_ms) {

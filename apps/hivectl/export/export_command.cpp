@@ -113,8 +113,7 @@ class exporter {
   result<std::uint64_t> cluster_id(std::uint64_t last_seq) {
     const auto hello = connection_.wait_connected(retry_interval);
     if (!hello) return hello.failure();
-    if (hello->cluster_id() != 0 || !has_feature(release_level(*hello), core::feature::cluster_id))
-      return hello->cluster_id();
+    if (hello->cluster_id() != 0) return hello->cluster_id();
     // A new or upgraded node can get its id after the hello, and only another connection then learns it.
     if (late_id_.incarnation == hello->incarnation() && (late_id_.id != 0 || late_id_.last_seq == last_seq))
       return late_id_.id;

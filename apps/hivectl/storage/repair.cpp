@@ -10,6 +10,7 @@
 #include "apps/hivectl/commands/restore_files.hpp"
 #include "apps/hivectl/storage/stopped_folder.hpp"
 #include "base/wall_clock.hpp"
+#include "migration/conversion.hpp"
 #include "persistence/folder.hpp"
 
 namespace hive::hivectl {
@@ -32,10 +33,11 @@ result<void> remove_from_copy(const std::filesystem::path& copy, repair_report& 
   if (auto erased = persistence::erase_rows(copy / "data.mdb", report.rows.damaged); !erased) return erased;
   const auto opened = open_stopped(copy);
   if (!opened) return opened.failure();
-  auto change = (*opened)->write();
   // Before any entry is applied: one that misses a row may write a wrong one in its place.
-  auto rows = find_lost_rows(*change, report.rows.damaged);
+  auto rows = find_lost_rows(*(*opened)->read(), report.rows.damaged);
   if (!rows) return rows.failure();
+  if (auto converted = migration::convert_if_old(**opened); !converted) return converted;
+  auto change = (*opened)->write();
   if (change->size(core::table::log_meta) != 0) {
     if (auto alone = prepare_sole_member(*change); !alone) return alone;
   }
@@ -91,6 +93,7 @@ result<void> repair_folder(persistence::rewrite_options options, repair_report& 
   options.on_progress("checking tables", 0, 0);
   const auto opened = open_stopped(options.folder);
   if (!opened) return opened.failure();
+  if (auto converted = migration::convert_if_old(**opened); !converted) return converted;
   return require_consistent(*(*opened)->read());
 } catch (const core::table_error& problem) {
   return error{problem.code(), problem.what(), {}};

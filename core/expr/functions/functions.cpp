@@ -6,7 +6,6 @@
 #include <limits>
 #include <utility>
 
-#include "base/wording.hpp"
 #include "core/expr/counts.hpp"
 #include "core/expr/functions/operators.hpp"
 #include "core/expr/notation/characters.hpp"
@@ -36,7 +35,7 @@ result<value> evaluate_int(const function_call& call) {
   if (!what.is_string()) return refuse_arguments(call);
   if (!call.cost.spend_bytes(what.as_string().size())) return out_of_work(call.cost);
   if (const auto number = read_integer(what.as_string())) return value{*number};
-  return refuse(reworded("int(): the string is not a 64-bit integer", "int(): the string is no integer of 64 bits"));
+  return refuse("int(): the string is not a 64-bit integer");
 }
 
 result<value> evaluate_double(const function_call& call) {
@@ -48,7 +47,7 @@ result<value> evaluate_double(const function_call& call) {
   if (!what.is_string()) return refuse_arguments(call);
   if (!call.cost.spend_bytes(what.as_string().size())) return out_of_work(call.cost);
   if (const auto number = read_double(what.as_string())) return value{*number};
-  return refuse(reworded("double(): the string is not a finite number", "double(): the string is no finite number"));
+  return refuse("double(): the string is not a finite number");
 }
 
 result<value> evaluate_string(const function_call& call) {
@@ -168,7 +167,7 @@ std::vector<std::string> function_names() {
 
 error refuse_arguments(const function_call& call) {
   return refuse(std::string{call.which.name} + "() does not take " + type_names(call.arguments) +
-                reworded("; usage: ", "; it is written ") + std::string{call.which.usage});
+                "; usage: " + std::string{call.which.usage});
 }
 
 bool pay_for_text(const value& what, budget& cost) { return what.is_string() || cost.spend_bytes(what.bytes()); }

@@ -9,8 +9,6 @@
 #include <string>
 #include <utility>
 
-#include "base/wording.hpp"
-
 namespace hive::expr {
 namespace {
 
@@ -18,10 +16,9 @@ error refuse_types(binary_operator which, const value& left, const value& right)
   const std::array both{left, right};
   std::string message = "'" + std::string{symbol_of(which)} + "' does not take " + type_names(both);
   const bool is_mixed = (left.is_int() && right.is_double()) || (left.is_double() && right.is_int());
-  if (is_mixed) message += reworded("; convert the integer with double(x)", "; double(x) makes a double of an integer");
+  if (is_mixed) message += "; convert the integer with double(x)";
   const bool is_text = which == binary_operator::add && left.is_string() != right.is_string();
-  if (is_text)
-    message += reworded("; convert the other operand with string(x)", "; string(x) makes a string of anything");
+  if (is_text) message += "; convert the other operand with string(x)";
   return refuse(std::move(message));
 }
 
@@ -157,8 +154,7 @@ result<value> calculate(binary_operator which, double left, double right) {
       number = left / right;
   }
   if (!std::isfinite(number))
-    return refuse("the result of '" + std::string{symbol_of(which)} +
-                  reworded("' is not a finite number", "' is no finite number"));
+    return refuse("the result of '" + std::string{symbol_of(which)} + "' is not a finite number");
   return value{number};
 }
 

@@ -2,7 +2,6 @@
 #include <optional>
 #include <utility>
 
-#include "base/wording.hpp"
 #include "core/expr/functions/functions.hpp"
 #include "core/expr/notation/characters.hpp"
 
@@ -149,10 +148,7 @@ result<value> evaluate_quote(const function_call& call) {
   std::string word = "'";
   for (const char letter : text) {
     if (letter == '\0')
-      return error{errc::invalid_argument,
-                   reworded("quote(): a shell word cannot contain a NUL character",
-                            "quote(): no shell word has a NUL character in it"),
-                   {}};
+      return error{errc::invalid_argument, "quote(): a shell word cannot contain a NUL character", {}};
     if (letter == '\'') {
       word += R"('\'')";
     } else {

@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "base/hex_text.hpp"
-#include "base/wording.hpp"
 #include "core/expr/language/string_literal.hpp"
 #include "core/expr/notation/characters.hpp"
 #include "core/expr/notation/number_text.hpp"
@@ -123,8 +122,7 @@ result<token> lexer::name() {
   const char quote = end < text_.size() ? text_[end] : ' ';
   if (quote == '"' || quote == '\'') {
     if (word == "r" || word == "R") return string(end);
-    return refuse(reworded("the only string prefix is r; CEL's bytes are not supported",
-                           "a string has no prefix but r; CEL's bytes are not supported"));
+    return refuse("the only string prefix is r; CEL's bytes are not supported");
   }
   if (word == "in") return take(token_kind::sign, end);
   if (word == "null") return take(token_kind::literal, end);
@@ -149,8 +147,7 @@ result<token> lexer::string(std::size_t quote_offset) {
     if (!is_long && (text_[end] == '\n' || text_[end] == '\r')) break;
     if (!is_raw && text_[end] == '\\') ++end;
   }
-  return refuse(reworded(is_long ? "the string has no closing quotes" : "the string has no closing quote on its line",
-                         is_long ? "the string does not end" : "the string does not end in its line"));
+  return refuse(is_long ? "the string has no closing quotes" : "the string has no closing quote on its line");
 }
 
 result<token> lexer::number(bool is_negative) {
@@ -163,8 +160,7 @@ result<token> lexer::number(bool is_negative) {
   const std::string_view digits = rest().substr(0, length);
   if (offset_ + length < text_.size() && is_name_part(text_[offset_ + length])) {
     const bool is_unsigned = (text_[offset_ + length] | 0x20) == 'u';
-    return refuse(is_unsigned ? "unsigned integers are not supported"
-                              : reworded("a letter cannot directly follow a number", "a number ends before a letter"));
+    return refuse(is_unsigned ? "unsigned integers are not supported" : "a letter cannot directly follow a number");
   }
   if (!is_real || is_hex) {
     auto whole = read_whole(digits, is_negative);
@@ -179,7 +175,7 @@ result<token> lexer::number(bool is_negative) {
 result<token> lexer::quoted_name() {
   const std::size_t end = text_.find('`', offset_ + 1);
   if (end == std::string_view::npos || end == offset_ + 1)
-    return refuse(reworded("the name in backticks is empty or has no closing backtick", "a name in ` ` does not end"));
+    return refuse("the name in backticks is empty or has no closing backtick");
   return take(token_kind::quoted_name, end + 1);
 }
 
@@ -192,15 +188,13 @@ result<token> lexer::sign() {
   if (std::string_view{"()[]{}.,:?+-*/%!<>"}.find(first) != std::string_view::npos) {
     return take(token_kind::sign, offset_ + 1);
   }
-  if (first == '=')
-    return refuse(reworded("'=' is not an operator; use '==' to compare", "'=' is no operator; '==' compares"));
+  if (first == '=') return refuse("'=' is not an operator; use '==' to compare");
   if (first == '&' || first == '|')
     return refuse("there is no operator '" + std::string(1, first) + "'; did you mean '" + std::string(2, first) +
                   "'?");
   std::size_t end = offset_;
   next_code_point(text_, end);
-  return refuse(reworded("unexpected character '" + std::string{text_.substr(offset_, end - offset_)} + "'",
-                         "'" + std::string{text_.substr(offset_, end - offset_)} + "' means nothing here"));
+  return refuse("unexpected character '" + std::string{text_.substr(offset_, end - offset_)} + "'");
 }
 
 }  // namespace hive::expr

@@ -7,15 +7,9 @@
 #include "base/edition.hpp"
 #include "base/nearest_name.hpp"
 #include "base/utf8.hpp"
-#include "base/wording.hpp"
 
 namespace hive::expr {
 namespace {
-
-bool is_newer_function(std::string_view name) {
-  const edition_scope newest{edition::second};
-  return find_function(name) != nullptr;
-}
 
 struct operator_row {
   std::string_view sign;
@@ -71,17 +65,13 @@ class parser {
     return sees_end() ? "the end" : "'" + std::string{cut_utf8(current_.text, 32)} + "'";
   }
   result<void> expect(std::string_view sign) {
-    if (!sees(sign))
-      return refuse(reworded("expected '" + std::string{sign} + "', found ",
-                             "'" + std::string{sign} + "' must stand here, not ") +
-                    shown());
+    if (!sees(sign)) return refuse("expected '" + std::string{sign} + "', found " + shown());
     return advance();
   }
 
   [[nodiscard]] error refuse_rest() const {
     static constexpr std::array<std::array<std::string_view, 2>, 3> words{{{"and", "&&"}, {"or", "||"}, {"not", "!"}}};
-    std::string message =
-        reworded("expected an operator or the end, found ", "an operator or the end must stand here, not ") + shown();
+    std::string message = "expected an operator or the end, found " + shown();
     for (const auto& [word, sign] : words) {
       if (current_.text == word) message += "; did you mean '" + std::string{sign} + "'?";
     }
@@ -99,17 +89,13 @@ class parser {
   /// Adds an operand; refuses a tree that grows too deep, which recursion over it relies on.
   result<void> add(node& to, node operand) const {
     to.depth = std::max(to.depth, operand.depth + 1);
-    if (to.depth > nesting_max)
-      return refuse_at(to.place, reworded("operations are nested more than 64 levels deep",
-                                          "more than 64 operations in each other"));
+    if (to.depth > nesting_max) return refuse_at(to.place, "operations are nested more than 64 levels deep");
     to.operands.push_back(std::move(operand));
     return {};
   }
 
   result<node> nested(result<node> (parser::*rule)()) {
-    if (nesting_ == nesting_max)
-      return refuse(
-          reworded("expressions are nested more than 64 levels deep", "more than 64 expressions in each other"));
+    if (nesting_ == nesting_max) return refuse("expressions are nested more than 64 levels deep");
     ++nesting_;
     auto what = (this->*rule)();
     --nesting_;
@@ -205,8 +191,7 @@ class parser {
     if (const auto next = advance(); !next) return next.failure();
     const token field = current_;
     const bool is_quoted = field.kind == token_kind::quoted_name;
-    if (field.kind != token_kind::name && !is_quoted)
-      return refuse(reworded("expected a field name, found ", "the name of a field must stand here, not ") + shown());
+    if (field.kind != token_kind::name && !is_quoted) return refuse("expected a field name, found " + shown());
     if (const auto next = advance(); !next) return next.failure();
     if (!is_quoted && sees("(")) return call(field, &receiver);
     return select(std::move(receiver), field,
@@ -254,7 +239,7 @@ class parser {
     }
     if (sees("[")) return elements(make(node_kind::new_list, first), "]");
     if (sees("{")) return elements(make(node_kind::new_map, first), "}");
-    if (!sees("(")) return refuse(reworded("expected a value, found ", "a value must stand here, not ") + shown());
+    if (!sees("(")) return refuse("expected a value, found " + shown());
     if (const auto next = advance(); !next) return next.failure();
     auto inside = nested(&parser::conditional);
     if (!inside) return inside;
@@ -284,8 +269,7 @@ class parser {
       if (const auto next = advance(); !next) return next.failure();
       // A comma may stand behind the last element, but not behind the last argument.
       const bool is_list = made.kind == node_kind::new_list || made.kind == node_kind::new_map;
-      if (!is_list && sees(end))
-        return refuse(reworded("expected an argument, found ", "an argument must stand here, not ") + shown());
+      if (!is_list && sees(end)) return refuse("expected an argument, found " + shown());
     }
     if (const auto closed = expect(end); !closed) return closed.failure();
     return made;
@@ -305,9 +289,7 @@ class parser {
     node made = make(node_kind::call, name);
     made.called = find_function(name.text);
     if (made.called == nullptr) {
-      // Level 19 stores this message, so only a node that checks a request may give the better hint.
-      const bool is_newer = !wording_scope::current() && is_newer_function(name.text);
-      const std::string hint = is_newer ? " until all nodes of the cluster are upgraded" : suggest_function(name.text);
+      const std::string hint = suggest_function(name.text);
       return refuse_at(name.place, "there is no function '" + std::string{cut_utf8(name.text, 64)} + "'" + hint);
     }
     if (receiver != nullptr) {
@@ -320,9 +302,7 @@ class parser {
   static result<node> check_call(node made) {
     const function& called = *made.called;
     if (made.operands.size() < called.arguments_min || made.operands.size() > called.arguments_max) {
-      return refuse_at(made.place,
-                       reworded("wrong number of arguments; usage: ", "wrong number of arguments; it is written ") +
-                           std::string{called.usage});
+      return refuse_at(made.place, "wrong number of arguments; usage: " + std::string{called.usage});
     }
     const bool has_pattern = called.name == "matches" && made.operands[1].constant.is_string();
     if (has_pattern) {
@@ -346,9 +326,7 @@ class parser {
     if (const auto next = advance(); !next) return next.failure();
     const token variable = current_;
     if (variable.kind != token_kind::name || is_reserved(variable.text)) {
-      return refuse(
-          reworded("expected a variable name, as in LIST.", "a name for the element must stand here, as in LIST.") +
-          std::string{name.text} + "(x, x > 1)");
+      return refuse("expected a variable name, as in LIST." + std::string{name.text} + "(x, x > 1)");
     }
     if (const auto next = advance(); !next) return next.failure();
     node made = make(node_kind::macro, name);
@@ -356,7 +334,7 @@ class parser {
     made.path.emplace_back(variable.text);
     made.slot = static_cast<std::uint32_t>(variables_.size());
     if (const auto added = add(made, std::move(range)); !added) return added.failure();
-    if (!sees(",")) return refuse(reworded("expected ',', found ", "',' must stand here, not ") + shown());
+    if (!sees(",")) return refuse("expected ',', found " + shown());
     variables_.push_back(variable.text);
     const std::size_t operands_max = which == macro_kind::convert ? 3 : 2;
     while (sees(",") && made.operands.size() < operands_max) {
@@ -375,9 +353,7 @@ class parser {
   std::vector<std::string_view> variables_;  // that macros around this place bind
 };
 
-error refuse_length(text_place begin) {
-  return refuse_at(begin, reworded("the expression is longer than 4096 bytes", "an expression has at most 4096 bytes"));
-}
+error refuse_length(text_place begin) { return refuse_at(begin, "the expression is longer than 4096 bytes"); }
 
 }  // namespace
 

@@ -4,7 +4,6 @@
 
 #include "base/hex_text.hpp"
 #include "base/utf8.hpp"
-#include "base/wording.hpp"
 #include "core/expr/notation/characters.hpp"
 
 namespace hive::expr {
@@ -64,10 +63,7 @@ result<std::string> unescape(std::string_view text) {
       std::size_t end = 0;
       next_code_point(text, end);
       const std::string escape{text.substr(0, end)};
-      return error{errc::invalid_argument,
-                   "bad escape '\\" + escape +
-                       reworded("'; use r'...' for a literal backslash", "'; r'...' takes a backslash as it is"),
-                   {}};
+      return error{errc::invalid_argument, "bad escape '\\" + escape + "'; use r'...' for a literal backslash", {}};
     }
     append_utf8(out, point);
     text.remove_prefix(begin + count);

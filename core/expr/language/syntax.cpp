@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/nearest_name.hpp"
-#include "base/wording.hpp"
 #include "core/expr/language/string_literal.hpp"
 #include "core/expr/notation/characters.hpp"
 #include "core/expr/notation/number_text.hpp"
@@ -228,8 +227,7 @@ std::string suggest_quoted_name(std::string_view source, std::size_t offset) {
     const std::string text{part};
     suggestion += suggestion.empty() ? text : has_minus ? "['" + text + "']" : "." + text;
   }
-  return is_cut ? reworded("; write a name that contains '-' as ", "; a name with '-' in it is written ") + suggestion
-                : std::string{};
+  return is_cut ? "; write a name that contains '-' as " + suggestion : std::string{};
 }
 
 }  // namespace hive::expr

@@ -2,7 +2,6 @@
 
 #include "base/hex_text.hpp"
 #include "base/utf8.hpp"
-#include "base/wording.hpp"
 #include "core/expr/notation/characters.hpp"
 
 namespace hive::expr {
@@ -23,9 +22,7 @@ bool json_scanner::take(char wanted) {
 }
 
 error json_scanner::refuse(const std::string& what, std::size_t offset) {
-  return {errc::invalid_argument,
-          reworded("invalid JSON at byte ", "no valid JSON at byte ") + std::to_string(offset + 1) + ": " + what,
-          {}};
+  return {errc::invalid_argument, "invalid JSON at byte " + std::to_string(offset + 1) + ": " + what, {}};
 }
 
 result<std::string> json_scanner::string() {
@@ -45,7 +42,7 @@ result<std::string> json_scanner::string() {
     if (letter == '"') return out;
     if (const auto escaped = escape(out); !escaped) return escaped.failure();
   }
-  return refuse(reworded("the string has no closing quote", "the string does not end"), begin);
+  return refuse("the string has no closing quote", begin);
 }
 
 result<char32_t> json_scanner::escaped_unit() {
@@ -67,7 +64,7 @@ result<void> json_scanner::escape(std::string& out) {
     out += meanings[index];
     return {};
   }
-  if (name != 'u') return refuse(reworded("unknown escape sequence", "no such escape"));
+  if (name != 'u') return refuse("unknown escape sequence");
   ++offset_;
   auto point = escaped_unit();
   if (!point) return point.failure();
@@ -75,11 +72,10 @@ result<void> json_scanner::escape(std::string& out) {
     offset_ += 2;
     const auto low = escaped_unit();
     if (!low) return low.failure();
-    if (*low < 0xDC00 || *low > 0xDFFF)
-      return refuse(reworded("unpaired UTF-16 surrogate", "half of a surrogate pair"));
+    if (*low < 0xDC00 || *low > 0xDFFF) return refuse("unpaired UTF-16 surrogate");
     point = 0x10000 + ((*point - 0xD800) << 10U) + (*low - 0xDC00);
   }
-  if (!is_code_point(*point)) return refuse(reworded("unpaired UTF-16 surrogate", "half of a surrogate pair"));
+  if (!is_code_point(*point)) return refuse("unpaired UTF-16 surrogate");
   append_utf8(out, *point);
   return {};
 }
@@ -98,12 +94,11 @@ result<std::string_view> json_scanner::number() {
   };
   const std::size_t begin = offset_;
   take_one_of("-");
-  if (!take_one_of("0") && !digits()) return refuse(reworded("expected a value", "a value must stand here"), begin);
-  if (take_one_of(".") && !digits())
-    return refuse(reworded("expected digits after the decimal point", "digits must follow the point"));
+  if (!take_one_of("0") && !digits()) return refuse("expected a value", begin);
+  if (take_one_of(".") && !digits()) return refuse("expected digits after the decimal point");
   if (take_one_of("eE")) {
     take_one_of("+-");
-    if (!digits()) return refuse(reworded("expected digits in the exponent", "digits must follow the e"));
+    if (!digits()) return refuse("expected digits in the exponent");
   }
   return text_.substr(begin, offset_ - begin);
 }
@@ -114,7 +109,7 @@ result<std::string_view> json_scanner::word() {
     offset_ += known.size();
     return known;
   }
-  return refuse(reworded("expected a value", "a value must stand here"));
+  return refuse("expected a value");
 }
 
 }  // namespace hive::expr

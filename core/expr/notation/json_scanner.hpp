@@ -11,10 +11,8 @@ namespace hive::expr {
 /// Reads the words of a JSON text one after the other. Ours, so that all nodes of a cluster refuse the same documents,
 /// whichever library each was built with. The text must outlive it. Errors are invalid_argument with the byte, from 1.
 ///
-/// It accepts the same syntax as base/json_scanner.hpp, but cannot be replaced by it. Below rules level 20, a failed
-/// step stores this scanner's error, so every member must produce the same words and byte offset. The other scanner
-/// has fewer kinds of error, and reports some at another position. It also enforces the whole grammar, which refuses
-/// the `~"SPELLING"` that follows a number in stored values.
+/// It accepts the same syntax as base/json_scanner.hpp, but cannot be replaced by it. That one refuses the
+/// `~"SPELLING"` that follows a number in stored values.
 class json_scanner {
  public:
   /// The text must be UTF-8 (base/utf8.hpp).

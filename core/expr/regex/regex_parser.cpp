@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "base/utf8.hpp"
-#include "base/wording.hpp"
 #include "core/expr/notation/characters.hpp"
 #include "core/expr/regex/regex_classes.hpp"
 
@@ -76,8 +75,7 @@ class regex_parser {
   }
 
   result<regex_code> alternatives() {
-    if (++depth_ > depth_max)
-      return refuse(reworded("groups nested more than 64 levels deep", "more than 64 groups in each other"));
+    if (++depth_ > depth_max) return refuse("groups nested more than 64 levels deep");
     std::vector<regex_code> choices;
     do {
       auto choice = sequence();
@@ -149,9 +147,7 @@ class regex_parser {
         if (*least > repetitions_max || (!is_open && *most > repetitions_max)) {
           return refuse("more than 1000 repetitions");
         }
-        if (!is_open && *most < *least)
-          return refuse(reworded("a repetition whose maximum is below its minimum",
-                                 "a repetition whose end is before its beginning"));
+        if (!is_open && *most < *least) return refuse("a repetition whose maximum is below its minimum");
         return std::optional{repetition{*least, is_open ? std::nullopt : most}};
       }
     }
@@ -302,10 +298,7 @@ class regex_parser {
 
 result<regex_program> parse_regex(std::string_view pattern) {
   if (pattern.size() > pattern_bytes_max) {
-    return error{
-        errc::invalid_argument,
-        reworded("the regular expression is longer than 4096 bytes", "a regular expression has at most 4096 bytes"),
-        {}};
+    return error{errc::invalid_argument, "the regular expression is longer than 4096 bytes", {}};
   }
   if (!is_utf8(pattern)) return error{errc::invalid_argument, "the regular expression is not UTF-8", {}};
   return regex_parser{pattern}.program();

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <initializer_list>
 
-#include "base/syntax_scope.hpp"
 #include "base/text.hpp"
 #include "core/expr/notation/characters.hpp"
 
@@ -30,9 +29,7 @@ bool is_wrapper_name(std::string_view name) {
              "exec", "command", "busybox", "chrt",   "taskset", "tini", "dumb-init", "unshare", "nsenter", "srun"});
 }
 
-bool is_environment_manager(std::string_view name) {
-  return is_among(name, {"conda", "mamba", "micromamba", "pixi"}) && has_newer_syntax();
-}
+bool is_environment_manager(std::string_view name) { return is_among(name, {"conda", "mamba", "micromamba", "pixi"}); }
 
 /// Runs a command that follows operands of its own, such as an image or a lock file.
 bool is_launcher_name(std::string_view name) {
@@ -96,7 +93,7 @@ code_source code_of_program(word_span words, std::size_t at) {
   const std::string name{program_of(words[at])};
   if (is_shell_name(name)) return code_of_shell(words, at);
   if (is_interpreter_name(name)) return code_of_interpreter(words, at);
-  if (name == "builtin" && at == 0 && words.size() > 1 && words[1] == "eval" && has_newer_syntax())
+  if (name == "builtin" && at == 0 && words.size() > 1 && words[1] == "eval")
     return {code_place::remaining, 2, false, "eval"};
   if (is_among(name, {"eval", "trap", "let", "alias", "watch", "parallel", "ssh"}))
     return {code_place::remaining, at + 1, false, name};
@@ -146,7 +143,7 @@ code_source find_code(std::span<const std::string> words) {
       continue;
     }
     code_source found = code_of_program(words, at);
-    if (is_launched && found.from == code_place::file && has_newer_syntax()) {
+    if (is_launched && found.from == code_place::file) {
       if (code_source shell = find_shell_command(words, at + 1); shell.is_shell) return shell;
     }
     if (found.from != code_place::none) return found;
@@ -165,7 +162,7 @@ code_source find_script_code(std::vector<std::string> interpreter) {
   const std::size_t script = interpreter.size();
   interpreter.emplace_back("script");
   // A shell that is followed only by its options runs the script, whatever starts that shell.
-  const std::size_t searched = has_newer_syntax() ? std::min(script, searched_words_max) : 0;
+  const std::size_t searched = std::min(script, searched_words_max);
   for (std::size_t at = script; at > script - searched; --at) {
     if (!is_shell_name(program_of(interpreter[at - 1]))) continue;
     code_source found = code_of_shell(interpreter, at - 1);

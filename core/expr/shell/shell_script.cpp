@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/syntax_scope.hpp"
 #include "core/expr/shell/shell_scanner.hpp"
 
 namespace hive::expr {
@@ -148,7 +147,7 @@ void shell_scanner::place_value(command& in, shell_context context) {
 /// The form of quote()'s result where not every value can be protected. None if this value cannot be.
 std::optional<std::string> shell_scanner::restricted_quote(command& in, shell_value& value, shell_context context,
                                                            char next) {
-  if (!value.has_quote || !has_newer_syntax()) return std::nullopt;
+  if (!value.has_quote) return std::nullopt;
   // In arithmetic, quotes are an error except around the key of an associative array.
   if (!has_quoting(context) && !out_.ends_with('[')) return std::nullopt;
   const bool is_uncertain = fill_.is_uncertain || (fill_.differs_in_dash && !fill_.is_bash);
@@ -194,7 +193,7 @@ std::optional<std::string> shell_scanner::ordinary_form(command& in, shell_value
   }
   const bool is_in_inner_array = in.position == operand::array_element && fill_.depth > 1 && reader.program.empty();
   if (is_in_inner_array && context <= shell_context::single_quotes && form.find('\\') != std::string::npos &&
-      (value.is_quote || !value.has_quote) && has_newer_syntax())
+      (value.is_quote || !value.has_quote))
     form = with_quoted_apostrophes(value.is_quote ? form : as_shell_text(value.text, context));
   value.was_escaped = value.was_escaped || (form != value.text && !value.is_trusted);
   if (!fill_.cost.spend_bytes(form.size())) fill_.failure = out_of_work(fill_.cost);

@@ -34,7 +34,7 @@ struct shell_value {
 /// marker gets another marker. Code for a nested shell (`sh -c "..."`, `sh <<END`) is escaped for both shells.
 ///
 /// In subscripts, after `>&`, in a command inside arithmetic, and where shells read the script in different ways, the
-/// result of quote() is accepted if its content cannot become code there. Rules level 20 refuses it instead.
+/// result of quote() is accepted if its content cannot become code there.
 /// `shell` names the program that runs the script, if that is known.
 ///
 /// invalid_argument: a value has shell syntax where no quoting works, or code that bash would run from quotes.

@@ -3,7 +3,6 @@
 
 #include <catch2/catch.hpp>
 
-#include "base/wording.hpp"
 #include "core/listing/error_groups.hpp"
 #include "core/queries/queries.hpp"
 #include "core/records/revision.hpp"

@@ -7,7 +7,6 @@
 #include <string>
 #include <vector>
 
-#include "base/syntax_scope.hpp"
 #include "core/queries/queries.hpp"
 #include "core/queries/resource_figures.hpp"
 #include "tests/core/resources/resource_fixture.hpp"

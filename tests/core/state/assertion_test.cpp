@@ -105,7 +105,7 @@ v1::Outcome complete_uncounted_item(std::uint32_t level) {
 
 TEST_CASE("a failed assertion names its place and its condition") {
   const int line = __LINE__ + 1;
-  const auto check = [](int slots) { HIVE_ASSERT_AT(rules_level_min, slots > 0); };
+  const auto check = [](int slots) { HIVE_ASSERT(slots > 0); };
   CHECK_NOTHROW(check(1));
   CHECK_THROWS_AS(check(0), broken_invariant);
   CHECK_THROWS_WITH(check(0), "assertion failed at assertion_test.cpp:" + std::to_string(line) + ": slots > 0");
@@ -211,7 +211,7 @@ TEST_CASE_METHOD(open_command, "counts cannot wrap around") {
   v1::TaskStatus step = require_step(on, id);
   SECTION("places") {
     step.set_has_place(true);
-    CHECK_THROWS_WITH(leave_place(on, plan, step), assertion_in("places.cpp"));
+    CHECK_THROWS_WITH(leave_place(plan, step), assertion_in("places.cpp"));
   }
   SECTION("final steps") {
     step.set_state(v1::TASK_STATE_CANCELED);

@@ -1,0 +1,130 @@
+#include "migration/held_work.hpp"
+
+#include <algorithm>
+#include <string>
+
+#include "core/plan_documents/linking.hpp"
+#include "core/records/definition_rows.hpp"
+#include "core/records/record_reader.hpp"
+#include "core/tables/scans.hpp"
+#include "core/tasks/task_rows.hpp"
+#include "core/validation/text_rules.hpp"
+#include "migration/old_plans.hpp"
+
+namespace hive::migration {
+namespace {
+
+using core::table;
+
+const std::string what_changed =
+    "was stored before release 2.0, which runs shell code strictly, takes values in it literally, and copies and "
+    "checks inputs";
+
+v1::Label old_label() {
+  v1::Label label;
+  label.set_key("hive.rules");
+  label.set_value("old");
+  return label;
+}
+
+/// Even beyond the limit of labels.
+void add_old_label(v1::TaskSpec& spec) {
+  auto& labels = *spec.mutable_labels();
+  const v1::Label label = old_label();
+  if (const auto own = std::ranges::find(labels, label.key(), &v1::Label::key); own != labels.end()) labels.erase(own);
+  *labels.Add() = label;
+  std::sort(labels.pointer_begin(), labels.pointer_end(),
+            [](const v1::Label* left, const v1::Label* right) { return left->key() < right->key(); });
+}
+
+void apply_or_throw(workspace& work, v1::Command command) {
+  const v1::Outcome outcome = work.apply(std::move(command));
+  if (!is_ok(outcome.status())) throw core::table_error{errc::internal, outcome.status().message()};
+}
+
+void hold_old_label(workspace& work) {
+  v1::Command command;
+  v1::HoldTasks& hold = *command.mutable_hold_tasks();
+  hold.set_name(core::label_hold(old_label()));
+  hold.set_is_held(true);
+  hold.set_message(
+      "This plan " + what_changed +
+      ". Check its file with hivectl plan submit --dry-run. Then cancel it with hivectl plan cancel --all, "
+      "or let all such plans continue with hivectl hold release " +
+      hold.name());
+  apply_or_throw(work, std::move(command));
+}
+
+/// Whether each firing would meet a definition that refuse_old_definitions() has refused.
+bool needs_refused_definition(const workspace& work, const v1::ScheduledWork& scheduled) {
+  v1::BeginPlan plan = scheduled.create_plan().begin();
+  std::string arguments = plan.document().arguments();
+  if (scheduled.has_definition()) {
+    const auto stored =
+        core::read_definition(work.tables(), scheduled.definition().name(), scheduled.definition().version());
+    if (!stored || !stored->refusal().empty()) return stored.has_value();
+    plan = stored->create_plan().begin();
+    arguments = scheduled.definition().arguments();
+  }
+  const auto linked =
+      core::link_definitions(work.tables(), *plan.mutable_documents(), arguments, work.settings().limits);
+  return !linked && linked.failure().code == errc::failed_precondition;
+}
+
+void pause_schedule(workspace& work, const v1::Schedule& schedule) {
+  v1::Command command;
+  v1::PauseSchedule& pause = *command.mutable_pause_schedule();
+  pause.set_name(schedule.spec().name());
+  pause.set_is_paused(true);
+  const std::string& earlier = schedule.status().pause_text();
+  pause.set_message("Its plan " + what_changed + ". Apply its file again, and then run hivectl schedule resume." +
+                    (earlier.empty() ? "" : " It was already paused: " + earlier));
+  apply_or_throw(work, std::move(command));
+}
+
+}  // namespace
+
+position refuse_old_definitions(workspace& work) {
+  return work.walk(table::definition_version, [&](const std::string& at, const std::string& row) {
+    auto stored = core::parse_row<v1::StoredDefinition>(table::definition_version, row);
+    if (!definition_could_differ(stored)) return;
+    stored.set_refusal("version " + std::to_string(stored.definition().version()) + " of the definition " +
+                       core::in_quotes(stored.definition().name()) + " " + what_changed +
+                       ": check its file, and apply it again");
+    work.row_context().tables.put(table::definition_version, at, stored.SerializeAsString());
+  });
+}
+
+position pause_old_schedules(workspace& work) {
+  return work.walk(table::schedule_work, [&](const std::string& at, const std::string& row) {
+    auto scheduled = core::parse_row<v1::ScheduledWork>(table::schedule_work, row);
+    const auto schedule = core::views::read_record<v1::Schedule>(work.tables(), table::schedule, at);
+    const bool could_differ = schedule_could_differ(scheduled);
+    if (!schedule || (!could_differ && !needs_refused_definition(work, scheduled))) return;
+    pause_schedule(work, *schedule);
+    if (!could_differ) return;
+    // A trigger or a backfill starts runs even while the schedule is paused.
+    add_old_label(*scheduled.mutable_create_plan()->mutable_begin()->mutable_parent_spec());
+    work.row_context().tables.put(table::schedule_work, at, scheduled.SerializeAsString());
+    hold_old_label(work);
+  });
+}
+
+position hold_old_plans(workspace& work) {
+  core::context& on = work.row_context();
+  return work.walk(table::plan, [&](const std::string& at, const std::string& row) {
+    const task_id id{core::read_u64(at, 0)};
+    auto plan = core::parse_row<v1::PlanSpec>(table::plan, row);
+    if (!plan_could_differ(on.tables, id.value, plan)) return;
+    if (plan.has_staged_parent()) {
+      add_old_label(*plan.mutable_staged_parent());
+      on.tables.put(table::plan, at, plan.SerializeAsString());
+    } else if (auto parent = core::views::read_spec(on.tables, id.value)) {
+      add_old_label(*parent);
+      core::replace_spec(on, id, *parent);
+    }
+    hold_old_label(work);
+  });
+}
+
+}  // namespace hive::migration
