@@ -20,7 +20,6 @@
 #include "http_api/requests/sending.hpp"
 #include "wire/schema/access.hpp"
 #include "wire/schema/message_json.hpp"
-#include "wire/schema/release_json.hpp"
 
 namespace hive::gateway {
 namespace {
@@ -105,23 +104,6 @@ bool admit_wait(leader_watch& watch, const api_call& call) {
   else
     refuse(call.exchange, *why);
   return false;
-}
-
-/// Keeps the call, with its body, until the node has answered.
-former_reader former_reader_of(const schema::operation& what, api_call asked, const request_limits& limits) {
-  return [&what, kept = std::make_shared<const api_call>(std::move(asked)), limits]() -> result<operation_request> {
-    bool differs = false;
-    schema::read_options options;
-    options.normalize = [&differs](std::string_view value) {
-      std::string former = schema::as_stored_by_release_1(value);
-      differs = differs || former != compact_json(value);
-      return former;
-    };
-    auto request = make_request(what, *kept, limits, std::move(options));
-    if (!differs) return error{errc::already_exists, "release 1.0.0 read this request in the same way", {}};
-    if (request) set_asker(*request->message, kept->who);
-    return request;
-  };
 }
 
 /// What a node says, with the field as JSON has it: times are called otherwise there.
@@ -227,11 +209,7 @@ void api::call(const schema::operation& what, api_call asked) const {
                 answer_response(exchange, what, *message, is_list, known);
               });
   };
-  const auto timeout = asked.timeout;
-  if (what.request != v1::CreateTasksRequest::descriptor() && what.request != v1::CreatePlanRequest::descriptor())
-    return send_request(asked_node, what, std::move(*request), timeout, std::move(done));
-  send_create(asked_node, what, std::move(*request), former_reader_of(what, std::move(asked), limits_), timeout,
-              std::move(done));
+  send_request(asked_node, what, std::move(*request), asked.timeout, std::move(done));
 }
 
 void api::call_again(const schema::operation& what, api_call asked) const {

@@ -180,9 +180,10 @@ std::string_view body_of(const http::request& request) {
 }
 
 result<operation_request> make_request(const schema::operation& what, const api_call& call,
-                                       const request_limits& limits, schema::read_options options) {
+                                       const request_limits& limits) {
   operation_request made{new_message(*what.request), false, nullptr};
   set_defaults(*made.message);
+  schema::read_options options;
   const bool is_listing = what.request == v1::AddTreeRequest::descriptor();
   options.bytes_max = is_listing ? listing_bytes_max : limits.message_bytes_max;
   if (takes_arguments(what.request)) options.bytes_max += plan_arguments_bytes_max;

@@ -42,7 +42,7 @@ struct operation_request {
 
 /// The request message from path, query and body. invalid_argument names the field.
 result<operation_request> make_request(const schema::operation& what, const api_call& call,
-                                       const request_limits& limits, schema::read_options options = {});
+                                       const request_limits& limits);
 
 /// The response as JSON; of one about a single item that item alone, or its failure. `if_none_match`: as set_tag.
 void answer_response(const http::exchange_ptr& exchange, const schema::operation& what,

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "base/call_keys.hpp"
 #include "client/calls/call_identity.hpp"
@@ -134,56 +133,6 @@ class split_batch : public std::enable_shared_from_this<split_batch> {
   message_ptr response_;
 };
 
-bool is_key_conflict(const error& failure) {
-  return failure.code == errc::already_exists && failure.field.ends_with("idempotency_key");
-}
-
-/// The places of the tasks that were refused for their idempotency keys.
-std::vector<int> key_conflicts(const Message& response) {
-  std::vector<int> places;
-  const auto* const tasks = dynamic_cast<const v1::CreateTasksResponse*>(&response);
-  for (int i = 0; tasks != nullptr && i < tasks->items_size(); ++i) {
-    const auto& status = tasks->items(i).status();
-    if (!is_ok(status) && is_key_conflict(to_error(status))) places.push_back(i);
-  }
-  return places;
-}
-
-/// A create that was refused, as a whole or in part, for an idempotency key.
-struct refused_create {
-  std::shared_ptr<channel> node;
-  const schema::operation* what;
-  former_reader read_former;
-  milliseconds timeout;
-  response_callback done;
-  result<message_ptr> response;
-};
-
-void resend_in_former_form(const std::shared_ptr<refused_create>& create) {
-  auto former = create->read_former();
-  if (!former) return create->done(std::move(create->response));
-  const auto places = create->response ? key_conflicts(**create->response) : std::vector<int>{};
-  if (auto* const tasks = dynamic_cast<v1::CreateTasksRequest*>(former->message.get())) {
-    google::protobuf::RepeatedPtrField<v1::TaskSpec> refused;
-    for (const int place : places) refused.Add(std::move(*tasks->mutable_specs(place)));
-    tasks->mutable_specs()->Swap(&refused);
-  }
-  send_request(create->node, *create->what, std::move(*former), create->timeout,
-               [create, places](result<message_ptr> again) {
-                 if (!create->response) return create->done(std::move(again));
-                 auto& all = dynamic_cast<v1::CreateTasksResponse&>(**create->response);
-                 int next = 0;
-                 for (const int place : places) {
-                   if (again) {
-                     *all.mutable_items(place) = dynamic_cast<const v1::CreateTasksResponse&>(**again).items(next++);
-                   } else {
-                     *all.mutable_items(place)->mutable_status() = to_status(again.failure());
-                   }
-                 }
-                 create->done(std::move(create->response));
-               });
-}
-
 }  // namespace
 
 void send_request(const std::shared_ptr<channel>& node, const schema::operation& what, operation_request request,
@@ -195,22 +144,6 @@ void send_request(const std::shared_ptr<channel>& node, const schema::operation&
     return call_operation(node, what, std::move(request.message), timeout, std::move(done),
                           std::move(request.is_abandoned));
   std::make_shared<split_batch>(node, what, std::move(request.message), timeout, std::move(done))->send_next();
-}
-
-void send_create(const std::shared_ptr<channel>& node, const schema::operation& what, operation_request request,
-                 former_reader read_former, milliseconds timeout, response_callback done) {
-  send_request(
-      node, what, std::move(request), timeout,
-      [weak = std::weak_ptr(node), &what, read_former = std::move(read_former), timeout,
-       done = std::move(done)](result<message_ptr> response) {
-        const bool has_conflict = response ? !key_conflicts(**response).empty() : is_key_conflict(response.failure());
-        const auto open = has_conflict ? weak.lock() : nullptr;
-        if (!open) return done(std::move(response));
-        const auto create = std::make_shared<refused_create>(
-            refused_create{open, &what, read_former, timeout, done, std::move(response)});
-        // Reading a large body would block the HTTP thread.
-        open->connection().shared().background().after(milliseconds{0}, [create] { resend_in_former_form(create); });
-      });
 }
 
 }  // namespace hive::gateway

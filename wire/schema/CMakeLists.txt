@@ -5,5 +5,5 @@ if(NOT PROJECT_IS_TOP_LEVEL)  # the SDK needs no more
 endif()
 # hive::schema: the form of messages for people, scripts and HTTP: JSON, in both directions.
 hive_library(schema PRECOMPILED rules SOURCES json_fields.cpp json_layout.cpp json_reader.cpp json_tree.cpp
-             json_values.cpp json_writer.cpp release_json.cpp
+             json_values.cpp json_writer.cpp
              LINKS hive::operations hive::base nlohmann_json::nlohmann_json)

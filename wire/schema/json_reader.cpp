@@ -338,7 +338,7 @@ class message_reader {
   bool set_value(std::string_view text) {
     const open_value& top = open_.back();
     if (text == "null" && top.key == "error_fields") return true;  // unlike a user's value, it is never null
-    auto bytes = read_bytes(text, content_type_of(*top.message, *top.field), options_.normalize);
+    auto bytes = read_bytes(text, content_type_of(*top.message, *top.field));
     if (!bytes) return fail(bytes.failure());
     if (!count_bytes(bytes->size()) || !note_given()) return false;
     top.reflection->SetString(top.message, top.field, std::move(*bytes));
@@ -354,7 +354,7 @@ class message_reader {
       const auto value = take_json(text, at);
       if (!value) return fail(value.failure());
       if (++usage_.items > json_all_items_max) return fail(too_many_items());
-      std::string stored = options_.normalize(*value);
+      std::string stored = compact_json(*value);
       if (!count_bytes(stored.size())) return false;
       if (!is_dry_run_) top.reflection->AddString(top.message, top.field, std::move(stored));
       at = skip_json_space(text, at) + 1;  // behind the comma or the closing bracket

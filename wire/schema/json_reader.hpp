@@ -42,8 +42,6 @@ struct read_options {
   /// and stays unchanged if the member is missing or null.
   std::vector<std::pair<std::string_view, std::string_view*>> extras;
   streamed_list streamed;
-  /// Turns a user's JSON into the text that is stored.
-  std::function<std::string(std::string_view)> normalize = compact_json;
 };
 
 /// Sets the fields that the object in `text` names; null is the same as leaving one out. Returns invalid_argument, with

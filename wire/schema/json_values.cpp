@@ -201,9 +201,8 @@ result<void> set_scalar(json value, Message& message, const FieldDescriptor& fie
   return field_setter(message, field).set(std::move(value));
 }
 
-result<std::string> read_bytes(std::string_view value, const std::optional<std::string>& content_type,
-                               const json_normalizer& normalize) {
-  if (content_type && is_json(*content_type)) return normalize(value);
+result<std::string> read_bytes(std::string_view value, const std::optional<std::string>& content_type) {
+  if (content_type && is_json(*content_type)) return compact_json(value);
   if (value.starts_with('"')) return json_string_value(value);
   if (const auto token = find_base64(value)) {
     const bool has_escapes = token->find('\\') != std::string_view::npos;
@@ -212,7 +211,7 @@ result<std::string> read_bytes(std::string_view value, const std::optional<std::
     if (!bytes) return refusal("is not base64");
     return *std::move(bytes);
   }
-  if (!content_type) return normalize(value);
+  if (!content_type) return compact_json(value);
   const std::string got = value.starts_with('{') ? "an object" : value.starts_with('[') ? "a list" : shown_key(value);
   return refusal(R"(must be a string or {"base64": ...} with the content type )" + *content_type + ", got " + got);
 }

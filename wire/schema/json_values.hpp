@@ -1,6 +1,5 @@
 #pragma once
 
-#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -14,17 +13,13 @@
 // Converts single JSON values to fields, for json_reader.cpp. Errors have no field; the reader adds the path.
 namespace hive::schema {
 
-/// Turns a user's valid JSON into the text that is stored.
-using json_normalizer = std::function<std::string(std::string_view)>;
-
 /// Sets a field that is not of type bytes, or adds an item to it. An object or list as `value` is refused.
 result<void> set_scalar(nlohmann::ordered_json value, google::protobuf::Message& message,
                         const google::protobuf::FieldDescriptor& field);
 
 /// The bytes that the valid JSON `value` stands for. JSON content may be any value; other content is a string or
 /// {"base64": "..."}.
-result<std::string> read_bytes(std::string_view value, const std::optional<std::string>& content_type,
-                               const json_normalizer& normalize);
+result<std::string> read_bytes(std::string_view value, const std::optional<std::string>& content_type);
 
 /// "must be a list, got 5".
 error wrong_type(std::string_view wanted, const nlohmann::ordered_json& value);

@@ -3,7 +3,6 @@
 #include <filesystem>
 #include <iostream>
 
-#include "apps/hivectl/arguments/earlier_form.hpp"
 #include "apps/hivectl/arguments/id_arguments.hpp"
 #include "apps/hivectl/arguments/limit_arguments.hpp"
 #include "apps/hivectl/arguments/list_options.hpp"
@@ -120,19 +119,6 @@ result<v1::CreatePlanResponse> send_plan(client& connection, packed_plan plan, t
   return connection.submit_plan(std::move(plan), std::move(asked));
 }
 
-/// With an idempotency key, this also finds a plan that an earlier hivectl has submitted.
-result<v1::CreatePlanResponse> create_plan(client& connection, packed_plan plan, task_id parent,
-                                           const submit_options& options) {
-  if (options.key.empty()) return send_plan(connection, std::move(plan), parent, options);
-  packed_plan copy;
-  copy.head() = plan.head();
-  for (std::size_t i = 0; i < plan.size(); ++i) copy.add(plan.step(i));
-  auto created = send_plan(connection, std::move(copy), parent, options);
-  if (created || created.failure().code != errc::already_exists) return created;
-  auto replayed = send_plan(connection, in_earlier_form(plan), parent, options);
-  return replayed ? std::move(replayed) : std::move(created);
-}
-
 int submit(session& context, const submit_options& options) {
   local_files files{options.parameters.follows_links};
   auto source = read_plan_source(options.file, options.source, files);
@@ -166,7 +152,7 @@ int submit(session& context, const submit_options& options) {
   if (const auto sent = files.upload(*connection); !sent) return fail(sent.failure(), {});
   if (const auto provided = provide_locks(*connection, source->locks); !provided)
     return fail(context, provided.failure());
-  const auto created = create_plan(*connection, std::move(*document), *parent, options);
+  const auto created = send_plan(*connection, std::move(*document), *parent, options);
   if (!created) return fail(context, created.failure());
   for (int i = 0; const std::string& line : created->warnings()) {
     const auto kind = warning_code_of(*created, i++, line).kind();

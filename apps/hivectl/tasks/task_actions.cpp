@@ -6,7 +6,6 @@
 #include <iostream>
 
 #include "apps/executor/process_outcome.hpp"
-#include "apps/hivectl/arguments/earlier_form.hpp"
 #include "apps/hivectl/arguments/id_arguments.hpp"
 #include "apps/hivectl/journal/asked_entries.hpp"
 #include "apps/hivectl/journal/journal_summary.hpp"
@@ -216,11 +215,7 @@ int create_task(session& context, const create_task_options& options) {
   if (!spec) return fail(context, spec.failure());
   const auto connection = context.connection();
   if (!connection) return context.failed_status;
-  auto created = connection->create_task(*spec);
-  if (!created && created.failure().code == errc::already_exists && !spec->idempotency_key().empty() &&
-      to_earlier_form(*spec, options.items.lines)) {
-    if (auto replayed = connection->create_task(*spec)) created = std::move(replayed);
-  }
+  const auto created = connection->create_task(*spec);
   if (!created) return fail(context, created.failure());
   if (const auto slip = core::find_memory_without_unit(*spec)) std::cerr << "warning: " << slip->message << "\n";
   if (!created->warning.empty()) std::cerr << "warning: " << created->warning << "\n";
