@@ -7,7 +7,6 @@
 
 #include <spdlog/logger.h>
 
-#include "base/journal_fields.hpp"
 #include "base/schema_fields.hpp"
 #include "base/trace_context.hpp"
 #include "client/calls/newer_fields.hpp"
@@ -49,10 +48,8 @@ bool is_for_worker(const error& refusal) {
 result<void> check_for_older_leader(const v1::ReportTasksRequest& request, std::uint32_t level) {
   for (int i = 0; i < request.reports_size(); ++i) {
     const v1::TaskReport& report = request.reports(i);
-    std::string field = find_newer_report_field(report, std::max(level, level_of_release_1(1)));
-    if (field.empty() && needed_level(report) > std::max(level, level_of_release_1(2)))
-      field = name_newest_field(report);
-    if (field.empty()) continue;
+    if (needed_level(report) <= level) continue;
+    const std::string field = name_newest_field(report);
     return error{errc::invalid_argument, node_is_too_old().message, "reports[" + std::to_string(i) + "]." + field};
   }
   return {};
@@ -168,10 +165,8 @@ void remote_worker::list_held(held_list& list) const {
 
 void remote_worker::send_registration() {
   // The session sends nothing else to a node before it is registered there.
-  if (registration_.has_caller() && is_release_1_1_or_older(link_->hello)) return end(scopes_are_unknown());
   // An older leader would store the newer fields, and then run workflows as plain tasks, for example.
-  if (const std::uint32_t needed = needed_level(registration_);
-      needed > std::max(release_level(link_->hello), level_of_release_1(1)))
+  if (const std::uint32_t needed = needed_level(registration_); needed > release_level(link_->hello))
     return end(node_is_too_old(find_field_of_level(registration_, needed)));
   stage_ = stage::registering;
   v1::RegisterWorkerRequest request = registration_;
@@ -200,7 +195,7 @@ void remote_worker::on_registered(const result<v1::RegisterWorkerResponse>& repl
   registration_.clear_call_identity();  // from now on, continues_session tells a late registration
   heartbeat_interval_ = milliseconds(std::clamp<std::int64_t>(reply->heartbeat_interval_ms(), 10, 60'000));
   grace_ = milliseconds(std::max<std::int64_t>(reply->grace_ms(), 100));
-  does_leader_know_health_ = link_ && release_level(link_->hello) >= level_of_release_1(4);
+  does_leader_know_health_ = link_ != nullptr;
   if (reply->worker().state() == v1::WORKER_STATE_DRAINING) set_draining(true);
   std::set<key> lost;
   for (const auto& [id, task] : held_) {

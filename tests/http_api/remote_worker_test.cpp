@@ -103,38 +103,8 @@ TEST_CASE("while a response with a task is being written, its worker is not sile
   CHECK(has_ended.wait_for(20s) == std::future_status::ready);
 }
 
-TEST_CASE("a leader of release 1.1.0 gets no report whose published values it would ignore") {
+TEST_CASE("the leader hears of hung handlers and of a blocked worker") {
   test::fake_node node;
-  node.script().log_unix_ms = 0;  // that release has none in its hello
-  const auto calls = channel::open(node.client_settings());
-  REQUIRE(calls.has_value());
-  v1::RegisterWorkerRequest registration;
-  registration.mutable_spec()->set_name("w");
-  const auto worker = std::make_shared<remote_worker>(*calls, registration, [] {});
-  on_worker_thread([&] {
-    worker->start([](const auto&) {});
-    worker->claim({}, 1, 20s, [](const auto&) {});  // a silent worker's session would end
-  });
-  REQUIRE(becomes_registered(worker));
-  v1::ReportTasksRequest request;
-  request.add_reports()->mutable_started();
-  request.add_reports()->mutable_completed();
-  request.mutable_reports(1)->mutable_journal()->add_published()->set_name("state");
-  std::promise<std::string> refused_field;
-  on_worker_thread([&] {
-    worker->report(request, 0, [&](const auto& reply, const auto&) {
-      refused_field.set_value(reply ? "" : reply.failure().field);
-    });
-  });
-  CHECK(refused_field.get_future().get() == "reports[1].journal.published");
-  on_worker_thread([&] { worker->end(); });
-}
-
-TEST_CASE("only a leader of release 1.4.0 or later hears of hung handlers and of a blocked worker") {
-  const bool is_new = GENERATE(false, true);
-  test::fake_node node;
-  node.script().version = is_new ? "1.4.0" : "1.3.0";
-  node.script().log_unix_ms = 1;
   const auto calls = channel::open(node.client_settings());
   REQUIRE(calls.has_value());
   const auto worker = std::make_shared<remote_worker>(*calls, v1::RegisterWorkerRequest{}, [] {});
@@ -152,7 +122,7 @@ TEST_CASE("only a leader of release 1.4.0 or later hears of hung handlers and of
     lists_ended = worker->list_ended().has_value();
     worker->end();
   });
-  CHECK(heard.hung_size() == (is_new ? 1 : 0));
-  CHECK(heard.is_blocked() == is_new);
-  CHECK(lists_ended == is_new);
+  CHECK(heard.hung_size() == 1);
+  CHECK(heard.is_blocked());
+  CHECK(lists_ended);
 }
