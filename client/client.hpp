@@ -444,7 +444,7 @@ class client {
   /// copy was lost again and again; invalid_argument: `file` is there and no regular file; already_exists: FILE.part is
   /// there. What is wrong with the file on this side has the field "file".
   result<std::uint64_t> backup(const std::filesystem::path& file, const backup_progress& on_progress = {});
-  /// Like backup(), but the backup also contains the stored files. failed_precondition: the node is older than 1.2.0.
+  /// Like backup(), but the backup also contains the stored files.
   result<backup_summary> backup_with_files(const std::filesystem::path& file, const backup_progress& on_progress = {});
   /// Like backup() or backup_with_files(), but the backup counts only if it passes `check`.
   result<backup_summary> checked_backup(const std::filesystem::path& file, bool with_files, const backup_check& check,

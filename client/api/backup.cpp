@@ -13,7 +13,6 @@
 #include "base/file_tree.hpp"
 #include "base/paced_sync.hpp"
 #include "client/calls/backup_seal.hpp"
-#include "client/calls/newer_fields.hpp"
 #include "client/calls/single_call.hpp"
 #include "client/calls/transfer_channel.hpp"
 #include "client/client.hpp"
@@ -22,9 +21,7 @@
 namespace hive {
 namespace {
 
-/// Up to release 1.2.0, a node copies its whole store before it answers, and tells nothing of its progress.
-constexpr milliseconds older_open_timeout = std::chrono::hours{24};
-/// Later releases only write a checkpoint first.
+/// The node writes a checkpoint before it answers.
 constexpr milliseconds checkpoint_patience = std::chrono::minutes{10};
 constexpr milliseconds connection_check_interval{250};
 constexpr milliseconds close_patience{1'000};
@@ -235,24 +232,19 @@ class backup_download {
   backup_summary summary_;
 };
 
-bool copies_before_answering(const v1::HelloResponse& hello) { return release_level(hello) < level_of_release_1(3); }
-
 /// The node may take long to answer, but a node that is gone gets only as long as for any other call.
 result<v1::OpenBackupResponse> open_backup(channel& owner, bool with_files) {
   v1::OpenBackupRequest opening;
   opening.set_with_files(with_files);
   const milliseconds patience{owner.settings().total_timeout_ms};
-  const auto deadline = std::chrono::steady_clock::now() + std::max(patience, checkpoint_patience);
-  auto opened = ask(owner, std::move(opening), repeat::always, older_open_timeout);
+  auto opened = ask(owner, std::move(opening), repeat::always, std::max(patience, checkpoint_patience));
   while (opened.wait_for(connection_check_interval) != std::future_status::ready) {
-    if (const auto session = owner.connection().current()) {
-      if (std::chrono::steady_clock::now() < deadline || copies_before_answering(session->hello)) continue;
-      return error{
-          errc::deadline_exceeded, "the node has not begun the backup: check its disk with hivectl status", {}};
-    }
+    if (owner.connection().current()) continue;
     if (const auto back = client{owner.shared_from_this()}.wait_connected(patience); !back) return back.failure();
   }
-  return opened.get();
+  auto copy = opened.get();
+  if (copy || copy.failure().code != errc::deadline_exceeded) return copy;
+  return error{errc::deadline_exceeded, "the node has not begun the backup: check its disk with hivectl status", {}};
 }
 
 result<backup_summary> backup_once(channel& owner, const std::filesystem::path& file, bool with_files,
@@ -261,9 +253,7 @@ result<backup_summary> backup_once(channel& owner, const std::filesystem::path& 
   if (auto created = part.create(); !created) return created.failure();
   const auto copy = open_backup(owner, with_files);
   if (!copy) return copy.failure();
-  result<backup_summary> fetched = with_files && !copy->has_pieces()
-                                       ? result<backup_summary>{node_is_too_old()}
-                                       : backup_download{owner, *copy, part, on_progress}.run();
+  result<backup_summary> fetched = backup_download{owner, *copy, part, on_progress}.run();
   if (fetched) {
     if (auto finished = part.finish(); !finished) fetched = finished.failure();
   }

@@ -5,15 +5,14 @@
 
 #include "base/schema_fields.hpp"
 #include "client/calls/batcher.hpp"
-#include "client/calls/newer_fields.hpp"
+#include "client/network/node_release.hpp"
 
 namespace hive {
 
 /// Items that need different releases travel apart, because one newer item keeps a whole request from an older node.
 template <class Item>
 bool need_same_release(const Item& first, const Item& next) {
-  constexpr std::uint32_t oldest = level_of_release_1(0);
-  return std::max(needed_level(first), oldest) == std::max(needed_level(next), oldest);
+  return std::max(needed_level(first), oldest_node_level) == std::max(needed_level(next), oldest_node_level);
 }
 
 // The kinds of calls that travel together.

@@ -5,7 +5,6 @@
 
 #include "base/call_id.hpp"
 #include "base/forecast_requests.hpp"
-#include "base/released_words.hpp"
 #include "client/calls/call_batchers.hpp"
 #include "client/calls/call_identity.hpp"
 #include "client/calls/newer_fields.hpp"
@@ -40,9 +39,6 @@ bool is_interruption(errc code) { return code == errc::unavailable || code == er
 milliseconds retry_pause(std::uint32_t tries) {
   return std::min(retry_pause_min * (1 << std::min(tries, 6U)), retry_pause_max);
 }
-
-/// An older node would keep the unknown field, and could store it or hash it with an idempotency key.
-bool knows_calls(const link_session& session) { return !is_release_1_1_or_older(session.hello); }
 
 /// The call of an HTTP client, whose other tries may have gone to other nodes.
 bool is_forwarded(const v1::CallIdentity& identity) { return identity.request_hash() != 0; }
@@ -169,9 +165,9 @@ void channel::attempt(const call_ptr& one) {
     return finish(one, error{errc::unavailable, "the caller has closed its connection", {}});
   const link_session_ptr session = link_->current();
   if (!session) return park(one);
-  if (const auto adapted = adapt_to_release(one->content, release_level(session->hello)); !adapted)
-    return finish(one, adapted.failure());
-  identify_try(*one, *session);
+  if (const auto known = check_known_at_level(*view_message(one->content), release_level(session->hello)); !known)
+    return finish(one, known.failure());
+  identify_try(*one);
   ++one->tries;
   if (one->needs_barrier)
     send_behind_barrier(one, session);
@@ -185,10 +181,10 @@ void channel::identify(google::protobuf::Message& request, repeat may_repeat) co
   v1::CallIdentity identity;
   identity.set_id(new_call_id());
   identity.set_sent_unix_ms(link_->log_time().now_unix_ms());
-  if (identity.sent_unix_ms() != 0) set_call_identity(request, identity);  // else the node may be too old for it
+  set_call_identity(request, identity);
 }
 
-void channel::identify_try(call& one, const link_session& session) const {
+void channel::identify_try(call& one) const {
   const auto* const request = view_message(one.content);
   const v1::CallIdentity* const carried = request == nullptr ? nullptr : find_call_identity(*request);
   if (carried == nullptr) return;
@@ -197,9 +193,8 @@ void channel::identify_try(call& one, const link_session& session) const {
   if (identity.id().empty() && one.may_repeat == repeat::never) return;
   if (identity.id().empty()) identity.set_id(new_call_id());
   if (identity.sent_unix_ms() == 0) identity.set_sent_unix_ms(link_->log_time().now_unix_ms());
-  const v1::CallIdentity& wanted = knows_calls(session) ? identity : v1::CallIdentity::default_instance();
-  if (carried->id() != wanted.id() || carried->sent_unix_ms() != wanted.sent_unix_ms())
-    set_call_identity(edit_message(one.content), wanted);
+  if (carried->id() != identity.id() || carried->sent_unix_ms() != identity.sent_unix_ms())
+    set_call_identity(edit_message(one.content), identity);
 }
 
 void channel::finish_refused(const call_ptr& one, const error& refusal) {
@@ -321,7 +316,7 @@ void channel::on_failure(const call_ptr& one, std::uint64_t generation, const er
     if (link_->aim() != link_aim::leader) return finish(one, failure);  // this link stays where it is
     link_->on_not_leader(generation, failure.field);
   }
-  if (is_unknown_request(failure))
+  if (failure.field == request_type_field)
     return finish(one, error{failure.code, "the node is older than this program: " + failure.message, {}});
   // The node answers, but its file store does not. Transfers retry by themselves, and say why they wait.
   if (failure.field == "files.store") return finish(one, failure);

@@ -115,8 +115,8 @@ class channel : public link_observer, public std::enable_shared_from_this<channe
 
  private:
   void attempt(const call_ptr& one);
-  /// Puts the call's identity into its message, or takes it out for a node that does not know the field.
-  void identify_try(call& one, const link_session& session) const;
+  /// Puts the call's identity into its message.
+  void identify_try(call& one) const;
   /// Ends a call that the node has refused, after making sure that no other try of it can still succeed.
   void finish_refused(const call_ptr& one, const error& refusal);
   /// First the barrier, then the call at the same node over the same connection; anew if the link moves in between.

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/schema_fields.hpp"
 #include "client/calls/newer_fields.hpp"
 #include "client/calls/request_caller.hpp"
 #include "client/network/forks.hpp"
@@ -97,8 +96,8 @@ void subscriber::on_link_down(const error& why) {
 void subscriber::subscribe() {
   const auto session = owner_->connection().current();
   if (!session) return;
-  if (needed_level(options_.filter) > release_level(session->hello)) return end(node_is_too_old());
-  if (is_release_1_1_or_older(session->hello) && caller_.has_scope()) return end(scopes_are_unknown());
+  if (const auto known = check_known_at_level(options_.filter, release_level(session->hello)); !known)
+    return end(known.failure());
   if (begin_history_check(*session)) return;
   v1::SubscribeRequest request;
   set_request_caller(request, caller_);

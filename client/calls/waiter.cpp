@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "client/calls/call_batchers.hpp"
-#include "client/calls/newer_fields.hpp"
 #include "client/calls/request_caller.hpp"
 #include "client/calls/subscriber.hpp"
 #include "wire/messages/read_news.hpp"
@@ -21,7 +20,7 @@ using std::chrono::steady_clock;
 
 /// The most reads of this process that wait at a node, including those whose callers have left. Further waits poll.
 constexpr int waiting_reads_max = 10'000;
-/// More waits than this look at their task now and then only: a subscription each would burden the node.
+/// More waits than this look at their plan now and then only: a subscription each would burden the node.
 constexpr int subscriptions_max = 256;
 constexpr milliseconds look_interval_min{20};
 constexpr milliseconds look_interval_max{500};
@@ -34,16 +33,11 @@ constexpr std::array final_events{"task.completed", "task.failed", "task.cancele
 std::atomic<int> waiting_reads{0};
 std::atomic<int> subscriptions{0};
 
-/// Whether the node's GetTasks can wait. True while there is no connection.
-bool can_node_wait(const link_session_ptr& session) {
-  return !session || release_level(session->hello) >= level_of_release_1(4);
-}
-
 /// Sends a GetTasks that waits at the node, and tries it only once. False: nothing was sent, because there is no
-/// connection, the node is too old, or too many reads wait.
+/// connection, or too many reads wait.
 bool try_waiting_read(channel& through, v1::GetTasksRequest request, steady_time end,
                       std::function<void(result<v1::GetTasksResponse>)> done) {
-  if (const auto session = through.connection().current(); !session || !can_node_wait(session)) return false;
+  if (!through.connection().current()) return false;
   if (++waiting_reads > waiting_reads_max) {
     --waiting_reads;
     return false;
@@ -76,26 +70,28 @@ class waiter : public std::enable_shared_from_this<waiter<Value>> {
   using judge = std::function<bool(const Value&)>;
   using converter = std::function<result<Value>(v1::GetTasksResponse)>;
 
-  waiter(const std::shared_ptr<channel>& owner, v1::EventFilter filter, reader read, judge is_over, callback done,
-         v1::Caller caller = {})
-      : owner_(owner),
-        caller_(std::move(caller)),
-        filter_(std::move(filter)),
-        read_(std::move(read)),
-        is_over_(std::move(is_over)),
-        done_(std::move(done)) {}
+  waiter(const std::shared_ptr<channel>& owner, reader read, judge is_over, callback done)
+      : owner_(owner), read_(std::move(read)), is_over_(std::move(is_over)), done_(std::move(done)) {}
 
   ~waiter() {
     if (is_subscribed_) --subscriptions;
   }
 
-  /// Like start(), but the node waits for the tasks of `request` if it can. `convert` gets its answer.
+  /// Lets the node wait for the tasks of `request`. `convert` gets its answer.
   wait_canceler start_at_node(milliseconds timeout, v1::GetTasksRequest request, converter convert) {
     awaited_ = std::move(request);
     convert_ = std::move(convert);
     return start(timeout);
   }
 
+  /// Looks at once, then at each event of the filter, and now and then in case an event was missed.
+  wait_canceler start_with_events(milliseconds timeout, v1::EventFilter filter, v1::Caller caller) {
+    filter_ = std::move(filter);
+    caller_ = std::move(caller);
+    return start(timeout);
+  }
+
+ private:
   wait_canceler start(milliseconds timeout) {
     deadline_ = steady_clock::now() + timeout;
     is_short_ = timeout < first_look_time;
@@ -111,7 +107,6 @@ class waiter : public std::enable_shared_from_this<waiter<Value>> {
     };
   }
 
- private:
   void look(bool is_first) {
     auto owner = owner_.lock();
     if (!owner) return finish(error{errc::unavailable, "the client was closed", {}});
@@ -163,7 +158,7 @@ class waiter : public std::enable_shared_from_this<waiter<Value>> {
       is_looking_ = false;
       must_look_again = std::exchange(must_look_again_, false);
     }
-    if (!is_subscribed_ && (is_first || convert_) && try_subscribe()) return;
+    if (is_first && !convert_ && try_subscribe()) return;
     if (must_look_again) return look(false);
     look_after_pause();
   }
@@ -171,7 +166,7 @@ class waiter : public std::enable_shared_from_this<waiter<Value>> {
   /// A look follows when the subscription is confirmed, because the end may have come before that.
   bool try_subscribe() {
     auto owner = owner_.lock();
-    if (!owner || (convert_ && can_node_wait(owner->connection().current()))) return false;
+    if (!owner) return false;
     if (++subscriptions > subscriptions_max) {
       --subscriptions;
       return false;
@@ -238,7 +233,7 @@ class waiter : public std::enable_shared_from_this<waiter<Value>> {
   }
 
   std::weak_ptr<channel> owner_;
-  const v1::Caller caller_;
+  v1::Caller caller_;
   v1::EventFilter filter_;
   reader read_;
   judge is_over_;
@@ -256,12 +251,6 @@ class waiter : public std::enable_shared_from_this<waiter<Value>> {
   bool is_pausing_ = false;
   std::atomic<bool> is_subscribed_{false};
 };
-
-v1::EventFilter ends_of(task_id id) {
-  v1::EventFilter filter = task_ends();
-  filter.add_task_ids(id.value);
-  return filter;
-}
 
 /// What of it needs no more waiting: tasks that are final, and those that cannot be read.
 v1::GetTasksResponse ended_of(const v1::GetTasksRequest& asked, const v1::GetTasksResponse& all) {
@@ -318,8 +307,6 @@ v1::EventFilter task_ends() {
 
 wait_canceler wait_for_any_task(const std::shared_ptr<channel>& owner, v1::GetTasksRequest asked, milliseconds timeout,
                                 std::function<void(result<v1::GetTasksResponse>)> done) {
-  v1::EventFilter filter = task_ends();
-  *filter.mutable_task_ids() = asked.task_ids();
   v1::GetTasksRequest states;
   *states.mutable_task_ids() = asked.task_ids();
   set_request_caller(states, asked.caller());
@@ -334,9 +321,8 @@ wait_canceler wait_for_any_task(const std::shared_ptr<channel>& owner, v1::GetTa
     read_whole(owner, asked, ended ? std::move(*ended) : v1::GetTasksResponse{}, done);
   };
   return std::make_shared<waiter<v1::GetTasksResponse>>(
-             owner, std::move(filter), std::move(read),
-             [](const v1::GetTasksResponse& ended) { return ended.items_size() > 0; }, std::move(finish),
-             states.caller())
+             owner, std::move(read), [](const v1::GetTasksResponse& ended) { return ended.items_size() > 0; },
+             std::move(finish))
       ->start_at_node(timeout, std::move(asked), [](v1::GetTasksResponse ended) { return ended; });
 }
 
@@ -353,8 +339,7 @@ void wait_for_task(const std::shared_ptr<channel>& owner, task_id id, millisecon
   v1::GetTasksRequest whole;
   get_policy::add(whole, {id.value, true, true});
   std::make_shared<waiter<v1::Task>>(
-      owner, ends_of(id), std::move(read), [](const v1::Task& task) { return is_final(task.status().state()); },
-      std::move(done))
+      owner, std::move(read), [](const v1::Task& task) { return is_final(task.status().state()); }, std::move(done))
       ->start_at_node(timeout, std::move(whole), [](v1::GetTasksResponse ended) -> result<v1::Task> {
         if (!is_ok(ended.items(0).status())) return to_error(ended.items(0).status());
         return std::move(*ended.mutable_items(0)->mutable_task());
@@ -375,8 +360,8 @@ wait_canceler wait_for_task_end(const std::shared_ptr<channel>& owner, task_id i
   state.add_task_ids(id.value);
   set_request_caller(state, caller);
   return std::make_shared<waiter<v1::GetTaskLogsResponse>>(
-             owner, ends_of(id), std::move(read), [](const v1::GetTaskLogsResponse& log) { return log.is_final(); },
-             [done = std::move(done)](const auto&) { done(); }, caller)
+             owner, std::move(read), [](const v1::GetTaskLogsResponse& log) { return log.is_final(); },
+             [done = std::move(done)](const auto&) { done(); })
       ->start_at_node(timeout, std::move(state), [](const auto&) { return v1::GetTaskLogsResponse{}; });
 }
 
@@ -398,9 +383,9 @@ wait_canceler wait_for_plan(const std::shared_ptr<channel>& owner, plan_id id, m
                   });
   };
   return std::make_shared<waiter<v1::Plan>>(
-             owner, std::move(filter), std::move(read),
-             [](const v1::Plan& plan) { return is_final(plan.status().state()); }, std::move(done), caller)
-      ->start(timeout);
+             owner, std::move(read), [](const v1::Plan& plan) { return is_final(plan.status().state()); },
+             std::move(done))
+      ->start_with_events(timeout, std::move(filter), caller);
 }
 
 }  // namespace hive

@@ -14,9 +14,8 @@ using wait_canceler = std::function<void()>;
 /// Selects the events that end a task.
 v1::EventFilter task_ends();
 
-/// Answers the task once it is final, by a read that waits at the node. With a node of release 1.3.0 or older, it looks
-/// at once, then at each event that ends the task, and now and then in case an event was missed. deadline_exceeded
-/// after `timeout`; any failure of a look ends the wait.
+/// Answers the task once it is final, by a read that waits at the node. deadline_exceeded after `timeout`; any failure
+/// of a read ends the wait.
 void wait_for_task(const std::shared_ptr<channel>& owner, task_id id, milliseconds timeout,
                    std::function<void(result<v1::Task>)> done);
 /// The same without reading the task. `done` is also called after a failure or the timeout. `caller`: for whom
@@ -28,7 +27,7 @@ wait_canceler wait_for_task_end(const std::shared_ptr<channel>& owner, task_id i
 /// request's `caller`.
 wait_canceler wait_for_any_task(const std::shared_ptr<channel>& owner, v1::GetTasksRequest asked, milliseconds timeout,
                                 std::function<void(result<v1::GetTasksResponse>)> done);
-/// The same for a plan, always by its events.
+/// Answers the plan once it is final, by its events. Fails as wait_for_task() does.
 wait_canceler wait_for_plan(const std::shared_ptr<channel>& owner, plan_id id, milliseconds timeout,
                             std::function<void(result<v1::Plan>)> done, const v1::Caller& caller = {});
 

@@ -1,4 +1,3 @@
-#include <algorithm>
 #include <chrono>
 #include <deque>
 #include <set>
@@ -23,12 +22,9 @@ class upload_pass {
       : through_(through), pieces_(pieces), done_(done), total_(total) {}
 
   result<void> run() {
-    std::set<std::string> missing;
-    auto announced = announce(pieces_.size(), missing);
-    // A node of release 1.1.0 takes fewer pieces at a time.
-    if (!announced && announced.failure().field == "pieces") announced = announce(wanted_pieces_max, missing);
-    if (!announced) return announced;
-    if (auto sent = send_pieces(std::move(missing)); !sent) return sent;
+    auto missing = announce();
+    if (!missing) return missing.failure();
+    if (auto sent = send_pieces(*std::move(missing)); !sent) return sent;
     return make_room(window_bytes_max + 1);
   }
 
@@ -39,21 +35,18 @@ class upload_pass {
   };
 
   /// All pieces are announced before the first is sent, so an upload that the store refuses takes no space.
-  result<void> announce(std::size_t batch_pieces, std::set<std::string>& missing) {
-    for (auto rest = pieces_; !rest.empty();) {
-      const auto batch = rest.first(std::min(batch_pieces, rest.size()));
-      rest = rest.subspan(batch.size());
-      v1::WantPiecesRequest want;
-      for (const auto& piece : batch) {
-        v1::WantedPiece& wanted = *want.add_pieces();
-        wanted.set_hash(piece.hash());
-        wanted.set_bytes(piece.bytes());
-      }
-      const auto answer = through_.await(through_.send(std::move(want)));
-      if (!answer) return answer.failure();
-      missing.insert(answer->missing().begin(), answer->missing().end());
+  /// Returns the hashes of those that the store lacks.
+  result<std::set<std::string>> announce() {
+    if (pieces_.empty()) return std::set<std::string>{};
+    v1::WantPiecesRequest want;
+    for (const auto& piece : pieces_) {
+      v1::WantedPiece& wanted = *want.add_pieces();
+      wanted.set_hash(piece.hash());
+      wanted.set_bytes(piece.bytes());
     }
-    return {};
+    const auto answer = through_.await(through_.send(std::move(want)));
+    if (!answer) return answer.failure();
+    return std::set<std::string>{answer->missing().begin(), answer->missing().end()};
   }
 
   result<void> send_pieces(std::set<std::string> missing) {

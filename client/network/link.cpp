@@ -17,6 +17,7 @@
 
 #include "client/network/connect_socket.hpp"
 #include "client/network/forks.hpp"
+#include "client/network/node_release.hpp"
 #include "client/network/threads.hpp"
 #include "config/logging.hpp"
 #include "wire/gate/access/greeting.hpp"
@@ -368,7 +369,12 @@ result<std::shared_ptr<link_session>> link::connect_and_greet(const endpoint_sea
   if (session->hello.protocol_version() != protocol_version || !front.task_manager || !front.worker_registry ||
       !front.dispatcher || !front.plan_supervisor || !front.event_bus || !front.cluster_manager)
     return error{errc::failed_precondition, "the node uses a different protocol version", {}};
-  if (how_.aim != link_aim::this_node && is_of_first_release(*session)) return gate::node_of_first_release();
+  if (how_.aim != link_aim::this_node && release_level(session->hello) < oldest_node_level) {
+    return error{errc::failed_precondition,
+                 "the node runs release " + session->hello.version() +
+                     ", but this program needs 1.4.0 or later: upgrade all nodes first",
+                 rules_level_field};
+  }
   session->endpoint = config::to_string(step.to);
   return session;
 }

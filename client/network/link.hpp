@@ -90,7 +90,8 @@ class link {
   /// nullptr: not connected.
   [[nodiscard]] link_session_ptr current() const;
   [[nodiscard]] const log_time_estimate& log_time() const { return log_time_; }
-  /// Why it is not connected. is_refused: trying again will not help (another protocol version).
+  /// Why it is not connected. is_refused: trying again will not help (another protocol version), or
+  /// only after an upgrade of the node, if the field is rules_level_field.
   struct trouble {
     error why{errc::none, {}, {}};
     bool is_refused = false;
@@ -122,8 +123,6 @@ class link {
  private:
   void run();
   result<std::shared_ptr<link_session>> connect_and_greet(const endpoint_search::step& step);
-  /// True for a node of release 0.1.0. Only TLS connections get this far with one.
-  bool is_of_first_release(const link_session& greeted);
   result<caf::strong_actor_ptr> reach(const config::endpoint& to, std::chrono::milliseconds connect_within,
                                       std::chrono::milliseconds handshake_within);
   result<caf::strong_actor_ptr> hand_over(int socket, std::uint16_t port, std::chrono::milliseconds timeout);

@@ -10,7 +10,7 @@ namespace hive {
 /// The client's wall clock does not matter. Thread-safe.
 class log_time_estimate {
  public:
-  /// Ignores 0, which older nodes send.
+  /// Ignores 0, which stands for no time.
   void note(std::int64_t log_unix_ms) {
     if (log_unix_ms != 0) ahead_ms_ = log_unix_ms - steady_ms();
   }

@@ -380,7 +380,7 @@ void worker_session::settle_report(lock_type& lock, const queued_report_ptr& rep
                                    std::deque<queued_report_ptr>& again) {
   const running_task_ptr& task = report->task;
   v1::TaskReport& body = report->body;
-  if (needs_advice(item)) add_advice(outline_of(body), item);  // a node of release 1.1.0, or a refused message
+  if (needs_advice(item)) add_advice(outline_of(body), item);  // as for a message that was refused whole
   const v1::ReportAdvice& advice = item.advice();
   if (!item.warning().empty() && body.record().key().count() == 1) {
     config::logger("worker")->warn("a call may never start task={} call={}: {}", to_string(task_id{body.task_id()}),

@@ -8,8 +8,6 @@
 #include <spdlog/logger.h>
 #include <caf/make_message.hpp>
 
-#include "base/released_words.hpp"
-#include "base/schema_fields.hpp"
 #include "base/wall_clock.hpp"
 #include "client/calls/newer_fields.hpp"
 #include "client/durable/replayer.hpp"
@@ -41,15 +39,8 @@ bool is_refused_for_good(const error& failure) {
          failure.code == errc::already_exists;
 }
 
-/// An app's tasks run on any release. Only these two things need a newer one.
-error too_old_for_app(const v1::WorkerSpec& spec, const v1::HelloResponse& node) {
-  const std::string need = spec.workflows().empty() ? "the option version needs release 1.2.0"
-                                                    : "the workflows of a C++ app need release 1.3.0";
-  return {errc::failed_precondition, need + ", but the node runs " + node.version() + ": upgrade all nodes first", {}};
-}
-
 stop_cause cause_of(const v1::CancelAssignments& cancel) {
-  const v1::Reason reason = cancel_reason(cancel.reason(), cancel.message());
+  const v1::Reason reason = cancel.reason();
   const bool is_timeout = reason == v1::REASON_RUN_TIMEOUT || reason == v1::REASON_TOTAL_TIMEOUT;
   return is_timeout ? stop_cause::time_over : stop_cause::asked;
 }
@@ -122,6 +113,8 @@ v1::TaskAttempt worker_session::describe(const running_task& task) {
 void worker_session::on_link_up(const link_session_ptr&) { register_now(); }
 
 void worker_session::on_link_down(const error& why) {
+  // A worker waits for the upgrade of a node that is too old.
+  const bool is_refused = link_->last_trouble().is_refused && why.field != rules_level_field;
   bool was_registered = false;
   std::string node;
   {
@@ -131,13 +124,13 @@ void worker_session::on_link_down(const error& why) {
     if (was_registered) node = link_session_->endpoint;
     link_session_ = nullptr;
     if (status_ == worker_status::active) status_ = worker_status::connecting;
-    if (link_->last_trouble().is_refused) refusal_ = why;
+    if (is_refused) refusal_ = why;
   }
   if (was_registered)
     config::logger(component)->warn("lost the connection to a node endpoint={}: {}; trying again", node, why.message);
   changed_.notify_all();
   requester_->fail_all({errc::unavailable, why.message, {}});
-  if (!link_->last_trouble().is_refused) return;
+  if (!is_refused) return;
   if (app_)  // worker::run() returns the error instead
     config::logger(component)->error("the node has refused the worker name=\"{}\": {}", options_.name, to_string(why));
   finish();
@@ -159,13 +152,12 @@ void worker_session::register_now() {
     *request.mutable_spec() = make_spec();
     withdrawn_when_registering_ = withdrawn_;
   }
-  if (!app_ && options_.has_durable_functions && !is_release_1_1_or_older(session->hello))
+  if (!app_ && options_.has_durable_functions)
     request.mutable_spec()->set_journal_level(durable::declared_journal_level);
-  if (is_release_1_1_or_older(session->hello)) request.mutable_spec()->clear_features();
   request.set_is_executor(true);
   request.mutable_call_identity()->set_sent_unix_ms(link_->log_time().now_unix_ms());
-  if (needed_level(request.spec()) > release_level(session->hello))
-    return on_registered(session, app_ ? too_old_for_app(request.spec(), session->hello) : node_is_too_old());
+  if (const auto known = check_known_at_level(request, release_level(session->hello)); !known)
+    return on_registered(session, known.failure());
   const auto sent = requester_->request(
       session->directory.worker_registry, caf::make_message(std::move(request)), steady_clock::now() + register_timeout,
       [weak = weak_from_this(), session, number](result<caf::message> reply) {

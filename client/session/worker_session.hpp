@@ -262,8 +262,6 @@ class worker_session : public link_observer, public std::enable_shared_from_this
   void mark_hung(lock_type& lock, const running_task_ptr& task, steady_time now);
   void detach_thread(running_task& task);
   void add_hung(v1::HeartbeatRequest& request) const;
-  /// Whether the node gives the slots of hung handlers to other tasks, and knows blocked workers.
-  [[nodiscard]] bool knows_hung_handlers() const;
   std::string judge_hung(steady_time now);
   bool name_long_tasks(steady_time now);
   [[nodiscard]] bool has_running_handlers() const;

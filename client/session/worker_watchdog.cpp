@@ -5,7 +5,6 @@
 #include <spdlog/logger.h>
 
 #include "base/utf8.hpp"
-#include "client/calls/newer_fields.hpp"
 #include "client/durable/replayer.hpp"
 #include "client/session/worker_session.hpp"
 #include "config/logging.hpp"
@@ -150,10 +149,6 @@ void worker_session::add_hung(v1::HeartbeatRequest& request) const {
   }
 }
 
-bool worker_session::knows_hung_handlers() const {
-  return !link_session_ || release_level(link_session_->hello) >= level_of_release_1(4);
-}
-
 /// Decides whether the worker pauses. Returns why it must drain, or an empty text.
 std::string worker_session::judge_hung(steady_time now) {
   is_paused_ = false;
@@ -166,7 +161,6 @@ std::string worker_session::judge_hung(steady_time now) {
   for (const auto& task : stopping_) {
     if (task->hung_at) count(*task->hung_at);
   }
-  if (!knows_hung_handlers() && hung >= options_.slots) return "they keep all slots";
   for (const abandoned_thread& one : abandoned_) {
     if (one.is_hung) count(one.hung_at);
   }
@@ -177,7 +171,7 @@ std::string worker_session::judge_hung(steady_time now) {
   // A pause would leave the other slots idle until that task has ended. Hung threads must not pile up either.
   if (has_long_task && hung < limit + options_.slots) return {};
   // Unlike a drain, a pause can end: the hung handlers may return before the others do.
-  is_paused_ = knows_hung_handlers() && has_running_handlers();
+  is_paused_ = has_running_handlers();
   if (is_paused_) return {};
   return hung < limit ? "one has not ended in time" : "they have reached their limit";
 }

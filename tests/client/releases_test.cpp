@@ -1,4 +1,4 @@
-// A worker's endpoint and deadlines, and the refusal of a request that the node would not understand.
+// A worker's endpoint and deadlines, and the refusal of a node that is too old, or would not understand a request.
 #include <catch2/catch.hpp>
 
 #include <chrono>
@@ -6,14 +6,11 @@
 #include <optional>
 #include <type_traits>
 
-#include "base/schema_fields.hpp"
-#include "client/calls/call_batchers.hpp"
 #include "client/calls/newer_fields.hpp"
 #include "client/client.hpp"
 #include "client/worker.hpp"
 #include "tests/client/fake_node.hpp"
 #include "tests/config/scoped_variable.hpp"
-#include "wire/messages/any_message.hpp"
 
 using namespace std::chrono_literals;
 
@@ -74,32 +71,43 @@ TEST_CASE("an unknown request is recognized by its field, whatever the node's wo
 TEST_CASE("a node gets no bulk change with a filter that it would ignore") {
   hive::v1::StartBulkChangeRequest bulk;
   bulk.mutable_change()->mutable_filter()->set_type("mail");
-  caf::message request = hive::pack_message(bulk);
-  CHECK(hive::adapt_to_release(request, 21));
+  CHECK(hive::check_known_at_level(bulk, 21));
   bulk.mutable_change()->mutable_filter()->set_error_contains("refused");
-  request = hive::pack_message(bulk);
-  const auto adapted = hive::adapt_to_release(request, 21);
-  REQUIRE_FALSE(adapted);
-  CHECK(adapted.failure().field == "error_contains");
+  const auto checked = hive::check_known_at_level(bulk, 21);
+  REQUIRE_FALSE(checked);
+  CHECK(checked.failure().field == "error_contains");
 }
 
 TEST_CASE("a node's hello tells the rules level of its release") {
   const auto level_for = [](const char* version) {
     hive::v1::HelloResponse hello;
     hello.set_version(version);
-    hello.set_log_unix_ms(1);
     return hive::release_level(hello);
   };
+  CHECK(level_for("0.1.0") == 19);
   CHECK(level_for("1.4.7") == 23);
-  CHECK(level_for("1.20.0") == 39);
-  CHECK(level_for("2.0.0") == hive::newest_field_level);
+  CHECK(level_for("2.0.0") == 24);
+  CHECK(level_for("2.20.0") == 44);
+  CHECK(level_for("3.0.0") > 44);
 }
 
-TEST_CASE("a task that an older node cannot take does not share a request with plain ones") {
-  hive::v1::TaskSpec queued = hive::make_task("t");
-  queued.set_queue("q");
-  hive::v1::TaskSpec kept = hive::make_task("t");
-  kept.mutable_retention()->set_failed_ms(1'000);
-  CHECK(hive::need_same_release(hive::make_task("t"), queued));
-  CHECK_FALSE(hive::need_same_release(hive::make_task("t"), kept));
+TEST_CASE("a client refuses a node before release 1.4.0, and a worker waits for its upgrade") {
+  hive::test::fake_node node;
+  const auto run_release = [&node](const char* version) {
+    const std::lock_guard lock(node.script().mutex);
+    node.script().version = version;
+  };
+  run_release("1.3.0");
+  hive::worker_options options;
+  options.name = "w";
+  options.connection = node.client_settings();
+  hive::worker worker(options);
+  REQUIRE(worker.on_any([](hive::task_context&) { return "1"; }).start());
+  const auto refused = (*hive::connect(node.client_settings()))->create_task("t", "{}");
+  REQUIRE_FALSE(refused);
+  CHECK(refused.failure().code == hive::errc::failed_precondition);
+  CHECK_THAT(refused.failure().message, Catch::Contains("runs release 1.3.0") && Catch::Contains("upgrade all nodes"));
+  CHECK(worker.status() == hive::worker_status::connecting);
+  run_release("1.4.0");
+  CHECK(worker.wait_active(20s));
 }

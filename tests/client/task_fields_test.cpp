@@ -4,7 +4,8 @@
 
 #include <google/protobuf/descriptor.h>
 
-#include "base/schema_fields.hpp"
+#include "client/calls/call_batchers.hpp"
+#include "client/calls/newer_fields.hpp"
 #include "client/calls/text_rules.hpp"
 
 namespace hive {
@@ -31,13 +32,13 @@ TEST_CASE("a text of a task that is not UTF-8 is named by its field") {
   CHECK(refused_field([](TaskSpec& spec) { spec.mutable_fan_out()->add_axes()->set_name("\xFF"); }) == "fan_out.axes");
 }
 
-TEST_CASE("a field of a task needs its rules level, or is dropped below it, as its options say") {
+TEST_CASE("a field of a task that some nodes lack is refused for them, and keeps its task out of a shared request") {
   const auto& type = *v1::TaskSpec::descriptor();
   const auto& reflection = *v1::TaskSpec::GetReflection();
   for (int i = 0; i < type.field_count(); ++i) {
     const auto* const field = type.field(i);
     const std::uint32_t since = field->options().GetExtension(v1::since);
-    if (since == 0) continue;
+    if (since <= oldest_node_level) continue;
     INFO(field->name());
     v1::TaskSpec spec;
     auto& unknown = *reflection.MutableUnknownFields(&spec);
@@ -50,13 +51,9 @@ TEST_CASE("a field of a task needs its rules level, or is dropped below it, as i
     }
     v1::CreateTasksRequest request;
     REQUIRE(request.add_specs()->ParseFromString(spec.SerializeAsString()));
-    const auto on_older = field->options().GetExtension(v1::on_older);
-    const bool is_refused = on_older == v1::FieldFacts::REFUSE;
-    CHECK(needed_level(request) == (is_refused ? since : 0));
-    CHECK(find_field_of_level(request, since) == (is_refused ? "specs." + field->name() : ""));
-    CHECK_FALSE(drop_fields_of_level(request, since + 1));
-    drop_fields_of_level(request, since);
-    CHECK((request.specs(0).ByteSizeLong() == 0) == (on_older == v1::FieldFacts::DROP));
+    CHECK(check_known_at_level(request, since));
+    CHECK(check_known_at_level(request, since - 1).failure().field == field->name());
+    CHECK_FALSE(need_same_release(v1::TaskSpec{}, request.specs(0)));
   }
 }
 
