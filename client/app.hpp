@@ -1,5 +1,6 @@
 #pragma once
 
+#include <concepts>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -78,9 +79,12 @@ const std::shared_ptr<app_state>& state_of(const app& owner);
 /// made at the same time travel together. It connects in the background, and follows a cluster's leader.
 class app {
  public:
-  /// `edition` fixes the meaning of defaults, and must be 2028. Throws call_error for another edition or a wrong
-  /// option; its `field` names which.
-  app(std::string name, int edition, app_options options = {});
+  /// Throws call_error for a wrong option; its `field` names which.
+  explicit app(std::string name, app_options options = {});
+  /// The form that release 1.4.0 needed. Edition 2028 has no effect, and any other throws call_error.
+  template <std::integral Number>  // so that `{}` always means the options
+  app(std::string name, Number edition, app_options options = {})
+      : app(std::move(name), refuse_other_edition(static_cast<std::int64_t>(edition), std::move(options))) {}
   /// Calls stop(). Then ends each open wait with `unavailable`, and returns when their callbacks have run. The tasks
   /// themselves go on. If a callback destroys the app, the other callbacks run afterwards.
   ~app();
@@ -221,6 +225,7 @@ class app {
  private:
   friend const std::shared_ptr<detail::app_state>& detail::state_of(const app& owner);
 
+  static app_options refuse_other_edition(std::int64_t edition, app_options options);
   detail::known_task create(const detail::declared& called, std::string payload, const task_options& options);
   detail::ending create_and_wait(const detail::declared& called, std::string payload, const task_options& options);
   /// Reads when a new handle's task was created, unless an idempotency key tells it from a later task with its id.

@@ -20,7 +20,7 @@ struct test_node_options {
 /// that the variable HIVED names, or else `hived` on the PATH. It ignores this process's HIVE_ variables.
 ///
 ///     hive::test_node node;
-///     hive::app app{"shop", 2028, node.options()};
+///     hive::app app{"shop", node.options()};
 ///
 /// Declare the node before its apps, so that it ends after them. It also ends if the process crashes or is killed. The
 /// calls are thread-safe.

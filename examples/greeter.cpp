@@ -13,7 +13,7 @@ struct person {
 constexpr hive::task<std::string(person)> greet{"greet"};
 
 int main() try {
-  hive::app app{"greeter", 2028, {.slots = 4}};  // finds the node as hivectl does: HIVE_ENDPOINT, hive.toml
+  hive::app app{"greeter", {.slots = 4}};  // finds the node as hivectl does: HIVE_ENDPOINT, hive.toml
   app.on(greet, [](const person& who) { return "hello " + who.name; });
   return app.work();  // until SIGTERM or Ctrl-C
 } catch (const hive::call_error& wrong_setting) {

@@ -42,7 +42,7 @@ void run_plan(hive::app& app) {
 
 int run_part(std::string_view part) {
   bank payments;  // before the app, whose handlers use it
-  hive::app app{"shop", 2028};
+  hive::app app{"shop"};
   add_handlers(app, payments);
   app.start();
 

@@ -12,15 +12,7 @@
 namespace hive {
 namespace {
 
-constexpr int only_edition = 2028;
-
-std::shared_ptr<detail::app_state> open_app(std::string name, int edition, app_options options) {
-  if (edition != only_edition) {
-    throw_call_error({errc::invalid_argument,
-                      "this C++ SDK has only edition 2028, not " + std::to_string(edition) + "; write hive::app{\"" +
-                          name + "\", 2028}",
-                      "edition"});
-  }
+std::shared_ptr<detail::app_state> open_app(std::string name, app_options options) {
   if (name.empty()) throw_call_error({errc::invalid_argument, "must not be empty", "name"});
   if (is_forked_child()) throw_call_error(forked_child_error());
   return make_shared_in_parent<detail::app_state>(std::move(name), std::move(options));
@@ -38,8 +30,15 @@ detail::known_task create_task_of(detail::app_state& state, v1::TaskSpec spec) {
 
 const std::shared_ptr<detail::app_state>& detail::state_of(const app& owner) { return owner.state_; }
 
-app::app(std::string name, int edition, app_options options)
-    : state_(open_app(std::move(name), edition, std::move(options))) {}
+app::app(std::string name, app_options options) : state_(open_app(std::move(name), std::move(options))) {}
+
+app_options app::refuse_other_edition(std::int64_t edition, app_options options) {
+  if (edition == 2028) return options;
+  throw_call_error({errc::invalid_argument,
+                    "there is no edition " + std::to_string(edition) +
+                        ": remove the number, as in hive::app{\"shop\"}, and see docs/upgrade/2.0.md",
+                    "edition"});
+}
 
 app::~app() {
   stop_worker();

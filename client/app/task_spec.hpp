@@ -10,7 +10,7 @@
 
 namespace hive::detail {
 
-/// The task that a call is, as a Python app of edition 2028 makes it. Calls, children and the steps of plans share
+/// The task that a call is, as a Python app makes it. Calls, children and the steps of plans share
 /// this. The spec has an idempotency key only if `options` has one. Fails with invalid_argument, naming the option.
 result<v1::TaskSpec> make_spec(const declared& called, std::string payload, const task_options& options = {});
 

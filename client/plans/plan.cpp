@@ -30,7 +30,7 @@ plan::plan(const plan_settings& settings) : draft_(std::make_unique<draft>()) {
   if (settings.continues_after_failure) document.set_failure_policy(v1::FAILURE_POLICY_CONTINUE);
   document.set_deadline_ms(settings.deadline.count());
   document.set_max_parallel(settings.max_parallel);
-  // The edition's flags.
+  // A node of release 1.4.0 does not set these itself.
   document.set_is_strict(true);
   document.set_has_guarded_steps(true);
   document.set_has_hermetic_cache(true);

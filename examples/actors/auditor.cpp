@@ -12,7 +12,7 @@ hive::listener_actor::behavior_type auditor(hive::listener_actor::pointer self) 
 int main(int argc, char** argv) {
   caf::actor_system_config config;
   caf::actor_system system{config};
-  hive::app app{"shapes", 2028};
+  hive::app app{"shapes"};
 
   hive::event_options wanted{.names = {"task.completed"}, .task_types = {"shapes.square"}};
   if (argc > 1) wanted.after = std::stoull(argv[1]);

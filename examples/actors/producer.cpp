@@ -14,7 +14,7 @@ caf::behavior producer(caf::event_based_actor* self, const hive::task_actor<area
 int main() {
   caf::actor_system_config config;
   caf::actor_system system{config};
-  hive::app app{"shapes", 2028};
+  hive::app app{"shapes"};
 
   const auto squares = hive::spawn_client(system, app, square);
   auto asker = system.spawn(producer, squares);

@@ -14,7 +14,7 @@ square_actor::behavior_type squarer() {
 int main() {
   caf::actor_system_config config;
   caf::actor_system system{config};
-  hive::app app{"shapes", 2028, {.slots = 100}};
+  hive::app app{"shapes", {.slots = 100}};
 
   const square_actor worker = system.spawn(squarer);
   app.on(square, hive::to_actor(system, square, worker));

@@ -53,7 +53,7 @@ struct scene {
     auto options = node.options();
     options.slots = 10;
     options.requests_max = requests_max;
-    owner.emplace("shop", 2028, options);
+    owner.emplace("shop", options);
   }
 
   hive::test_node node{{.skip_time = false}};
@@ -214,7 +214,7 @@ TEST_CASE("a worker actor learns of a cancel, and its death fails its attempts a
 
   const auto later = app.submit(ship, {"a lamp"}, {.max_attempts = 1});
   app.run(ping);
-  hive::app other{"other", 2028, here.node.options()};
+  hive::app other{"other", here.node.options()};
   other.on(ship, [](const parcel& given) { return receipt{given.item}; });
   other.start();
   CHECK(later.result(1min).tracking == "a lamp");
@@ -400,7 +400,7 @@ TEST_CASE("waits and subscriptions end with an error when the node has lost its 
   options.endpoint = "127.0.0.1:" + std::to_string(relay.port());
   small_config config;
   caf::actor_system system{config};
-  hive::app app{"shop", 2028, options};
+  hive::app app{"shop", options};
   caf::scoped_actor self{system};
   caf::scoped_actor listener{system};
   hive::broadcast(system, app, {"task.created"}, {listener});
@@ -413,7 +413,7 @@ TEST_CASE("waits and subscriptions end with an error when the node has lost its 
 
   relay.hold_answers(true);
   node.emplace(hive::test_node_options{.skip_time = false, .arguments = {"--listen", address}});
-  hive::app other{"other", 2028, node->options()};
+  hive::app other{"other", node->options()};
   other.on(ship, [](const parcel& given) { return receipt{given.item}; });
   other.start();
   for (int i = 0; i < 2; ++i) other.run(ship, {"a stranger's"});
@@ -427,7 +427,7 @@ TEST_CASE("waits and subscriptions end with an error when the node has lost its 
 TEST_CASE("an actor system with idle workers can end before the app, which warns of that order") {
   log_lines log;
   const hive::test_node node{{.skip_time = false}};
-  hive::app app{"shop", 2028, node.options()};
+  hive::app app{"shop", node.options()};
   const auto delayed = hive::task_options{.delay = 1h, .idempotency_key = "open"};
   app.on(ping, [] {});
   {
@@ -508,7 +508,7 @@ TEST_CASE("an operation outlasts a lost connection, and counts against the bound
   hive::test::tcp_relay relay{port_of(node)};
   options.endpoint = "127.0.0.1:" + std::to_string(relay.port());
   options.requests_max = 1;
-  hive::app app{"shop", 2028, options};
+  hive::app app{"shop", options};
   small_config config;
   caf::actor_system system{config};
   caf::scoped_actor self{system};

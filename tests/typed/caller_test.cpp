@@ -107,7 +107,7 @@ struct site {
 
   hive::test_node node{{.skip_time = false}};
   mailbox<ending> ends;
-  std::optional<hive::app> app{std::in_place, "calls", 2028, node.options()};
+  std::optional<hive::app> app{std::in_place, "calls", node.options()};
   std::shared_ptr<hive::detail::app_state> state = hive::detail::state_of(*app);
   std::shared_ptr<hive::client> client = hive::connect(settings()).value();
   std::optional<hive::worker> worker;
@@ -117,7 +117,7 @@ struct site {
 struct relayed_site {
   explicit relayed_site(std::optional<hive::duration> call_timeout = {}, std::vector<std::string> arguments = {})
       : node{{.skip_time = false, .arguments = std::move(arguments)}},
-        app{"calls", 2028, {.endpoint = "127.0.0.1:" + std::to_string(relay.port()), .call_timeout = call_timeout}} {
+        app{"calls", {.endpoint = "127.0.0.1:" + std::to_string(relay.port()), .call_timeout = call_timeout}} {
     hive::config::client_config settings;
     settings.endpoint = endpoint;
     // With the process's runtime, the app would use the client's connection.
@@ -142,14 +142,18 @@ std::string spec_text(const hive::detail::declared& called, const hive::task_opt
   return spec ? spec->ShortDebugString() : spec.failure().field;
 }
 
-TEST_CASE("an app refuses another edition and wrong options") {
+TEST_CASE("an app ignores edition 2028, and refuses another edition and wrong options") {
   const hive::test_node node;
   const hive::app_options good = node.options();
   const hive::error old = refusal_of([&] { hive::app("shop", 2027, good); });
   CHECK(old.field == "edition");
-  CHECK_THAT(old.message, Catch::Contains("hive::app{\"shop\", 2028}"));
-  CHECK(refusal_of([&] { hive::app("", 2028, good); }).field == "name");
-  CHECK(refusal_of([&] { hive::app("shop", 2028, {.endpoint = good.endpoint, .call_timeout = 0s}); }).field ==
+  CHECK_THAT(old.message, Catch::Contains("hive::app{\"shop\"}") && Catch::Contains("docs/upgrade/2.0.md"));
+  hive::app released{"shop", 2028, {.endpoint = good.endpoint, .ignores_environment = true}};
+  CHECK_FALSE(released.submit(unserved, {1}).id().empty());
+  CHECK(refusal_of([] { hive::app{"", 2028}; }).field == "name");
+  CHECK(refusal_of([] { hive::app{"", {}}; }).field == "name");
+  CHECK(refusal_of([&] { hive::app("", good); }).field == "name");
+  CHECK(refusal_of([&] { hive::app("shop", {.endpoint = good.endpoint, .call_timeout = 0s}); }).field ==
         "call_timeout");
 }
 
@@ -214,7 +218,7 @@ TEST_CASE("a handle signals, approves, rejects and resolves") {
   site here;
   hive::app_options options = here.node.options();
   options.replay_always = false;  // each suspension then stands for a wait
-  hive::app server{"server", 2028, options};
+  hive::app server{"server", options};
   server.on(ask_people, [](hive::context& ctx) {
     const auto name = ctx.signal<std::string>("name");
     const hive::approval_answer first = ctx.approval("first");
@@ -273,7 +277,7 @@ TEST_CASE("an app's task parks a run that has a journal, instead of repeating it
   await_suspension();
   here.worker.reset();
 
-  hive::app server{"server", 2028, here.node.options()};
+  hive::app server{"server", here.node.options()};
   server.on(echo, [&](number input) { return ++charges, input; });
   server.start();
   SECTION("after a signal") { run.signal("go"); }
@@ -285,7 +289,7 @@ TEST_CASE("an app's task parks a run that has a journal, instead of repeating it
 TEST_CASE("a handle changes no task that has got its id after a loss of data") {
   std::optional<hive::test_node> node{std::in_place, hive::test_node_options{.skip_time = false}};
   const std::string address = node->options().endpoint;
-  hive::app app{"calls", 2028, node->options()};
+  hive::app app{"calls", node->options()};
   const auto submit_each_kind = [&] {
     hive::plan plan;
     return std::vector{app.submit(stuck), app.submit(stuck, {.unique = {{.key = "k"}}}),
@@ -380,7 +384,7 @@ TEST_CASE("a task asks for resources and capabilities, and sees its grant") {
   hive::app_options options = node.options();
   options.resources = {"gpus=[7]", "memory=1GiB"};
   options.capabilities = {"cuda", "fast"};
-  hive::app app{"calls", 2028, options};
+  hive::app app{"calls", options};
   app.on(train, [](hive::job& job) {
     return hive::encode(
         std::tuple{job.resource("gpus"), job.resource("memory").value().amount == 1024, job.resource("cpus")});
@@ -412,7 +416,7 @@ TEST_CASE("requests beyond the bound are refused until one ends") {
   site here;
   hive::app_options options = here.node.options();
   options.requests_max = 2;
-  hive::app app{"calls", 2028, options};
+  hive::app app{"calls", options};
   here.state = hive::detail::state_of(app);
   here.request(unserved, 1, here.ends);
   const auto waiting = app.submit(unserved, {2});

@@ -9,7 +9,7 @@ using namespace shop;
 TEST_CASE("an order without an address is refunded") {
   const hive::test_node node;
   bank payments;
-  hive::app app{"shop", 2028, node.options()};
+  hive::app app{"shop", node.options()};
   add_handlers(app, payments);
   app.start();
 

@@ -38,7 +38,7 @@ struct calculator {
   }
 
   hive::test_node node;
-  hive::app app{"plan", 2028, node.options()};
+  hive::app app{"plan", node.options()};
 };
 
 TEST_CASE_METHOD(calculator, "the steps of a plan get values and earlier results") {

@@ -114,7 +114,7 @@ TEST_CASE(signal_masks, "[.]") {
   const auto client = hive::connect(settings_for(node)).value();
   const auto events = client->subscribe({}, [](const hive::v1::Event&) {});
   REQUIRE(events);
-  hive::app app{"process", 2028, node.options()};
+  hive::app app{"process", node.options()};
   // A process that the handler starts would inherit this mask.
   app.on(answer, [] {
     return first_failed({is_blocked("/proc/thread-self", SIGUSR1), !is_blocked("/proc/thread-self", SIGTERM)});
@@ -147,7 +147,7 @@ TEST_CASE("a forked child gets errors, destroys what it has inherited, and leave
   options.connection = settings_for(node);
   std::optional<hive::worker> worker{options};
   REQUIRE(worker->on("plain", [](hive::task_context&) { return "1"; }).start());
-  std::optional<hive::app> app{std::in_place, "process", 2028, node.options()};
+  std::optional<hive::app> app{std::in_place, "process", node.options()};
   app->on(answer, [] { return 42; });
   app->start();
   REQUIRE(app->run(answer) == 42);
@@ -166,7 +166,7 @@ TEST_CASE("a forked child gets errors, destroys what it has inherited, and leave
               blames_fork(hive::worker{options}.start()),
               throws_for_fork([&] { app->run(answer); }),
               throws_for_fork([&] { waiting->result(); }),
-              throws_for_fork([&] { const hive::app another("process", 2028, node.options()); }),
+              throws_for_fork([&] { const hive::app another("process", node.options()); }),
           });
           waiting.reset();
           app.reset();
@@ -191,7 +191,7 @@ TEST_CASE("a child that a handler forks cannot record its parent's step or repor
     return WEXITSTATUS(status);
   };
   const hive::test_node node;
-  hive::app app{"forking", 2028, node.options()};
+  hive::app app{"forking", node.options()};
   app.on(forking, [&](hive::context& ctx) { return ctx.step("fork", fork_and_wait); });
   app.start();
   CHECK(app.submit(forking).result(1min) == 1);
@@ -215,7 +215,7 @@ constexpr const char* early_fork = "a fork in a new process";
 TEST_CASE(early_fork, "[.]") {
   const hive::test_node node;
   const auto use_library = [&] {
-    hive::app app{"process", 2028, node.options()};
+    hive::app app{"process", node.options()};
     app.on(answer, [] { return 42; });
     app.start();
     return app.run(answer);
@@ -230,8 +230,8 @@ TEST_CASE("a program that forks before its first use of the library can use it i
 
 TEST_CASE("a signal stops every worker of its process, and none of the parent process") {
   const hive::test_node node;
-  hive::app first{"first", 2028, node.options()};
-  hive::app second{"second", 2028, node.options()};
+  hive::app first{"first", node.options()};
+  hive::app second{"second", node.options()};
   first.on(answer, [] {
     const pid_t child = ::fork();
     if (child == 0) ::_exit(::raise(SIGTERM));
@@ -261,7 +261,7 @@ TEST_CASE(few_descriptors, "[.]") {
   const hive::test_node node;
   const auto without_standard_descriptors = [&] {
     for (const int one : {0, 1, 2}) ::close(one);
-    hive::app app{"process", 2028, node.options()};
+    hive::app app{"process", node.options()};
     app.on(answer, [] {
       return first_failed({::write(0, "x", 1) < 0, ::write(1, "x", 1) < 0, ::write(2, "x", 1) < 0});
     });
@@ -278,7 +278,7 @@ TEST_CASE(few_descriptors, "[.]") {
     ::close(last);
     ::close(last - 1);
     try {
-      const hive::app app{"process", 2028, node.options()};
+      const hive::app app{"process", node.options()};
     } catch (const hive::call_error& thrown) {
       return thrown.cause().code == hive::errc::resource_exhausted ? 42 : 0;
     }
@@ -296,7 +296,7 @@ constexpr const char* exits = "the exit of a new process";
 TEST_CASE(exits, "[.]") {
   const hive::test_node node;
   const auto use_library = [&] {
-    hive::app app{"process", 2028, node.options()};
+    hive::app app{"process", node.options()};
     app.on(answer, [] { return 42; });
     app.start();
     return app.run(answer);
@@ -311,7 +311,7 @@ TEST_CASE(exits, "[.]") {
   const auto exit_in_handler = [&] {
     hive::app_options options = node.options();
     options.drain_timeout = 1h;
-    static hive::app app{"process", 2028, options};
+    static hive::app app{"process", options};
     constexpr hive::task<int()> quit{"process.quit"};
     app.on(quit, []() -> int { std::exit(3); });
     app.submit(quit);

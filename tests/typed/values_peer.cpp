@@ -34,7 +34,7 @@ int main(int count, char** /*arguments*/) {
     std::cout << node.url() << std::endl;
     return std::cin.get();
   }
-  hive::app app{"cpp", 2028, {.slots = 2, .replay_always = true}};
+  hive::app app{"cpp", {.slots = 2, .replay_always = true}};
   app.on(echo, [](parcel given) { return given; });
   app.on(flow, [](hive::context& ctx, const parcel& given) {
     return ctx.step(

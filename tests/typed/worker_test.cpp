@@ -100,7 +100,7 @@ struct bench {
   hive::v1::Worker worker() { return view.get_worker("tested").value(); }
 
   hive::test_node node{{.skip_time = false, .arguments = {"--set", "tasks.cancel_grace_ms=100"}}};
-  hive::app caller{"caller", 2028, node.options()};
+  hive::app caller{"caller", node.options()};
   hive::client view{hive::detail::state_of(caller)->connection};
 };
 
@@ -125,7 +125,7 @@ struct forwarder {
 
 TEST_CASE_METHOD(bench, "a handler gets its input and its job, on a worker that is registered under the edition") {
   mailbox<hive::job> jobs;
-  hive::app app{"shop", 2028, options()};
+  hive::app app{"shop", options()};
   app.on(twice, [&, factor = std::make_unique<int>(2)](hive::job& job, const number& input) {
     job.progress(0.5, "half");
     job.log("a line");
@@ -151,17 +151,17 @@ TEST_CASE_METHOD(bench, "a handler gets its input and its job, on a worker that 
 }
 
 TEST_CASE_METHOD(bench, "an app refuses a second handler, a late one, and a second start") {
-  hive::app app{"shop", 2028, options()};
+  hive::app app{"shop", options()};
   CHECK(refusal_of([&] { app.start(); }).field == "on");
   hive::app_options endless = options();
   endless.drain_timeout = hive::duration::max();
-  CHECK(refusal_of([&] { hive::app("shop", 2028, endless).start(); }).field == "drain_timeout");
+  CHECK(refusal_of([&] { hive::app("shop", endless).start(); }).field == "drain_timeout");
   app.on(twice, doubled);
   CHECK(refusal_of([&] { app.on(twice, doubled); }).code == errc::already_exists);
   app.on(stuck, [&] { app.stop(); });
   app.start();
   CHECK_THAT(refusal_of([&] { app.on(later, doubled); }).message, Contains("before start()"));
-  hive::app stopped{"shop", 2028, options()};
+  hive::app stopped{"shop", options()};
   stopped.stop();
   CHECK_THAT(refusal_of([&] { stopped.on(later, doubled); }).message, Contains("has been stopped"));
   CHECK_THAT(refusal_of([&] { app.start(); }).message, Contains("only once"));
@@ -169,7 +169,7 @@ TEST_CASE_METHOD(bench, "an app refuses a second handler, a late one, and a seco
 }
 
 TEST_CASE_METHOD(bench, "the type of an exception decides whether the task is retried, and is reported") {
-  hive::app app{"shop", 2028, options()};
+  hive::app app{"shop", options()};
   app.on(twice, [](number input) -> int {
     if (input.value == 1) throw hive::failure{"sold out"};
     if (input.value == 2) throw std::out_of_range{"no such shelf"};
@@ -201,7 +201,7 @@ TEST_CASE_METHOD(bench, "the type of an exception decides whether the task is re
 TEST_CASE_METHOD(bench, "4,096 deferred tasks run at once on a few threads") {
   constexpr std::uint32_t count = 4096;
   mailbox<std::pair<std::thread::id, hive::reply<int>>> calls;
-  hive::app app{"shop", 2028, options(count)};
+  hive::app app{"shop", options(count)};
   app.on(later, [&](number, hive::reply<int> done) { calls.put({std::this_thread::get_id(), std::move(done)}); });
   app.start();
   hive::task_id last;
@@ -225,7 +225,7 @@ TEST_CASE_METHOD(bench, "4,096 deferred tasks run at once on a few threads") {
 
 TEST_CASE_METHOD(bench, "a reply ends its attempt once, in each of its ways") {
   mailbox<deferred_call> calls;
-  hive::app app{"shop", 2028, options()};
+  hive::app app{"shop", options()};
   app.on(later, forwarder{&calls});
   app.on(twice, [](number input, const hive::reply<int>& done) {
     if (input.value < 0) throw hive::failure{"negative"};
@@ -249,7 +249,7 @@ TEST_CASE_METHOD(bench, "a reply ends its attempt once, in each of its ways") {
 
 TEST_CASE_METHOD(bench, "a cancel and a timeout reach a deferred task by its stop token") {
   mailbox<deferred_call> calls;
-  hive::app app{"shop", 2028, options()};
+  hive::app app{"shop", options()};
   app.on(later, forwarder{&calls});
   app.start();
   const bool is_cancel = GENERATE(true, false);
@@ -272,7 +272,7 @@ TEST_CASE_METHOD(bench, "a cancel and a timeout reach a deferred task by its sto
 TEST_CASE_METHOD(bench, "a cancel ends a task's file transfer") {
   mailbox<hive::error> refusals;
   mailbox<bool> stops;
-  hive::app app{"shop", 2028, options()};
+  hive::app app{"shop", options()};
   app.on(stuck, [&](hive::job& job) {
     const std::stop_callback on_stop{job.stop_token(), [&] { stops.put(true); }};
     app.handle_of(stuck, job.id()).cancel();
@@ -301,7 +301,7 @@ TEST_CASE_METHOD(bench, "a stopping app waits for a deferred task") {
   mailbox<deferred_call> calls;
   hive::app_options chosen = options();
   chosen.drain_timeout = patience;
-  hive::app app{"shop", 2028, chosen};
+  hive::app app{"shop", chosen};
   app.on(later, forwarder{&calls});
   app.start();
   const auto task = caller.submit(later, {1});
@@ -318,7 +318,7 @@ TEST_CASE_METHOD(bench, "an app gives back what outlasts its drain, and a reply 
   const auto gate = std::make_shared<mailbox<bool>>();
   const auto events = std::make_shared<mailbox<bool>>();
   const auto captured = std::make_shared<int>();
-  auto app = std::make_unique<hive::app>("shop", 2028, options(2));
+  auto app = std::make_unique<hive::app>("shop", options(2));
   app->on(later, [&, captured](hive::job& job, number, hive::reply<int> done) {
     calls.put({job, 0, std::move(done)});
   });
@@ -348,7 +348,7 @@ TEST_CASE_METHOD(bench, "a withdrawn type gets no more tasks, while other tasks 
   mailbox<deferred_call> calls;
   hive::detail::withdrawal withdraw_later;
   hive::detail::withdrawal withdraw_twice;
-  hive::app app{"shop", 2028, options(4)};
+  hive::app app{"shop", options(4)};
   app.on(later, forwarder{&calls, &withdraw_later});
   app.on(twice, forwarder{&calls, &withdraw_twice});
   app.start();
@@ -387,7 +387,7 @@ TEST_CASE_METHOD(bench, "withdrawing a type from a busy worker repeats no task o
   std::atomic<int> runs{0};
   mailbox<deferred_call> calls;
   hive::detail::withdrawal withdraw;
-  hive::app app{"shop", 2028, options(8)};
+  hive::app app{"shop", options(8)};
   app.on(later, forwarder{&calls, &withdraw});
   app.on(twice, [&](number input) {
     if (++runs == count / 2) withdraw("the actor has died");
@@ -407,7 +407,7 @@ TEST_CASE_METHOD(bench, "withdrawing a type from a busy worker repeats no task o
 TEST_CASE_METHOD(bench, "a workflow is registered as guarded, and its body cannot submit through the app") {
   constexpr hive::workflow<void()> order{"order"};
   mailbox<hive::error> refusals;
-  hive::app app{"shop", 2028, options()};
+  hive::app app{"shop", options()};
   app.on(order, [&](hive::context&) { refusals.put(refusal_of([&] { app.submit(twice, {1}); })); });
   app.start();
   caller.run(order);
@@ -430,7 +430,7 @@ TEST_CASE_METHOD(bench, "hung handlers give their slots back, and at their limit
   mailbox<deferred_call> calls;
   hive::app_options chosen = options(2);
   if (!is_long) chosen.drain_timeout = 1h;
-  hive::app app{"shop", 2028, chosen};
+  hive::app app{"shop", chosen};
   app.on(later, forwarder{&calls});
   app.on(stuck, [gate, starts] {
     starts->put(true);
@@ -460,7 +460,7 @@ TEST_CASE_METHOD(bench, "hung handlers give their slots back, and at their limit
 TEST_CASE_METHOD(bench, "work() finishes the running task after SIGTERM, and returns 0") {
   hive::app_options chosen = options();
   chosen.drain_timeout = patience;
-  hive::app app{"shop", 2028, chosen};
+  hive::app app{"shop", chosen};
   app.on(twice, [](number input) { return ::kill(::getpid(), SIGTERM) + doubled(input); });
   const auto task = caller.submit(twice, {2});
   CHECK(app.work() == 0);
@@ -470,7 +470,7 @@ TEST_CASE_METHOD(bench, "work() finishes the running task after SIGTERM, and ret
 TEST_CASE("work() ends its process with status 75 when hung threads reach their limit") {
   // The test starts its own program again, which then is the worker.
   if (const char* const endpoint = std::getenv("HANGING_WORKER_ENDPOINT")) {
-    hive::app app{"shop", 2028, impatient({.endpoint = endpoint}, 4)};
+    hive::app app{"shop", impatient({.endpoint = endpoint}, 4)};
     app.on(stuck, [&](hive::job& job) {
       app.handle_of(stuck, job.id()).cancel();
       while (true) ::pause();
@@ -488,7 +488,7 @@ TEST_CASE("work() ends its process with status 75 when hung threads reach their 
 
 TEST_CASE_METHOD(bench, "an abandoned step is listed while its thread lives, and a retired thread frees its slot") {
   auto life = std::make_shared<bool>();
-  hive::app app{"shop", 2028, options()};
+  hive::app app{"shop", options()};
   app.on(twice, doubled);
   app.on(stuck, [weak = std::weak_ptr{life}] {
     hive::handler_scope::current_attempt().abandon_step("charge", weak);
@@ -505,10 +505,10 @@ TEST_CASE_METHOD(bench, "an abandoned step is listed while its thread lives, and
 
 TEST_CASE_METHOD(bench, "a task cannot wait for an unfinished task that its worker could run") {
   constexpr hive::task<int(number)> outer{"outer"};
-  hive::app other{"other", 2028, node.options()};
+  hive::app other{"other", node.options()};
   other.on(later, doubled);
   other.start();
-  hive::app app{"shop", 2028, options()};
+  hive::app app{"shop", options()};
   app.on(twice, doubled);
   std::string finished;
   app.on(outer, [&](number input) {
@@ -521,7 +521,7 @@ TEST_CASE_METHOD(bench, "a task cannot wait for an unfinished task that its work
     if (input.value == 4) {
       hive::app_options respelled = node.options();
       respelled.endpoint.replace(0, respelled.endpoint.find(':'), "localhost");
-      return hive::app{"same cluster", 2028, respelled}.run(twice, input);
+      return hive::app{"same cluster", respelled}.run(twice, input);
     }
     return app.run(later, input) + app.handle_of(twice, finished).result();
   });

@@ -140,13 +140,13 @@ struct rig {
   void wake(const hive::handle<std::string>& run) { static_cast<void>(client.retry_task(id_of(run))); }
   /// Waits as an app outside tests does, because an attempt from before the fix may park the run once more.
   std::string result_after_fix(const hive::handle<std::string>& run) const {
-    hive::app caller{"caller", 2028, {.endpoint = node.options().endpoint, .ignores_environment = true}};
+    hive::app caller{"caller", {.endpoint = node.options().endpoint, .ignores_environment = true}};
     return caller.handle_of(flow, run.id()).result(patience);
   }
 
   std::atomic<bool> is_down = true;
   hive::test_node node;
-  hive::app app{"shop", 2028, node.options()};
+  hive::app app{"shop", node.options()};
   hive::client client{hive::detail::state_of(app)->connection};
 };
 
@@ -302,7 +302,7 @@ TEST_CASE("a rehearsal says which runs new code would break and why, and runs no
     shop.asks(runs.emplace(one.first, shop.app.submit(flow, {one.first})).first->second, "go");
   const std::string journal = shop.journal(runs.at("added"));
 
-  hive::app next{"shop", 2028, shop.node.options()};
+  hive::app next{"shop", shop.node.options()};
   CHECK_THROWS_WITH(next.rehearse(), Contains("no workflow"));
   next.on(flow, [&](context& ctx, const order& input) {
     if (input.kind == "submit") next.submit(ship, input);
@@ -319,7 +319,7 @@ TEST_CASE("a rehearsal says which runs new code would break and why, and runs no
   CHECK(to_string(shop.app.rehearse()) == "11 runs checked: all would continue\n");
   CHECK(next.rehearse({.version = "other"}).checked == 0);
 
-  hive::app blocked{"shop", 2028, shop.node.options()};
+  hive::app blocked{"shop", shop.node.options()};
   const auto gate = std::make_shared<std::atomic<bool>>(false);
   blocked.on(flow, [gate](context&, const order&) { return gate->wait(false), std::string{}; });
   const hive::rehearsal stuck = blocked.rehearse({.timeout = 1ms});
@@ -362,7 +362,7 @@ TEST_CASE("a rehearsal finds runs that would stay asleep, values that do not fit
   const auto dropped = shop.app.submit(echo);
   shop.asks(dropped, "say");
 
-  hive::app next{"shop", 2028, shop.node.options()};
+  hive::app next{"shop", shop.node.options()};
   next.on(hive::task<int(card)>{"pack"}, [](const card& given) { return given.cents; });
   next.on(flow, [](context& ctx, const order& input) {
     const std::string& kind = input.kind;
@@ -387,7 +387,7 @@ TEST_CASE("a rehearsal finds runs that would stay asleep, values that do not fit
 
   hive::app_options elsewhere = shop.node.options();
   elsewhere.queues = {"other"};
-  hive::app other{"packer", 2028, elsewhere};
+  hive::app other{"packer", elsewhere};
   other.on(gone, [](const order&) { return 1; });
   other.start();
   other.run(gone, {"box"}, {.queue = "other"});
@@ -480,7 +480,7 @@ TEST_CASE("a step's effect is not repeated after a late success, a bad result, t
   options.drain_timeout = 0ms;
   const auto once = shop.app.submit(flow, {"once"});
   for (const bool is_first : {true, false}) {
-    hive::app worker{"shop", 2028, options};
+    hive::app worker{"shop", options};
     worker.on(flow, [&](context& ctx, const order& input) { return code(ctx, input.kind); });
     worker.start();
     if (is_first) shop.await(rig::id_of(once), [&](const auto&) { return !world.take().empty(); });

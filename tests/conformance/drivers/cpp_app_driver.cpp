@@ -281,7 +281,7 @@ int main(int argument_count, char** arguments) {
     return 2;
   }
   const json settings = json::parse(arguments[2]);
-  hive::app app{"conformance", 2028, {.slots = settings.value("slots", 1U), .version = settings.value("version", "")}};
+  hive::app app{"conformance", {.slots = settings.value("slots", 1U), .version = settings.value("version", "")}};
   app.on(plain_task, [&app](hive::job& job, const json& payload) {
     return performer{app, payload.at("folder").get<std::string>(), &job, nullptr}.perform(deployed_actions(payload));
   });

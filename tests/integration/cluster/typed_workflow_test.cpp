@@ -34,7 +34,7 @@ std::string act(const std::string& worker, const std::string& effect) {
 }
 
 void serve(const std::string& worker) {
-  hive::app app{"shop", 2028, {.worker_name = worker, .slots = 4}};
+  hive::app app{"shop", {.worker_name = worker, .slots = 4}};
   app.on(ship, [&](const parcel& sent) {
     act(worker, "ship " + sent.item);
     if (sent.address == "Atlantis") throw hive::failure{"no courier"};
@@ -64,7 +64,7 @@ TEST_CASE("typed workflows survive kill -9 of the leader and of their worker, in
                                {"HIVE_ENDPOINT=" + members.endpoints()}};
   };
   hive::test::process first = start_worker("first");
-  hive::app caller{"caller", 2028, {.endpoint = members.endpoints(), .ignores_environment = true}};
+  hive::app caller{"caller", {.endpoint = members.endpoints(), .ignores_environment = true}};
   const auto in_wait = caller.submit(order, {"vase"});
   const auto in_step = caller.submit(order, {"lamp"});
   const auto in_child = caller.submit(order, {"book"});

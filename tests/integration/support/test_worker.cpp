@@ -76,8 +76,8 @@ hive::task_outcome run_recorded(hive::task_context& task) {
 }
 
 int run_app(const hive::worker_options& given) {
-  hive::app app{
-      "test", 2028, {.worker_name = given.name, .slots = given.slots, .replay_always = given.name == "cpp-replaying"}};
+  hive::app app{"test",
+                {.worker_name = given.name, .slots = given.slots, .replay_always = given.name == "cpp-replaying"}};
   hive::test::add_durable_handlers(app);
   app.on(hive::task<hive::raw_json(hive::raw_json)>{"noop"}, [](hive::raw_json payload) { return payload; });
   return app.work();
@@ -114,7 +114,7 @@ int main(int argument_count, char** arguments) {
   hive::worker worker{options};
   worker.on("serve_workflows", [&](hive::task_context&) {
     std::call_once(app_start, [&] {
-      app.emplace("test", 2028, hive::app_options{.worker_name = options.name + "-app", .slots = options.slots});
+      app.emplace("test", hive::app_options{.worker_name = options.name + "-app", .slots = options.slots});
       hive::test::add_durable_handlers(*app);
       app->start();
     });
