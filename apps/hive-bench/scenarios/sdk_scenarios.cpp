@@ -112,7 +112,7 @@ void measure_untyped(const measurement& measure, const padded_input& input) {
 
 void measure_typed(const measurement& measure, const padded_input& input) {
   const bench_cluster cluster{measure.options};
-  app typed{"bench", 2028, {.endpoint = cluster.endpoints(), .slots = measure.options.slots}};
+  app typed{"bench", {.endpoint = cluster.endpoints(), .slots = measure.options.slots}};
   typed.on(answer_task, [](const padded_input&) { return answer; });
   typed.start();
   measure.of_blocking([&] { check_answer(typed.run(answer_task, input) == answer); });
@@ -154,7 +154,7 @@ void measure_actors(const measurement& measure, const padded_input& input) {
   caf::actor_system system{config};
   const auto serving = system.spawn(
       []() -> task_actor<int, padded_input>::behavior_type { return {[](const padded_input&) { return answer; }}; });
-  app typed{"bench", 2028, {.endpoint = cluster.endpoints(), .slots = measure.options.slots}};
+  app typed{"bench", {.endpoint = cluster.endpoints(), .slots = measure.options.slots}};
   typed.on(answer_task, to_actor(system, answer_task, serving));
   typed.start();
 
