@@ -3,7 +3,6 @@ file(GLOB client_sources CONFIGURE_DEPENDS */*.cpp)
 hive_library(client PRECOMPILED actors SOURCES ${client_sources}
   LINKS hive::base hive::operations hive::config hive::gate hive::proto PRIVATE_LINKS hive::messages)
 target_include_directories(hive_client PUBLIC $<BUILD_INTERFACE:${hive_public_include_folder}>)
-add_library(hive::worker ALIAS hive_client)  # as in the installed package
 if(NOT PROJECT_IS_TOP_LEVEL)
   set_target_properties(hive_client PROPERTIES SYSTEM ON)  # the parent's warnings do not apply to our headers
 endif()

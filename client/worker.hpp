@@ -14,7 +14,6 @@
 #include <variant>
 #include <vector>
 
-#include "client/compatibility.hpp"
 #include "client/durable.hpp"
 #include "client/types.hpp"
 #include "config/config.hpp"
@@ -223,19 +222,19 @@ class task_context {
 using task_handler = std::function<task_outcome(task_context&)>;
 
 struct worker_options {
-  std::string name;  // required; unique in the cluster: the same name is the same worker
-  std::string role;
-  std::vector<std::string> capabilities;
-  std::vector<std::pair<std::string, std::string>> labels;
-  queue_names queues;                        // it takes tasks of these alone; none: of all
-  std::uint32_t slots = queues.slots_or(1);  // tasks at a time, 1..4096; one thread each
+  std::string name{};  // required; unique in the cluster: the same name is the same worker
+  std::string role{};
+  std::vector<std::string> capabilities{};
+  std::vector<std::pair<std::string, std::string>> labels{};
+  std::vector<std::string> queues{};  // it takes tasks of these alone; none: of all
+  std::uint32_t slots = 1;            // tasks at a time, 1..4096; one thread each
   // Tasks assigned ahead, beyond the slots. The worker asks for as many as it works off in 20 ms, judging by how long
   // its handlers take, so that short tasks need not wait for the node and long ones are never held back: what waits
   // 200 ms in line goes back to the queue. 0..4096; 0: none.
-  std::uint32_t prefetch_max = queues.prefetch_or(4'000, slots);
+  std::uint32_t prefetch_max = 4'000;
   // How to reach the node; none: as get_client(), from the file that HIVE_CONFIG names or ./hive.toml, then the
   // environment (HIVE_ENDPOINT, ...). In a cluster the worker goes to the leader.
-  optional_client_config connection;
+  std::optional<config::client_config> connection{};
   bool install_signal_handling = true;  // run(): SIGTERM, SIGINT and SIGHUP drain, a second one stops
   milliseconds drain_timeout{30'000};   // run() stops what still runs this long after a drain began
   // How long the worker may be silent or disconnected before the node requeues its tasks. At most 1 h; 0: as the node's

@@ -16,8 +16,6 @@ foreach(name IN ITEMS proto base operations config gate messages client)
     list(APPEND sdk_targets hive_${name})
   endif()
 endforeach()
-# Programs written against release 0.1.0 include "client/client.hpp".
-target_include_directories(hive_base INTERFACE $<INSTALL_INTERFACE:${hive_header_folder}>)
 install(TARGETS ${sdk_targets} EXPORT hive ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT sdk)
 
 # hive::shared: the same objects as one shared library, for a process in which several modules use hive. The ABI changes

@@ -3,10 +3,7 @@
 file(GLOB hive_public_headers CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR} client/*.hpp)
 list(APPEND hive_public_headers
     base/errc.hpp base/error.hpp base/ids.hpp base/packed_plan.hpp base/result.hpp config/config.hpp
-    wire/messages/protobuf_inspect.hpp wire/messages/protobuf_value.hpp
-    # The SDK does not need these, but release 0.1.0 installed them.
-    base/nearest_name.hpp base/utf8.hpp config/json_text.hpp config/logging.hpp config/repeated_line.hpp
-    config/settings_loader.hpp config/settings_table.hpp)
+    wire/messages/protobuf_inspect.hpp wire/messages/protobuf_value.hpp)
 # Of proto/hive/v1.
 set(hive_public_messages status access call common resource run task journal messages files worker plan token event api event_api node_api
     plan_api cluster limit bulk schedule definition webhook)

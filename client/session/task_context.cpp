@@ -101,7 +101,9 @@ std::optional<std::chrono::steady_clock::time_point> task_context::deadline() co
 
 std::optional<std::chrono::system_clock::time_point> task_context::system_deadline() const {
   const auto steady = deadline();
-  return steady ? std::optional{to_system_time(*steady)} : std::nullopt;
+  if (!steady) return std::nullopt;
+  const auto left = *steady - std::chrono::steady_clock::now();
+  return std::chrono::system_clock::now() + std::chrono::duration_cast<std::chrono::system_clock::duration>(left);
 }
 
 }  // namespace hive

@@ -159,7 +159,6 @@ result<void> worker::start() {
   for (const auto& [type, handler] : handlers_) texts.add_task_types(type);
   if (app_) texts.set_version(app_->version);
   if (auto checked = check_texts(texts); !checked) return checked;
-  options_.connection = options_.connection.chosen();
   if (!options_.connection) {
     auto settings = process_settings();
     if (!settings) return settings.failure();

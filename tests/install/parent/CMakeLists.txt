@@ -39,4 +39,4 @@ foreach(target IN ITEMS hived hivectl hive_core hive_schema hive_catch greeter)
 endforeach()
 
 add_executable(parent main.cpp)
-target_link_libraries(parent PRIVATE hive::client hive::worker CAF::core CAF::io)
+target_link_libraries(parent PRIVATE hive::client CAF::core CAF::io)
