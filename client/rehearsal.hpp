@@ -35,7 +35,7 @@ struct rehearsed_run {
   /// The worker version that the run is pinned to; empty if it has none.
   std::string version;
   verdict outcome;
-  /// What the replay has found, or why the run could not be checked. They can quote the arguments of steps.
+  /// What the replay has found, or why the run could not be checked.
   std::vector<std::string> messages;
 };
 

@@ -350,10 +350,8 @@ class context {
   /// the result cannot be encoded or is too large, and the function then does not run again.
   ///
   /// `function` must capture nothing, because a replay skips it. Its arguments are of two kinds:
-  /// - Data is copied. A replay with other data parks the run. The journal shows up to 1 KiB of it. It masks
-  ///   members that are named as a key, token, secret or password, and shows only the length of a text that is in no
-  ///   struct or map. Numbers and all other members are stored as they are.
-  /// - A service is passed as std::ref(service) or in a std::shared_ptr, and is neither compared nor shown.
+  /// - Data is copied. The journal keeps only its digest, and a replay with other data parks the run.
+  /// - A service is passed as std::ref(service) or in a std::shared_ptr, and is not compared.
   ///
   ///     const auto payment = ctx.step("charge", &bank::charge, std::ref(payments), id, cents);
   template <class Function, class... Args>

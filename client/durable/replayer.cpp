@@ -217,7 +217,6 @@ std::optional<std::string> replayer::send(lock_type& lock, std::vector<v1::Journ
     keys.push_back(entry_key::of(records[i].key()));
     records[i].set_is_quiet(i + 1 < records.size());
     records[i].set_known_number(copy_.known_number());
-    if (!has_level_23()) records[i].clear_arguments();
     *reports[i].mutable_record() = std::move(records[i]);
   }
   if (std::exchange(has_untold_signals_, false)) add_taken(signals_taken_, reports.back());

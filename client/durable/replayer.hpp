@@ -46,7 +46,7 @@ struct step_call {
   using try_function = std::function<step_end(const std::stop_token& stop, std::weak_ptr<void>& abandoned)>;
 
   std::string_view name;
-  std::string_view arguments{};  // JSON; empty for none
+  std::string_view arguments{};  // JSON, of which only the digest is recorded; empty for none
   try_function run_try{};
   v1::RetryPolicy retry{};
   /// For an undo: the highest number that the function had received when its block began.

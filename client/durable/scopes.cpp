@@ -106,10 +106,7 @@ void replayer::leave_block() {
 }
 
 void replayer::judge_blocks(lock_type& lock) {
-  const auto lost = blocks_.judge();
-  if (!lost) return;
-  if (!lost->arguments.empty()) warn(lock, lost->arguments);
-  fail(lock, lost->message);
+  if (const auto lost = blocks_.judge()) fail(lock, *lost);
 }
 
 void replayer::queue_blocks(lock_type& lock) {

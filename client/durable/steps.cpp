@@ -10,7 +10,6 @@
 #include "base/utf8.hpp"
 #include "client/durable/digests.hpp"
 #include "client/durable/replayer.hpp"
-#include "client/durable/shown_arguments.hpp"
 #include "client/worker.hpp"
 
 namespace hive::durable {
@@ -118,13 +117,6 @@ v1::JournalRecord replayer::begin_step(lock_type& lock, const step_call& step) {
   if (found.is_deferred) found.key = matcher_.decide(found.key);  // a step blocks, so no call can follow it
   v1::JournalRecord call = begin_record(found);
   if (step.undo_after) call.mutable_undo()->set_after_number(*step.undo_after);
-  const v1::JournalEntry& entry = copy_.at(found.key);
-  if (step.run_try && (!entry.has_key() || entry.digest() != found.digest))
-    call.set_arguments(shown_arguments(step.arguments));
-  // The run's message has more readers than its payload, so only the log shows the arguments.
-  if (has_edition_ && step.run_try && !entry.digest().empty() && entry.digest() != found.digest)
-    warn(lock,
-         describe_entry(entry) + " has other arguments" + describe_difference(entry.arguments(), call.arguments()));
   decide_deferred(lock);
   call.set_is_inserted(has_digests_ && lies_ahead(call.position()));
   return call;

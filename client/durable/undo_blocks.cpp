@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "client/durable/digests.hpp"
-#include "client/durable/shown_arguments.hpp"
 #include "client/values.hpp"
 
 namespace hive::durable {
@@ -38,7 +37,7 @@ undo_blocks::undo_blocks(const journal_copy& journal, const v1::JournalPage& pag
     if (entry->is_copied()) continue;  // a rerun may begin before the block, with other code
     const auto memo = decode<undo_memo>(entry->value(), name);
     const std::uint32_t count = entry->number() - place <= memo.gaps.value_or(0) ? memo.open : 0;
-    blocks_[{name, entry->digest()}] = {0, count, count, entry->arguments()};
+    blocks_[{name, entry->digest()}] = {0, count, count};
     unsent_.insert({name, entry->digest()});
   }
   gaps_ = std::max(page.last_number(), journal.known_number()) - place;
@@ -48,7 +47,7 @@ void undo_blocks::enter(std::string_view undo, std::string_view arguments) {
   const block& entered =
       entered_.emplace_back(block{derived_name(memo_prefix, undo), digest_of(fingerprint_of(arguments), 0)});
   tally& counts = blocks_[entered];
-  if (counts.open++ == 0) counts.arguments = shown_arguments(arguments);
+  ++counts.open;
   counts.is_new = counts.recorded == 0;
   unsent_.insert(entered);
 }
@@ -62,18 +61,16 @@ void undo_blocks::leave(bool is_past) {
   entered_.pop_back();
 }
 
-std::optional<undo_blocks::loss> undo_blocks::judge() {
+std::optional<std::string> undo_blocks::judge() {
   if (std::exchange(is_judged_, true)) return std::nullopt;
   const auto lost = std::ranges::find_if(blocks_, [](const auto& one) { return one.second.owed > one.second.open; });
   if (lost == blocks_.end()) return std::nullopt;
   const std::string undo = "the undo '" + lost->first.name.substr(memo_prefix.size()) + "'";
   const std::string advice = "; restore it, or guard the change with changed()";
   for (const auto& [other, counts] : blocks_) {
-    if (other.name != lost->first.name || !counts.is_new) continue;
-    return loss{undo + " was added with other arguments (the task's log shows them)" + advice,
-                undo + " has other arguments" + describe_difference(lost->second.arguments, counts.arguments)};
+    if (other.name == lost->first.name && counts.is_new) return undo + " was added with other arguments" + advice;
   }
-  return loss{"the code has changed: the run owes " + undo + ", but this code lacks it or has left its block" + advice};
+  return "the code has changed: the run owes " + undo + ", but this code lacks it or has left its block" + advice;
 }
 
 void undo_blocks::take_records(std::vector<v1::JournalRecord>& records) {
@@ -84,7 +81,6 @@ void undo_blocks::take_records(std::vector<v1::JournalRecord>& records) {
     v1::JournalRecord& memo = records.emplace_back(
         memo_record({v1::JournalKey::KIND_STEP, one.name, ++memo_counts_[one.name]}, encode(value)));
     memo.set_digest(one.digest);
-    if (counts.open > 0) memo.set_arguments(counts.arguments);
   }
 }
 

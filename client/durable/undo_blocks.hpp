@@ -17,12 +17,6 @@ namespace hive::durable {
 /// says how many equal blocks are open, and replaces the earlier ones about them. Not thread-safe.
 class undo_blocks {
  public:
-  /// A block that the journal has open, and the code has not.
-  struct loss {
-    std::string message;
-    std::string arguments{};  // the old and the new ones, if they are the cause; only for the task's log
-  };
-
   undo_blocks() = default;
   undo_blocks(const journal_copy& journal, const v1::JournalPage& page);
 
@@ -33,8 +27,8 @@ class undo_blocks {
   void leave(bool is_past);
   [[nodiscard]] bool has_open() const { return !entered_.empty(); }
 
-  /// Compares the code with the journal. Only the first call does.
-  std::optional<loss> judge();
+  /// Describes a block that the journal has open, and the code has not. Only the first call compares them.
+  std::optional<std::string> judge();
   /// Adds the memos that bring the journal up to date.
   void take_records(std::vector<v1::JournalRecord>& records);
 
@@ -49,7 +43,6 @@ class undo_blocks {
     std::uint32_t open = 0;
     std::uint32_t recorded = 0;
     std::uint32_t owed = 0;  // the recorded ones that the code must still have open
-    std::string arguments;   // as shown
     bool is_new = false;     // the journal lacks it, although the run had not gone past its end
   };
 

@@ -16,6 +16,10 @@ using test::fake_journal;
 using texts = std::vector<std::string>;
 using amounts = std::vector<int>;
 
+struct database {
+  std::string url;
+};
+
 constexpr hive::task<int(int)> pay{"pay"};
 
 /// Starts all children, and then returns their results.
@@ -84,6 +88,31 @@ TEST_CASE("an old run without a prefix keeps its keys, matches by count, and get
   for (const auto& record : journal.records) {
     INFO(record.ShortDebugString());
     CHECK((record.digest().empty() && record.position() == 0 && !record.is_marker() && !record.is_inserted()));
+  }
+}
+
+TEST_CASE("the arguments of a step or an undo reach no record, report or log, and their digest stays as it was") {
+  const auto code_with = [](const std::string& password) {
+    return [password](context& ctx) {
+      const auto use = [](const database&) {};
+      const database given{"postgres://ada:" + password + "@db/shop"};
+      ctx.with_undo([&](undo& steps) {
+        steps.add("drop", use, given);
+        ctx.step("create", use, given);
+        await_go(ctx);
+      });
+    };
+  };
+  fake_journal journal;
+  CHECK(journal.run(code_with("hunter2")).has_suspended());
+  const v1::TaskReport changed = journal.run(code_with("hunter3"));
+  CHECK_THAT(changed.parked().message(), Contains("the step 'create' was recorded with other arguments"));
+  CHECK_THAT(changed.ShortDebugString() + journal.log, !Contains("hunter"));
+  REQUIRE(journal.records.size() == 3);
+  for (const v1::JournalRecord& record : journal.records) {
+    CHECK(record.arguments().empty());
+    CHECK_THAT(record.ShortDebugString(), !Contains("hunter"));
+    CHECK(record.digest() == "ae7440e2dd1766aa9f0fa71591cdd7b6");
   }
 }
 

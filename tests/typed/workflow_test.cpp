@@ -12,7 +12,6 @@
 #include "client/app/app_state.hpp"
 #include "client/client.hpp"
 #include "client/durable/replayer.hpp"
-#include "client/durable/shown_arguments.hpp"
 #include "client/hive.hpp"
 #include "client/rehearsal/dry_run.hpp"
 #include "client/test_node.hpp"
@@ -180,7 +179,7 @@ TEST_CASE("a failure or a cancel undoes a block in reverse order, and a retry re
 
   const auto canceled = shop.app.submit(flow, {"canceled"});
   shop.asks(canceled, "address");
-  CHECK_THAT(shop.journal(canceled), Contains(R"(ctx.undo:refund {"open":1} [{"cents":1,"api_token":"***"}])"));
+  CHECK_THAT(shop.journal(canceled), Contains("ctx.undo:refund {\"open\":1} \n"));
   canceled.cancel();
   CHECK_THROWS_WITH(canceled.result(patience), Contains(canceled.id() + ") was canceled"));
   CHECK(shop.client.get_task(rig::id_of(canceled))->status().state() == hive::v1::TASK_STATE_CANCELED);
@@ -259,7 +258,7 @@ TEST_CASE("a deployment that does not fit a run parks it, and the run goes on af
     if (cause.empty()) CHECK(runs.at(kind).result(patience) == "fine");
     if (!cause.empty()) CHECK_THAT(shop.parked(runs.at(kind)), Contains(cause) && !Contains("1000"));
   }
-  CHECK_THAT(shop.log(runs.at("price")), Contains("(recorded: [900]; now: [1000])"));
+  CHECK_THAT(shop.log(runs.at("price")), !Contains("1000"));
   is_deployed = false;
   for (const auto& [kind, run] : runs) shop.wake(run);
   for (const auto& [kind, run] : runs) CHECK(shop.result_after_fix(run) == "fine");
@@ -287,10 +286,10 @@ TEST_CASE("a rehearsal says which runs new code would break and why, and runs no
   rig shop{[&](context& ctx, const std::string&) { return code(ctx, {}); }};
   const std::map<std::string, std::string> expected{
       {"no undo", "bug\n  the code has changed: the run owes the undo 'refund'"},
-      {"refund", "bug\n  the undo 'refund' has other arguments (recorded: [900]; now: [1000])"},
-      {"price", "bug\n  the step 'charge' has other arguments (recorded: [900]; now: [1000])"},
+      {"refund", "bug\n  the undo 'refund' was added with other arguments"},
+      {"price", "bug\n  the step 'charge' was recorded with other arguments"},
       {"submit", "bug\n  hive::call_error"},
-      {"accepted", "warning\n  the step 'charge' has other arguments"},
+      {"accepted", "warning\n  the step 'charge' was recorded with other arguments"},
       {"skipped", "warning\n  the code has changed: it waits, but has not asked for charge"},
       {"guarded", ""},
       {"added", ""},
@@ -721,16 +720,4 @@ TEST_CASE("a loop that swallows its suspension parks the run") {
   const auto spinning = shop.app.submit(flow, {});
   CHECK_THAT(shop.parked(spinning), Contains("catch (...)"));
   REQUIRE(shop.client.cancel_task_now(rig::id_of(spinning)));
-}
-
-TEST_CASE("the journal shows a step's arguments without secrets, in at most 1 KiB") {
-  using hive::durable::shown_arguments;
-  CHECK(shown_arguments(R"([{"monkey":1,"APIKey":{"a":[2]},"dbPasswords":3,"to":["Authorization","x","y"]}])") ==
-        R"([{"monkey":1,"APIKey":"***","dbPasswords":"***","to":["Authorization","***","y"]}])");
-  CHECK(shown_arguments(R"(["hunter2",["a"],7,{"city":"Oslo"}])") == R"(["<7 bytes>",["<1 byte>"],7,{"city":"Oslo"}])");
-  CHECK(shown_arguments(R"([{"a":")" + std::string(2000, 'x') + "\"},1]") ==
-        R"([{"a":")" + std::string(200, 'x') + "...\"},1]");
-  CHECK(shown_arguments("[" + hive::encode(std::vector<int>(1000)) + ",1]") ==
-        R"([[0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,"..."],1])");
-  CHECK(shown_arguments("[" + std::string(2000, '1') + "]") == R"(["..."])");
 }
