@@ -117,7 +117,7 @@ chaos::chaos() : has_disks_(can_mount()) {
   load_.emplace(*cluster_);
   limits_.emplace(*cluster_);
   functions_.emplace(*cluster_);
-  messages_.emplace(*cluster_);
+  messages_.emplace(*cluster_);  // the load above starts its workers too
   expect_progress("at the start");
 }
 

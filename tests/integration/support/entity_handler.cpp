@@ -137,12 +137,23 @@ class entity_attempt {
 
 }  // namespace
 
-void add_entity_handler(worker& to, const config::client_config& settings) {
-  to.on("entity", [settings](task_context& task) -> task_outcome {
-    const auto node = channel::open(settings);
-    if (!node) return node.failure();
-    return entity_attempt{**node, task}.run();
-  });
+std::shared_ptr<worker_session> start_entity_worker(const worker_options& options) {
+  const auto node = channel::open(options.connection.value()).value();
+  const auto handler = [node](task_context& task) -> task_outcome {
+    try {
+      return entity_attempt{*node, task}.run();
+    } catch (const task_error& refusal) {
+      // The node takes a workflow's failure without a type for a crashed process.
+      return task_failure{.message = refusal.what(), .result = {}, .error_type = "Refused"};
+    }
+  };
+  // A hive::worker would park a run with a journal, and an app would compare the journal with its own calls.
+  auto rules = std::make_shared<app_rules>();
+  rules->workflows = {"entity"};
+  auto session = std::make_shared<worker_session>(node, options, worker_session::handler_table{{"entity", handler}},
+                                                  nullptr, rules);
+  session->start();
+  return session;
 }
 
 }  // namespace hive::test

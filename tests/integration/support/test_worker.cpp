@@ -14,8 +14,8 @@
 //   large  answers as many bytes as its payload says
 //   fail_large  fails for good, with a result of so many bytes
 //   sum    answers how many inputs it has and how many bytes of results
-//   entity see entity_handler.hpp
-//   serve_workflows  starts a second worker, NAME-app, in this process: an app with the types of durable_handlers.hpp
+//   serve_workflows  starts two more workers in this process: NAME-app, an app with the types of durable_handlers.hpp,
+//             and NAME-entity, with that of entity_handler.hpp
 // A NAME that begins with cpp gives only that app, with the type noop. cpp-replaying suspends after every entry.
 // Usage: hive_test_worker NAME SLOTS [CAPABILITY | POOL=SIZE]...
 #include <unistd.h>
@@ -110,6 +110,7 @@ int main(int argument_count, char** arguments) {
   if (options.name.starts_with("cpp")) return run_app(options);
 
   std::optional<hive::app> app;
+  std::shared_ptr<hive::worker_session> entities;
   std::once_flag app_start;
   hive::worker worker{options};
   worker.on("serve_workflows", [&](hive::task_context&) {
@@ -117,10 +118,11 @@ int main(int argument_count, char** arguments) {
       app.emplace("test", hive::app_options{.worker_name = options.name + "-app", .slots = options.slots});
       hive::test::add_durable_handlers(*app);
       app->start();
+      entities = hive::test::start_entity_worker(
+          {.name = options.name + "-entity", .slots = options.slots, .connection = *settings});
     });
     return "null";
   });
-  hive::test::add_entity_handler(worker, *settings);
   worker.on("noop", [](hive::task_context& task) { return hive::task_output{task.payload()}; });
   worker.on("nap", [](hive::task_context& task) -> hive::task_outcome {
     if (nap(task, std::chrono::milliseconds{std::stol(task.payload())})) return hive::task_canceled{};
@@ -175,6 +177,7 @@ int main(int argument_count, char** arguments) {
     return "[" + std::to_string(names.size()) + "," + std::to_string(bytes) + "]";
   });
   const auto ended = worker.run();
+  if (entities) entities->close();
   if (!ended) std::cerr << to_string(ended.failure()) << "\n";
   return ended ? 0 : 1;
 }
