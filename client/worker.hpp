@@ -9,12 +9,10 @@
 #include <stop_token>
 #include <string>
 #include <string_view>
-#include <type_traits>
 #include <utility>
 #include <variant>
 #include <vector>
 
-#include "client/durable.hpp"
 #include "client/types.hpp"
 #include "config/config.hpp"
 #include "hive/v1/plan.pb.h"
@@ -121,7 +119,7 @@ class task_context {
   /// How many items the array has; 0 for all other tasks.
   [[nodiscard]] std::uint32_t item_count() const;
   /// For a cached step: the variables, such as HIVE_ITEM_INDEX, that its key does not cover. Its result must not depend
-  /// on their values. Empty unless the plan has `has_hermetic_cache`.
+  /// on their values.
   [[nodiscard]] const google::protobuf::RepeatedPtrField<std::string>& withheld_variables() const;
   /// What came with the assignment of the results of the steps that this one needs, in the order of the needs: at most
   /// 10,000, with 256 KiB of results together. What is larger has is_truncated and no payload. read_inputs() reads all.
@@ -160,60 +158,8 @@ class task_context {
   /// deadline() on this machine's system clock.
   [[nodiscard]] std::optional<std::chrono::system_clock::time_point> system_deadline() const;
 
-  // Durable functions (docs/use/workflows.md). These calls keep a journal: when the handler runs again, each
-  // returns what it returned before. Values are JSON texts. Names have 1 to 128 bytes and no '#', and each name belongs
-  // to one thread. Any of them may throw durable::suspended or durable::canceled.
-
-  /// Runs `body` unless its result is recorded, and returns once the result is durable. An exception is retried as
-  /// `retry` says (default: the task's policy); after the last try this throws durable::step_failed.
-  std::string step(std::string_view name, const std::function<std::string()>& body, const v1::RetryPolicy& retry = {});
-  /// A step without a value.
-  template <class Body>
-  requires std::is_void_v<std::invoke_result_t<Body&>>
-  void step(std::string_view name, Body body, const v1::RetryPolicy& retry = {}) {
-    step(name, std::function<std::string()>{[&body] { return body(), std::string{}; }}, retry);
-  }
-  /// Inside a step: an idempotency key that is the same for all its tries, and that no other step has. Empty elsewhere.
-  [[nodiscard]] std::string step_key() const;
-  /// Waits without holding a slot. The end is fixed when the sleep begins.
-  void sleep(std::string_view name, milliseconds length);
-  /// Takes the next signal of this name. Returns nothing after the timeout.
-  std::optional<std::string> signal(std::string_view name, std::optional<milliseconds> timeout = {});
-  /// Waits for a person's answer.
-  durable::answer approval(std::string_view name, const durable::approval_options& options = {});
-  /// Runs a child task and returns its result, or throws durable::call_failed. An array returns its counts. A replay
-  /// finds the child by its type and payload.
-  std::string call(std::string_view type, std::string payload = {});
-  std::string call(v1::TaskSpec child);
-  /// Runs a plan as a child.
-  std::string call(v1::PlanDocument plan);
-  /// Runs a stored definition as a child.
-  std::string call(const v1::DefinitionCall& definition);
-  /// Like call(), but returns a handle at once. Children are created together, at the next call that waits.
-  durable::handle start(std::string_view type, std::string payload = {}, durable::call_options options = {});
-  durable::handle start(v1::TaskSpec child, durable::call_options options = {});
-  durable::handle start(v1::PlanDocument plan, durable::call_options options = {});
-  durable::handle start(const v1::DefinitionCall& definition, durable::call_options options = {});
-  /// Like sleep(), signal() and approval(), but return a handle for first() and all().
-  durable::handle start_sleep(std::string_view name, milliseconds length);
-  durable::handle start_signal(std::string_view name, std::optional<milliseconds> timeout = {});
-  durable::handle start_approval(std::string_view name, const durable::approval_options& options = {});
-  /// Waits until all have ended, then returns their values or throws the first failure in the list.
-  std::vector<std::string> all(const std::vector<durable::handle>& handles);
-  /// Returns the index of the handle that ended first. The others go on, and a signal that loses is not taken.
-  std::size_t first(const std::vector<durable::handle>& handles);
-  /// False in runs that had passed this point before the call was added, and true in all others.
-  bool changed(std::string_view name);
-  /// From now on, fail the task instead of logging a warning when the code skips recorded entries or a true changed(),
-  /// or when children may have swapped their results. A changed payload still only logs a warning.
-  void fail_on_change();
-  /// Begins again under the same id, with this payload and an empty journal.
-  [[noreturn]] void restart(std::string payload);
-
  private:
   friend class app_attempt;
-
-  [[nodiscard]] durable::replayer& journal() const;
 
   worker_session& session_;
   std::shared_ptr<running_task> task_;
@@ -240,8 +186,7 @@ struct worker_options {
   // How long the worker may be silent or disconnected before the node requeues its tasks. At most 1 h; 0: as the node's
   // setting workers.grace_ms says.
   milliseconds grace{0};
-  std::string metadata{};      // JSON for people and tools, at most 64 KiB
-  bool replay_always = false;  // for tests: durable functions are suspended and replayed after every entry
+  std::string metadata{};  // JSON for people and tools, at most 64 KiB
   // The handlers fetch TaskSpec.files and input_files, and store TaskSpec.outputs. Other workers get no such tasks.
   bool supports_files = false;
   // The pools that it offers, such as {"memory", "8GiB"} and {"gpus", "[0,1]"}. A worker without pools gets no task
@@ -257,8 +202,6 @@ struct worker_options {
   milliseconds lifetime{0};
   // Handlers get the payload as it is stored: markers such as {"hive_result_of": "fetch"} are not replaced by values.
   bool keeps_markers = false;
-  // Set it to false if no handler uses the journal. The node then prepares no step keys for this worker's tasks.
-  bool has_durable_functions = true;
   // The worker features that the handlers implement, such as "output_globs"; see docs/reference/compatibility.md. With
   // supports_files, "folder_parts" is added, because file_client implements it.
   std::vector<std::string> features{};
@@ -268,7 +211,8 @@ enum class worker_status { idle, connecting, active, draining, stopped };
 
 /// Executes tasks: registers, takes what the node assigns within its slots, calls the handlers on its own threads,
 /// reports, and keeps its tasks over a lost connection and a change of the leader (the node gives it a grace period):
-/// handlers run on meanwhile, and what they report is told to the next leader.
+/// handlers run on meanwhile, and what they report is told to the next leader. Workflows need a hive::app: this worker
+/// parks a run that has a journal.
 ///
 ///   hive::worker worker({.name = "w1", .slots = 4});
 ///   worker.on("greet", [](hive::task_context& task) { return "\"hello " + task.payload() + "\""; });

@@ -152,7 +152,7 @@ struct call_name : call_site {
 };
 
 /// Runs a workflow's body for one attempt, and returns its result as JSON. For any other ending, it throws
-/// durable::suspended, and the replayer amends the report. The session must not call check_supported() for it.
+/// durable::suspended, and the replayer amends the report.
 /// The last argument is a default so that the program's compiler evaluates it, and not the library's.
 std::string run_workflow(const app_attempt& attempt,
                          const std::function<std::string(context&, std::string_view input)>& body,

@@ -314,7 +314,6 @@ result<worker_options> make_options(const worker_arguments& arguments, const exe
   worker_options options;
   options.name = arguments.name.empty() ? apps::default_worker_name() : arguments.name;
   options.role = arguments.role;
-  options.has_durable_functions = false;
   ::unsetenv("HIVE_WORKER_NAME");  // a task that starts a worker must not pass this name on
   const auto pools = executor::detect_resources(arguments.detect_root, machine, arguments.resources);
   if (!pools) return error{pools.failure().code, pools.failure().message, "--resource"};

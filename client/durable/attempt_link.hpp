@@ -36,8 +36,6 @@ class attempt_link {
   /// Whether the attempt has to stop, without undoing anything. stop_token() follows.
   [[nodiscard]] virtual bool is_over() const = 0;
   [[nodiscard]] virtual std::stop_token stop_token() const = 0;
-  /// Whether the handler may have seen a request to stop.
-  [[nodiscard]] virtual bool may_know_stop() const = 0;
   /// The journal's last number when the node said that a cancel is pending.
   [[nodiscard]] virtual std::optional<std::uint32_t> cancel_pending_at() const = 0;
 };

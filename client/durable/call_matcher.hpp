@@ -42,8 +42,7 @@ class call_matcher {
     bool operator==(const mismatch&) const = default;
   };
 
-  /// `recorded` must outlive the matcher. Without `has_digests`, the journal is of release 1.1.0's kind, and all calls
-  /// match by count.
+  /// `recorded` must outlive the matcher. Without `has_digests`, all calls match by count.
   call_matcher(const std::vector<const v1::JournalEntry*>& recorded, bool has_digests);
 
   /// For sleeps, approvals and waits for signals.

@@ -25,36 +25,13 @@ std::string mismatch_text(const mismatch& found) {
          ", which belongs to a later one" + advice;
 }
 
-/// What the entry needs that this SDK lacks; null if nothing.
-const char* missing_call_of(const v1::JournalEntry& entry) {
-  if (entry.is_shielded()) return "is shielded";
-  if (entry.outcome() == v1::JournalEntry::OUTCOME_WITHDRAWN || entry.is_withdrawing())
-    return "was canceled through its handle";
-  return entry.has_about_call() ? "signals a child or reads its id" : nullptr;
-}
-
 }  // namespace
-
-void replayer::check_supported() {
-  lock_type lock(mutex_);
-  std::string cause = link_->assignment().is_structured() ? "it is structured" : "";
-  for (const v1::JournalEntry* entry : copy_.entries()) {
-    const char* missing = cause.empty() ? missing_call_of(*entry) : nullptr;
-    if (missing != nullptr) cause = describe_entry(*entry) + " " + missing;
-  }
-  if (cause.empty()) return;
-  // Parking keeps the run and its children for a worker that can continue it.
-  v1::TaskReport report;
-  report.mutable_parked()->set_message("the C++ SDK cannot continue this run, because " + cause +
-                                       "; leave this task type to Python or TypeScript workers");
-  end(lock, std::move(report));
-}
 
 /// Equal calls take their entries in order, and within one expression, the compiler chooses that order. Helper
 /// functions hide which calls share an expression, so a run keeps to its program's order from its first repeated call
 /// on.
 void replayer::check_argument_order(lock_type& lock, const call_matcher::match& call) {
-  if (!call.is_repeated || !has_digests_ || !is_backwards_) return;
+  if (!call.is_repeated || !facts_.has_digests || !is_backwards_) return;
   const entry_key memo{v1::JournalKey::KIND_STEP, "ctx.compiler:order", 1};
   const std::string order = *is_backwards_ ? R"({"backwards":true})" : R"({"backwards":false})";
   is_backwards_.reset();
@@ -80,15 +57,10 @@ void replayer::decide_deferred(lock_type& lock) {
 void replayer::tell_mismatches(lock_type& lock) {
   for (const mismatch& found : matcher_.take_mismatches()) {
     const std::string text = mismatch_text(found);
-    const bool is_bug = found.why != mismatch::cause::other_arguments;
-    if (is_bug && fails_on_change_) fail(lock, text);
-    if (has_edition_ && !accepts_changed_arguments_)
+    if (found.why != mismatch::cause::other_arguments) fail(lock, text);
+    if (!accepts_changed_arguments_)
       fail(lock, text + "; otherwise restore the code, or call accept_changed_arguments() if the change is harmless");
-    if (++warnings_ > warnings_max) continue;
-    const bool is_swapped = found.why == mismatch::cause::swapped;
-    warn(lock, (is_swapped ? "error: " : "") + text +
-                   (is_swapped ? " (work may be repeated or lost" : " (the call gets the recorded result") +
-                   (is_bug ? "; with fail_on_change(), the run would stop here)" : ")"));
+    if (++warnings_ <= warnings_max) warn(lock, text + " (the call gets the recorded result)");
   }
 }
 
@@ -130,14 +102,12 @@ void replayer::warn(lock_type& lock, const std::string& message) {
 }
 
 bool replayer::lies_ahead(std::uint32_t position, bool is_for_marker) const {
-  if (!has_digests_) return !matcher_.unasked().empty();
+  if (!facts_.has_digests) return !matcher_.unasked().empty();
   const v1::JournalPage& page = link_->assignment().journal();
   if (page.has_suspended_position() && page.suspended_position() >= position) return true;
   // Unasked markers count only for markers. The position ignores inserted entries, so a deleted guard would otherwise
   // stop it for ever.
-  if (!is_for_marker) return matcher_.has_work_from(position);
-  // Another thread may have moved the position past the entries that this one is still to ask for.
-  return matcher_.has_work_from(is_threaded_ ? 0 : position) || matcher_.has_marker_from(position);
+  return matcher_.has_work_from(position) || (is_for_marker && matcher_.has_marker_from(position));
 }
 
 bool replayer::ends_lost_attempt(const v1::JournalEntry& marker) const {
@@ -164,7 +134,7 @@ void replayer::begin_work(lock_type& lock, std::span<const v1::JournalRecord> ca
   has_begun_work_ = true;
   // A retry has removed this undo from the middle of the journal, so the later entries are still to be asked for.
   const bool is_repeated = is_undo && link_->assignment().journal().repeated_undo_number() != 0;
-  if (!is_repeated && !std::exchange(is_code_judged_, true) && !is_threaded_) judge_code(lock, calls);
+  if (!is_repeated && !std::exchange(is_code_judged_, true)) judge_code(lock, calls);
   queue_blocks(lock);
 }
 
@@ -177,7 +147,7 @@ std::vector<std::string> replayer::passed_by(lock_type&) const {
   std::vector<std::string> names;
   for (const auto& [key, entry] : matcher_.unasked()) {
     // A rerun does some of the entries before its copies again, so copies are no sign of a change.
-    const bool is_passed_by = !entry->is_marker() && !(has_digests_ && entry->is_copied());
+    const bool is_passed_by = !entry->is_marker() && !(facts_.has_digests && entry->is_copied());
     if (is_passed_by && names.size() < names_told_max) names.push_back(key.text());
   }
   return names;
@@ -190,11 +160,9 @@ void replayer::judge_code(lock_type& lock, std::span<const v1::JournalRecord> ca
     if (entry->is_marker() && entry->value() == "true" && entry->position() <= position_) skipped.push_back(entry);
   }
   for (std::string& name : passed_by(lock)) record.add_passed_by(std::move(name));
-  bool may_fail = fails_on_change_;
   if (record.passed_by().empty()) {
-    const auto is_lost = [this](const v1::JournalEntry* marker) { return ends_lost_attempt(*marker); };
-    may_fail = may_fail && (has_edition_ || std::ranges::any_of(skipped, is_lost));
-    std::erase_if(skipped, [&](const auto* marker) { return !is_lost(marker) && !leaves_out(*marker, calls); });
+    std::erase_if(skipped,
+                  [&](const auto* marker) { return !ends_lost_attempt(*marker) && !leaves_out(*marker, calls); });
     if (skipped.empty()) return;
     record.add_passed_by(entry_key::of(skipped.front()->key()).text());
   }
@@ -203,22 +171,21 @@ void replayer::judge_code(lock_type& lock, std::span<const v1::JournalRecord> ca
   if (!skipped.empty())
     message += "; this run took the new branch of changed(\"" + skipped.front()->key().name() +
                "\"), which this code lacks, so restore that guard";
-  if (has_edition_ && skipped.empty()) message += "; restore the code, or guard the change with changed()";
-  if (!has_edition_) warn(lock, message);
+  if (skipped.empty()) message += "; restore the code, or guard the change with changed()";
   unsent_memos_.clear();  // code that does not fit must not bind the code that corrects it
   send(lock, {std::move(record)});
-  if (may_fail) fail(lock, message);
+  fail(lock, message);
 }
 
 bool replayer::changed(std::string_view name) {
   lock_type lock(mutex_);
-  claim_name(lock, v1::JournalKey::KIND_STEP, name);
+  check_new_call(lock, v1::JournalKey::KIND_STEP, name);
   const call_matcher::match found = matcher_.marker(std::string{name});
   v1::JournalRecord record = begin_record(found);
   if (copy_.closed(found.key) == nullptr) {
     const bool is_old_run = lies_ahead(record.position(), /*is_for_marker=*/true);
-    record.set_is_marker(has_digests_);
-    record.set_is_inserted(has_digests_ && is_old_run);
+    record.set_is_marker(facts_.has_digests);
+    record.set_is_inserted(facts_.has_digests && is_old_run);
     const auto earlier = guards_.find(name);
     step_end answer = ended_as(v1::JournalEntry::OUTCOME_COMPLETED);
     answer.set_value((earlier == guards_.end() ? !is_old_run : earlier->second) ? "true" : "false");
@@ -229,8 +196,11 @@ bool replayer::changed(std::string_view name) {
   // The earlier code had no pause here, so the old branch may still claim the entries of deferred calls.
   if (!entry.is_inserted()) decide_deferred(lock);
   receive(lock, entry);
-  const bool is_new = checked(lock, entry).value() == "true";
-  if (has_edition_) guards_[std::string{name}] = is_new;  // so that a loop keeps to one branch
+  if (entry.outcome() == v1::JournalEntry::OUTCOME_CANCELED) throw canceled{};
+  if (entry.outcome() == v1::JournalEntry::OUTCOME_FAILED)
+    fail(lock, describe_entry(entry) + " failed: " + entry.message());
+  const bool is_new = entry.value() == "true";
+  guards_[std::string{name}] = is_new;  // so that a loop keeps to one branch
   return is_new;
 }
 

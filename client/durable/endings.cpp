@@ -1,4 +1,4 @@
-// How the blocks and the function of a workflow end under the edition: what they wait for, and what they report.
+// How the blocks and the function of a workflow end: what they wait for, and what they report.
 #include <algorithm>
 
 #include "base/utf8.hpp"
@@ -11,8 +11,9 @@ const v1::JournalEntry* replayer::close_calls(std::size_t first, closing what, b
   check_call(lock, "with_undo");
   const v1::TaskSpec& spec = link_->assignment().spec();
   // The node cancels the children of a run that has ended, but they would outlast its limits or its key.
-  const bool withdraws =
-      what == closing::block ? has_failed : is_structured_ && (!spec.limits().empty() || spec.unique().is_serial());
+  const bool withdraws = what == closing::block
+                             ? has_failed
+                             : facts_.has_final_cancel && (!spec.limits().empty() || spec.unique().is_serial());
   std::vector<wait*> unawaited;
   std::vector<wait*> others;
   for (std::size_t place = first; place < waits_.size(); ++place) {
@@ -53,7 +54,7 @@ void replayer::check_end(const std::string& act) {
 void replayer::check_return(const std::string& act) {
   check_end(act);
   lock_type lock(mutex_);
-  if (is_structured_ && copy_.has_met_cancel()) end_by_cancel(lock);
+  if (facts_.has_final_cancel && copy_.has_met_cancel()) end_by_cancel(lock);
 }
 
 void replayer::check_restart() {

@@ -39,9 +39,10 @@ current_step& current_step::here() {
 replayer::replayer(std::unique_ptr<attempt_link> link, bool replays_always)
     : link_(std::move(link)),
       replays_always_(replays_always),
-      has_digests_(!link_->assignment().step_key_prefix().empty()),
+      facts_(facts_of(link_->assignment())),
       copy_(read_whole_journal(*link_)),
-      matcher_(copy_.entries(), has_digests_) {
+      matcher_(copy_.entries(), facts_.has_digests),
+      blocks_(copy_, link_->assignment().journal()) {
   for (const auto& [key, entry] : matcher_.unasked())
     recorded_position_ = std::max(recorded_position_, entry->position());
   start_number_ = copy_.known_number();
@@ -49,22 +50,22 @@ replayer::replayer(std::unique_ptr<attempt_link> link, bool replays_always)
 }
 
 handle replayer::start(kind what, std::string_view name, v1::JournalRecord record, void (*check)(std::string_view)) {
-  const bool has_arguments = has_digests_ && record.has_call();
+  const bool has_arguments = facts_.has_digests && record.has_call();
   const std::string fingerprint = has_arguments ? fingerprint_of(record.call()) : std::string{};
   lock_type lock(mutex_);
-  claim_name(lock, what, name);
+  check_new_call(lock, what, name);
   const call_matcher::match found = has_arguments ? matcher_.by_arguments(what, std::string{name}, fingerprint)
                                                   : matcher_.by_count(what, std::string{name});
   check_argument_order(lock, found);
   const std::size_t place = waits_.size();
   waits_.push_back({.key = found.key,
-                    .passed_number = is_structured_ ? 0 : passed_number_,
+                    .passed_number = facts_.has_final_cancel ? 0 : passed_number_,
                     .digest = found.digest,
                     .check = check,
                     .shield = shields_.empty() ? 0 : shields_.back(),
                     .is_detached = record.call().is_detached()});
-  if (has_edition_ && what == v1::JournalKey::KIND_APPROVAL) check_prompt(lock, found.key, record.wait().prompt());
-  if (has_level_23() && record.has_call()) record.mutable_call()->set_is_persistent(!record.call().is_detached());
+  if (what == v1::JournalKey::KIND_APPROVAL) check_prompt(lock, found.key, record.wait().prompt());
+  if (record.has_call()) record.mutable_call()->set_is_persistent(!record.call().is_detached());
   record = begin_record(found, std::move(record));
   if (found.is_deferred) {
     deferred_.emplace_back(place, std::move(record));
@@ -73,11 +74,6 @@ handle replayer::start(kind what, std::string_view name, v1::JournalRecord recor
   }
   tell_mismatches(lock);
   return {*this, place};
-}
-
-void replayer::fail_on_change() {
-  const lock_type lock(mutex_);
-  fails_on_change_ = true;
 }
 
 void replayer::restart(std::string payload) {
@@ -95,61 +91,41 @@ bool replayer::is_replaying() const {
 }
 
 bool replayer::is_replaying(lock_type&) const {
-  if (first_new_number_ != 0 || (has_edition_ && ending_)) return true;
+  if (first_new_number_ != 0 || ending_) return true;
   return !has_begun_work_ && (matcher_.has_work_from(0) || matcher_.has_marker_from(position_));
 }
-
-bool replayer::has_level_23() const { return has_edition_ && link_->assignment().journal_level() >= 23; }
 
 void replayer::finish() {
   lock_type lock(mutex_);
   await_abandoned_tries(lock);
-  if (ending_ || is_lost_) return;
-  try {
-    check_not_over(lock);
-    send_opens(lock);
-  } catch (const suspended&) {
-    return;  // amend() knows why
-  }
 }
 
-void replayer::note_uncaught(const entry_failed& failure) {
-  const lock_type lock(mutex_);
-  failed_number_ = failed_numbers_[failure.entry()];
-}
-
-void replayer::amend(v1::TaskReport& report, bool has_stopped) const {
+void replayer::amend(v1::TaskReport& report) const {
   const lock_type lock(mutex_);
   if (ending_) {
     v1::TaskReport decided = *ending_;
     decided.set_task_id(report.task_id());
     decided.set_attempt(report.attempt());
     report = std::move(decided);
-  } else if (!link_->is_over() && (is_lost_ || (has_stopped && copy_.has_met_cancel()))) {
+  } else if (!link_->is_over() && is_lost_) {
     report.mutable_canceled();
-  } else if (report.has_failed() && failed_number_ != 0) {
-    report.mutable_journal()->set_failed_number(failed_number_);
   }
   add_taken(signals_taken_, report);
   // Even an empty note makes the node keep the form of the step keys, one of which an unrecorded step may have used.
-  if (has_digests_ && has_run_step_) report.mutable_journal();
+  if (facts_.has_digests && has_run_step_) report.mutable_journal();
 }
 
-void replayer::claim_name(lock_type& lock, kind what, std::string_view name) {
+void replayer::check_new_call(lock_type& lock, kind what, std::string_view name) {
   check_name(name);
   check_call(lock, describe_entry(what, name));
   check_not_canceled(lock, describe_entry(what, name));
-  const auto thread = std::this_thread::get_id();
-  is_threaded_ = is_threaded_ || thread != home_thread_;
-  if (threads_by_name_.try_emplace({what, std::string{name}}, thread).first->second != thread)
-    fail(lock, "two threads use " + describe_entry(what, name) + ", so a replay could swap their results");
 }
 
 v1::JournalRecord replayer::begin_record(const call_matcher::match& call, v1::JournalRecord record) const {
   *record.mutable_key() = call.key.message();
   record.set_digest(call.digest);
   record.set_is_shielded(!shields_.empty());
-  if (has_digests_) record.set_position(position_);
+  if (facts_.has_digests) record.set_position(position_);
   // An inserted entry has a high number, but does not carry the function past a cancel.
   const v1::JournalEntry* const cancel = copy_.first_canceled();
   const bool is_cancel_ahead = cancel != nullptr && passed_number_ < cancel->number();
@@ -186,11 +162,7 @@ void replayer::end(lock_type&, v1::TaskReport report) {
 
 void replayer::fail(lock_type& lock, const std::string& message) {
   v1::TaskReport report;
-  if (has_edition_) {
-    report.mutable_parked()->set_message(message);
-  } else {
-    report.mutable_failed()->set_message(message);
-  }
+  report.mutable_parked()->set_message(message);
   end(lock, std::move(report));
 }
 
@@ -200,7 +172,7 @@ void replayer::send_opens(lock_type& lock) {
   for (auto& [place, record] : std::exchange(unopened_, {})) {
     if (waits_[place].entry != nullptr) continue;  // its signal was there
     if (!record.has_withdraw() && withdrawn_.contains(waits_[place].key)) continue;
-    record.set_is_inserted(has_digests_ && lies_ahead(record.position()));
+    record.set_is_inserted(facts_.has_digests && lies_ahead(record.position()));
     records.push_back(std::move(record));
   }
   if (records.empty()) return;
@@ -227,7 +199,7 @@ std::optional<std::string> replayer::send(lock_type& lock, std::vector<v1::Journ
   for (std::size_t i = 0; i < items.size(); ++i) {
     if (is_ok(items[i].status())) {
       copy_.add(items[i].journal(), i + 1 < items.size());
-      if (has_edition_ && !items[i].warning().empty()) warn(lock, items[i].warning());
+      if (!items[i].warning().empty()) warn(lock, items[i].warning());
       continue;
     }
     const v1::ReportAdvice& advice = items[i].advice();
@@ -251,16 +223,6 @@ void replayer::receive(lock_type& lock, const v1::JournalEntry& entry) {
   if (entry.is_inserted()) return;
   position_ = std::max(position_, entry.number());
   if (entry.number() >= first_new_number_) first_new_number_ = 0;
-}
-
-const v1::JournalEntry& replayer::checked(lock_type&, const v1::JournalEntry& entry) {
-  if (entry.outcome() == v1::JournalEntry::OUTCOME_CANCELED) throw canceled{};
-  if (entry.outcome() != v1::JournalEntry::OUTCOME_FAILED) return entry;
-  const entry_key key = entry_key::of(entry.key());
-  failed_numbers_[key.text()] = entry.number();
-  const std::string message = describe_entry(entry) + " failed: " + entry.message();
-  if (key.kind == v1::JournalKey::KIND_STEP) throw step_failed{message, key.text(), entry.error().type()};
-  throw call_failed{message, key.text(), entry.error().type()};
 }
 
 }  // namespace hive::durable

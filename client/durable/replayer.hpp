@@ -11,6 +11,7 @@
 #include <optional>
 #include <set>
 #include <span>
+#include <stdexcept>
 #include <stop_token>
 #include <string>
 #include <string_view>
@@ -22,13 +23,19 @@
 #include "client/durable/attempt_link.hpp"
 #include "client/durable/call_matcher.hpp"
 #include "client/durable/journal_copy.hpp"
+#include "client/durable/old_runs.hpp"
 #include "client/durable/undo_blocks.hpp"
 #include "hive/v1/api.pb.h"
 
 namespace hive::durable {
 
 /// The level of the journal protocol that workers declare.
-inline constexpr std::uint32_t declared_journal_level = 21;
+inline constexpr std::uint32_t journal_level = 23;
+
+/// Thrown by a journal call that the run's cancel reaches. A workflow gets it as run_canceled.
+struct canceled : std::runtime_error {
+  canceled() : std::runtime_error("the task was canceled") {}
+};
 
 using step_end = v1::JournalRecord::Step;
 
@@ -55,7 +62,7 @@ struct step_call {
   v1::JournalRecord record{};
 };
 
-/// One attempt of a durable function: replays what is recorded, records what is new, and decides when to suspend.
+/// One attempt of a workflow: replays what is recorded, records what is new, and decides when to suspend.
 /// Thread-safe. Its mutex is never held while the link blocks or a step runs.
 class replayer {
  public:
@@ -64,31 +71,22 @@ class replayer {
   /// Fetches the pages that did not come with the assignment, and throws if it cannot.
   replayer(std::unique_ptr<attempt_link> link, bool replays_always);
 
-  // For task_context and handle; see there.
-  std::string step(std::string_view name, const std::function<std::string()>& body, const v1::RetryPolicy& retry);
+  // For a workflow; see client/workflow.hpp. Only the thread that has made the replayer makes calls, and they return
+  // failed entries instead of throwing.
+  /// Call it first. `is_backwards`: the program evaluates arguments from right to left.
+  void set_argument_order(bool is_backwards);
+  /// Parks the run and returns false if this is another thread, or an exception is unwinding.
+  bool admits_caller();
   bool changed(std::string_view name);
   [[nodiscard]] std::string step_key() const;
   /// Starts a wait or a call. A wait for a signal has the kind TIMEOUT, and a record without a body if it has none.
   /// `check` gets the signal's value as soon as the wait takes it, and throws if that does not fit. That of a
   /// child is only for find_misfit().
   handle start(kind what, std::string_view name, v1::JournalRecord record, void (*check)(std::string_view) = nullptr);
-  /// Waits for the entry. Throws if it was canceled or has failed.
-  const v1::JournalEntry& outcome(const handle& started);
-  void wait_all(const std::vector<handle>& handles);
+  /// Returns the index of the one that has ended first. `handles` must not be empty.
   std::size_t wait_first(const std::vector<handle>& handles);
-  void fail_on_change();
   [[noreturn]] void restart(std::string payload);
   [[nodiscard]] bool is_replaying() const;
-  /// While steps run: the token that a cancel, or the end of the attempt, stops.
-  [[nodiscard]] std::optional<std::stop_token> step_token() const;
-
-  // For a workflow of an app; see client/workflow.hpp. Only its own thread makes calls, and they return failed entries
-  // instead of throwing.
-  /// Applies the rules of edition 2028. Call it first. `is_backwards`: the program evaluates arguments from right to
-  /// left.
-  void adopt_edition(bool is_backwards);
-  /// Parks the run and returns false if this is another thread, or an exception is unwinding.
-  bool admits_caller();
   const v1::JournalEntry& run_step(const step_call& step);
   /// Records a step that the node performs on a child: it sends a signal, or gives the id if `signal` is empty.
   const v1::JournalEntry& send_to(const handle& child, std::string_view signal, const std::string& value);
@@ -144,20 +142,16 @@ class replayer {
   [[nodiscard]] std::optional<std::string> find_misfit() const;
 
   // For the session.
-  /// Parks the run and throws `suspended` if another SDK has used calls or options in it that this one lacks.
-  void check_supported();
   /// The node has said that a cancel is pending. Runs the stop callbacks of steps.
   void note_cancel(std::uint32_t last_number);
   /// Ends the attempt if a step has ignored that cancel for too long, and no undo has to wait for it. Returns the
   /// step's name. The run then goes on in a new attempt, because the step occupies the function's thread. Does not
   /// block.
   std::optional<std::string> give_up_step();
-  /// Creates the children that the handler has started just before its end, and waits for abandoned tries.
+  /// Waits for abandoned tries. Call it when the handler has ended.
   void finish();
-  /// The handler has let this failure pass.
-  void note_uncaught(const entry_failed& failure);
   /// Replaces the last report if the journal has decided otherwise, and adds the signals that were taken.
-  void amend(v1::TaskReport& report, bool has_stopped) const;
+  void amend(v1::TaskReport& report) const;
 
  private:
   using lock_type = std::unique_lock<std::mutex>;
@@ -177,14 +171,13 @@ class replayer {
   using record_list = std::vector<std::pair<std::size_t, v1::JournalRecord>>;
 
   // replayer.cpp: calls and records
-  void claim_name(lock_type& lock, kind what, std::string_view name);
+  void check_new_call(lock_type& lock, kind what, std::string_view name);
   /// Adds the call's key and digest to `record`, and how far the function has come.
   [[nodiscard]] v1::JournalRecord begin_record(const call_matcher::match& call, v1::JournalRecord record = {}) const;
   void queue_open(std::size_t place, v1::JournalRecord record);
   void check_call(lock_type& lock, const std::string& what);
   void check_not_over(lock_type& lock);
   [[nodiscard]] bool is_replaying(lock_type& lock) const;
-  [[nodiscard]] bool has_level_23() const;
   [[nodiscard]] bool has_cancel() const { return copy_.is_cancel_pending() || copy_.has_met_cancel(); }
   [[noreturn]] void end(lock_type& lock, v1::TaskReport report);
   [[noreturn]] void fail(lock_type& lock, const std::string& message);
@@ -192,7 +185,6 @@ class replayer {
   /// With `may_fail_step`, returns the message that the step is to fail with if the node advises that.
   std::optional<std::string> send(lock_type& lock, std::vector<v1::JournalRecord> records, bool may_fail_step = false);
   void receive(lock_type& lock, const v1::JournalEntry& entry);
-  const v1::JournalEntry& checked(lock_type& lock, const v1::JournalEntry& entry);
 
   // changes.cpp
   void check_argument_order(lock_type& lock, const call_matcher::match& call);
@@ -269,18 +261,15 @@ class replayer {
 
   const std::unique_ptr<attempt_link> link_;
   const bool replays_always_;
-  const bool has_digests_;  // false for a journal of release 1.1.0's kind, which has no positions or markers either
+  const run_facts facts_;
 
   mutable std::mutex mutex_;
   journal_copy copy_;
   call_matcher matcher_;
-  std::map<std::pair<kind, std::string>, std::thread::id> threads_by_name_;
   std::deque<wait> waits_;  // by handle
   record_list deferred_;    // their keys are not final
   record_list unopened_;
   std::map<std::string, std::uint32_t> signals_taken_;
-  std::map<std::string, std::uint32_t> failed_numbers_;  // of the failures that were thrown, by entry_failed::entry()
-  std::map<std::thread::id, std::vector<entry_key>> awaited_by_thread_;
   std::optional<v1::TaskReport> ending_;  // whatever the handler does from now on
   std::stop_source step_stop_;
   const std::thread::id home_thread_ = std::this_thread::get_id();
@@ -291,26 +280,18 @@ class replayer {
   std::uint32_t position_ = 0;           // the same, ignoring inserted entries
   std::uint32_t passed_number_ = 0;      // a cancel with a higher number is still to reach the function
   std::uint32_t recorded_position_ = 0;  // the highest position of an entry from earlier attempts
-  std::uint32_t failed_number_ = 0;
-  std::size_t running_steps_ = 0;
   std::size_t warnings_ = 0;
   bool has_untold_signals_ = false;
   bool has_run_step_ = false;
   bool has_begun_work_ = false;
-  bool is_threaded_ = false;
   bool is_lost_ = false;  // the node has refused this attempt
-  bool fails_on_change_ = false;
   bool is_code_judged_ = false;
   std::size_t late_calls_ = 0;
   time_point first_late_call_at_;
-
-  // Only under the edition:
-  bool has_edition_ = false;
-  bool is_structured_ = false;  // false if a plain task has begun the journal
   bool accepts_changed_arguments_ = false;
   std::optional<bool> is_backwards_;  // until check_argument_order() has used it
   bool has_received_cancel_ = false;
-  std::string running_step_;
+  std::optional<std::string> running_step_;
   std::optional<time_point> step_canceled_at_;  // while its try runs
   const int outer_exceptions_ = std::uncaught_exceptions();
   const std::exception_ptr outer_exception_ = std::current_exception();

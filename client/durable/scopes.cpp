@@ -16,12 +16,9 @@ constexpr std::chrono::seconds late_calls_patience{1};
 
 }  // namespace
 
-void replayer::adopt_edition(bool is_backwards) {
+void replayer::set_argument_order(bool is_backwards) {
   const lock_type lock(mutex_);
-  has_edition_ = fails_on_change_ = true;
   is_backwards_ = is_backwards;
-  is_structured_ = link_->assignment().is_structured();
-  blocks_ = undo_blocks{copy_, link_->assignment().journal()};
 }
 
 bool replayer::admits_caller() {
@@ -68,7 +65,7 @@ void replayer::note_late_call(lock_type& lock) {
 }
 
 void replayer::check_not_canceled(lock_type& lock, const std::string& what) {
-  if (!is_structured_ || !has_received_cancel_ || !shields_.empty()) return;
+  if (!facts_.has_final_cancel || !has_received_cancel_ || !shields_.empty()) return;
   if (skipped_cleanup_.empty() && std::current_exception() != outer_exception_)
     skipped_cleanup_ = what + " has not run, because the run was canceled";
   if (++refused_calls_ >= late_calls_max && !blocks_.has_open()) end_by_cancel(lock);
@@ -111,12 +108,12 @@ void replayer::judge_blocks(lock_type& lock) {
 
 void replayer::queue_blocks(lock_type& lock) {
   judge_blocks(lock);
-  if (has_digests_ && !lies_ahead(position_ + 1)) blocks_.take_records(unsent_memos_);
+  if (facts_.has_digests && !lies_ahead(position_ + 1)) blocks_.take_records(unsent_memos_);
 }
 
 replayer::progress replayer::where() const {
   const lock_type lock(mutex_);
-  return {waits_.size(), seen_number_, is_structured_ && has_received_cancel_};
+  return {waits_.size(), seen_number_, facts_.has_final_cancel && has_received_cancel_};
 }
 
 }  // namespace hive::durable

@@ -6,11 +6,10 @@
 #include <exception>
 #include <typeinfo>
 
-#include "base/json_scanner.hpp"
 #include "base/utf8.hpp"
 #include "client/durable/digests.hpp"
 #include "client/durable/replayer.hpp"
-#include "client/worker.hpp"
+#include "client/types.hpp"
 
 namespace hive::durable {
 namespace {
@@ -25,24 +24,6 @@ constexpr milliseconds abandoned_try_pause{50};
 constexpr const char* unknown_outcome =
     "OutcomeUnknown: an earlier attempt began this step, which has only one try, and did not record its end; if it had "
     "its effect, record that with hivectl task resolve --result, and retry the task only if it had none";
-
-step_end try_once(const std::function<std::string()>& body) {
-  try {
-    std::string value = body();
-    if (const auto valid = check_json(value); !value.empty() && !valid)
-      return failed_try("the result is not JSON: " + valid.failure().message, false);
-    auto ended = ended_as(v1::JournalEntry::OUTCOME_COMPLETED);
-    ended.set_value(std::move(value));
-    return ended;
-  } catch (const std::exception& failure) {
-    const auto* own = dynamic_cast<const task_error*>(&failure);
-    auto ended = failed_try(failure.what(), own == nullptr || own->is_retryable(), current_exception_name());
-    if (own != nullptr) ended.set_retry_after_ms(std::max<std::int64_t>(own->retry_after().count(), 0));
-    return ended;
-  } catch (...) {
-    return failed_try("the step threw a value that is not a std::exception", true);
-  }
-}
 
 }  // namespace
 
@@ -66,21 +47,6 @@ step_end failed_try(const std::string& message, bool is_retryable, const std::st
   ended.set_is_retryable(is_retryable);
   if (!error_type.empty()) ended.mutable_error()->set_type(as_utf8(error_type));
   return ended;
-}
-
-std::string replayer::step(std::string_view name, const std::function<std::string()>& body,
-                           const v1::RetryPolicy& retry) {
-  const auto run_body = [&](const std::stop_token& stop, std::weak_ptr<void>&) {
-    step_end ended = try_once(body);
-    // As for a handler, an empty result after a request to stop does not complete work that was cut short.
-    const bool has_value = !ended.value().empty() && ended.value() != "null";
-    const bool is_cut_short =
-        ended.outcome() == v1::JournalEntry::OUTCOME_FAILED || (!has_value && link_->may_know_stop());
-    return stop.stop_requested() && is_cut_short ? ended_as(v1::JournalEntry::OUTCOME_CANCELED) : ended;
-  };
-  const v1::JournalEntry& entry = run_step({.name = name, .run_try = run_body, .retry = retry});
-  lock_type lock(mutex_);
-  return checked(lock, entry).value();
 }
 
 const v1::JournalEntry& replayer::run_step(const step_call& step) {
@@ -110,7 +76,7 @@ const v1::JournalEntry& replayer::send_to(const handle& child, std::string_view 
 }
 
 v1::JournalRecord replayer::begin_step(lock_type& lock, const step_call& step) {
-  claim_name(lock, v1::JournalKey::KIND_STEP, step.name);
+  check_new_call(lock, v1::JournalKey::KIND_STEP, step.name);
   call_matcher::match found =
       matcher_.by_arguments(v1::JournalKey::KIND_STEP, std::string{step.name}, fingerprint_of(step.arguments));
   check_argument_order(lock, found);
@@ -118,7 +84,7 @@ v1::JournalRecord replayer::begin_step(lock_type& lock, const step_call& step) {
   v1::JournalRecord call = begin_record(found);
   if (step.undo_after) call.mutable_undo()->set_after_number(*step.undo_after);
   decide_deferred(lock);
-  call.set_is_inserted(has_digests_ && lies_ahead(call.position()));
+  call.set_is_inserted(facts_.has_digests && lies_ahead(call.position()));
   return call;
 }
 
@@ -133,18 +99,18 @@ void replayer::advance_step(lock_type& lock, const step_call& step, const v1::Jo
     return;
   }
   const v1::JournalEntry* const cancel = copy_.first_canceled();
-  const bool is_before_cancel = cancel != nullptr && (is_structured_ || call.seen_number() < cancel->number());
+  const bool is_before_cancel = cancel != nullptr && (facts_.has_final_cancel || call.seen_number() < cancel->number());
   if (!call.is_shielded() && (copy_.is_cancel_pending() || is_before_cancel)) {
-    if (has_edition_) begin_work(lock);
+    begin_work(lock);
     return record_step(lock, call, ended_as(v1::JournalEntry::OUTCOME_CANCELED));
   }
   if (const auto due = copy_.due(key); due && *due > std::chrono::steady_clock::now())
     return await_change(lock, {key}, false, *due);
-  // The edition judges the code even if the step is left to another worker, so that a rehearsal finds a change too.
+  // The code is judged even if the step is left to another worker, so that a rehearsal finds a change too.
   const bool is_left = link_->is_draining() && !is_opened && !has_abandoned_try();
-  if (has_edition_ || !is_left) begin_work(lock, {&call, 1}, step.undo_after.has_value());
+  begin_work(lock, {&call, 1}, step.undo_after.has_value());
   if (is_left) suspend(lock, {}, false);
-  if (!step.run_try || (has_edition_ && !copy_.contains(key))) {
+  if (!step.run_try || !copy_.contains(key)) {
     v1::JournalRecord record = call;
     record.MergeFrom(step.record);
     if (step.run_try) record.mutable_open();
@@ -152,7 +118,7 @@ void replayer::advance_step(lock_type& lock, const step_call& step, const v1::Jo
     is_opened = true;
     return;
   }
-  if (!std::exchange(is_opened, false) && has_edition_ && chosen_tries(step) == 1)
+  if (!std::exchange(is_opened, false) && chosen_tries(step) == 1)
     return record_step(lock, call, failed_try(unknown_outcome, false, "OutcomeUnknown"));
   step_end ended = run_try(lock, key, step);
   if (ended.outcome() != v1::JournalEntry::OUTCOME_COMPLETED) check_not_over(lock);
@@ -168,12 +134,10 @@ std::uint32_t replayer::chosen_tries(const step_call& step) const {
 
 void replayer::add_retry(lock_type& lock, const entry_key& key, const step_call& step, step_end& failed) {
   *failed.mutable_retry() = step.retry;
-  if (!has_edition_) return;
   const std::uint32_t chosen = chosen_tries(step);
   const std::uint32_t number = copy_.at(key).tries() + 1;
   failed.set_is_persistent(step.undo_after || (chosen == 0 && number >= default_tries));
   failed.mutable_retry()->set_max_attempts(chosen != 0 || failed.is_persistent() ? chosen : default_tries);
-  if (!has_level_23()) failed.clear_has_timed_out();
   // The entry always has the latest error, so a long outage need not fill the log.
   if (number <= default_tries || std::has_single_bit(number))
     warn(lock, "try " + std::to_string(number) + " of the step '" + key.text() + "' failed: " + failed.message());
@@ -197,22 +161,13 @@ void replayer::await_abandoned_tries(lock_type& lock) {
 std::string replayer::step_key() const {
   const current_step& step = current_step::here();
   if (step.owner != this) return {};
-  const auto& assignment = link_->assignment();
-  const std::string prefix =
-      has_digests_ ? assignment.step_key_prefix()
-                   : to_string(task_id{assignment.task_id()}) + "/" + std::to_string(assignment.journal().generation());
-  return prefix + "/" + step.key->name + "#" + std::to_string(step.key->count);
-}
-
-std::optional<std::stop_token> replayer::step_token() const {
-  const lock_type lock(mutex_);
-  return running_steps_ == 0 ? std::nullopt : std::optional{step_stop_.get_token()};
+  return step_key_prefix_of(link_->assignment()) + "/" + step.key->name + "#" + std::to_string(step.key->count);
 }
 
 void replayer::note_cancel(std::uint32_t last_number) {
   lock_type lock(mutex_);
   copy_.note_cancel(last_number);
-  if (!copy_.is_cancel_pending() || running_steps_ == 0 || !shields_.empty()) return;
+  if (!copy_.is_cancel_pending() || !running_step_ || !shields_.empty()) return;
   if (!step_canceled_at_) step_canceled_at_ = std::chrono::steady_clock::now();
   std::stop_source stop = step_stop_;
   lock.unlock();
@@ -230,7 +185,6 @@ std::optional<std::string> replayer::give_up_step() {
 step_end replayer::run_try(lock_type& lock, const entry_key& key, const step_call& step) {
   if (step_stop_.stop_requested()) step_stop_ = {};  // so that the steps that undo things can run
   std::stop_source stop = step_stop_;
-  ++running_steps_;
   running_step_ = key.name;
   has_run_step_ = true;
   lock.unlock();
@@ -245,7 +199,7 @@ step_end replayer::run_try(lock_type& lock, const entry_key& key, const step_cal
   }
   ended.set_ran_ms((std::chrono::steady_clock::now() - began) / std::chrono::milliseconds{1});
   lock.lock();
-  --running_steps_;
+  running_step_.reset();
   step_canceled_at_.reset();
   active_at_ = std::chrono::steady_clock::now();
   if (!abandoned.expired() && blocks_.has_open() && !step.undo_after)

@@ -17,7 +17,6 @@ namespace hive::durable {
 /// says how many equal blocks are open, and replaces the earlier ones about them. Not thread-safe.
 class undo_blocks {
  public:
-  undo_blocks() = default;
   undo_blocks(const journal_copy& journal, const v1::JournalPage& page);
 
   /// Blocks with equal names and arguments stand in for each other. `arguments` is JSON.

@@ -42,12 +42,6 @@ v1::JournalRecord approval_record(const approval_options& options) {
   return record;
 }
 
-const v1::JournalEntry& replayer::outcome(const handle& started) {
-  const v1::JournalEntry& entry = entry_of(started);
-  lock_type lock(mutex_);
-  return checked(lock, entry);
-}
-
 const v1::JournalEntry& replayer::entry_of(const handle& started) {
   wait_first({started});
   lock_type lock(mutex_);
@@ -60,14 +54,6 @@ std::optional<std::string> replayer::untaken_signal(const handle& started) {
   const wait& one = wait_of(lock, started);
   if (one.key.kind != v1::JournalKey::KIND_TIMEOUT || one.entry != nullptr) return std::nullopt;
   return one.key.name;
-}
-
-void replayer::wait_all(const std::vector<handle>& handles) {
-  first_failure(handles);
-  lock_type lock(mutex_);
-  for (const auto& started : handles) {
-    if (wait_of(lock, started).entry->outcome() == v1::JournalEntry::OUTCOME_CANCELED) throw canceled{};
-  }
 }
 
 const v1::JournalEntry* replayer::first_failure(const std::vector<handle>& handles) {
@@ -91,7 +77,7 @@ const v1::JournalEntry* replayer::await_all(lock_type& lock, std::vector<wait*> 
     }
     std::erase_if(left, [](const wait* one) { return one->entry != nullptr; });
     if (left.empty()) return failed;
-    if (failed != nullptr && has_edition_ && unopened_.empty() && give_up_parked(lock, left)) continue;
+    if (failed != nullptr && unopened_.empty() && give_up_parked(lock, left)) continue;
     // A signal ends by either of two entries, which a suspension for all cannot say. So it waits for one at a time.
     const auto signal = std::ranges::find(left, v1::JournalKey::KIND_TIMEOUT, [](wait* one) { return one->key.kind; });
     std::vector<entry_key> keys;
@@ -144,7 +130,6 @@ bool replayer::has_withdrawn(const v1::JournalEntry& entry) const {
 }
 
 std::size_t replayer::wait_first(const std::vector<handle>& handles) {
-  if (handles.empty()) throw task_error("handles: must not be empty", false);
   lock_type lock(mutex_);
   check_call(lock, "a wait");
   decide_deferred(lock);
@@ -233,7 +218,7 @@ std::optional<std::string> replayer::find_misfit() const {
 void replayer::add_keys(const wait& one, std::vector<entry_key>& keys) {
   const bool is_signal = one.key.kind == v1::JournalKey::KIND_TIMEOUT && !withdrawn_.contains(one.key);
   if (is_signal) keys.push_back(next_signal(one.key.name));
-  if (is_signal && has_edition_) is_signal_shielded_[one.key.name] = one.shield != 0;
+  if (is_signal) is_signal_shielded_[one.key.name] = one.shield != 0;
   if (!is_signal || copy_.contains(one.key)) keys.push_back(one.key);
 }
 
@@ -246,23 +231,14 @@ void replayer::await_change(lock_type& lock, const std::vector<entry_key>& keys,
   }
   const auto now = std::chrono::steady_clock::now();
   // Only this worker learns of the end of an abandoned try, so it must keep the run.
-  const auto gives_up =
-      running_steps_ > 0 || has_abandoned_try() ? now + linger : active_at_ + patience(keys, needs_all);
-  if (gives_up <= now) {
-    std::vector<entry_key> awaited = keys;
-    for (const auto& other : awaited_by_thread_)
-      awaited.insert(awaited.end(), other.second.begin(), other.second.end());
-    suspend(lock, awaited, needs_all && awaited.size() == keys.size());
-  }
-  if (is_threaded_) awaited_by_thread_[std::this_thread::get_id()] = keys;
+  const auto gives_up = has_abandoned_try() ? now + linger : active_at_ + patience(keys, needs_all);
+  if (gives_up <= now) suspend(lock, keys, needs_all);
   poll(lock, std::min(until, gives_up));
-  awaited_by_thread_.erase(std::this_thread::get_id());
   check_not_over(lock);
 }
 
 milliseconds replayer::patience(const std::vector<entry_key>& keys, bool needs_all) const {
   if (copy_.is_cancel_pending()) return {};
-  if (is_threaded_) return linger;  // another thread may be between two steps
   if (needs_all && keys.size() > linger_calls_max) return {};
   if (replays_always_ || !link_->assignment().spec().limits().empty() || link_->is_full() || link_->is_draining())
     return {};
@@ -308,7 +284,7 @@ v1::TaskReport replayer::suspension_for(const std::vector<entry_key>& keys, bool
   }
   suspension.set_needs_all(needs_all);
   suspension.set_seen_number(seen_number_);
-  if (has_digests_) suspension.set_position(position_);
+  if (facts_.has_digests) suspension.set_position(position_);
   return report;
 }
 

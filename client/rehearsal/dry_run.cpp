@@ -67,7 +67,6 @@ class dry_link final : public durable::attempt_link {
   [[nodiscard]] bool is_full() const override { return true; }
   [[nodiscard]] bool is_over() const override { return false; }
   [[nodiscard]] std::stop_token stop_token() const override { return {}; }
-  [[nodiscard]] bool may_know_stop() const override { return false; }
   [[nodiscard]] std::optional<std::uint32_t> cancel_pending_at() const override { return std::nullopt; }
 
  private:
@@ -98,7 +97,7 @@ v1::TaskReport play(const workflow_body& workflow, durable::replayer& journal) {
     const handler_scope scope{attempt, handler_scope::kind::workflow};
     workflow(attempt);
   } catch (const durable::suspended&) {
-    journal.amend(ending, /*has_stopped=*/false);
+    journal.amend(ending);
   }
   return ending;
 }

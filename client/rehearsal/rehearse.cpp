@@ -146,8 +146,7 @@ std::optional<detail::stored_run> read_run(const std::shared_ptr<channel>& calls
     if (stored.status().journal().generation() != run.journal().generation()) continue;  // the payload is newer
     run.set_task_id(id);
     *run.mutable_spec() = stored.spec();
-    run.set_step_key_prefix(run.journal().step_key_prefix());
-    run.set_is_structured(run.journal().is_structured());
+    durable::take_facts_from_journal(run);
     resolve_payload(*calls, stored, run);
     auto signals = read_awaited_signals(node, id, run.journal());
     return detail::stored_run{std::move(run), std::move(signals), stored.status().journal().untaken_signals() > 0};

@@ -55,7 +55,6 @@ worker_options worker_options_of(const detail::app_state& state) {
   options.slots = chosen.slots;
   options.connection = state.connection->settings();
   options.drain_timeout = chosen.drain_timeout;
-  options.replay_always = chosen.replay_always;
   options.supports_files = true;
   return options;
 }
@@ -123,6 +122,7 @@ worker& app_worker::launch(bool owns_process) {
   auto rules = std::make_shared<app_rules>();
   rules->version = state_->options.version;
   rules->kill_grace = state_->options.kill_grace;
+  rules->replays_always = state_->options.replay_always;
   rules->owns_process = owns_process;
   auto made = std::make_unique<worker>(worker_options_of(*state_));
   for (const auto& [type, body] : handlers_) {

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "client/durable.hpp"
 #include "client/worker.hpp"
 
 namespace hive {

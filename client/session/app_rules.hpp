@@ -7,7 +7,7 @@
 
 namespace hive {
 
-/// What makes a worker session that of an app, under edition 2028. A hive::worker has none.
+/// What makes a worker session that of an app. A hive::worker has none.
 struct app_rules {
   using type_set = std::set<std::string, std::less<>>;
 
@@ -15,7 +15,8 @@ struct app_rules {
   type_set deferred;  // their attempts end by worker_session::complete()
   std::string version;
   std::chrono::milliseconds kill_grace{0};  // how long a handler has to notice a request to stop
-  bool owns_process = false;                // the process ends with the worker, and with it the hung threads
+  bool replays_always = false;
+  bool owns_process = false;  // the process ends with the worker, and with it the hung threads
 };
 
 }  // namespace hive

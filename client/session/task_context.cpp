@@ -1,18 +1,9 @@
 #include <utility>
 
-#include "client/durable/replayer.hpp"
 #include "client/network/forks.hpp"
 #include "client/session/worker_session.hpp"
 
 namespace hive {
-namespace {
-
-std::optional<std::stop_token> step_token(const running_task& task) {
-  const durable::replayer* journal = task.journal;
-  return journal == nullptr ? std::nullopt : journal->step_token();
-}
-
-}  // namespace
 
 task_outcome::task_outcome(const error& failure) : value_(task_failure{to_string(failure), true, {}, {}}) {
   switch (failure.code) {
@@ -81,19 +72,18 @@ void task_context::progress(double fraction, std::string message) {
 
 void task_context::log(v1::TaskLogChunk::Stream stream, std::string_view bytes) {
   refuse_forked_child();
-  if (const durable::replayer* used = task_->journal; used != nullptr && used->is_replaying()) return;
   session_.report_log(task_, stream, bytes);
 }
 
 bool task_context::is_canceled() const {
-  if (!task_->stop.stop_requested() && !step_token(*task_).value_or(std::stop_token{}).stop_requested()) return false;
+  if (!task_->stop.stop_requested()) return false;
   task_->may_know_stop = true;
   return true;
 }
 
 std::stop_token task_context::cancel_token() const {
   task_->may_know_stop = true;
-  return step_token(*task_).value_or(task_->stop.get_token());
+  return task_->stop.get_token();
 }
 
 bool task_context::is_time_over() const { return task_->cause == stop_cause::time_over; }

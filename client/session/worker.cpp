@@ -116,6 +116,7 @@ v1::WorkerSpec worker_session::make_spec() const {
   spec.set_grants_max(grants_max());
   spec.set_lifetime_ms(lifetime_left_ms());
   spec.set_incarnation(incarnation_);
+  spec.set_journal_level(journal_level());
   if (app_) add_app_fields(spec);
   return spec;
 }

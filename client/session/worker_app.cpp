@@ -11,8 +11,6 @@
 namespace hive {
 
 void worker_session::add_app_fields(v1::WorkerSpec& spec) const {
-  constexpr std::uint32_t journal_level = 23;
-  spec.set_journal_level(journal_level);
   spec.set_version(app_->version);
   spec.add_features(std::string{worker_feature::declared_workflows});
   spec.add_features(std::string{worker_feature::strict_calls});

@@ -45,7 +45,6 @@ class session_link final : public durable::attempt_link {
   [[nodiscard]] bool is_full() const override { return session_.is_full(); }
   [[nodiscard]] bool is_over() const override { return task_.cause != stop_cause::none; }
   [[nodiscard]] std::stop_token stop_token() const override { return task_.stop.get_token(); }
-  [[nodiscard]] bool may_know_stop() const override { return task_.may_know_stop; }
   [[nodiscard]] std::optional<std::uint32_t> cancel_pending_at() const override {
     const std::int64_t number = task_.cancel_pending_at;
     return number < 0 ? std::nullopt : std::optional{static_cast<std::uint32_t>(number)};
@@ -59,14 +58,17 @@ class session_link final : public durable::attempt_link {
 
 }  // namespace
 
-durable::replayer& worker_session::journal_of(const running_task_ptr& task) {
-  if (durable::replayer* known = task->journal) return *known;
-  const std::lock_guard lock(task->journal_mutex);
-  if (!task->journal_owner) {
-    task->journal_owner =
-        std::make_shared<durable::replayer>(std::make_unique<session_link>(*this, task), options_.replay_always);
-    task->journal = task->journal_owner.get();
-  }
+/// A worker of tasks declares the level too. Otherwise it would get neither the runs that it must park, nor a task that
+/// has lost an attempt on a worker with a level. A command has no journal, and stays free to move to any worker.
+std::uint32_t worker_session::journal_level() const {
+  const bool runs_only_commands = !app_ && !any_handler_ && handlers_.size() == 1 && handlers_.contains("process");
+  return runs_only_commands ? 0 : durable::journal_level;
+}
+
+durable::replayer& worker_session::open_journal(const running_task_ptr& task) {
+  task->journal_owner =
+      std::make_shared<durable::replayer>(std::make_unique<session_link>(*this, task), app_ && app_->replays_always);
+  task->journal = task->journal_owner.get();
   return *task->journal_owner;
 }
 

@@ -103,9 +103,8 @@ v1::TaskReport worker_session::end_report(const running_task& task, task_outcome
 }
 
 void worker_session::report_end(const running_task_ptr& task, task_outcome outcome, std::chrono::nanoseconds run_time) {
-  const bool has_stopped = std::holds_alternative<task_canceled>(outcome.value());
   auto body = end_report(*task, std::move(outcome));
-  if (const durable::replayer* journal = task->journal) journal->amend(body, has_stopped);
+  if (const durable::replayer* journal = task->journal) journal->amend(body);
   body.set_ran_ms(static_cast<std::uint64_t>(std::chrono::ceil<std::chrono::milliseconds>(run_time).count()));
   {
     lock_type lock(mutex_);

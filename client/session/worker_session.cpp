@@ -10,7 +10,6 @@
 
 #include "base/wall_clock.hpp"
 #include "client/calls/newer_fields.hpp"
-#include "client/durable/replayer.hpp"
 #include "config/logging.hpp"
 
 namespace hive {
@@ -152,8 +151,6 @@ void worker_session::register_now() {
     *request.mutable_spec() = make_spec();
     withdrawn_when_registering_ = withdrawn_;
   }
-  if (!app_ && options_.has_durable_functions)
-    request.mutable_spec()->set_journal_level(durable::declared_journal_level);
   request.set_is_executor(true);
   request.mutable_call_identity()->set_sent_unix_ms(link_->log_time().now_unix_ms());
   if (const auto known = check_known_at_level(request, release_level(session->hello)); !known)

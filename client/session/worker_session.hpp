@@ -15,6 +15,7 @@
 
 #include "base/resources.hpp"
 #include "client/calls/channel.hpp"
+#include "client/durable.hpp"
 #include "client/network/link.hpp"
 #include "client/session/app_rules.hpp"
 #include "client/session/task_line.hpp"
@@ -44,9 +45,8 @@ struct running_task {
   std::atomic<stop_cause> cause{stop_cause::none};
   std::atomic<bool> may_know_stop{false};  // the handler has read the stop flag as true, or has taken the token
   std::atomic<bool> is_dropped{false};     // no longer ours: nothing is reported but the end of its handler
-  std::atomic<durable::replayer*> journal{nullptr};  // set at the handler's first journal call
+  std::atomic<durable::replayer*> journal{nullptr};  // set when a workflow begins, or a task parks its run
   std::atomic<std::int64_t> cancel_pending_at{-1};   // the journal's last number when a cancel was pending
-  std::mutex journal_mutex;                          // guards journal_owner
   std::shared_ptr<durable::replayer> journal_owner;
   // Guarded by the session's mutex:
   bool is_ended = false;        // its last report is queued
@@ -143,9 +143,9 @@ class worker_session : public link_observer, public std::enable_shared_from_this
   result<void> fetch_inputs(const running_task& task, std::uint32_t first,
                             const std::function<void(const v1::StepInput&)>& visit);
 
-  // For durable functions, in worker_journal.cpp.
-  /// Creates the task's replayer at the first call.
-  durable::replayer& journal_of(const running_task_ptr& task);
+  // For workflows, in worker_journal.cpp.
+  /// Creates the task's replayer. Call it once, on the handler's thread.
+  durable::replayer& open_journal(const running_task_ptr& task);
   /// Sends records in order and waits for their answers. Once the task is to stop, the rest get stop_attempt.
   std::vector<v1::TaskResultItem> ask(const running_task_ptr& task, std::vector<v1::TaskReport> reports);
   result<v1::GetJournalResponse> read_journal(const v1::GetJournalRequest& request);
@@ -191,6 +191,7 @@ class worker_session : public link_observer, public std::enable_shared_from_this
   void finish();
   void check_done();
   [[nodiscard]] v1::WorkerSpec make_spec() const;
+  [[nodiscard]] std::uint32_t journal_level() const;
   template <class List>
   void add_running(List& list) const;
   static v1::TaskAttempt describe(const running_task& task);

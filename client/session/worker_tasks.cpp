@@ -383,20 +383,14 @@ task_outcome worker_session::call_handler(const running_task_ptr& task) {
     if (!task->assignment.marker_offsets().empty() && !options_.keeps_markers) {
       if (auto outcome = resolve_markers(*task, context, *calls_)) return *std::move(outcome);
     }
-    const bool has_journal = durable::has_history(task->assignment.journal()) || task->assignment.is_structured();
-    if (has_journal && !is_app_workflow(*task)) {
-      // An app's task cannot read the journal, so it would repeat the run's effects.
-      if (app_) journal_of(task).park("the run has a journal, but its function is a task; declare it as a workflow");
-      journal_of(task).check_supported();
-    }
+    const bool has_journal =
+        durable::has_history(task->assignment.journal()) || durable::facts_of(task->assignment).has_final_cancel;
+    // A task cannot read the journal, so it would repeat the run's effects.
+    if (has_journal && !is_app_workflow(*task))
+      open_journal(task).park("the run has a journal, but its function is a task; declare it as a workflow of an app");
     return handler(context);
   } catch (const durable::suspended&) {
     return task_canceled{};  // the replayer decides what is reported
-  } catch (const durable::canceled&) {
-    return task_canceled{};
-  } catch (const durable::entry_failed& failure) {
-    if (durable::replayer* journal = task->journal) journal->note_uncaught(failure);
-    return task_failure{failure.what(), false, {}, {}};
   } catch (const task_error& failure) {
     return task_failure{failure.what(), failure.is_retryable(), {}, {}, {}, failure.retry_after()};
   } catch (const std::exception& failure) {

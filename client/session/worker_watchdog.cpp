@@ -19,8 +19,6 @@ constexpr milliseconds default_cancel_grace{10'000};
 constexpr milliseconds hung_stay_max{60'000};
 /// The limit of hung handlers of a worker with fewer slots.
 constexpr std::size_t hung_limit_min = 4;
-/// A hive::worker has no watchdog. It only loses the threads of handlers that never let their suspension pass.
-constexpr std::size_t retired_threads_max = 256;
 
 void log_hung(const running_task& task, const std::string& step) {
   config::logger("worker")->warn("a handler is hung task={} type={} attempt={}: {} has ignored its timeout or cancel",
@@ -112,12 +110,9 @@ void worker_session::detach_thread(running_task& task) {
 }
 
 void worker_session::watch_abandoned(running_task_ptr task, std::string step, std::weak_ptr<void> life) {
-  const steady_time hung_at = std::chrono::steady_clock::now() + (app_ ? app_->kill_grace : milliseconds{0});
-  lock_type lock(mutex_);
+  const steady_time hung_at = std::chrono::steady_clock::now() + app_->kill_grace;
+  const std::lock_guard lock(mutex_);
   abandoned_.push_back({std::move(task), std::move(step), std::move(life), hung_at});
-  if (app_ || abandoned_.size() < retired_threads_max) return;
-  lock.unlock();
-  give_up({errc::resource_exhausted, "too many handlers have kept swallowing their suspension", hung_handlers_field});
 }
 
 void worker_session::end_without_thread(const running_task_ptr& task) {

@@ -2,6 +2,7 @@
 #include <stdexcept>
 
 #include "base/hex_text.hpp"
+#include "base/json_scanner.hpp"
 #include "base/random.hpp"
 #include "base/utf8.hpp"
 #include "client/app/task_spec.hpp"
@@ -30,6 +31,26 @@ const v1::JournalEntry* record_value(detail::workflow_attempt& attempt, std::str
     step.record.mutable_step()->set_value(std::move(value));
     return &attempt.journal.run_step(step);
   }));
+}
+
+/// Reads the JSON object that the node stores for an answer.
+approval_answer read_answer(const v1::JournalEntry& entry) {
+  const std::string_view text = entry.value();
+  approval_answer found;
+  found.is_timed_out = entry.outcome() == v1::JournalEntry::OUTCOME_TIMED_OUT;
+  for (std::size_t at = text.find('{'); at < text.size() && text[at] != '}'; at = skip_json_space(text, at)) {
+    at = skip_json_space(text, at + 1);
+    const auto key = take_json(text, at);
+    if (!key) break;
+    at = skip_json_space(text, skip_json_space(text, at) + 1);
+    const auto value = take_json(text, at);
+    if (!value) break;
+    if (*key == R"("approved")") found.is_approved = *value == "true";
+    if (*key == R"("data")" && *value != "null") found.data = *value;
+    if (*key == R"("message")" && value->starts_with('"')) found.message = json_string_value(*value);
+    if (*key == R"("by")" && value->starts_with('"')) found.by = json_string_value(*value);
+  }
+  return found;
 }
 
 /// Version 4 of RFC 9562.
@@ -107,7 +128,8 @@ const v1::JournalEntry* context::wait_for(const any_pending& call) {
 }
 
 approval_answer context::answer_of(const any_pending& call) {
-  return wait_for(call) == nullptr ? approval_answer{} : call.handle_.answer();
+  const v1::JournalEntry* const entry = wait_for(call);
+  return entry == nullptr ? approval_answer{} : read_answer(*entry);
 }
 
 const v1::JournalEntry* context::send_to(const any_pending& child, std::optional<std::string_view> signal,

@@ -29,7 +29,7 @@ namespace detail {
 
 std::string run_workflow(const app_attempt& attempt, const workflow_attempt::body_function& body, bool is_backwards) {
   if (attempt.rehearsed() != nullptr) return workflow_attempt{*attempt.rehearsed(), nullptr}.run(body, is_backwards);
-  durable::replayer& journal = attempt.session()->journal_of(attempt.task());
+  durable::replayer& journal = attempt.session()->open_journal(attempt.task());
   try {
     return workflow_attempt{journal, std::make_shared<const app_attempt>(attempt)}.run(body, is_backwards);
   } catch (const durable::suspended&) {
@@ -43,7 +43,7 @@ std::string run_workflow(const app_attempt& attempt, const workflow_attempt::bod
 }
 
 std::string workflow_attempt::run(const body_function& body, bool is_backwards) {
-  journal.adopt_edition(is_backwards);
+  journal.set_argument_order(is_backwards);
   context calls{*this};
   try {
     std::string result = body(calls, journal.assignment().spec().payload());

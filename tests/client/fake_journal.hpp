@@ -40,7 +40,7 @@ class fake_journal {
     attempt.finish();
     v1::TaskReport report;
     report.mutable_completed();
-    attempt.amend(report, /*has_stopped=*/false);
+    attempt.amend(report);
     if (!report.suspended().awaited().empty()) page().set_suspended_position(report.suspended().position());
     return report;
   }
@@ -82,7 +82,6 @@ class fake_journal {
     [[nodiscard]] bool is_full() const override { return true; }
     [[nodiscard]] bool is_over() const override { return false; }
     [[nodiscard]] std::stop_token stop_token() const override { return {}; }
-    [[nodiscard]] bool may_know_stop() const override { return false; }
     [[nodiscard]] std::optional<std::uint32_t> cancel_pending_at() const override { return std::nullopt; }
 
    private:

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/ids.hpp"
+#include "client/durable/digests.hpp"
 #include "tests/client/fake_journal.hpp"
 
 namespace hive::durable {
@@ -89,6 +90,33 @@ TEST_CASE("an old run without a prefix keeps its keys, matches by count, and get
     INFO(record.ShortDebugString());
     CHECK((record.digest().empty() && record.position() == 0 && !record.is_marker() && !record.is_inserted()));
   }
+}
+
+TEST_CASE("an old run of a plain task gets its cancel once, and its later steps still run") {
+  const bool is_old = GENERATE(true, false);
+  fake_journal journal;
+  journal.assignment.set_is_structured(!is_old);
+  journal.assignment.set_is_guarded(!is_old);
+  send_go(journal).set_outcome(v1::JournalEntry::OUTCOME_CANCELED);
+  journal.run([](context& ctx) {
+    CHECK_THROWS_AS(await_go(ctx), run_canceled);
+    run_step(ctx, "release");
+  });
+  CHECK(names_in(journal) == (is_old ? texts{"go", "release"} : texts{"go"}));
+}
+
+TEST_CASE("a step that a plain task has recorded without arguments keeps its result if the code accepts new ones") {
+  fake_journal journal;
+  journal.assignment.clear_is_structured();
+  journal.assignment.clear_is_guarded();
+  journal.add({v1::JournalKey::KIND_STEP, "charge", 1}, "900").set_digest(digest_of({}, 0));
+  const auto charge = [](context& ctx) {
+    const int paid = ctx.step(
+        "charge", [](int cents) { return cents; }, 1);
+    CHECK(paid == 900);
+  };
+  CHECK_THAT(journal.run(charge).parked().message(), Contains("call accept_changed_arguments()"));
+  CHECK(journal.run([&](context& ctx) { ctx.accept_changed_arguments(), charge(ctx); }).has_completed());
 }
 
 TEST_CASE("the arguments of a step or an undo reach no record, report or log, and their digest stays as it was") {

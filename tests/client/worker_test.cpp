@@ -121,6 +121,33 @@ TEST_CASE("failures carry their message and whether to try again") {
   CHECK_FALSE(find_report(node.script(), 3, v1::TaskReport::kFailed)->failed().is_retryable());
 }
 
+TEST_CASE("a worker parks an old run that has a journal, and does not call its handler") {
+  fake_node node;
+  worker one(options_for(node));
+  std::atomic<bool> has_run{false};
+  one.on("echo", [&](task_context& task) { return has_run = true, task.payload(); });
+  REQUIRE(one.start());
+  REQUIRE(one.wait_active(10s));
+  auto run = assignment_of(1, 1);
+  run.mutable_journal()->add_entries()->mutable_key()->set_kind(v1::JournalKey::KIND_STEP);
+  node.assign(run);
+  REQUIRE(wait_report(node, 1, v1::TaskReport::kParked));
+  CHECK_FALSE(has_run);
+  const std::lock_guard lock(node.script().mutex);
+  CHECK_THAT(find_report(node.script(), 1, v1::TaskReport::kParked)->parked().message(),
+             Catch::Contains("declare it as a workflow of an app"));
+}
+
+TEST_CASE("a worker declares the journal level, unless it runs only commands") {
+  const std::string type = GENERATE("echo", "process");
+  fake_node node;
+  worker one(options_for(node));
+  REQUIRE(one.on(type, [](task_context& task) { return task.payload(); }).start());
+  REQUIRE(one.wait_active(10s));
+  const std::lock_guard lock(node.script().mutex);
+  CHECK(node.script().registrations.front().spec().journal_level() == (type == "process" ? 0 : 23));
+}
+
 TEST_CASE("a worker that comes back goes on with what the node lets it keep") {
   fake_node node;
   worker one(options_for(node));

@@ -255,35 +255,40 @@ TEST_CASE("a handle signals, approves, rejects and resolves") {
   CHECK_THAT(failure_of([&] { given_up.result(); }).what(), Catch::Contains("paid by hand"));
 }
 
-TEST_CASE("an app's task parks a run that has a journal, instead of repeating its effects") {
+TEST_CASE("a task parks a run that has a journal, instead of repeating its effects") {
   site here;
   auto events = here.client->subscribe({}).value();
   const auto await_suspension = [&] {
     while (events.next(100s).value().task().name() != "task.suspended") continue;
   };
   std::atomic<int> charges = 0;
-  hive::worker_options options;
-  options.name = "untyped";
-  options.connection = here.settings();
-  options.replay_always = true;
-  here.worker.emplace(options);
-  here.worker->on(echo.type, [&](hive::task_context& task) -> hive::task_outcome {
-    task.step("charge", [&] { ++charges; });
-    task.signal("go");
-    return task.payload();
+  hive::app_options options = here.node.options();
+  options.replay_always = false;  // the first suspension is then the wait
+  std::optional<hive::app> server{std::in_place, "server", options};
+  server->on(hive::workflow<number(number)>{echo.type}, [&](hive::context& ctx, number input) {
+    ctx.step(
+        "charge", [](std::atomic<int>& count) { ++count; }, std::ref(charges));
+    ctx.signal("go");
+    return input;
   });
-  REQUIRE(here.worker->start());
+  server->start();
   const auto run = here.app->submit(echo, {1});
   await_suspension();
-  here.worker.reset();
 
-  hive::app server{"server", here.node.options()};
-  server.on(echo, [&](number input) { return ++charges, input; });
-  server.start();
+  const bool is_in_app = GENERATE(true, false);
+  server.emplace("server", options);
   SECTION("after a signal") { run.signal("go"); }
   SECTION("after a cancel") { run.cancel(); }
+  if (is_in_app) {
+    server->on(echo, [&](number input) { return ++charges, input; });
+    server->start();
+  } else {
+    here.worker.emplace(hive::worker_options{.name = "untyped", .connection = here.settings()});
+    REQUIRE(here.worker->on(echo.type, [&](hive::task_context& task) { return ++charges, task.payload(); }).start());
+  }
   CHECK_THROWS_WITH(run.result(100s), Catch::Contains("is parked") && Catch::Contains("declare it as a workflow"));
   CHECK(charges == 1);
+  here.worker.reset();
 }
 
 TEST_CASE("a handle changes no task that has got its id after a loss of data") {

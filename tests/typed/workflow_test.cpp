@@ -696,11 +696,10 @@ TEST_CASE("a wait for very many children suspends, instead of looking at all of 
     [[nodiscard]] bool is_full() const override { return false; }
     [[nodiscard]] bool is_over() const override { return false; }
     [[nodiscard]] std::stop_token stop_token() const override { return {}; }
-    [[nodiscard]] bool may_know_stop() const override { return false; }
     [[nodiscard]] std::optional<std::uint32_t> cancel_pending_at() const override { return std::nullopt; }
   };
   hive::durable::replayer journal{std::make_unique<idle_link>(), /*replays_always=*/false};
-  journal.adopt_edition(/*is_backwards=*/false);
+  journal.set_argument_order(/*is_backwards=*/false);
   hive::v1::JournalRecord record;
   record.mutable_call();
   std::vector<hive::durable::handle> children;
