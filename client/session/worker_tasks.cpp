@@ -113,6 +113,12 @@ void worker_session::accept(lock_type& lock, v1::TaskAssignment&& assignment) {
   if (repeats_dropped_run(task->assignment))
     return give_back(lock, {task}, "the worker still had an earlier run with this attempt number");
   if (withdrawn_.contains(task->assignment.spec().type())) return give_back(lock, {task}, type_withdrawn);
+  // A worker's role may not read the cluster's status, so only an assignment shows the rules level.
+  if (task->assignment.journal_level() < journal_level()) {
+    constexpr const char* why = "the worker waits until all nodes run release 1.4.0 or later";
+    give_back(lock, {task}, why);
+    return begin_rest(lock, why);
+  }
   const char* refused = nullptr;
   if (is_drain_requested_) refused = "the worker is draining";
   if (is_resting_) refused = "the worker is backing off after failing to run a task";

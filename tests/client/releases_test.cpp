@@ -49,6 +49,7 @@ TEST_CASE("a task's deadline is given on the steady and on the system clock") {
   assignment.set_task_id(1);
   assignment.set_attempt(1);
   assignment.set_session(1);
+  assignment.set_journal_level(23);
   assignment.set_run_limit_ms(std::chrono::milliseconds{1h}.count());
   node.assign(assignment);
 

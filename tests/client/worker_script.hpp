@@ -25,6 +25,7 @@ inline v1::TaskAssignment assignment_of(std::uint64_t task, std::uint64_t sessio
   assignment.set_task_id(task);
   assignment.set_attempt(1);
   assignment.set_session(session);
+  assignment.set_journal_level(23);
   assignment.mutable_spec()->set_type(type);
   assignment.mutable_spec()->set_payload("hello");
   return assignment;

@@ -148,6 +148,24 @@ TEST_CASE("a worker declares the journal level, unless it runs only commands") {
   CHECK(node.script().registrations.front().spec().journal_level() == (type == "process" ? 0 : 23));
 }
 
+TEST_CASE("a worker gives back a task of a cluster below rules level 23, rests, and works after the upgrade") {
+  fake_node node;
+  worker one(options_for(node));
+  REQUIRE(one.on("echo", [](task_context& task) { return task.payload(); }).start());
+  REQUIRE(one.wait_active(10s));
+  auto early = assignment_of(1, 1);
+  early.set_journal_level(22);
+  node.assign(early);
+  REQUIRE(wait_report(node, 1, v1::TaskReport::kReturned));
+  REQUIRE(node.script().wait_for([&] { return node.script().drains == 2; }));  // the rest has begun and ended
+  node.assign(assignment_of(2, 1));
+  CHECK(wait_report(node, 2, v1::TaskReport::kCompleted));
+  const std::lock_guard lock(node.script().mutex);
+  const auto& returned = find_report(node.script(), 1, v1::TaskReport::kReturned)->returned();
+  CHECK(returned.is_untouched());
+  CHECK_THAT(returned.why(), Catch::Contains("release 1.4.0 or later"));
+}
+
 TEST_CASE("a worker that comes back goes on with what the node lets it keep") {
   fake_node node;
   worker one(options_for(node));
