@@ -205,6 +205,8 @@ struct worker_options {
   // The worker features that the handlers implement, such as "output_globs"; see docs/reference/compatibility.md. With
   // supports_files, "folder_parts" is added, because file_client implements it.
   std::vector<std::string> features{};
+  // How long a handler has to notice a request to stop, before it can count as hung. At most 365 days.
+  milliseconds kill_grace{2'000};
 };
 
 enum class worker_status { idle, connecting, active, draining, stopped };
@@ -217,6 +219,10 @@ enum class worker_status { idle, connecting, active, draining, stopped };
 ///   hive::worker worker({.name = "w1", .slots = 4});
 ///   worker.on("greet", [](hive::task_context& task) { return "\"hello " + task.payload() + "\""; });
 ///   if (const auto done = worker.run(); !done) std::cerr << to_string(done.failure()) << "\n";
+///
+/// A handler is hung if it still runs after the node has ended its attempt for a timeout or cancel. It is logged, and
+/// gives its slot back. When as many are hung as there are slots, but at least 4, the worker takes no more tasks, and
+/// ends once the others have finished. It never ends the process, so a hung handler can outlive the worker.
 ///
 /// What goes wrong meanwhile, such as no connection for some seconds, is logged (to stderr, from level warn, unless the
 /// settings say otherwise).
@@ -235,12 +241,13 @@ class worker {
 
   /// Begins to connect and work; does not wait. invalid_argument names the option, or the setting.
   result<void> start();
-  /// start(), then blocks until drained or stopped. Fails if the node refuses the worker for good.
+  /// start(), then blocks until drained or stopped. Fails if the node refuses the worker for good, or if it has too
+  /// many hung handlers.
   result<void> run();
 
   /// Takes nothing new, finishes what runs, deregisters. Returns at once; wait() tells when it is done.
   void drain();
-  /// Cancels what runs, waits for the handlers, deregisters (the tasks are queued again).
+  /// Cancels what runs, waits for the handlers that are not hung, deregisters (the tasks are queued again).
   void stop();
   /// True when drained or stopped within `timeout`.
   bool wait(milliseconds timeout);

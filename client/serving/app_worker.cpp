@@ -41,11 +41,8 @@ worker_options worker_options_of(const detail::app_state& state) {
     if (queue.find_first_of(",*") != std::string::npos)
       throw_call_error({errc::invalid_argument, "cannot be a list or a pattern: give each queue separately", "queues"});
   }
-  for (const auto& [name, time] :
-       {std::pair{"drain_timeout", chosen.drain_timeout}, {"kill_grace", chosen.kill_grace}}) {
-    if (time < duration{0} || time > std::chrono::days{365})
-      throw_call_error({errc::invalid_argument, "must be from 0 to 365 days", name});
-  }
+  if (chosen.drain_timeout < duration{0} || chosen.drain_timeout > std::chrono::days{365})
+    throw_call_error({errc::invalid_argument, "must be from 0 to 365 days", "drain_timeout"});
   worker_options options;
   options.name = chosen.worker_name.empty() ? make_worker_name(state.name) : chosen.worker_name;
   options.labels = chosen.labels;
@@ -55,6 +52,7 @@ worker_options worker_options_of(const detail::app_state& state) {
   options.slots = chosen.slots;
   options.connection = state.connection->settings();
   options.drain_timeout = chosen.drain_timeout;
+  options.kill_grace = chosen.kill_grace;
   options.supports_files = true;
   return options;
 }
@@ -121,7 +119,6 @@ worker& app_worker::launch(bool owns_process) {
   if (worker_ || is_stopped_) refuse_call("an app's worker starts only once, and this one has been started or stopped");
   auto rules = std::make_shared<app_rules>();
   rules->version = state_->options.version;
-  rules->kill_grace = state_->options.kill_grace;
   rules->replays_always = state_->options.replay_always;
   rules->owns_process = owns_process;
   auto made = std::make_unique<worker>(worker_options_of(*state_));

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <chrono>
 #include <functional>
 #include <set>
 #include <string>
@@ -14,7 +13,6 @@ struct app_rules {
   type_set workflows;
   type_set deferred;  // their attempts end by worker_session::complete()
   std::string version;
-  std::chrono::milliseconds kill_grace{0};  // how long a handler has to notice a request to stop
   bool replays_always = false;
   bool owns_process = false;  // the process ends with the worker, and with it the hung threads
 };

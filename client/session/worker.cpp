@@ -152,6 +152,8 @@ result<void> worker::start() {
     return error{errc::invalid_argument, "must be 0 to " + std::to_string(slots_max), "grants_max"};
   if (options_.idle_exit < milliseconds{0}) return error{errc::invalid_argument, "must not be negative", "idle_exit"};
   if (options_.lifetime < milliseconds{0}) return error{errc::invalid_argument, "must not be negative", "lifetime"};
+  if (options_.kill_grace < milliseconds{0} || options_.kill_grace > std::chrono::days{365})
+    return error{errc::invalid_argument, "must be from 0 to 365 days", "kill_grace"};
   if (options_.slots < 1 || options_.slots > slots_max)
     return error{errc::invalid_argument, "must be 1 to " + std::to_string(slots_max), "slots"};
   if (handlers_.empty() && !any_handler_)

@@ -50,19 +50,6 @@ bool worker_session::could_run(channel& calls, const v1::TaskSpec& spec) const {
          std::ranges::all_of(spec.worker_selector(), has_label);
 }
 
-/// Returns whether the attempt is over. That of a deferred task also needs its reply, unless its handler has failed.
-bool worker_session::leave_handler(running_task& task, task_outcome& outcome) {
-  const std::lock_guard lock(mutex_);
-  task.thread = {};
-  if (std::exchange(task.thread_life, nullptr)) return false;  // it has ended without this thread
-  if (task.is_deferred && std::holds_alternative<task_output>(outcome.value())) {
-    if (!task.early_reply) return false;
-    outcome = *std::move(task.early_reply);
-  }
-  task.has_outcome = true;
-  return true;
-}
-
 void worker_session::complete(const running_task_ptr& task, task_outcome outcome) {
   {
     const std::lock_guard lock(mutex_);
@@ -127,17 +114,6 @@ void worker_session::renew_offer() {
     status_ = worker_status::connecting;
   }
   register_now();
-}
-
-/// Stops taking work, and ends once the running tasks have, however long they take.
-void worker_session::give_up(const error& why) {
-  {
-    const std::lock_guard lock(mutex_);
-    if (is_drain_requested_ || std::exchange(is_retiring_, true)) return;
-    refusal_ = why;
-  }
-  config::logger("worker")->error("the worker drains name=\"{}\": {}", options_.name, why.message);
-  drain();
 }
 
 }  // namespace hive

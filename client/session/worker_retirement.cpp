@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <utility>
 
 #include <spdlog/logger.h>
 
@@ -54,6 +55,17 @@ void worker_session::watch_retirement() {
   link_->shared().timers().after(std::min(left, retirement_pause_max), [weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->watch_retirement();
   });
+}
+
+/// Stops taking work, and ends once the running tasks have, however long they take.
+void worker_session::give_up(const error& why) {
+  {
+    const std::lock_guard lock(mutex_);
+    if (is_drain_requested_ || std::exchange(is_retiring_, true)) return;
+    refusal_ = why;
+  }
+  config::logger("worker")->error("the worker drains name=\"{}\": {}", options_.name, why.message);
+  drain();
 }
 
 void worker_session::drain() {

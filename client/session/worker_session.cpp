@@ -77,7 +77,7 @@ void worker_session::start() {
   link_->observe(weak_from_this());
   register_now();
   watch_retirement();
-  if (app_) watch_handlers();
+  watch_handlers();
 }
 
 /// Everything held, also what has ended and is not acknowledged: its report is still to be accepted. And what takes a

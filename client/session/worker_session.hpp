@@ -63,7 +63,6 @@ struct running_task {
   std::uint64_t log_bytes = 0;        // queued of its log
   std::uint64_t log_bytes_lost = 0;   // since then, for want of room
   timer_queue::timer_id deadline_timer = 0;
-  // Only for an app, and also guarded by the session's mutex:
   bool is_deferred = false;                       // it has started, and ends by complete()
   bool has_outcome = false;                       // its end is decided
   bool is_lost = false;                           // it was dropped before anybody had asked it to stop
@@ -133,7 +132,7 @@ class worker_session : public link_observer, public std::enable_shared_from_this
   [[nodiscard]] std::uint32_t running_count() const;
   /// Whether it drains because it was idle or has reached its lifetime.
   [[nodiscard]] bool is_retiring() const;
-  /// Why the node refused the worker for good, or why an app's worker gave up; code none otherwise.
+  /// Why the node refused the worker for good, or why it gave up; code none otherwise.
   [[nodiscard]] error refusal() const;
 
   // For task_context.
@@ -209,6 +208,7 @@ class worker_session : public link_observer, public std::enable_shared_from_this
   [[nodiscard]] std::uint32_t count_free_slots(lock_type& lock) const;
   void run_tasks();
   void run_one(const running_task_ptr& task);
+  bool leave_handler(running_task& task, task_outcome& outcome);
   void end_attempt(const running_task_ptr& task, task_outcome outcome, steady_time started);
   bool confirm_start(const running_task_ptr& task);
   bool await_resources(const running_task_ptr& task);
@@ -245,16 +245,15 @@ class worker_session : public link_observer, public std::enable_shared_from_this
   void end_rest();
   void on_undrained(bool is_done);
 
-  // worker_retirement.cpp: idle exit and lifetime
+  // worker_retirement.cpp: idle exit, lifetime and giving up
+  void give_up(const error& why);
   void watch_retirement();
   [[nodiscard]] std::int64_t lifetime_left_ms() const;
 
   // worker_app.cpp
   void add_app_fields(v1::WorkerSpec& spec) const;
-  bool leave_handler(running_task& task, task_outcome& outcome);
   void renew_offer();
   [[nodiscard]] bool has_no_type_left() const { return !withdrawn_.empty() && withdrawn_.size() == handlers_.size(); }
-  void give_up(const error& why);
 
   // worker_watchdog.cpp: hung handlers
   void watch_handlers();

@@ -372,7 +372,20 @@ void worker_session::run_one(const running_task_ptr& task) {
     outcome = task_returned{"an attempt that did not stop still uses its resources", /*must_rest=*/true};
   }
   if (durable::replayer* journal = task->journal) journal->finish();
-  if (!app_ || leave_handler(*task, outcome)) end_attempt(task, std::move(outcome), started);
+  if (leave_handler(*task, outcome)) end_attempt(task, std::move(outcome), started);
+}
+
+/// Returns whether the attempt is over. That of a deferred task also needs its reply, unless its handler has failed.
+bool worker_session::leave_handler(running_task& task, task_outcome& outcome) {
+  const std::lock_guard lock(mutex_);
+  task.thread = {};
+  if (std::exchange(task.thread_life, nullptr)) return false;  // it has ended without this thread
+  if (task.is_deferred && std::holds_alternative<task_output>(outcome.value())) {
+    if (!task.early_reply) return false;
+    outcome = *std::move(task.early_reply);
+  }
+  task.has_outcome = true;
+  return true;
 }
 
 void worker_session::end_attempt(const running_task_ptr& task, task_outcome outcome, steady_time started) {

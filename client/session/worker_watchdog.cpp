@@ -1,4 +1,4 @@
-// Finds and contains the hung handlers of an app; see docs/reference/worker-processes.md.
+// Finds and contains hung handlers; see docs/reference/worker-processes.md.
 #include <algorithm>
 #include <utility>
 
@@ -83,8 +83,9 @@ void worker_session::give_up_steps() {
 /// Whether a handler that was asked to stop has had all its time.
 bool worker_session::is_overdue(const running_task& task, steady_time now) const {
   const auto waited = now - *task.stop_seen_at;
-  if (waited < app_->kill_grace) return false;
-  if (is_leaving_) return true;
+  if (waited < options_.kill_grace) return false;
+  // An app has drained first. A hive::worker has not, and its handlers may use what its owner destroys next.
+  if (is_leaving_ && app_) return true;
   if (task.is_dropped) return !task.is_lost || waited >= default_cancel_grace;
   const auto end = task.deadline();
   return end && now - *end >= default_cancel_grace;
@@ -110,7 +111,7 @@ void worker_session::detach_thread(running_task& task) {
 }
 
 void worker_session::watch_abandoned(running_task_ptr task, std::string step, std::weak_ptr<void> life) {
-  const steady_time hung_at = std::chrono::steady_clock::now() + app_->kill_grace;
+  const steady_time hung_at = std::chrono::steady_clock::now() + options_.kill_grace;
   const std::lock_guard lock(mutex_);
   abandoned_.push_back({std::move(task), std::move(step), std::move(life), hung_at});
 }
@@ -162,7 +163,7 @@ std::string worker_session::judge_hung(steady_time now) {
   const std::size_t limit = std::max<std::size_t>(options_.slots, hung_limit_min);
   if (hung < limit && now - oldest < hung_stay_max) return {};
   const bool has_long_task = name_long_tasks(now);
-  if (hung < limit && !app_->owns_process) return {};
+  if (hung < limit && !(app_ && app_->owns_process)) return {};
   // A pause would leave the other slots idle until that task has ended. Hung threads must not pile up either.
   if (has_long_task && hung < limit + options_.slots) return {};
   // Unlike a drain, a pause can end: the hung handlers may return before the others do.

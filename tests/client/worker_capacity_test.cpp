@@ -1,5 +1,11 @@
 #include <catch2/catch.hpp>
 
+#include <atomic>
+#include <future>
+#include <memory>
+
+#include <caf/send.hpp>
+
 #include "tests/client/worker_script.hpp"
 
 namespace hive {
@@ -8,6 +14,7 @@ namespace {
 using namespace std::chrono_literals;
 using namespace test::worker_script;
 using test::fake_node;
+using test::node_script;
 
 TEST_CASE("tasks of one lane run one at a time, beside other lanes and the slots") {
   fake_node node;
@@ -48,6 +55,49 @@ TEST_CASE("tasks of one lane run one at a time, beside other lanes and the slots
   CHECK(wait_report(node, 6, v1::TaskReport::kCompleted));
   in_slot.open();
   CHECK(wait_report(node, 1, v1::TaskReport::kCompleted));
+}
+
+TEST_CASE("a hung handler gives its slot back, and the fourth ends the worker but not its process") {
+  constexpr int limit = 4;
+  const auto gate = std::make_shared<std::atomic<bool>>(false);
+  fake_node node;
+  auto options = options_for(node);
+  options.slots = 1;
+  options.kill_grace = 1ms;
+  options.install_signal_handling = false;
+  worker one(options);
+  one.on("echo", [gate](task_context& task) {
+    const std::stop_callback told{task.cancel_token(), [&task] { task.progress(0.5); }};
+    gate->wait(false);
+    return task.payload();
+  });
+  node_script& script = node.script();
+  // The worker learns that the attempt is over when the node refuses the handler's progress.
+  const auto cancel_and_end = [&script](std::uint64_t task) {
+    v1::CancelAssignments cancel;
+    cancel.add_tasks()->set_task_id(task);
+    cancel.mutable_tasks(0)->set_attempt(1);
+    const std::lock_guard lock(script.mutex);
+    script.refuse_reports = true;
+    caf::anon_send(caf::actor_cast<caf::actor>(script.worker), std::move(cancel));
+  };
+  auto ended = std::async(std::launch::async, [&] { return one.run(); });
+  for (int hung = 0; hung < limit; ++hung) {
+    CHECK(script.wait_for([&] {
+      if (script.last_heartbeat.hung_size() != hung || script.last_heartbeat.slots_free() != 1) return false;
+      script.refuse_reports = false;
+      return true;
+    }));
+    const auto task = static_cast<std::uint64_t>(hung) + 1;
+    node.assign(assignment_of(task, 1));
+    CHECK(wait_report(node, task, v1::TaskReport::kStarted));
+    cancel_and_end(task);
+  }
+  CHECK(ended.wait_for(20s) == std::future_status::ready);
+  *gate = true;
+  gate->notify_all();
+  one.stop();
+  CHECK(ended.get().failure().field == "hung_handlers");
 }
 
 TEST_CASE("a started worker leaves by itself when it is idle, or at the end of its lifetime") {

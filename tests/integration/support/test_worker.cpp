@@ -107,6 +107,7 @@ int main(int argument_count, char** arguments) {
     }
   }
   options.connection = *settings;
+  options.kill_grace = std::chrono::hours{1};  // tests look at handlers that keep their slots
   if (options.name.starts_with("cpp")) return run_app(options);
 
   std::optional<hive::app> app;
