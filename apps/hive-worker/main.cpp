@@ -398,6 +398,9 @@ int run(const worker_arguments& arguments) {
   const auto kill_grace_ms = parse_duration_ms(arguments.kill_grace);
   if (!kill_grace_ms)
     return fail({errc::invalid_argument, "--kill-grace " + kill_grace_ms.failure().message, "--kill-grace"});
+  // A handler is not hung while it waits for its process to die, or removes the task's folder.
+  options->kill_grace =
+      std::min<milliseconds>(milliseconds{*kill_grace_ms}, std::chrono::days{364}) + std::chrono::minutes{1};
   const auto keep_failed_ms = parse_duration_ms(arguments.keep_failed);
   if (!keep_failed_ms) return fail({errc::invalid_argument, keep_failed_ms.failure().message, "--keep-failed"});
   if (const auto enough = fit_file_limit(*options); !enough) return fail(enough.failure());
