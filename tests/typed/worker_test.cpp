@@ -123,7 +123,7 @@ struct forwarder {
   hive::detail::withdrawal* withdraw = nullptr;
 };
 
-TEST_CASE_METHOD(bench, "a handler gets its input and its job, on a worker that is registered under the edition") {
+TEST_CASE_METHOD(bench, "a handler gets its input and its job, on a worker that is registered as an app's") {
   mailbox<hive::job> jobs;
   hive::app app{"shop", options()};
   app.on(twice, [&, factor = std::make_unique<int>(2)](hive::job& job, const number& input) {
