@@ -84,7 +84,8 @@ set_matching(core_tests "the rules of each level do what" LABELS compatibility)
 long_in_ci(core_tests "level 20 leases the same tasks as rules")
 long_in_ci(sub_plan_tests "a tree that has grown at level 20")
 long_in_ci(replication_tests "converted members agree")
-long_in_ci(recorded_tests "at different points of the log" "whichever member leads" "killed cluster of release")
+long_in_ci(recorded_tests "at different points of the log" "whichever member leads" "killed cluster of release"
+           "its first leader dies" "loses its power at any write of the conversion" "wherever it ends")
 long_in_ci(cluster_integration "a node can go back until the rules are raised" "word an error differently")
 
 # One scenario, repeated for every point of failure or seed.

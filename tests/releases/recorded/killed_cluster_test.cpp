@@ -80,6 +80,8 @@ std::set<std::string> finish_work(cluster& members, const std::string& worker_na
   marker.add_required_capabilities(std::string{missing_capability});
   REQUIRE(hive->create_task(marker));
 
+  const finished released = members.ctl({"hold", "release", "label:hive.rules=old"});
+  REQUIRE((released.status == 0 || released.output.contains("there is no hold")));
   process worker{{program("hive-worker"), "--name", worker_name, "--slots", "4", "--capability", "later"},
                  members.folder() / "worker.log",
                  {"HIVE_ENDPOINT=" + members.endpoints(), "TMPDIR=" + members.folder().string()}};
@@ -99,7 +101,7 @@ std::set<std::string> finish_work(cluster& members, const std::string& worker_na
   return lines;
 }
 
-void check_killed_cluster(const std::string& release, bool starts_old_leader_late) {
+void check_killed_cluster(const std::string& release, bool starts_old_leader_late, bool kills_first_leader = false) {
   CAPTURE(release, starts_old_leader_late);
   cluster members(3, longest_retention());
   const std::vector<member_log> logs = install_killed_members(members, release + "-killed");
@@ -111,8 +113,14 @@ void check_killed_cluster(const std::string& release, bool starts_old_leader_lat
   for (const member_log& log : logs) {
     if (log.member != late) members.start(log.member);
   }
-  members.wait_leader();
+  const std::size_t first_leader = members.wait_leader();
+  // Its follower is about to fetch its state, or has just done so. The late member has converted to a third state.
+  if (kills_first_leader) members.kill(first_leader);
   members.start(late);
+  if (kills_first_leader) {
+    members.wait_leader();
+    members.start(first_leader);
+  }
 
   const std::set<std::string> found = finish_work(members, "worker");
   std::ifstream acknowledged{members.folder() / "acknowledged.txt"};
@@ -134,6 +142,11 @@ TEST_CASE("a killed cluster of the newest release finishes all acknowledged work
 TEST_CASE("a killed cluster of each release finishes all acknowledged work, whichever member leads") {
   const recording recorded = GENERATE(from_range(listed_releases()));
   check_killed_cluster(recorded.release, GENERATE(false, true));
+}
+
+TEST_CASE("a killed cluster of each release finishes all acknowledged work, even if its first leader dies") {
+  const recording recorded = GENERATE(from_range(listed_releases()));
+  check_killed_cluster(recorded.release, /*starts_old_leader_late=*/true, /*kills_first_leader=*/true);
 }
 
 TEST_CASE("a killed cluster of release 0.1.0 finishes all acknowledged work") {

@@ -1,10 +1,9 @@
 // Records a log and a data folder with the code of a release. scripts/dev/releases/record-release compiles and runs it.
 //
-//     record OUTPUT_FOLDER LEVEL [edition-2028]
+//     record OUTPUT_FOLDER LEVEL
 //
 // OUTPUT_FOLDER/member is a member's store whose log has every kind of command, none of them applied yet.
 // OUTPUT_FOLDER/data is the data folder of a killed standalone node, and holds the result of that log.
-// With edition-2028, the log is longer, begins with the raise to LEVEL, and has only plans of that edition.
 #include <algorithm>
 #include <cstdlib>
 #include <iostream>
@@ -13,7 +12,6 @@
 #include "core/machine/commands.hpp"
 #include "core/machine/limit_rules.hpp"
 #include "core/queries/queries.hpp"
-#include "core/state/rules_level.hpp"
 #include "core/tables/keys.hpp"
 #include "hive/v1/replication.pb.h"
 #include "persistence/store.hpp"
@@ -26,8 +24,7 @@ namespace {
 using namespace hive;
 using core::table;
 
-constexpr std::size_t usual_entries = 700;
-constexpr std::size_t entries_of_2028 = 3000;
+constexpr std::size_t entries_min = 3000;
 constexpr std::size_t further_entries_max = 1800;
 constexpr std::size_t draws_max = 12;
 constexpr std::size_t last_tries_max = 2000;
@@ -47,49 +44,11 @@ void lengthen_retention(auto& owner) {
   owner.mutable_retention()->set_canceled_ms(week_ms);
 }
 
-/// Gives every plan in the message the four flags of edition 2028.
-void adopt_edition(google::protobuf::Message& message) {
-  using google::protobuf::DynamicCastToGenerated;
-  if (auto* const begin = DynamicCastToGenerated<v1::BeginPlan>(&message)) begin->mutable_document();
-  if (auto* const document = DynamicCastToGenerated<v1::PlanDocument>(&message)) {
-    document->set_is_strict(true);
-    document->set_has_guarded_steps(true);
-    document->set_has_hermetic_cache(true);
-    document->set_has_guarded_inputs(true);
-  }
-  const auto& values = *message.GetReflection();
-  std::vector<const google::protobuf::FieldDescriptor*> fields;
-  values.ListFields(message, &fields);
-  for (const auto* const field : fields) {
-    if (field->message_type() == nullptr) continue;
-    if (!field->is_repeated()) adopt_edition(*values.MutableMessage(&message, field));
-    for (int i = 0; field->is_repeated() && i < values.FieldSize(message, field); ++i)
-      adopt_edition(*values.MutableRepeatedMessage(&message, field, i));
-  }
-}
-
-/// Lets a worker that takes files run the commands of such plans.
-void add_edition_features(v1::WorkerSpec& worker) {
-  if (!worker.supports_files()) return;
-  for (const char* const name : {"background_wait", "external_inputs", "guarded_inputs", "guarded_steps"}) {
-    if (std::ranges::find(worker.features(), name) == worker.features().end()) worker.add_features(name);
-  }
-  std::ranges::sort(*worker.mutable_features());
-}
-
 /// A history and the log entries that made it.
 struct recording {
   test::generated_history history;
-  bool has_edition_2028 = false;
   std::vector<v1::CommandBatch> log = {};
 
-  v1::Command generate() {
-    v1::Command command = history.generate();
-    if (!has_edition_2028) return command;
-    adopt_edition(command);
-    if (command.has_register_worker()) add_edition_features(*command.mutable_register_worker()->mutable_spec());
-    return command;
-  }
   v1::CommandBatch& add_entry(const v1::Command& command) {
     v1::CommandBatch& entry = log.emplace_back();
     *entry.add_commands() = command;
@@ -105,12 +64,11 @@ struct recording {
   }
 };
 
-/// The tables that commands fill at this level, and that have no row.
-std::set<std::string> empty_tables(const core::table_reader& tables, std::uint32_t level) {
+/// The tables that commands fill, and that have no row.
+std::set<std::string> empty_tables(const core::table_reader& tables) {
   const std::set<table> filled_otherwise{table::log, table::log_meta, table::failed_timer};
-  const table last = level == core::rules_level_min ? table::token : static_cast<table>(core::table_count - 1);
   std::set<std::string> empty;
-  for (std::size_t i = 0; i <= static_cast<std::size_t>(last); ++i) {
+  for (std::size_t i = 0; i < core::table_count; ++i) {
     const auto where = static_cast<table>(i);
     if (tables.size(where) == 0 && !filled_otherwise.contains(where)) empty.emplace(core::table_names.at(i));
   }
@@ -121,14 +79,14 @@ std::set<std::string> empty_tables(const core::table_reader& tables, std::uint32
 /// table, so that short-lived records accumulate.
 class rehearsal {
  public:
-  rehearsal(const core::memory_tables& original, std::uint32_t level) : original_(original), level_(level) { reset(); }
+  explicit rehearsal(const core::memory_tables& original) : original_(original) { reset(); }
 
   /// After true, the caller must apply the command to the original.
   bool accepts(const v1::Command& command) {
     core::effects ignored;
     if (rules_.apply(command, copy_, ignored).status().code() != v1::ERROR_CODE_UNSPECIFIED) return false;
     rules_.flush(copy_);
-    if (std::ranges::includes(empty_tables(original_, level_), empty_tables(copy_, level_))) return true;
+    if (std::ranges::includes(empty_tables(original_), empty_tables(copy_))) return true;
     reset();
     return false;
   }
@@ -140,7 +98,6 @@ class rehearsal {
   }
 
   const core::memory_tables& original_;
-  std::uint32_t level_;
   core::memory_tables copy_;
   core::machine rules_;
 };
@@ -212,9 +169,9 @@ bool fail_spare_timer(recording& made) {
 
 /// Prefers a kind of command that has not succeeded yet, because chance alone rarely brings them all into one log.
 v1::Command draw_missing_command(recording& made) {
-  v1::Command command = made.generate();
+  v1::Command command = made.history.generate();
   for (std::size_t i = 1; i < draws_max && made.history.succeeded().contains(command.body_case()); ++i)
-    command = made.generate();
+    command = made.history.generate();
   return command;
 }
 
@@ -222,17 +179,15 @@ v1::Command draw_missing_command(recording& made) {
 bool generate(recording& made, std::uint32_t level) {
   v1::Command limits;
   *limits.mutable_set_limits() = core::set_limits({});
-  if (!made.has_edition_2028) made.apply(limits);
-  if (level > core::rules_level_min) made.apply(test::raise_command(level));
-  if (made.has_edition_2028) made.apply(limits);
-  const std::size_t entries_min = made.has_edition_2028 ? entries_of_2028 : usual_entries;
+  made.apply(test::raise_command(level));
+  made.apply(limits);
   while (made.log.size() < entries_min || !test::missing_commands(level, made.history.succeeded()).empty()) {
     if (made.log.size() == entries_min + further_entries_max) return false;
-    made.apply(made.log.size() < entries_min ? made.generate() : draw_missing_command(made));
+    made.apply(made.log.size() < entries_min ? made.history.generate() : draw_missing_command(made));
   }
-  rehearsal trial{made.history.tables(), level};
-  for (std::size_t i = 0; i < last_tries_max && !empty_tables(made.history.tables(), level).empty(); ++i) {
-    v1::Command command = made.generate();
+  rehearsal trial{made.history.tables()};
+  for (std::size_t i = 0; i < last_tries_max && !empty_tables(made.history.tables()).empty(); ++i) {
+    v1::Command command = made.history.generate();
     if (command.time_unix_ms() == 0) command.set_time_unix_ms(made.history.now_unix_ms());
     if (trial.accepts(command)) made.apply(command);
   }
@@ -283,22 +238,19 @@ void write_state(const core::table_reader& tables, persistence::store& store) {
   require(store.figures().recent_bytes > 0, "a checkpoint has emptied the redo log; record again");
 }
 
-[[noreturn]] void record(test::command_grammar& grammar, const std::filesystem::path& output, std::uint32_t level,
-                         bool has_edition_2028) {
-  if (!has_edition_2028) {
-    std::cout << "level " << level << ": digest 0x" << std::hex << test::fingerprint_rules(grammar, level).digest
-              << std::dec << '\n'
-              << std::flush;
-  }
+[[noreturn]] void record(test::command_grammar& grammar, const std::filesystem::path& output, std::uint32_t level) {
+  std::cout << "level " << level << ": digest 0x" << std::hex << test::fingerprint_rules(grammar, level).digest
+            << std::dec << '\n'
+            << std::flush;
   for (std::uint64_t seed = 1; seed <= seeds_max; ++seed) {
-    recording made{{grammar, seed}, has_edition_2028};
+    recording made{{grammar, seed}};
     if (!generate(made, level)) {
       for (const std::string& name : test::missing_commands(level, made.history.succeeded()))
         std::cerr << "level " << level << ": seed " << seed << " lacks " << name << '\n';
       continue;
     }
     std::cout << "level " << level << ": " << made.log.size() << " entries from seed " << seed << '\n';
-    for (const std::string& name : empty_tables(made.history.tables(), level))
+    for (const std::string& name : empty_tables(made.history.tables()))
       std::cout << "level " << level << ": no row in " << name << "; tests/releases/workload should fill it\n";
     std::cout << std::flush;
     write_log(made.log, output / "member");
@@ -312,10 +264,9 @@ void write_state(const core::table_reader& tables, persistence::store& store) {
 }  // namespace
 
 int main(int argc, char** argv) try {
-  require(argc == 3 || (argc == 4 && argv[3] == std::string_view{"edition-2028"}),
-          "usage: record OUTPUT_FOLDER LEVEL [edition-2028]");
+  require(argc == 3, "usage: record OUTPUT_FOLDER LEVEL");
   test::command_grammar grammar;
-  record(grammar, argv[1], static_cast<std::uint32_t>(std::stoul(argv[2])), argc == 4);
+  record(grammar, argv[1], static_cast<std::uint32_t>(std::stoul(argv[2])));
 } catch (const std::exception& failure) {
   std::cerr << "record: " << failure.what() << '\n';
   return 1;

@@ -86,7 +86,7 @@ void require_paused_webhooks(const core::table_reader& tables) {
 
 }  // namespace
 
-TEST_CASE("the data folder of each release opens whole and is raised to the newest rules") {
+TEST_CASE("the data folder of each release opens whole and is converted to the newest rules") {
   const recording recorded = GENERATE(from_range(expected_recordings()));
   INFO(recorded.name());
   std::vector<v1::Task> tasks;
@@ -95,13 +95,8 @@ TEST_CASE("the data folder of each release opens whole and is raised to the newe
     unpack_recording(recorded.name(), folder.path());
     const auto store = open_recorded_store(folder.path() / "data");
     const auto tables = store->read();
-    core::machine rules;
-    REQUIRE(rules.load(*tables));
-    CHECK(rules.rules_level() == recorded.level);
-    CHECK(violations_in(*tables).empty());
     tasks = read_all_tasks(*tables);
     REQUIRE(tasks.size() > 20);
-    check_other_records(*tables);
     require_paused_webhooks(*tables);
   }
 
@@ -124,6 +119,7 @@ TEST_CASE("the data folder of each release opens whole and is raised to the newe
   CHECK(rules.rules_level() == core::rules_level_max);
   CHECK(violations_in(*tables) == std::vector<std::string>{});
   read_all_tasks(*tables);
+  check_other_records(*tables);
   for (const v1::Task& before : tasks) {
     INFO("task " << before.id());
     const auto after = core::get_task(*tables, task_id{before.id()}, true, true);

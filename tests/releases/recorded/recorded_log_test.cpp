@@ -1,7 +1,8 @@
-// A follower of this version applies the log of a release, and must store what that release stored.
+// A follower of this version applies the log of the last release, and must store what that release stored.
 #include <catch2/catch.hpp>
 
 #include "actors/entries/entry_machine.hpp"
+#include "migration/conversion.hpp"
 #include "replication/log/table_log_store.hpp"
 #include "tests/actors/fixture.hpp"
 #include "tests/releases/recorded/recording.hpp"
@@ -29,13 +30,14 @@ void check_replay(const replication::table_log_store& log, replication::log_inde
   const temporary_folder folder;
   node_fixture node;
   node.context->config.node.data_dir = folder.path().string();
-  node.context->config.cluster.name = "recorded";  // from level 20, only a member keeps the digest
+  node.context->config.cluster.name = "recorded";  // only a member keeps the digest
   entry_machine follower{node.context};
   REQUIRE(follower.load());
   const auto replayed = node.store.write();
   std::size_t count = 0;
   log.scan(log.load().first, last, [&](replication::log_index index, const auto& entry) {
     if (entry->type != replication::entry_type::command) return;
+    REQUIRE_FALSE(migration::is_old_entry(follower.state().rules_level, index, entry->payload));
     follower.apply(index, entry->payload, *replayed);
     ++count;
   });
@@ -50,7 +52,7 @@ void check_replay(const replication::table_log_store& log, replication::log_inde
   }
 }
 
-void check_plans_have_edition_2028(const core::table_reader& tables) {
+void check_plans_are_not_old(const core::table_reader& tables) {
   const table_rows plans = rows_of(tables, core::table::plan);
   CHECK(plans.size() > 20);
   CHECK(std::ranges::all_of(plans, [](const auto& row) {
@@ -61,8 +63,8 @@ void check_plans_have_edition_2028(const core::table_reader& tables) {
 
 }  // namespace
 
-TEST_CASE("the log of each release replays to the same bytes") {
-  const recording recorded = GENERATE(from_range(expected_recordings()));
+TEST_CASE("the log of the last release replays to the same bytes") {
+  const recording recorded = expected_recordings().back();
   INFO(recorded.name());
   const temporary_folder folder;
   unpack_recording(recorded.name(), folder.path());
@@ -71,12 +73,11 @@ TEST_CASE("the log of each release replays to the same bytes") {
   const replication::table_log_store log{*member_tables};
   const auto data = open_recorded_store(folder.path() / "data");
   check_replay(log, log.load().last, recorded.level, *data->read());
-  if (recorded.has_only_edition_2028) check_plans_have_edition_2028(*data->read());
+  check_plans_are_not_old(*data->read());
 }
 
-TEST_CASE("a log of real plans and apps of edition 2028 replays to the same bytes") {
-  const auto has_edition = [](const recording& one) { return one.level >= level_of_edition_2028; };
-  const recording recorded = GENERATE_COPY(filter(has_edition, from_range(listed_releases())));
+TEST_CASE("the last release's log of real plans and apps replays to the same bytes") {
+  const recording recorded = listed_releases().back();
   INFO(recorded.release);
   const temporary_folder folder;
   unpack_recording(recorded.release + "-usage", folder.path());
@@ -84,7 +85,7 @@ TEST_CASE("a log of real plans and apps of edition 2028 replays to the same byte
   const auto tables = member->write();
   const replication::table_log_store log{*tables};
   check_replay(log, log.load().applied.index, recorded.level, *tables);
-  check_plans_have_edition_2028(*tables);
+  check_plans_are_not_old(*tables);
 }
 
 }  // namespace hive::test

@@ -4,7 +4,6 @@
 #include <sstream>
 #include <stdexcept>
 
-#include "core/state/rules_level.hpp"
 #include "tests/integration/support/process.hpp"
 
 namespace hive::test {
@@ -29,9 +28,9 @@ std::vector<recording> listed_releases() {
 std::vector<recording> expected_recordings() {
   std::vector<recording> expected;
   for (const recording& newest : listed_releases()) {
-    expected.push_back({newest.release, core::rules_level_min});
     expected.push_back(newest);
-    if (newest.level >= level_of_edition_2028) expected.push_back({newest.release, newest.level, true});
+    if (newest.level <= level_of_1_4) expected.push_back({newest.release, level_of_new_folders_up_to_1_4});
+    if (newest.level == level_of_1_4) expected.push_back({newest.release, newest.level, true});
   }
   return expected;
 }

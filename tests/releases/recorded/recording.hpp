@@ -11,7 +11,8 @@
 
 namespace hive::test {
 
-constexpr std::uint32_t level_of_edition_2028 = 23;
+constexpr std::uint32_t level_of_1_4 = 23;
+constexpr std::uint32_t level_of_new_folders_up_to_1_4 = 5;
 
 /// A log and a data folder that a release has written. record.cpp describes the contents.
 struct recording {

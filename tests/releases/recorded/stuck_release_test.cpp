@@ -61,24 +61,14 @@ TEST_CASE("a node that 1.1.0 has left stuck serves again, and fails the plan") {
   CHECK(hive.ctl({"debug", "check"}).status == 0);
 }
 
-TEST_CASE("a cluster that 1.1.0 has left stuck serves with a member down, and fails the plan once that is back") {
+TEST_CASE("a cluster that 1.1.0 has left stuck serves with a member down, and fails the plan") {
   cluster members(3);
   install_stuck_members(members);
   members.start(0);
   members.start(1);
   check_serves(*members.connect());
-  CHECK(is_explained_as(*members.connect(), "set aside a timer"));
-  CHECK(eventually([&] {
-    const auto told = members.status(members.wait_leader());  // empty if the answer takes more than a second
-    return told && told->rules_level() == core::level_20;
-  }));
-
-  // Both members load the verdict from their own folders, and the third one gets it from the log.
-  for (const std::size_t i : {0U, 1U}) members.kill(i);
-  for (const std::size_t i : {0U, 1U}) members.start(i);
-  check_serves(*members.connect());
-  members.start(2);
   check_plan_fails(*members.connect());
+  members.start(2);
   members.wait_caught_up({0, 1, 2});
   for (std::size_t i = 0; i < members.size(); ++i) CHECK(members.ctl_at(i, {"debug", "check"}).status == 0);
 }
