@@ -58,12 +58,7 @@ result<Config> load(const std::string& path, const std::vector<setting_override>
 }  // namespace
 
 result<node_config> load_node_config(const std::string& path, const std::vector<setting_override>& overrides) {
-  auto loaded = load<node_config, client_config>(path, overrides);
-  if (!loaded) return loaded;
-  loaded->tls.connections_max = loaded->node.connections_max;
-  loaded->tls.handshake_ms = loaded->node.handshake_ms;
-  loaded->tls.idle_ms = loaded->node.idle_ms;
-  return loaded;
+  return load<node_config, client_config>(path, overrides);
 }
 
 result<client_config> load_client_config(const std::string& path, const std::vector<setting_override>& overrides) {

@@ -86,10 +86,6 @@ struct node_config {
     std::string certificate;
     std::string key;
     std::string authority;
-    /// Copies of the same fields of `node`, which load_node_config fills for code written against release 0.1.0.
-    std::uint32_t connections_max = 1'024;
-    std::int64_t handshake_ms = 5'000;
-    std::int64_t idle_ms = 10'000;
 
     [[nodiscard]] bool is_on() const { return !certificate.empty(); }
   } tls;

@@ -158,19 +158,20 @@ std::vector<std::string> full_names(const std::vector<setting>& settings) {
 
 setting* find(std::vector<setting>& settings, const std::string& name) {
   for (setting& entry : settings) {
-    if (full_name(entry) == name || (!name.empty() && entry.former_name == name)) return &entry;
+    if (full_name(entry) == name) return &entry;
   }
   return nullptr;
 }
 
+error refuse_unknown(const std::string& origin, const std::string& name, const std::string& near) {
+  if (name == "tls.connections_max" || name == "tls.handshake_ms" || name == "tls.idle_ms")
+    return refuse(origin, name + " is now called node" + name.substr(name.find('.')), name);
+  return refuse(origin, "unknown setting " + name + suggestion_of(near), name);
+}
+
 /// The variables of a setting, weakest first.
 std::vector<std::string> variables_of(const setting& entry) {
-  std::vector<std::string> variables;
-  if (const std::size_t dot = entry.former_name.find('.'); dot != std::string::npos) {
-    variables.push_back(
-        variable_name({entry.former_name.substr(0, dot), entry.former_name.substr(dot + 1), entry.field, {}}));
-  }
-  variables.push_back(variable_name(entry));
+  std::vector<std::string> variables{variable_name(entry)};
   if (!entry.short_variable.empty()) variables.push_back(entry.short_variable);
   return variables;
 }
@@ -194,13 +195,7 @@ result<void> read_section(const std::string& path, const std::string& section, c
     const std::string name(key.str());
     const std::string origin = line_of(path, key.source());
     setting* const entry = find(settings, section + "." + name);
-    if (entry == nullptr) {
-      const std::string unknown = section + "." + name;
-      return refuse(origin, "unknown setting " + unknown + suggestion_of(nearest_setting(settings, section, name)),
-                    unknown);
-    }
-    // A file may have a setting under its current and its former name. The current one wins.
-    if (entry->section != section && entry->origin.starts_with(path + ":")) continue;
+    if (entry == nullptr) return refuse_unknown(origin, section + "." + name, nearest_setting(settings, section, name));
     if (auto done = finish(*entry, origin, assign_node(*entry, value)); !done) return done;
   }
   return {};
@@ -312,6 +307,12 @@ result<void> read_file(const std::string& path, std::vector<setting>& settings,
 }
 
 result<void> read_environment(std::vector<setting>& settings) {
+  const bool is_node = find(settings, "node.idle_ms") != nullptr;
+  // An unknown variable only gets a warning, and these would then lose their effect.
+  for (const std::string name : {"CONNECTIONS_MAX", "HANDSHAKE_MS", "IDLE_MS"}) {
+    if (const std::string former = "HIVE_TLS_" + name; is_node && std::getenv(former.c_str()) != nullptr)
+      return refuse(former, "this variable is now called HIVE_NODE_" + name, {});
+  }
   for (setting& entry : settings) {
     for (const std::string& variable : variables_of(entry)) {
       const char* const value = std::getenv(variable.c_str());
@@ -338,11 +339,8 @@ std::vector<unknown_variable> find_unknown_variables(const std::vector<setting>&
 result<void> read_overrides(const std::vector<setting_override>& overrides, std::vector<setting>& settings) {
   for (const setting_override& given : overrides) {
     setting* const entry = find(settings, given.name);
-    if (entry == nullptr) {
-      return refuse("command line",
-                    "unknown setting " + given.name + suggestion_of(nearest_name(given.name, full_names(settings))),
-                    given.name);
-    }
+    if (entry == nullptr)
+      return refuse_unknown("command line", given.name, nearest_name(given.name, full_names(settings)));
     if (auto done = finish(*entry, "command line", assign_text(*entry, given.value)); !done) return done;
   }
   return {};

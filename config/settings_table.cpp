@@ -142,11 +142,6 @@ std::vector<setting> log_settings(log_config& log, const std::string& section, c
   };
 }
 
-setting formerly(std::string name, setting entry) {
-  entry.former_name = std::move(name);
-  return entry;
-}
-
 std::vector<setting> node_section(node_config& config) {
   auto& node = config.node;
   return {
@@ -166,15 +161,12 @@ std::vector<setting> node_section(node_config& config) {
        "Whether threads look for the next request instead of sleeping, which trades CPU time for latency. With on, "
        "they can keep two cores busy, even under a CPU quota. With auto, the node chooses; it currently does not poll.",
        0, 0, check_polling, "auto, on, off"},
-      formerly("tls.connections_max", {"node", "connections_max", &node.connections_max,
-                                       "Maximum number of native connections. The node lowers it, with a warning, if "
-                                       "it has too few file descriptors.",
-                                       1, 100'000}),
-      formerly("tls.handshake_ms", {"node", "handshake_ms", &node.handshake_ms, "Timeout for a connection's handshake.",
-                                    100, 60 * second_ms}),
-      formerly("tls.idle_ms",
-               {"node", "idle_ms", &node.idle_ms,
-                "Close a connection that sends nothing, not even a heartbeat, for this long.", 2 * second_ms, hour_ms}),
+      {"node", "connections_max", &node.connections_max,
+       "Maximum number of native connections. The node lowers it, with a warning, if it has too few file descriptors.",
+       1, 100'000},
+      {"node", "handshake_ms", &node.handshake_ms, "Timeout for a connection's handshake.", 100, 60 * second_ms},
+      {"node", "idle_ms", &node.idle_ms, "Close a connection that sends nothing, not even a heartbeat, for this long.",
+       2 * second_ms, hour_ms},
   };
 }
 

@@ -32,7 +32,6 @@ struct setting {
   std::string short_variable{};    // a second environment variable, which wins
   std::string origin = "default";  // where the value came from: "hive.toml:12", "HIVE_NODE_LISTEN", ...
   bool is_zero_allowed = false;    // integers only: 0, too, which is below `min`
-  std::string former_name{};       // an earlier release's name, which is still accepted: "tls.idle_ms"
 };
 
 /// All settings in the order of the sample; the fields point into `config`, which must outlive the table.

@@ -1,11 +1,9 @@
 #include "apps/command_line/command_line.hpp"
 
 #include <algorithm>
-#include <array>
 #include <cctype>
 #include <cmath>
 #include <cstdint>
-#include <iostream>
 #include <string_view>
 #include <system_error>
 
@@ -18,43 +16,6 @@ namespace hive::command_line {
 namespace {
 
 std::string explain_empty(const std::string& text) { return text.empty() ? "must not be empty" : ""; }
-
-/// Release 0.1.0 took an empty value of these options as "not given", and scripts pass unset variables to them.
-constexpr auto options_ignored_when_empty = std::to_array<std::string_view>({"--config",
-                                                                             "--endpoint",
-                                                                             "--listen",
-                                                                             "--log-format",
-                                                                             "--log-level",
-                                                                             "--name",
-                                                                             "--timeout",
-                                                                             "plan submit --key",
-                                                                             "plan submit --parent",
-                                                                             "task cancel --grace",
-                                                                             "task create --backoff",
-                                                                             "task create --content-type",
-                                                                             "task create --delay",
-                                                                             "task create --key",
-                                                                             "task create --queue-timeout",
-                                                                             "task create --run-timeout",
-                                                                             "task create --total-timeout",
-                                                                             "task create --type",
-                                                                             "task list --plan",
-                                                                             "task list --type",
-                                                                             "task list --worker",
-                                                                             "task wait --for"});
-
-bool is_ignored_when_empty(const CLI::App* command, std::string option) {
-  for (; command->get_parent() != nullptr; command = command->get_parent()) option.insert(0, command->get_name() + " ");
-  return std::ranges::find(options_ignored_when_empty, option) != options_ignored_when_empty.end();
-}
-
-CLI::Validator warn_if_empty(const std::string& option) {
-  const auto warn = [option](const std::string& text) {
-    if (text.empty()) std::cerr << "warning: " << option << " is empty and is ignored\n";
-    return std::string{};
-  };
-  return {warn, ""};
-}
 
 /// "07" is not: the parser would read it as octal.
 bool is_begun_as_octal(std::string_view text) {
@@ -131,8 +92,6 @@ void refuse_nonsense(CLI::App& command, const std::vector<std::string>& may_be_e
       option->check(CLI::Validator(explain_signed, ""));
     else if (type.starts_with("FLOAT"))
       option->check(CLI::Validator(explain_decimal, ""));
-    else if (is_ignored_when_empty(&command, option->get_name()))
-      option->check(warn_if_empty(option->get_name()));
     else if (std::find(may_be_empty.begin(), may_be_empty.end(), option->get_name()) == may_be_empty.end())
       option->check(CLI::Validator(explain_empty, ""));
   }

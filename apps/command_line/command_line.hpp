@@ -14,7 +14,7 @@ std::string find_bad_argument(int count, const char* const* arguments);
 /// Refuses, for every option and argument of the command and of those below it, what a person cannot have meant: an
 /// empty value (of a variable that is not set, mostly) except for those of `may_be_empty` ("--title", or the name of an
 /// argument), and for numbers all but decimal ones that fit (the parser takes -1 for the largest number, 010 for 8, and
-/// nan for a number). Call when all are added. Options that release 0.1.0 ignored when empty only get a warning.
+/// nan for a number). Call when all are added.
 void refuse_nonsense(CLI::App& command, const std::vector<std::string>& may_be_empty);
 
 /// Names the first word that is no command where one is expected, or no option of the command, and the nearest that
