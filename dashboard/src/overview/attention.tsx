@@ -15,10 +15,10 @@ import type {
 } from "../api/schema_types";
 import type { Hold, Plan, Status, Task } from "../api/types";
 import { FailedPlans, taskPath } from "../parts/links";
+import { Missing } from "../parts/page";
 import { TaskName } from "../parts/task_name";
 import { count, plural, words } from "../parts/text";
 import { Ago } from "../parts/time";
-import { MissingUntilUpgrade } from "../parts/upgrade";
 import { failureOf, stateOfGroup } from "../task/lost_work";
 import { needsOperator } from "../task/parking";
 import { flagsOf, urgencyOf } from "../task_types/figures";
@@ -347,7 +347,7 @@ export function Attention({ status, stats }: { status: Status; stats: Query<GetT
         ))}
       </ul>
       {unread.length > 0 ? (
-        <MissingUntilUpgrade what="Failing types and retries" problem={unread.find((one) => one.problem)?.problem} />
+        <Missing problem={unread.find((one) => one.problem)?.problem} />
       ) : (
         items.length === 0 && (
           <p class="empty">

@@ -1,6 +1,6 @@
 import type { Status } from "../api/types";
 
-/** The node's list of what needs an operator. A node up to release 1.2.0 sends none. */
+/** The node's list of what needs an operator. */
 export function Notices({ status }: { status: Status }) {
   if (!status.notices?.length) return null;
   return (

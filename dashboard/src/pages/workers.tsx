@@ -29,12 +29,9 @@ const Reservation = ({ worker }: { worker: Worker }) =>
 
 const versionOf = ({ spec, is_version_draining }: Worker) => spec.version && spec.version + (is_version_draining ? " (draining)" : "");
 
-/** A leader of an older release knows only the hung attempts that keep their slots. */
-const hungOf = (worker: Worker): Partial<HungHandler>[] => (worker.hung_handlers?.length ? worker.hung_handlers : (worker.hung ?? []).map((one) => ({ ...one, keeps_slot: true })));
+const troubleOf = (worker: Worker) => [worker.is_blocked && "blocked", worker.hung_handlers.length > 0 && `${count(worker.hung_handlers.length)} hung`].filter(Boolean).join(", ");
 
-const troubleOf = (worker: Worker) => [worker.is_blocked && "blocked", hungOf(worker).length > 0 && `${count(hungOf(worker).length)} hung`].filter(Boolean).join(", ");
-
-const Hung = ({ task_id, step, keeps_slot }: Partial<HungHandler>) => (
+const Hung = ({ task_id, step, keeps_slot }: HungHandler) => (
   <p>
     {task_id && <TaskLink id={task_id} />} ({step ? `step ${step}` : keeps_slot ? "keeps its slot" : "no slot"})
   </p>
@@ -70,7 +67,7 @@ function WorkerDetails({ worker, onDone }: { worker: Worker; onDone: () => void 
           ["Labels", pairs(spec.labels)],
           ["Grace period", spec.grace_ms ? duration(spec.grace_ms) : undefined],
           ["Blocked", worker.is_blocked && "One of its tasks keeps it from starting others, so it gets no new ones."],
-          ["Hung tasks", hungOf(worker).length > 0 && hungOf(worker).map((one, index) => <Hung key={index} {...one} />)],
+          ["Hung tasks", worker.hung_handlers.length > 0 && worker.hung_handlers.map((one, index) => <Hung key={index} {...one} />)],
           ["Metadata", spec.metadata && <Json text={spec.metadata} />],
           ["Clock skew", Math.abs(worker.clock_skew_ms) > 1_000 && `${duration(Math.abs(worker.clock_skew_ms))} ${worker.clock_skew_ms > 0 ? "ahead" : "behind"}`],
         ]}

@@ -16,7 +16,6 @@ import { State } from "../parts/state";
 import { TaskName } from "../parts/task_name";
 import { pairs, plural } from "../parts/text";
 import { Ago } from "../parts/time";
-import { MissingUntilUpgrade } from "../parts/upgrade";
 import { shownState } from "../task/parking";
 import { lastErrorOf } from "../task/retries";
 import { type ArgumentSearch, searchArguments, tasksByType } from "./calls";
@@ -208,7 +207,7 @@ function Matches({
   return (
     <section aria-label={title}>
       <h2>{title}</h2>
-      {found.problem && <MissingUntilUpgrade what="These matches" problem={found.problem} />}
+      {found.problem && <Missing problem={found.problem} />}
       <ul class="feed">
         {found.items.slice(0, most).map((one) => (
           <li key={one.href}>

@@ -5,9 +5,9 @@ import type { ErrorGroup, TaskList } from "../api/types";
 import { BulkActions, BulkWork } from "../pages/bulk";
 import { DialogButton } from "../parts/form";
 import { FailedPlans, TaskLink } from "../parts/links";
+import { Missing } from "../parts/page";
 import { count, plural, short, words } from "../parts/text";
 import { Ago } from "../parts/time";
-import { MissingUntilUpgrade } from "../parts/upgrade";
 import { stateOfGroup } from "./lost_work";
 import { needsOperator } from "./parking";
 import { retryFilter } from "./retries";
@@ -83,7 +83,7 @@ export function Errors({ fields, empty }: { fields: Filter; empty: string }) {
   const parked = useQuery<TaskList>(
     fields.with_retried ? null : `/tasks${queryOf({ ...ofParked, with_error_groups: true, limit: 1 })}`,
   ).data?.error_groups?.filter((one) => one.retrying);
-  if (!data) return <MissingUntilUpgrade what="These errors" problem={problem} />;
+  if (!data) return <Missing problem={problem} />;
   const groups = data.error_groups ?? [];
   return (
     <>

@@ -5,13 +5,12 @@ import { queryOf } from "../api/request";
 import type { GetTypeStatsResponse, TypeStats } from "../api/schema_types";
 import type { Task, TaskList } from "../api/types";
 import { taskPath } from "../parts/links";
-import { Page } from "../parts/page";
+import { Missing, Page } from "../parts/page";
 import { State } from "../parts/state";
 import { type Column, Table } from "../parts/table";
 import { TaskName } from "../parts/task_name";
 import { duration } from "../parts/text";
 import { Ago } from "../parts/time";
-import { MissingUntilUpgrade, UpgradeNote } from "../parts/upgrade";
 import { Errors } from "../task/errors";
 import { shownState } from "../task/parking";
 import { TypeCharts } from "./charts";
@@ -41,7 +40,7 @@ function Slowest({ filter }: { filter: Record<string, string> }) {
   const { data, problem } = useQuery<TaskList>(
     `/tasks${queryOf({ ...filter, slowest_first: true, limit: slowestMax })}`,
   );
-  if (!data) return <MissingUntilUpgrade what="The slowest tasks" problem={problem} />;
+  if (!data) return <Missing problem={problem} />;
   return (
     <>
       <Table
@@ -78,7 +77,7 @@ function Versions({ stats: { type, versions } }: { stats: TypeStats }) {
 function History({ query: { data, problem } }: { query: Query<GetTypeStatsResponse> }) {
   if (mayNot("GetTypeStats"))
     return <p class="empty">Figures and charts cover all queues, so they need a login without a scope.</p>;
-  if (!data) return <MissingUntilUpgrade what="The figures" problem={problem} />;
+  if (!data) return <Missing problem={problem} />;
   const [stats] = data.types;
   if (!stats)
     return (
@@ -128,7 +127,6 @@ export function TypePage({ type }: { type: string }) {
   );
   return (
     <Page title={`Type ${type}`} name={type} actions={actions}>
-      <UpgradeNote />
       <History query={history} />
       <div class="columns">
         <section aria-label="Errors">

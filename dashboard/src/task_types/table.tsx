@@ -4,10 +4,10 @@ import { queryOf } from "../api/request";
 import type { GetTypeStatsResponse, TypeStats } from "../api/schema_types";
 import type { Status } from "../api/types";
 import { useFields } from "../parts/address";
+import { Missing } from "../parts/page";
 import { State } from "../parts/state";
 import { type Column, Table } from "../parts/table";
 import { plural, short } from "../parts/text";
-import { MissingUntilUpgrade, UpgradeNote } from "../parts/upgrade";
 import { retryFilter } from "../task/retries";
 import { Comparison } from "./comparison";
 import { figures, flagsOf, periodOf, urgencyOf } from "./figures";
@@ -133,11 +133,10 @@ export function TypeTable({
         <h2>Task types</h2>
         <PeriodChoice />
       </header>
-      <UpgradeNote />
       {data ? (
         <SortedTable rows={rowsOf(data.types, status)} />
       ) : (
-        <MissingUntilUpgrade what="The figures" problem={problem} />
+        <Missing problem={problem} />
       )}
       {data && data.types.length > 0 && (
         <p class="quiet note">
