@@ -163,7 +163,7 @@ bool replicator_state::may_find_room() const {
 }
 
 std::optional<member_room> replicator_state::followers_room() const {
-  constexpr member_room unlimited{.free_bytes = INT64_MAX};  // for older members, which do not report their room
+  constexpr member_room unlimited{.free_bytes = INT64_MAX};  // for a member that has not reported its room yet
   std::size_t voters = 1;
   std::vector<member_room> usable;
   for (const replication::peer_status& one : seen.peers) {
@@ -202,10 +202,6 @@ voter_disk replicator_state::disk_of(const replication::peer_status& peer) const
   if (its.room_bytes != 0) {
     storage.room_bytes = its.room_bytes;
     storage.disk_room_bytes = its.disk_room_bytes;
-  } else if (its.room.reserve_bytes != 0) {
-    // Release 1.3.0 reports only its free space, and holds about as much data as this node. Earlier ones report none.
-    storage.room_bytes = storage.used_bytes + its.room.free_bytes;
-    storage.disk_room_bytes = std::max(storage.disk_room_bytes, storage.room_bytes);
   }
   // Equal disks fill up together, and the lead must not go round among them.
   const bool has_room = its.room.reserve_bytes == 0

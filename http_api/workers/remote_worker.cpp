@@ -7,9 +7,7 @@
 
 #include <spdlog/logger.h>
 
-#include "base/schema_fields.hpp"
 #include "base/trace_context.hpp"
-#include "client/calls/newer_fields.hpp"
 #include "client/network/runtime.hpp"
 #include "config/logging.hpp"
 #include "http_api/workers/report_parts.hpp"
@@ -42,17 +40,6 @@ bool is_for_worker(const error& refusal) {
     return true;
   if (code == errc::resource_exhausted) return refusal.field == "quota";  // otherwise the node is only busy or full
   return code == errc::invalid_argument || code == errc::permission_denied || code == errc::already_exists;
-}
-
-/// An older leader would ignore the newer fields of a report. `level` is that of its release.
-result<void> check_for_older_leader(const v1::ReportTasksRequest& request, std::uint32_t level) {
-  for (int i = 0; i < request.reports_size(); ++i) {
-    const v1::TaskReport& report = request.reports(i);
-    if (needed_level(report) <= level) continue;
-    const std::string field = name_newest_field(report);
-    return error{errc::invalid_argument, node_is_too_old().message, "reports[" + std::to_string(i) + "]." + field};
-  }
-  return {};
 }
 
 /// The span of the attempt, as the node will export it.
@@ -164,10 +151,6 @@ void remote_worker::list_held(held_list& list) const {
 }
 
 void remote_worker::send_registration() {
-  // The session sends nothing else to a node before it is registered there.
-  // An older leader would store the newer fields, and then run workflows as plain tasks, for example.
-  if (const std::uint32_t needed = needed_level(registration_); needed > release_level(link_->hello))
-    return end(node_is_too_old(find_field_of_level(registration_, needed)));
   stage_ = stage::registering;
   v1::RegisterWorkerRequest request = registration_;
   // The worker may have moved to another node while this one was frozen or cut off. Registering then would displace
@@ -185,9 +168,6 @@ void remote_worker::send_registration() {
 void remote_worker::on_registered(const result<v1::RegisterWorkerResponse>& reply) {
   if (!reply && reply.failure().field == "continues_session") return end();
   if (!reply && is_for_worker(reply.failure())) return end(reply.failure());
-  // The cluster's rules level is too low for scopes.
-  if (!reply && registration_.has_caller() && reply.failure().code == errc::failed_precondition)
-    return end(reply.failure());
   if (!reply) return;
   unanswered_since_.reset();
   worker_id_ = reply->worker().id();
@@ -195,7 +175,6 @@ void remote_worker::on_registered(const result<v1::RegisterWorkerResponse>& repl
   registration_.clear_call_identity();  // from now on, continues_session tells a late registration
   heartbeat_interval_ = milliseconds(std::clamp<std::int64_t>(reply->heartbeat_interval_ms(), 10, 60'000));
   grace_ = milliseconds(std::max<std::int64_t>(reply->grace_ms(), 100));
-  does_leader_know_health_ = link_ != nullptr;
   if (reply->worker().state() == v1::WORKER_STATE_DRAINING) set_draining(true);
   std::set<key> lost;
   for (const auto& [id, task] : held_) {
@@ -241,10 +220,8 @@ void remote_worker::send_heartbeat() {
   request.set_number(++heartbeat_number_);
   request.set_answered_number(heartbeat_answered_);
   list_held(*request.mutable_running());
-  if (does_leader_know_health_) {
-    *request.mutable_hung() = hung_;
-    request.set_is_blocked(is_blocked_);
-  }
+  *request.mutable_hung() = hung_;
+  request.set_is_blocked(is_blocked_);
   ask<v1::HeartbeatResponse>(
       &node_directory::worker_registry, std::move(request), [this, number = heartbeat_number_](const auto& reply) {
         if (!reply) {
@@ -292,9 +269,6 @@ void remote_worker::on_push(caf::message& content) {
 void remote_worker::report(v1::ReportTasksRequest request, std::size_t tasks_max, report_callback done) {
   silence_->note_heard();
   if (stage_ != stage::registered) return done(no_leader, {});
-  if (const std::uint32_t level = release_level(link_->hello); level < newest_field_level) {
-    if (auto checked = check_for_older_leader(request, level); !checked) return done(checked.failure(), {});
-  }
   std::vector<std::pair<int, key>> ends;
   for (int i = 0; i < request.reports_size(); ++i) {
     const auto& one = request.reports(i);
@@ -342,7 +316,7 @@ void remote_worker::leave(std::uint64_t blocker) {
   v1::DeregisterWorkerRequest request;
   request.set_worker_id(worker_id_);
   request.set_session(session_);
-  if (does_leader_know_health_) request.set_blocker_task_id(blocker);
+  request.set_blocker_task_id(blocker);
   if (stage_ == stage::registered)
     ask<v1::DeregisterWorkerResponse>(&node_directory::worker_registry, std::move(request), [](const auto&) {});
   end();

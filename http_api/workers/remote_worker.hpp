@@ -69,9 +69,8 @@ class remote_worker : public link_observer, public std::enable_shared_from_this<
   work beat(const std::optional<held_list>& held);
   /// Passes on what a heartbeat says about the worker's handlers. Without `hung`, the last list stays.
   void set_health(const std::optional<hung_list>& hung, bool is_blocked);
-  /// The attempts that the worker holds although the node has ended them. Not set if the leader's release knows nothing
-  /// of hung handlers.
-  [[nodiscard]] std::optional<std::vector<v1::TaskAttempt>> list_ended() const;
+  /// The attempts that the worker holds although the node has ended them.
+  [[nodiscard]] std::vector<v1::TaskAttempt> list_ended() const;
   /// The answer brings up to `tasks_max` new tasks. Fails with unavailable while no node leads.
   void report(v1::ReportTasksRequest request, std::size_t tasks_max, report_callback done);
   void drain();
@@ -160,8 +159,7 @@ class remote_worker : public link_observer, public std::enable_shared_from_this<
   std::uint64_t worker_id_ = 0;
   std::uint64_t session_ = 0;
   bool is_draining_ = false;
-  bool is_drain_news_ = false;            // no claim has told of the last change
-  bool does_leader_know_health_ = false;  // as of the last registration
+  bool is_drain_news_ = false;  // no claim has told of the last change
   hung_list hung_;
   bool is_blocked_ = false;
   std::chrono::milliseconds heartbeat_interval_{500};

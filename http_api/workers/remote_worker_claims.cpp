@@ -157,8 +157,7 @@ void remote_worker::set_health(const std::optional<hung_list>& hung, bool is_blo
   return_unsent();
 }
 
-std::optional<std::vector<v1::TaskAttempt>> remote_worker::list_ended() const {
-  if (!does_leader_know_health_) return std::nullopt;
+std::vector<v1::TaskAttempt> remote_worker::list_ended() const {
   std::vector<v1::TaskAttempt> ended;
   for (const key& id : canceled_) {
     const auto found = held_.find(id);
@@ -167,10 +166,9 @@ std::optional<std::vector<v1::TaskAttempt>> remote_worker::list_ended() const {
   return ended;
 }
 
-/// An older leader would lease the same tasks to this worker again at once. If the report is lost, the next heartbeats
-/// lack the tasks, so the node takes them back.
+/// If the report is lost, the next heartbeats lack the tasks, so the node takes them back.
 void remote_worker::return_unsent() {
-  if (!is_blocked_ || !does_leader_know_health_ || stage_ != stage::registered) return;
+  if (!is_blocked_ || stage_ != stage::registered) return;
   v1::ReportTasksRequest request;
   std::erase_if(held_, [&request](const auto& one) {
     if (one.second.is_delivered || one.second.was_sent) return false;

@@ -21,7 +21,6 @@ class report_list {
   /// Whether the node's response can go to the worker as it is.
   [[nodiscard]] bool is_complete(const v1::ReportTasksResponse& response) const;
   /// The node's response with the items of the malformed reports in their places, and with advice for every refusal.
-  /// A leader of release 1.1.0 gives none.
   [[nodiscard]] v1::ReportTasksResponse complete(const v1::ReportTasksResponse& response) const;
 
  private:

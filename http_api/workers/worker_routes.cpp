@@ -193,7 +193,7 @@ result<session_step> read_heartbeat(api_call& call) {
     std::string text = "{";
     append_news(worker->beat(held), text);
     worker->set_health(hung, is_blocked);
-    if (const auto ended = worker->list_ended()) append_attempts(*ended, text.append(R"(,"ended":)"));
+    append_attempts(worker->list_ended(), text.append(R"(,"ended":)"));
     text.append(R"(,"should_move":)").append(worker->is_cut_off() ? "true}" : "false}");
     exchange->answer(json_text_answer(std::move(text)));
   }};

@@ -7,7 +7,7 @@
 #include "apps/hivectl/apply/definition_users.hpp"
 #include "apps/hivectl/definitions/definition_commands.hpp"
 #include "apps/hivectl/limits/limit_settings.hpp"
-#include "base/released_words.hpp"
+#include "apps/hivectl/output/advice.hpp"
 #include "core/queries/dropped_settings.hpp"
 #include "core/queries/unset_limit.hpp"
 #include "core/schedules/scheduled_call.hpp"
@@ -236,7 +236,7 @@ class change_planner {
     for (const std::string& line : asked.warnings) plan_.warnings.push_back(asked.place + ": " + line);
     for (const std::string& line : asked.advice) plan_.advice.push_back(asked.place + ": " + line);
     for (int i = 0; const std::string& line : tried.warnings()) {
-      const v1::WarningCode code = warning_code_of(tried, i++, line);
+      const v1::WarningCode code = warning_code_of(tried, i++);
       // The schedules of the files are checked against the new version, and updated with it.
       const bool is_outdated = code.kind() == v1::WarningCode::KIND_SCHEDULE_BROKEN && state_.schedules &&
                                state_.schedules->contains(code.schedule());
@@ -259,7 +259,7 @@ class change_planner {
     if (!tried) return tried.failure();
     for (int i = 0; const std::string& note : tried->notes()) {
       // A file states the whole schedule, so it drops settings on purpose.
-      const bool is_drop = warning_code_of(*tried, i++, note).kind() == v1::WarningCode::KIND_DROPPED_SETTINGS;
+      const bool is_drop = warning_code_of(*tried, i++).kind() == v1::WarningCode::KIND_DROPPED_SETTINGS;
       if (!is_drop && !is_about_wanted_limit(note))
         plan_.warnings.push_back(asked.place + ": schedules." + spec.name() + ": " + note);
     }

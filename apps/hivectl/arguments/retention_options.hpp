@@ -19,7 +19,7 @@ void add_retention_options(CLI::App& command, retention_options& options, CLI::O
 /// `times` with the given options applied. "none" removes a time. invalid_argument names the option.
 result<v1::Retention> change_retention(const retention_options& options, v1::Retention times);
 
-/// The same for a task's spec or a queue. It leaves no empty retention, which could not be sent to an older node.
+/// The same for a task's spec or a queue. It leaves no empty retention.
 template <class Settings>
 result<void> set_retention(const retention_options& options, Settings& settings) {
   const auto times = change_retention(options, settings.retention());

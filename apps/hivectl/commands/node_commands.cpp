@@ -64,10 +64,7 @@ std::string files_text(const v1::StatusResponse& status) {
 }
 
 std::string storage_text(const v1::StatusResponse& status) {
-  // Nodes up to release 1.2.0 report only their map.
-  const std::uint64_t room =
-      status.storage_room_bytes() != 0 ? status.storage_room_bytes() : status.storage_map_bytes();
-  return byte_count(status.storage_used_bytes()) + " of " + byte_count(room) +
+  return byte_count(status.storage_used_bytes()) + " of " + byte_count(status.storage_room_bytes()) +
          (status.is_storage_full() ? "  FULL: no room for new work" : "") + "  in " + status.data_dir();
 }
 

@@ -12,6 +12,7 @@
 #include "apps/hivectl/commands/plan_answers.hpp"
 #include "apps/hivectl/commands/plan_explanation.hpp"
 #include "apps/hivectl/files/file_arguments.hpp"
+#include "apps/hivectl/output/advice.hpp"
 #include "apps/hivectl/output/progress.hpp"
 #include "apps/hivectl/output/questions.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
@@ -23,7 +24,6 @@
 #include "apps/hivectl/results/plan_outputs.hpp"
 #include "base/duration.hpp"
 #include "base/normal_word.hpp"
-#include "base/released_words.hpp"
 #include "base/text.hpp"
 #include "core/plan_validation/plan_validator.hpp"
 #include "core/validation/limits.hpp"
@@ -155,7 +155,7 @@ int submit(session& context, const submit_options& options) {
   const auto created = send_plan(*connection, std::move(*document), *parent, options);
   if (!created) return fail(context, created.failure());
   for (int i = 0; const std::string& line : created->warnings()) {
-    const auto kind = warning_code_of(*created, i++, line).kind();
+    const auto kind = warning_code_of(*created, i++).kind();
     // A node of another release can find other mistakes in the file, such as a value that it would run as code.
     const bool is_new = options.source.from == "hive" && std::ranges::find(warned, line) == warned.end();
     if (is_new || kind == v1::WarningCode::KIND_RESOURCES || kind == v1::WarningCode::KIND_SKIPPED_LINKS)

@@ -12,7 +12,6 @@
 #include "apps/hivectl/export/owned_folder.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
 #include "base/text.hpp"
-#include "client/calls/newer_fields.hpp"
 #include "client/calls/subscriber.hpp"
 #include "core/records/cluster_id.hpp"
 

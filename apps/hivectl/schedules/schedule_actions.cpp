@@ -9,7 +9,6 @@
 #include "apps/hivectl/output/scope_text.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
 #include "base/duration.hpp"
-#include "base/released_words.hpp"
 #include "base/time_text.hpp"
 #include "core/cron/calendar.hpp"
 #include "wire/schema/json_fields.hpp"
@@ -188,7 +187,7 @@ void print_set(const session& context, client& connection, const v1::SetSchedule
                          (is_dry_run ? "  (valid; nothing was changed)" : ""));
   if (is_dry_run) print_times(context, made.next());
   for (int i = 0; const std::string& note : made.notes()) {
-    const auto kind = warning_code_of(made, i++, note).kind();
+    const auto kind = warning_code_of(made, i++).kind();
     if (kind == v1::WarningCode::KIND_DOCUMENT) continue;  // it was printed when the plan file was read
     if (kind == v1::WarningCode::KIND_DROPPED_SETTINGS) {
       advise("note: ", note, schedule_has_edition(connection, made.schedule().spec()));

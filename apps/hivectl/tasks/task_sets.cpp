@@ -66,12 +66,6 @@ v1::ListTasksRequest of_parked_runs(v1::ListTasksRequest filter) {
   return filter;
 }
 
-/// Empty for an older node, which refuses the filter.
-v1::ListTasksResponse read_parked_groups(client& connection, const v1::ListTasksRequest& filter) {
-  auto found = read_groups(connection, of_parked_runs(filter));
-  return found ? *std::move(found) : v1::ListTasksResponse{};
-}
-
 /// Adds the parked runs as retrying. Those with lost work are among the failures already.
 void add_parked_groups(const v1::ListTasksResponse& parked, v1::ListTasksResponse& failures) {
   auto& groups = *failures.mutable_error_groups();
@@ -102,8 +96,9 @@ int retry_group(session& context, client& connection, const v1::ListTasksRequest
   const auto known = read_groups(connection, filter);
   if (!known) return fail(context, known.failure());
   const bool has_failed = !known->error_groups().empty();
-  const v1::ListTasksResponse parked = read_parked_groups(connection, filter);
-  const bool has_parked = !parked.error_groups().empty() && parked.error_groups(0).retrying() != 0;
+  const auto parked = read_groups(connection, of_parked_runs(filter));
+  if (!parked) return fail(context, parked.failure());
+  const bool has_parked = !parked->error_groups().empty() && parked->error_groups(0).retrying() != 0;
   if (!has_failed && !has_parked)
     return fail(
         {errc::not_found, "there is no group " + filter.error_group() + "; its tasks may have been retried or purged",
@@ -228,7 +223,11 @@ int show_failures(session& context, const failures_options& options) {
   filter->set_with_retried(options.with_retried);
   auto found = read_groups(*connection, *filter);
   if (!found) return fail(context, found.failure());
-  if (!options.with_retried) add_parked_groups(read_parked_groups(*connection, *filter), *found);
+  if (!options.with_retried) {
+    const auto parked = read_groups(*connection, of_parked_runs(*filter));
+    if (!parked) return fail(context, parked.failure());
+    add_parked_groups(*parked, *found);
+  }
   if (!context.out.is_table()) {
     std::vector<const google::protobuf::Message*> groups;
     for (const v1::ErrorGroup& group : found->error_groups()) groups.push_back(&group);

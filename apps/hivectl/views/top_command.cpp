@@ -83,13 +83,13 @@ result<top_facts> read_facts(client& connection, std::int64_t period_ms) {
   period.set_period_ms(period_ms);
   if (auto stats = connection.type_stats(period)) {
     facts.type_stats = std::move(*stats);
-  } else if (stats.failure().code != errc::failed_precondition) {  // an older node lacks the call
+  } else {
     facts.type_stats_error = stats.failure().message;
   }
   v1::GetDemandRequest demand;
   demand.set_with_unmatched(true);
   demand.set_due_within_ms(0);
-  if (const auto found = connection.get_demand(demand))  // an older node lacks the call
+  if (const auto found = connection.get_demand(demand))
     facts.unmatched.assign(found->unmatched().begin(), found->unmatched().end());
   v1::ListPlansRequest plans;
   for (const auto state : {v1::PLAN_STATE_RUNNING, v1::PLAN_STATE_PAUSED, v1::PLAN_STATE_FAILING,

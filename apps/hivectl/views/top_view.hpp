@@ -13,9 +13,9 @@ namespace hive::hivectl {
 struct top_facts {
   v1::StatusResponse status;
   v1::ClusterStatusResponse cluster;
-  v1::GetTypeStatsResponse type_stats;  // empty if the node is too old
-  std::string type_stats_error;         // why a newer node has not given them
-  std::vector<v1::Plan> plans;          // under way
+  v1::GetTypeStatsResponse type_stats;
+  std::string type_stats_error;  // why the node has not given them
+  std::vector<v1::Plan> plans;   // under way
   std::vector<v1::Worker> workers;
   std::vector<v1::UnmatchedTasks> unmatched;
   std::vector<v1::ErrorGroup> errors;  // of the last hour

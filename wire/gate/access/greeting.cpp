@@ -13,7 +13,6 @@
 #include <sstream>
 
 #include "base/text_file.hpp"
-#include "wire/gate/access/basp_format.hpp"
 
 namespace hive::gate {
 namespace {
@@ -45,14 +44,7 @@ std::string first_line(std::string_view text) {
   return line;
 }
 
-/// A node of release 0.1.0 has no greeting. It begins with a BASP handshake, which names its interface.
-bool is_from_first_release(std::string_view answer) {
-  return answer.front() == static_cast<char>(basp::operation::server_handshake) &&
-         answer.find("hive.v1.HelloRequest") != std::string_view::npos;
-}
-
 error something_else(std::string_view answer) {
-  if (is_from_first_release(answer)) return node_of_first_release();
   if (answer.starts_with("HTTP/"))
     return {errc::failed_precondition,
             "this is an HTTP port, perhaps the HTTP API (http.listen) or the metrics port (node.metrics_listen); "
@@ -96,12 +88,6 @@ bool is_foreign(std::string_view answer) {
 }
 
 }  // namespace
-
-error node_of_first_release() {
-  return {errc::failed_precondition,
-          "the node is older than this program: it runs release 0.1.0. Upgrade the node first",
-          {}};
-}
 
 std::string write_greeting(std::string_view token) {
   return std::string(hello) + std::string(token.empty() ? no_token : token) + std::string(end_of_line);

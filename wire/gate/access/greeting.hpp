@@ -36,9 +36,6 @@ std::string write_refusal(const error& why);
 result<void> greet_node(int socket, std::string_view token, std::chrono::milliseconds timeout,
                         const std::stop_token& stop = {});
 
-/// The error for a node of release 0.1.0, which would silently drop every request field that was added later.
-error node_of_first_release();
-
 /// The token in a file, without white space around it. invalid_argument or not_found, with client.token_file as field.
 result<std::string> read_token_file(const std::string& path);
 

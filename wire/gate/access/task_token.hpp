@@ -8,7 +8,7 @@
 #include "base/result.hpp"
 
 /// The text of a task token: "hive_task_", its content, "_" and an HMAC-SHA256 of all before, both in hexadecimal
-/// digits. It begins like an API token, so a node of release 1.1.0 refuses it as an unknown one.
+/// digits. It begins like an API token.
 namespace hive::gate {
 
 result<std::string> make_signing_key(std::size_t bytes);

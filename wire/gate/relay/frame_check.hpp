@@ -81,7 +81,6 @@ class frame_check {
 
   /// The peer's process, once it has said hello (side::node).
   [[nodiscard]] const std::optional<basp::node_key>& peer() const { return peer_; }
-  [[nodiscard]] bool is_greeted() const { return is_greeted_; }
   /// True inside of a frame. `frames` counts those that ended.
   [[nodiscard]] bool is_within_frame() const { return !is_at_boundary(); }
   [[nodiscard]] std::uint64_t frames() const { return frames_; }

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <string>
 
-#include "base/released_words.hpp"
+#include "base/errc.hpp"
 
 namespace hive::gate {
 namespace {
@@ -37,7 +37,7 @@ error describe_denied(const denied_message& denied, role_set roles) {
             "a message of " + std::to_string(denied.bytes) + " bytes exceeds this node's size limit",
             {}};
   if (denied.why == denial::unknown_message)
-    return {errc::failed_precondition, std::string{unknown_request_words} + denied.type, request_type_field};
+    return {errc::failed_precondition, "this node takes no " + denied.type, request_type_field};
   return {
       errc::permission_denied, "a certificate with the role " + to_string(roles) + " may not send " + denied.type, {}};
 }

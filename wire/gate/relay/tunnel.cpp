@@ -99,17 +99,14 @@ result<std::unique_ptr<tunnel>> tunnel::open(int socket, const options& how, con
     close_all({pair.ours, pair.theirs, poll, wake});
     return error{errc::resource_exhausted, "cannot make a TLS connection: " + why, {}};
   }
-  return std::unique_ptr<tunnel>(new tunnel(std::make_unique<tls_stream>(std::move(*stream)), how, pair, poll, wake,
-                                            (*context)->own().has_scope()));
+  return std::unique_ptr<tunnel>(new tunnel(std::make_unique<tls_stream>(std::move(*stream)), how, pair, poll, wake));
 }
 
-tunnel::tunnel(std::unique_ptr<byte_stream> stream, const options& how, plain_pair pair, int poll, int wake,
-               bool has_scope)
+tunnel::tunnel(std::unique_ptr<byte_stream> stream, const options& how, plain_pair pair, int poll, int wake)
     : traffic_(std::move(stream), {.protects = frame_check::side::client, .payload_bytes_max = how.payload_bytes_max}),
       theirs_(pair.theirs),
       poll_(poll),
-      wake_(wake),
-      has_scope_(has_scope) {
+      wake_(wake) {
   traffic_.attach(std::make_unique<socket_end>(pair.ours));
   thread_ = std::thread([this] { run(); });
 }
@@ -144,8 +141,6 @@ void tunnel::run() {
     ended_by_peer_ = why.reason == refusal::none
                          ? why.detail
                          : "the server sent " + why.detail + "; connect to node.listen, not to http.listen";
-    if (has_scope_ && why.reason == refusal::none && !traffic_.incoming().is_greeted())
-      ended_by_peer_ += "; if the node is of release 1.1.0 or older, it refuses a certificate with a scope";
   }
   // CAF sees the end of its socket.
   traffic_.close();

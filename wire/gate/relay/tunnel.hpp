@@ -45,14 +45,13 @@ class tunnel {
   [[nodiscard]] std::string ended_by_peer() const;
 
  private:
-  tunnel(std::unique_ptr<byte_stream> stream, const options& how, plain_pair pair, int poll, int wake, bool has_scope);
+  tunnel(std::unique_ptr<byte_stream> stream, const options& how, plain_pair pair, int poll, int wake);
   void run();
 
   relay traffic_;
   int theirs_;
   int poll_;
   int wake_;
-  bool has_scope_;  // of our certificate
   mutable std::mutex mutex_;
   std::string ended_by_peer_;
   std::thread thread_;
