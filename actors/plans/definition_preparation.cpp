@@ -6,7 +6,6 @@
 #include "actors/plans/link_warnings.hpp"
 #include "actors/plans/warning_codes.hpp"
 #include "base/argument_limits.hpp"
-#include "base/edition.hpp"
 #include "base/released_words.hpp"
 #include "base/task_scope.hpp"
 #include "core/plan_documents/linking.hpp"

@@ -12,7 +12,6 @@
 #include "actors/plans/link_warnings.hpp"
 #include "actors/plans/warning_codes.hpp"
 #include "base/argument_limits.hpp"
-#include "base/edition.hpp"
 #include "base/plan_flags.hpp"
 #include "core/definitions/step_defaults.hpp"
 #include "core/plan_documents/value_warnings.hpp"

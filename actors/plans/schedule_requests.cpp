@@ -16,7 +16,6 @@
 #include "actors/plans/plan_supervisor.hpp"
 #include "actors/plans/warning_codes.hpp"
 #include "base/argument_limits.hpp"
-#include "base/edition.hpp"
 #include "core/cron/firings.hpp"
 #include "core/listing/scope_view.hpp"
 #include "core/plan_validation/expression_names.hpp"

@@ -5,7 +5,6 @@
 
 #include "actors/plans/plan_intake.hpp"
 #include "base/argument_limits.hpp"
-#include "base/edition.hpp"
 #include "core/plan_validation/expression_names.hpp"
 #include "core/queries/task_intake.hpp"
 

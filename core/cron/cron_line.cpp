@@ -7,7 +7,6 @@
 #include <string>
 #include <vector>
 
-#include "base/edition.hpp"
 #include "base/nearest_name.hpp"
 #include "base/text.hpp"
 
@@ -79,11 +78,6 @@ result<int> read_value(const field_kind& kind, std::string_view text) {
   return kind.least + static_cast<int>(word - kind.words.begin());
 }
 
-/// An older node could become the leader, and would not understand the line.
-error needs_upgrade(std::string_view form) {
-  return wrong("'" + std::string{form} + "' cannot be used until all nodes of the cluster are upgraded");
-}
-
 /// One part of a list: "*", "5" or "8-17", with an optional step: "/2". "5/2" runs from 5 to the highest value.
 result<std::uint64_t> read_part(const field_kind& kind, std::string_view text) {
   const std::size_t slash = text.find('/');
@@ -97,7 +91,6 @@ result<std::uint64_t> read_part(const field_kind& kind, std::string_view text) {
       return wrong(std::string{"the "} + kind.name + " has a step that is not 1 to " + std::to_string(step_max) +
                    ": '" + std::string{text} + "'");
     }
-    if (*number > kind.most && !has_second_edition()) return needs_upgrade(text);
     step = *number;
   }
   int first = kind.least;
@@ -111,7 +104,6 @@ result<std::uint64_t> read_part(const field_kind& kind, std::string_view text) {
     first = *from;
     last = *to == 0 && first > 0 && kind.most == sunday_again ? sunday_again : *to;  // FRI-SUN
     if (slash != std::string_view::npos && dash == std::string_view::npos) {
-      if (!has_second_edition()) return needs_upgrade(text);
       last = kind.most == sunday_again ? std::max(first, sunday_again - 1) : kind.most;
     }
     if (first > last) {
@@ -134,7 +126,6 @@ result<cron_line> cron_line::parse(std::string_view text) {
   std::vector<std::string_view> fields = split_words(text, " \t");
   cron_line line;
   if (!fields.empty() && (fields[0].starts_with("CRON_TZ=") || fields[0].starts_with("TZ="))) {
-    if (!has_second_edition()) return needs_upgrade(fields[0]);
     line.zone_name_ = fields[0].substr(fields[0].find('=') + 1);
     if (line.zone_name_.empty()) return wrong("'" + std::string{fields[0]} + "' names no time zone");
     fields.erase(fields.begin());
@@ -156,7 +147,6 @@ result<cron_line> cron_line::parse(std::string_view text) {
   }
   std::array<std::uint64_t, kinds.size()> bits{};
   for (std::size_t i = 0; i < kinds.size(); ++i) {
-    if (fields[i] == "?" && !has_second_edition()) return needs_upgrade(fields[i]);
     if (fields[i] == "?") fields[i] = "*";
     for (const std::string_view part : split(fields[i], ',')) {
       if (i == day_field && (part == "L" || part == "l")) {

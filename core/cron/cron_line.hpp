@@ -16,7 +16,7 @@ using local_minute = std::int64_t;
 ///
 /// A field is a list of values, ranges and steps: "0", "8-17", "*/15", "10-50/20", "MON,WED-FRI"; `L` is the last day
 /// of the month, and both 0 and 7 are Sunday. If neither the day of the month nor that of the week begins with `*`,
-/// either is enough; else both must fit. The second edition adds `?` for `*`, "5/15", "*/60", and a first field
+/// either is enough; else both must fit. Also allowed are `?` for `*`, "5/15", "*/60", and a first field
 /// `CRON_TZ=ZONE` or `TZ=ZONE`.
 class cron_line {
  public:

@@ -11,7 +11,6 @@
 
 #include <absl/time/time.h>
 
-#include "base/edition.hpp"
 #include "base/nearest_name.hpp"
 #include "base/utf8.hpp"
 #include "core/cron/zone_files.hpp"
@@ -67,7 +66,7 @@ zone_span span_at(const absl::TimeZone& zone, std::int64_t unix_s) {
 
 result<time_zone> time_zone::find(std::string_view name) {
   time_zone found;
-  if (name.empty() || name == "UTC" || (has_second_edition() && (name == "utc" || name == "Utc"))) return found;
+  if (name.empty() || name == "UTC" || name == "utc" || name == "Utc") return found;
   found.data_ = load_zone(name);
   return found.data_ ? result<time_zone>{found} : no_such_zone(name);
 }

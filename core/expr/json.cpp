@@ -3,7 +3,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/edition.hpp"
 #include "base/json_scanner.hpp"
 #include "base/utf8.hpp"
 #include "core/expr/key_order.hpp"
@@ -14,11 +13,12 @@
 namespace hive::expr {
 namespace {
 
+enum class json_form : std::uint8_t { plain, stored, item_row };
+
 /// Reads one document; recursion ends at json_depth_max.
 class json_reader {
  public:
-  json_reader(std::string_view text, const budget& cost, bool is_stored)
-      : scanner_(text), cost_(cost), is_stored_(is_stored) {}
+  json_reader(std::string_view text, const budget& cost, json_form form) : scanner_(text), cost_(cost), form_(form) {}
 
   result<value> document() {
     auto what = any(0);
@@ -31,7 +31,7 @@ class json_reader {
     if (depth > json_depth_max) return scanner_.refuse("lists and maps are nested more than 64 levels deep");
     const char first = scanner_.peek();
     auto what = first == '{' ? object(depth) : first == '[' ? array(depth) : simple(first);
-    if (what && is_stored_ && scanner_.take('~')) what = with_spelling(*what);
+    if (what && form_ != json_form::plain && scanner_.take('~')) what = with_spelling(*what);
     if (!what) return what;
     // Counted while it grows: a small text can be a large value.
     bytes_ += value::bytes_of_one + (what->is_string() ? what->as_string().size() : what->spelling().size());
@@ -62,7 +62,7 @@ class json_reader {
     const std::size_t begin = scanner_.offset();
     const auto text = scanner_.number();
     if (!text) return text.failure();
-    if (keeps_spelling_) return read_number(*text).value_or(value{});
+    if (form_ != json_form::item_row) return read_number(*text).value_or(value{});
     if (text->find_first_of(".eE") == std::string_view::npos) {
       if (const auto whole = read_integer(*text)) return value{*whole};
       return json_scanner::refuse("the integer does not fit 64 bits; write it as a string", begin);
@@ -114,9 +114,8 @@ class json_reader {
 
   json_scanner scanner_;
   const budget& cost_;
-  bool is_stored_;
-  bool keeps_spelling_ = has_second_edition();
-  bool keeps_key_order_ = key_order_scope::current();
+  json_form form_;
+  bool keeps_key_order_ = form_ == json_form::item_row || key_order_scope::is_active();
   std::uint64_t bytes_ = 0;
 };
 
@@ -132,8 +131,8 @@ void write_number(std::string& out, const value& what, whole_double form) {
   const bool needs_point = (is_stored || (form == whole_double::with_point && !what.is_too_large())) &&
                            what.is_double() && text.find_first_of(".eE") == std::string::npos;
   if (needs_point) out += ".0";
-  // In the second edition, the added point would be read as part of the spelling.
-  if (!is_stored || (spelling.empty() && !(needs_point && has_second_edition()))) return;
+  // The added point would be read as part of the spelling.
+  if (!is_stored || (spelling.empty() && !needs_point)) return;
   append_json_string(spelling.empty() ? std::string_view{text} : spelling, out += '~');
 }
 
@@ -180,15 +179,15 @@ void write(std::string& out, const value& what, whole_double form) {
   }
 }
 
-result<value> read_document(std::string_view text, budget& cost, bool is_stored) {
+result<value> read_document(std::string_view text, budget& cost, json_form form) {
   if (!cost.spend_bytes(text.size())) return out_of_work(cost);
   if (!is_utf8(text)) return error{errc::invalid_argument, "the JSON is not UTF-8", {}};
-  return json_reader{text, cost, is_stored}.document();
+  return json_reader{text, cost, form}.document();
 }
 
 }  // namespace
 
-result<value> read_json(std::string_view text, budget& cost) { return read_document(text, cost, false); }
+result<value> read_json(std::string_view text, budget& cost) { return read_document(text, cost, json_form::plain); }
 
 value read_json_or_null(std::string_view text, budget& cost) {
   auto parsed = read_json(text, cost);
@@ -201,7 +200,13 @@ value read_json_or_null(std::string_view text) {
   return read_json_or_null(text, cost);
 }
 
-result<value> read_stored_json(std::string_view text, budget& cost) { return read_document(text, cost, true); }
+result<value> read_stored_json(std::string_view text, budget& cost) {
+  return read_document(text, cost, json_form::stored);
+}
+
+result<value> read_item_row(std::string_view text, budget& cost) {
+  return read_document(text, cost, json_form::item_row);
+}
 
 std::string write_json(const value& what, whole_double form) {
   std::string out;

@@ -13,10 +13,10 @@ namespace hive::expr {
 /// How deep lists and maps may stand in each other in JSON that is read.
 constexpr std::size_t json_depth_max = 64;
 
-/// Numbers without `.` and `e` are integers, others doubles. invalid_argument, with the byte it is about: no JSON (RFC
-/// 8259) or not UTF-8, an integer beyond 64 bits, a double beyond its range, a key twice, deeper than json_depth_max.
-/// resource_exhausted: more work than `cost` has left, or a value larger than it has room for. The value does not count
-/// as live yet. From the second edition on, numbers may have any size, and keep their spelling.
+/// Numbers without `.` and `e` are integers, others doubles. They may have any size, and keep their spelling.
+/// invalid_argument, with the byte it is about: no JSON (RFC 8259) or not UTF-8, a key twice, deeper than
+/// json_depth_max. resource_exhausted: more work than `cost` has left, or a value larger than it has room for. The
+/// value does not count as live yet.
 result<value> read_json(std::string_view text, budget& cost);
 
 /// Null where read_json() gives an error. The second form has a widened budget of its own.
@@ -25,6 +25,9 @@ value read_json_or_null(std::string_view text);
 
 /// Also reads what write_json() has written as whole_double::stored.
 result<value> read_stored_json(std::string_view text, budget& cost);
+/// The same for the stored items of an array. A number has only the spelling that follows it, and maps keep their
+/// order.
+result<value> read_item_row(std::string_view text, budget& cost);
 
 /// How a double without a fraction is written.
 enum class whole_double : std::uint8_t {

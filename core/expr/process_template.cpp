@@ -5,7 +5,6 @@
 #include <optional>
 #include <utility>
 
-#include "base/edition.hpp"
 #include "core/expr/file_value.hpp"
 #include "core/expr/json_template.hpp"
 #include "core/expr/literal_code.hpp"
@@ -222,7 +221,7 @@ result<void> add_risks(const text_template& source, const code_field& field, std
 /// `strict_types` is set for a strict plan.
 result<std::vector<code_risk>> find_risks(std::string_view payload, const type_lookup& strict_types) {
   std::vector<code_risk> risks;
-  if (!has_second_edition() || !may_have_templates(payload)) return risks;
+  if (!may_have_templates(payload)) return risks;
   const auto source = read_process_payload(payload);
   if (!source) return source.failure();
   const std::vector<code_field> fields = find_code_fields(*source);
@@ -256,7 +255,7 @@ result<std::vector<code_risk>> find_risks(std::string_view payload, const type_l
 
 result<filled_process> fill_process_template(std::string_view payload, scope& from, budget& cost, bool is_strict,
                                              bool splits_lists) {
-  if (!has_second_edition() || !may_have_templates(payload)) return fill_fields(payload, {}, from, cost);
+  if (!may_have_templates(payload)) return fill_fields(payload, {}, from, cost);
   const auto source = read_process_payload(payload);
   if (!source) return source.failure();
   std::vector<code_field> fields = find_code_fields(*source);

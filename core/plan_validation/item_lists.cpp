@@ -5,7 +5,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/edition.hpp"
 #include "base/json_scanner.hpp"
 #include "core/expr/json.hpp"
 #include "core/expr/spelling.hpp"
@@ -92,7 +91,7 @@ bool contains_all(const expr::map& combination, const expr::map& pairs) {
 
 /// An exclusion of 3.10 leaves 3.1 alone if the axis has both. Otherwise it matches any spelling: 1 excludes 1.0.
 expr::list spelled_as_in(const std::vector<axis>& axes, const expr::list& excluded) {
-  if (excluded.empty() || !has_second_edition()) return excluded;
+  if (excluded.empty()) return excluded;
   std::map<std::string, std::map<std::string, expr::value>> known;  // by axis, then by text
   for (const axis& one : axes) {
     for (const expr::whole_double form : {expr::whole_double::plain, expr::whole_double::by_value}) {
@@ -155,8 +154,8 @@ result<expr::list> list_values(const v1::FanOut& made, item_fields& from) {
     return axes ? combine(*axes, *excluded, cost) : axes.failure();
   }
   const std::string& json = made.items();
-  const bool is_verbatim = from.owner == array_owner::task && has_second_edition() && excluded->empty() &&
-                           check_json(json) && json[skip_json_space(json, 0)] == '[';
+  const bool is_verbatim =
+      from.owner == array_owner::task && excluded->empty() && check_json(json) && json[skip_json_space(json, 0)] == '[';
   if (is_verbatim) return read_verbatim(json, from);
   const auto items = read(json, "items", from);
   if (!items) return items.failure();

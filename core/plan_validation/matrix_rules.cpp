@@ -5,7 +5,6 @@
 #include <string>
 #include <vector>
 
-#include "base/edition.hpp"
 #include "base/nearest_name.hpp"
 #include "base/utf8.hpp"
 #include "core/expr/json.hpp"
@@ -61,7 +60,7 @@ std::optional<error> check_excluded(const expr::value& pairs, const axis_values&
 
 /// Expands written-out items as the step will, so that it cannot fail for their number later.
 std::optional<error> check_written_size(const v1::FanOut& fan_out) {
-  if (!has_second_edition() || (fan_out.items().empty() && fan_out.axes().empty())) return std::nullopt;
+  if (fan_out.items().empty() && fan_out.axes().empty()) return std::nullopt;
   if (expr::may_have_templates(fan_out.SerializeAsString())) return std::nullopt;
   expr::budget cost;
   const auto items = list_items(fan_out, cost, array_owner::step);

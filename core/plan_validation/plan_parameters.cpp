@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "base/argument_limits.hpp"
-#include "base/edition.hpp"
 #include "base/nearest_name.hpp"
 #include "core/expr/counts.hpp"
 #include "core/expr/json.hpp"
@@ -221,9 +220,6 @@ result<void> check_spellings(const v1::PlanDocument& document) {
     if (bytes > inline_arguments_bytes_max) return invalid("number_spellings", "are larger than 64 KiB in total");
     if (!expr::read_number(spelling.value()))
       return invalid("number_spellings", in_quotes(spelling.value()) + " is not a number");
-    if (!has_second_edition())
-      return invalid("arguments." + spelling.key(),
-                     "quote " + spelling.value() + " until all nodes of the cluster are upgraded");
   }
   return {};
 }
@@ -233,7 +229,6 @@ result<void> check_spellings(const v1::PlanDocument& document) {
 expr::value as_argument(const v1::PlanParameter& parameter, const expr::value& given, plan_arguments& resolved) {
   if (given.is_double() && type_of(parameter) == type::TYPE_INTEGER) return expr::as_count(given);
   if (given.is_int() && stated_type(parameter) == type::TYPE_NUMBER) {
-    if (!has_second_edition()) return as_number(given);
     // The JSON says 3.0, but the number was written 3. An earlier spelling of the same number wins.
     v1::Label& spelling = *resolved.number_spellings.Add();
     spelling.set_key(parameter.name());
@@ -311,7 +306,7 @@ result<void> check_parameters(const v1::PlanDocument& document, const core_limit
 
 result<plan_arguments> resolve_arguments(const v1::PlanDocument& document, const core_limits& limits) {
   if (auto checked = check_spellings(document); !checked) return checked.failure();
-  const expr::key_order_scope key_order{document.has_guarded_steps()};
+  const expr::key_order_scope key_order;
   plan_arguments resolved{{}, document.number_spellings()};
   expr::budget cost = value_budget();
   const auto given = read_given(document, cost);

@@ -5,7 +5,6 @@
 #include <string>
 
 #include "base/argument_limits.hpp"
-#include "base/edition.hpp"
 #include "base/plan_flags.hpp"
 #include "core/admission/admission.hpp"
 #include "core/admission/plan_units.hpp"
@@ -112,8 +111,8 @@ result<plan_record> check_begin(const context& on, const v1::BeginPlan& command)
   plan.spec.set_edge_count(command.edge_count());
   plan.spec.set_deadline_ms(document.deadline_ms());
   plan.spec.set_arguments(document.arguments());
-  plan.spec.set_expression_edition(edition_number());
-  if (has_second_edition()) *plan.spec.mutable_number_spellings() = document.number_spellings();
+  plan.spec.set_expression_edition(1);  // migration/ tells the plans of release 1.0.0 by a 0
+  *plan.spec.mutable_number_spellings() = document.number_spellings();
   plan.spec.set_result(document.result());
   plan.spec.set_max_parallel(document.max_parallel());
   plan.spec.set_finally_timeout_ms(document.finally_timeout_ms());

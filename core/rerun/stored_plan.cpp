@@ -131,7 +131,7 @@ result<void> carry_arguments(const stored_plan& earlier, const v1::RerunPlanRequ
   copy_plan_flags(earlier.spec, old_head);
   const auto old_defaults = resolve_arguments(old_head, limits);
   if (!old_defaults) return old_defaults.failure();
-  const expr::key_order_scope key_order{document.has_guarded_steps()};
+  const expr::key_order_scope key_order;
   const auto defaults = read_arguments(old_defaults->json);
   const auto old_values = read_arguments(earlier.spec.arguments());
   const auto in_document = read_arguments(document.arguments());

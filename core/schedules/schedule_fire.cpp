@@ -2,7 +2,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/edition.hpp"
 #include "base/trace_context.hpp"
 #include "core/definitions/definitions.hpp"
 #include "core/journal/journal_rows.hpp"

@@ -3,7 +3,6 @@
 #include <string>
 #include <utility>
 
-#include "base/edition.hpp"
 #include "base/message_parts.hpp"
 #include "base/schema_fields.hpp"
 #include "base/spec_edits.hpp"
@@ -81,7 +80,7 @@ v1::ScheduledWork require_work(const context& on, const v1::Schedule& schedule) 
 
 schedule_content content_of(const context& on, const v1::SetSchedule& command) {
   schedule_content content = split_content(command, command.has_asked());
-  content.work.set_expression_edition(edition_number());
+  content.work.set_expression_edition(1);  // migration/ tells the schedules of release 1.0.0 by a 0
   set_seed(content.work, on.seed);
   return content;
 }

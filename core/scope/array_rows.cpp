@@ -5,9 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "base/edition.hpp"
 #include "core/expr/json.hpp"
-#include "core/expr/key_order.hpp"
 #include "core/plan_validation/item_lists.hpp"
 
 namespace hive::core {
@@ -23,9 +21,7 @@ result<expr::value> parse_value_row(std::string json) {
   }
   expr::budget unbounded;  // it was bounded when it was written
   unbounded.work_left = ~std::uint64_t{0};
-  const edition_scope unspelled{edition::first};  // a row marks each spelling itself
-  const expr::key_order_scope as_stored{true};
-  auto values = expr::read_stored_json(json, unbounded);
+  auto values = expr::read_item_row(json, unbounded);
   if (!values || json.size() > remembered_row_bytes_max) return values;
   if (remembered.size() == remembered_rows_max) remembered.pop_back();
   remembered.emplace_front(std::move(json), *values);

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/edition.hpp"
 #include "core/expr/json.hpp"
 #include "core/expr/key_order.hpp"
 #include "core/records/record_reader.hpp"
@@ -57,9 +56,7 @@ result<expr::value> item_records::record(std::uint32_t index, expr::budget& cost
 
 std::uint32_t item_records::append_lines(std::uint32_t first, std::size_t bytes_max, std::string& lines,
                                          expr::budget& cost) {
-  const auto head = views::read_status(tables_, row_.task_id());
-  const auto plan = head ? views::read_plan(tables_, head->plan_id()) : std::nullopt;
-  const expr::key_order_scope key_order{plan && plan->has_guarded_steps()};
+  const expr::key_order_scope key_order;
   std::uint32_t index = first;
   for (; index < count() && lines.size() < bytes_max; ++index) {
     const auto made = record(index, cost);

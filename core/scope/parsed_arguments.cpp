@@ -5,7 +5,6 @@
 #include <string>
 #include <utility>
 
-#include "base/edition.hpp"
 #include "core/expr/json.hpp"
 #include "core/expr/key_order.hpp"
 #include "core/expr/spelling.hpp"
@@ -46,8 +45,7 @@ result<expr::value> parse_large_argument(const table_reader& tables, std::uint64
                                          int index) {
   thread_local argument_memo memo;
   const v1::LargeArgument& argument = spec.large_arguments(index);
-  std::string content = argument.digest() + std::to_string(edition_number());
-  if (expr::key_order_scope::current()) content += " ordered";
+  std::string content = argument.digest();
   expr::spellings spellings;
   for (const v1::Label& spelling : spec.number_spellings()) {
     if (spelling.key() == argument.name() && spellings.add(spelling.value())) content += " " + spelling.value();
@@ -57,6 +55,7 @@ result<expr::value> parse_large_argument(const table_reader& tables, std::uint64
   if (!json) throw broken_invariant{"plan " + std::to_string(plan) + " has lost a large argument"};
   expr::budget cost;
   cost.widen();
+  const expr::key_order_scope key_order;
   const auto parsed = expr::read_json(*json, cost);
   if (!parsed) return parsed.failure();
   return memo.add(std::move(content), spellings.applied_to(*parsed));

@@ -8,7 +8,6 @@
 #include <string_view>
 #include <utility>
 
-#include "base/edition.hpp"
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "core/expr/key_order.hpp"
@@ -27,18 +26,13 @@ struct plan_view {
 };
 
 /// What the expressions of a plan can name: its parameters, what became of other steps, and the plan itself. Reads the
-/// tables only. While it lives, its thread evaluates in the plan's edition.
+/// tables only. While it lives, maps that its thread reads keep the order of their keys.
 class plan_scope : public expr::scope {
  public:
   /// `signatures`: the machine's, which know types without a look at the tables; may be null.
   plan_scope(const table_reader& tables, const plan_view& plan, std::int64_t now_unix_ms,
              const signature_table* signatures)
-      : tables_(tables),
-        plan_(plan),
-        now_unix_ms_(now_unix_ms),
-        signatures_(signatures),
-        edition_(plan.spec.expression_edition()),
-        key_order_(plan.spec.has_guarded_steps()) {}
+      : tables_(tables), plan_(plan), now_unix_ms_(now_unix_ms), signatures_(signatures) {}
 
   /// Names of a step that has run from here on: output, json, exit_code, attempt and round are those of its last
   /// attempt; in the next round `last` has the first three. `own` outlives this.
@@ -89,7 +83,6 @@ class plan_scope : public expr::scope {
   plan_view plan_;
   std::int64_t now_unix_ms_;
   const signature_table* signatures_;
-  edition_scope edition_;
   expr::key_order_scope key_order_;
   const v1::TaskStatus* own_ = nullptr;
   task_id own_id_;

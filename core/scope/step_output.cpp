@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/base64.hpp"
-#include "base/edition.hpp"
 #include "base/text_file.hpp"
 #include "base/utf8.hpp"
 #include "core/expr/json.hpp"
@@ -24,7 +23,7 @@ void drop_newline(std::string& text) {
 
 /// A step often prints a file, which may begin with a byte order mark.
 result<expr::value> read_printed_json(std::string_view text, expr::budget& cost) {
-  return expr::read_json(has_second_edition() ? without_byte_order_mark(text) : text, cost);
+  return expr::read_json(without_byte_order_mark(text), cost);
 }
 
 /// As shells have it: a process that a signal has ended has 128 more than that.

@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "base/argument_limits.hpp"
-#include "base/edition.hpp"
 #include "base/task_scope.hpp"
 #include "core/admission/admission.hpp"
 #include "core/admission/plan_units.hpp"
@@ -236,7 +235,6 @@ result<void> step_values::fill_placement(const v1::StepPlacement& placement, v1:
 }
 
 bool step_values::is_process(const v1::PlanStep& step, const v1::TaskSpec& spec) {
-  if (!has_second_edition()) return false;
   if (step.placement().type().empty()) return spec.type() == "process";
   const auto type = fill_text(step.placement().type(), "type");  // fill_placement() reports an error
   return type && type->value_or(spec.type()) == "process";

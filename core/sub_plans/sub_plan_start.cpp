@@ -58,7 +58,7 @@ result<v1::PreparedPlan> require_document(const context& on, const plan_record& 
 result<void> fill_arguments(context& on, const std::string& payload, v1::PlanDocument& head) {
   expr::budget cost;
   if (are_large_arguments(payload.size())) cost.widen();
-  const expr::key_order_scope key_order{head.has_guarded_steps()};
+  const expr::key_order_scope key_order;
   const auto given = expr::read_json(payload.empty() ? "{}" : payload, cost);
   on.work_done += cost.work_done;
   if (!given || !given->is_map())

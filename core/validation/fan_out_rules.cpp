@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/count_text.hpp"
-#include "base/edition.hpp"
 #include "base/text.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -17,7 +16,7 @@ constexpr int axes_max = 16;
 constexpr std::uint32_t percent_max = 100;
 
 std::optional<error> check_range(const v1::FanOut& fan_out, const std::string& path) {
-  if (has_second_edition() && fan_out.range_digits() > (fan_out.has_range_first() ? range_digits_max : 0))
+  if (fan_out.range_digits() > (fan_out.has_range_first() ? range_digits_max : 0))
     return invalid(path + "range_digits", "needs a range, and must be at most " + std::to_string(range_digits_max));
   if (!fan_out.has_range_first()) return std::nullopt;
   if (fan_out.range_last() < fan_out.range_first()) return invalid(path + "range_last", "is below range_first");

@@ -138,30 +138,27 @@ constexpr std::array<function, 23> functions{{
     {"first", "LIST.first()", 1, 1, true, evaluate_first},
     {"last", "LIST.last()", 1, 1, true, evaluate_last},
     {"flatten", "LIST.flatten() or LIST.flatten(DEPTH)", 1, 2, true, evaluate_flatten},
-    {"bool", "bool(TEXT or BOOLEAN)", 1, 1, false, evaluate_bool, edition::second},
-    {"raw", "raw(VALUE)", 1, 1, false, evaluate_raw, edition::second},
-    {"trim", "TEXT.trim()", 1, 1, true, evaluate_trim, edition::second},
-    {"replace", "TEXT.replace(OLD, NEW) or TEXT.replace(OLD, NEW, COUNT)", 3, 4, true, evaluate_replace,
-     edition::second},
-    {"substring", "TEXT.substring(START) or TEXT.substring(START, END)", 2, 3, true, evaluate_substring,
-     edition::second},
-    {"indexOf", "TEXT.indexOf(PART) or TEXT.indexOf(PART, START)", 2, 3, true, evaluate_index_of, edition::second},
+    {"bool", "bool(TEXT or BOOLEAN)", 1, 1, false, evaluate_bool},
+    {"raw", "raw(VALUE)", 1, 1, false, evaluate_raw},
+    {"trim", "TEXT.trim()", 1, 1, true, evaluate_trim},
+    {"replace", "TEXT.replace(OLD, NEW) or TEXT.replace(OLD, NEW, COUNT)", 3, 4, true, evaluate_replace},
+    {"substring", "TEXT.substring(START) or TEXT.substring(START, END)", 2, 3, true, evaluate_substring},
+    {"indexOf", "TEXT.indexOf(PART) or TEXT.indexOf(PART, START)", 2, 3, true, evaluate_index_of},
 }};
 
 }  // namespace
 
 const function* find_function(std::string_view name) {
   for (const function& known : functions) {
-    if (known.name == name && known.since <= edition_scope::current()) return &known;
+    if (known.name == name) return &known;
   }
   return nullptr;
 }
 
 std::vector<std::string> function_names() {
   std::vector<std::string> names;
-  for (const function& known : functions) {
-    if (known.since <= edition_scope::current()) names.emplace_back(known.name);
-  }
+  names.reserve(functions.size());
+  for (const function& known : functions) names.emplace_back(known.name);
   return names;
 }
 

@@ -6,7 +6,6 @@
 #include <string_view>
 #include <vector>
 
-#include "base/edition.hpp"
 #include "base/result.hpp"
 #include "core/expr/budget.hpp"
 #include "core/expr/regex/regex.hpp"
@@ -24,7 +23,6 @@ struct function {
   std::size_t arguments_max = 0;
   bool is_method = false;  // how a canonical text writes it
   result<value> (*evaluate)(const function_call& call) = nullptr;
-  edition since = edition::first;
 };
 
 struct function_call {
@@ -36,7 +34,7 @@ struct function_call {
   [[nodiscard]] const value& operator[](std::size_t index) const { return arguments[index]; }
 };
 
-/// Null if the current edition has none of that name.
+/// Null if there is none of that name.
 const function* find_function(std::string_view name);
 
 std::vector<std::string> function_names();

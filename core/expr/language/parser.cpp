@@ -4,7 +4,6 @@
 #include <array>
 #include <utility>
 
-#include "base/edition.hpp"
 #include "base/nearest_name.hpp"
 #include "base/utf8.hpp"
 
