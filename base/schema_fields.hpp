@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include <google/protobuf/message.h>
 
@@ -10,30 +11,25 @@
 #include "hive/v1/schema_constants.hpp"
 
 /// What follows from the options of the schema's fields (proto/hive/v1/common.proto). The build generates these
-/// functions with proto/generator/. Each covers a message at any depth, without reflection. An overload for
-/// protobuf::Message first searches for the type, so a frequent caller declares the overload for its own type here.
+/// functions with proto/generator/. Each covers a message at any depth, without reflection.
 namespace hive {
 
-/// The highest `since` among the fields that are set, and that an older node must not get. 0 if there are none.
-std::uint32_t needed_level(const google::protobuf::Message& one);
-std::uint32_t needed_level(const v1::Command& one);
-std::uint32_t needed_level(const v1::PublishItem& one);
-std::uint32_t needed_level(const v1::TaskSpec& one);
-std::uint32_t needed_level(const v1::TaskStatusUpdate& one);
+/// A field's name, without its path, and its `since`.
+struct dated_field {
+  std::uint32_t level = 0;
+  std::string_view name;
+};
 
-/// The path of the first such field whose `since` is exactly `level`, without indices. Empty if there is none.
-std::string find_field_of_level(const google::protobuf::Message& one, std::uint32_t level);
-std::string find_field_of_level(const v1::TaskReport& one, std::uint32_t level);
+/// The first of the set fields that have the highest `since`. Empty if none has that option.
+dated_field newest_field(const google::protobuf::Message& one);
+
+/// The lowest rules level that knows all fields that are set. 0 if the previous release knows them.
+inline std::uint32_t needed_level(const google::protobuf::Message& one) { return newest_field(one).level; }
 
 /// The name of the field that decides needed_level(), for a refusal.
-inline std::string name_newest_field(const google::protobuf::Message& message) {
-  const std::string path = find_field_of_level(message, needed_level(message));
-  return path.substr(path.rfind('.') + 1);
+inline std::string name_newest_field(const google::protobuf::Message& one) {
+  return std::string{newest_field(one).name};
 }
-
-/// Clears the fields with `on_older = DROP` whose `since` is exactly `level`. Returns whether any was set.
-bool drop_fields_of_level(google::protobuf::Message& one, std::uint32_t level);
-bool drop_fields_of_level(v1::Command& one, std::uint32_t level);
 
 /// Whether a field with the role HINT is set.
 bool has_hints(const v1::PlanStepSpec& one);

@@ -13,7 +13,7 @@ PROTO = Path(__file__).resolve().parents[1]
 _KINDS = {9: "string", 11: "message", 12: "bytes", 14: "enum"}
 _REPEATED = 3
 # The numbers of the options in common.proto.
-_SINCE, _ON_OLDER, _ROLE, _IF_DROPPED = 50119, 50120, 50121, 50122
+_SINCE, _ROLE = 50119, 50121
 
 
 class Field(NamedTuple):
@@ -27,9 +27,7 @@ class Field(NamedTuple):
     is_repeated: bool
     has_presence: bool
     since: int  # 0 if the field lacks the option
-    on_older: str
     role: str  # empty if the field lacks the option
-    if_dropped: str
 
 
 def _decode(data: bytes) -> defaultdict[int, list[Any]]:
@@ -62,7 +60,6 @@ class Schema:
 
     def __init__(self, protoc: str = "protoc") -> None:
         self.files = sorted(str(path.relative_to(PROTO)) for path in PROTO.glob("hive/v1/**/*.proto"))
-        self.requests: list[str] = []
         self.value_levels: dict[str, dict[int, int]] = {}  # by enum and number: the option `value_since`
         self._value_names: dict[str, dict[int, str]] = {}
         self._descriptors: dict[str, list[bytes]] = {}
@@ -70,7 +67,6 @@ class Schema:
             subprocess.run([protoc, "-I.", f"-o{descriptors.name}", *self.files], cwd=PROTO, check=True)
             for file in map(_decode, _decode(descriptors.read())[1]):
                 self._add_types("", messages=file[4], enums=file[5])
-                self.requests += [_text(_decode(rpc)[2]) for service in file[6] for rpc in _decode(service)[2]]
         self.messages = {name: [self._field(name, one) for one in all_] for name, all_ in self._descriptors.items()}
 
     def _add_types(self, scope: str, messages: list[bytes], enums: list[bytes]) -> None:
@@ -96,9 +92,7 @@ class Schema:
             is_repeated=is_repeated,
             has_presence=not is_repeated and (kind == "message" or bool(field[9])),
             since=sum(options[_SINCE]),
-            on_older=self._value_names["FieldFacts.OnOlder"][sum(options[_ON_OLDER])],
             role=self._value_names["FieldFacts.Role"][sum(options[_ROLE])] if any(options[_ROLE]) else "",
-            if_dropped=_text(options[_IF_DROPPED]),
         )
 
     def fields(self, messages: Iterable[str] | None = None) -> list[Field]:

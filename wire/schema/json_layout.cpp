@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <unordered_map>
 
-#include "hive/v1/task.pb.h"
-
 namespace hive::schema {
 namespace {
 
@@ -13,10 +11,10 @@ using google::protobuf::FieldDescriptor;
 /// An empty text, an id or time that is not set, and a part that is not there tell nothing.
 bool is_omitted_if_unset(const FieldDescriptor& field) {
   if (field.is_repeated()) return false;
-  // Clients that were generated for release 1.1.0 require it, also while only its template is known.
+  // Generated clients require it, also while only its template is known.
   if (field.full_name() == "hive.v1.OutputSpec.path") return false;
-  // A program that does not use its newer fields sees a retry policy as in release 1.2.0.
-  if (field.containing_type() == v1::RetryPolicy::descriptor() && field.options().HasExtension(v1::since)) return true;
+  // These two say where `max_attempts` has come from, and mean nothing in most retry policies.
+  if (field.name() == "fallback_attempts" || field.name() == "has_default_attempts") return true;
   const auto type = field.cpp_type();
   const bool is_id = field.name() == "id" || field.name().ends_with("_id");
   return is_id || is_time(field) || field.containing_oneof() != nullptr || type == FieldDescriptor::CPPTYPE_STRING ||
