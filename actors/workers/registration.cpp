@@ -7,6 +7,7 @@
 
 #include "base/call_id.hpp"
 #include "core/queries/queries.hpp"
+#include "core/records/run_kinds.hpp"
 #include "core/validation/spec_rules.hpp"
 #include "core/validation/text_rules.hpp"
 #include "core/workers/attempts_max.hpp"
@@ -27,10 +28,21 @@ void warn_of_listed_names(const google::protobuf::RepeatedPtrField<std::string>&
                         " is one exact name, not a list or a pattern; give each name separately");
 }
 
+/// Levels 21 and 22 are those of the workers of 1.2.0 and 1.3.0. The C++ hive::worker of 1.4.0 declares 21 too, even if
+/// it runs only tasks, but it never lists workflows.
+bool is_outdated(const v1::WorkerSpec& spec) {
+  return spec.journal_level() == core::guarded_journal_level ||
+         (spec.journal_level() == core::workflow_journal_level && !spec.workflows().empty());
+}
+
 }  // namespace
 
 result<void> prepare_registration(const service_context& context, v1::RegisterWorkerRequest& request) {
   v1::WorkerSpec& spec = *request.mutable_spec();
+  if (is_outdated(spec)) {
+    return error{errc::invalid_argument, "upgrade this worker: it needs release 1.4.0 or later, or journal level 23",
+                 "spec.journal_level"};
+  }
   if (auto normal = core::normalize_worker(spec, context.limits); !normal) return normal;
   if (static_cast<std::uint32_t>(request.running_size()) > core::held_attempts_max(spec, context.limits)) {
     return error{errc::invalid_argument, "lists more tasks than the maximum number of slots", "running"};
