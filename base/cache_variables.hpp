@@ -15,7 +15,7 @@ inline constexpr std::string_view fire_time = "HIVE_FIRE_TIME";
 
 inline constexpr std::array all{item, item_index, item_count, step, schedule, fire_time};
 
-// With `has_hermetic_cache`, a cached command gets these only if its payload names one of them.
+// A cached command gets these only if its payload names one of them.
 inline constexpr std::string_view inputs_dir = "HIVE_INPUTS_DIR";
 inline constexpr std::string_view inputs_index = "HIVE_INPUTS_INDEX";
 

@@ -63,7 +63,7 @@ bool has_data_stamps(const input_list& inputs) { return !inputs.empty() && !inpu
 /// It begins with a sign that no location begins with, because the SDKs take the start of each line for one.
 std::string detail_line_of(const external_input& input) {
   if (input.data_stamp.empty()) return {};
-  return "= " + input.data_stamp + (input.is_guarded ? " guarded" : "") + (input.is_listed ? " listed" : "") +
+  return "= " + input.data_stamp + (input.is_old ? "" : " guarded") + (input.is_listed ? " listed" : "") +
          (input.is_carried ? " carried" : "") + '\n';
 }
 
@@ -71,7 +71,7 @@ void read_detail_line(std::string_view line, external_input& input) {
   const auto words = split_words(line, " ");
   if (words.size() < 2) return;
   input.data_stamp = words[1];
-  input.is_guarded = std::ranges::count(words, "guarded") != 0;
+  input.is_old = std::ranges::count(words, "guarded") == 0;
   input.is_listed = std::ranges::count(words, "listed") != 0;
   input.is_carried = std::ranges::count(words, "carried") != 0;
 }
@@ -242,7 +242,7 @@ void input_index::find_in(std::string_view text, input_list& found) const {
       if (!is_whole || match->bare.size() == longest) named.insert(match);
     }
     const auto is_single_url = [](const entry* one) {
-      return one->input.is_guarded && is_url(one->input.location) && !is_s3_prefix(one->input.location);
+      return is_url(one->input.location) && !is_s3_prefix(one->input.location);
     };
     if (start < url_end || !std::ranges::all_of(matches, is_single_url)) continue;
     const std::size_t length = url_length(rest, longest);

@@ -29,9 +29,10 @@ struct external_input {
   /// Like `stamp`, but without what can differ while the data stays the same, such as a resolved path. Empty if the
   /// node has not asked for it, and no_fingerprint until a worker has given it. The flags below need it.
   std::string data_stamp = {};
-  bool is_guarded = false;  // its fingerprint follows the rules of `has_guarded_inputs`
   bool is_listed = false;   // it is a folder whose files become inputs too, for `foreach`
   bool is_carried = false;  // a step has it only through the results of earlier steps
+  /// A stored list from before 2.0 lacks the word "guarded". A worker of 1.4.0 then takes another kind of fingerprint.
+  bool is_old = false;
 
   /// Whether `other` is this input, or lies within it.
   [[nodiscard]] bool contains(std::string_view other) const;
@@ -61,8 +62,7 @@ std::string absolute_location(const std::string& folder, const std::string& writ
 /// Sorts by location and drops repeats. An input is checked by its content, or listed, if any of its repeats is.
 void sort_inputs(input_list& inputs);
 
-/// One line for each input, and a second one if it has a data stamp. Reading skips malformed lines, so older workers
-/// skip the second.
+/// One line for each input, and a second one if it has a data stamp. Reading skips malformed lines.
 std::string write_input_list(const input_list& inputs);
 input_list read_input_list(std::string_view text);
 
@@ -85,7 +85,7 @@ class input_index {
   [[nodiscard]] const external_input* at(std::string_view location) const;
   /// Appends each input whose location occurs in `text`, even as the start of a longer path, unless that longer path is
   /// an input itself. Takes time in proportion to the text, and to the logarithm of the number of inputs.
-  /// A guarded URL says nothing about a longer one, so that one is appended too, without a fingerprint.
+  /// A URL says nothing about a longer one, so that one is appended too, without a fingerprint.
   void find_in(std::string_view text, input_list& found) const;
 
  private:

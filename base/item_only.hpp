@@ -2,8 +2,7 @@
 
 #include <string_view>
 
-/// A prefix of CachePolicy.source_hash says whether the keys of an array's items cover the step that lists them. It is
-/// sent there because clients and nodes drop that field where an older release would refuse it.
+/// A prefix of CachePolicy.source_hash says whether the keys of an array's items cover the step that lists them.
 namespace hive {
 
 /// `cache.item_only` is false: they do.

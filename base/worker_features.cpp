@@ -9,15 +9,14 @@ namespace {
 struct described_feature {
   std::string_view name;
   std::string_view words;
-  std::string_view release = "1.2.0";
 };
 
 constexpr std::array described_features{
-    described_feature{worker_feature::background_wait, "waiting for background processes, as strict plans do"},
-    described_feature{worker_feature::external_inputs, "external inputs", "1.3.0"},
+    described_feature{worker_feature::background_wait, "waiting for background processes"},
+    described_feature{worker_feature::external_inputs, "external inputs"},
     described_feature{worker_feature::folder_parts, "folders of over 10,000 paths or 100 GiB"},
-    described_feature{worker_feature::guarded_inputs, "the inputs of edition 2028, and foreach over them", "1.4.0"},
-    described_feature{worker_feature::guarded_steps, "the commands of plans with an edition", "1.3.0"},
+    described_feature{worker_feature::guarded_inputs, "private copies of external inputs, and foreach over them"},
+    described_feature{worker_feature::guarded_steps, "the commands of plans"},
     described_feature{worker_feature::memory_limits, "memory limits"},
     described_feature{worker_feature::output_globs, "globs in outputs"},
 };
@@ -52,9 +51,7 @@ bool has_worker_feature(const v1::WorkerSpec& worker, std::string_view name) {
 
 std::string describe_worker_feature(const std::string& name) {
   for (const described_feature& one : described_features) {
-    if (one.name == name)
-      return "support for " + std::string{one.words} + " (feature '" + name + "', from release " +
-             std::string{one.release} + ")";
+    if (one.name == name) return "support for " + std::string{one.words} + " (feature '" + name + "')";
   }
   return "feature '" + name + "'";
 }

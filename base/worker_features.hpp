@@ -14,18 +14,18 @@ namespace hive {
 namespace worker_feature {
 /// A process task that lists this ends only when the processes that it has left in the background have ended.
 inline constexpr std::string_view background_wait = "background_wait";
-/// The worker takes fingerprints of external inputs, links to them, and checks them after a cached command.
+/// The worker takes fingerprints of external inputs, and checks them after a cached command.
 inline constexpr std::string_view external_inputs = "external_inputs";
 inline constexpr std::string_view folder_parts = "folder_parts";
-/// The worker takes guarded fingerprints, and lists external folders. A command that lists this gets private copies of
-/// external files, and unusable values in its withheld variables.
+/// The worker lists external folders, and gives commands private copies of external files and unusable values in their
+/// withheld variables. A hive-worker of 1.4.0 does so only for a task that lists this.
 inline constexpr std::string_view guarded_inputs = "guarded_inputs";
 /// A process task that lists this runs in a folder of its own, and fails if it reads an incomplete input.
 inline constexpr std::string_view guarded_steps = "guarded_steps";
 inline constexpr std::string_view output_globs = "output_globs";
 /// No task needs this by itself. A memory request gets a warning if its workers lack it.
 inline constexpr std::string_view memory_limits = "memory_limits";
-/// No task needs this. The worker checks the guarded paths in a cached function's `checked_inputs` after the run.
+/// No task needs this. The worker checks the paths in a cached function's `checked_inputs` after the run.
 inline constexpr std::string_view path_checks = "path_checks";
 /// No task needs this. The node gives no MIG slice of such a worker to a task that asks for several GPUs.
 inline constexpr std::string_view lone_mig_slices = "lone_mig_slices";

@@ -91,7 +91,7 @@ environment make_environment(const process_payload& payload, const run_identity&
   set_only_if(!identity.trace_parent.empty(), "TRACEPARENT", identity.trace_parent);
   set_only_if(!identity.trace_state.empty(), "TRACESTATE", identity.trace_state);
   for (const std::string& name : identity.withheld_variables)
-    set_only_if(identity.marks_withheld, name.c_str(), withheld_value(name));
+    set_variable(variables, name.c_str(), withheld_value(name));
   return variables;
 }
 

@@ -32,9 +32,8 @@ struct run_identity {
   std::string fire_time = {};     // HIVE_FIRE_TIME
   std::string trace_parent = {};  // TRACEPARENT; empty: the task has no trace
   std::string trace_state = {};   // TRACESTATE
-  /// These variables are unset, because the cache key of the step does not cover them.
+  /// These variables are set to withheld_value(), because the cache key of the step does not cover them.
   std::vector<std::string> withheld_variables = {};
-  bool marks_withheld = false;  // they are set to withheld_value() instead
 };
 
 struct run_options {

@@ -67,7 +67,7 @@ result<std::string> find_program(const start_request& request) {
     const bool is_relative = folder.front() != '/' && !request.cwd.empty();
     if (is_executable_file(is_relative ? request.cwd + "/" + candidate : candidate)) return candidate;
   }
-  const std::string hint = name == "bash" ? "; install it on this worker: strict plans run shell code with it" : "";
+  const std::string hint = name == "bash" ? "; install it on this worker: plans run shell code with it" : "";
   return error{errc::not_found, "the program '" + name + "' is not in PATH (" + folders + ")" + hint,
                "payload.argv[0]"};
 }

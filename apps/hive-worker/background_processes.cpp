@@ -14,9 +14,7 @@ bool awaits_background(const task_context& task) {
 void warn_of_killed_background(task_context& task, const executor::process_outcome& process, task_outcome& success) {
   const bool keeps_work = !task.spec().outputs().empty() || task.spec().has_cache();
   if (!keeps_work || !process.has_killed_background) return;
-  const std::string hint = awaits_background(task) ? "" : "; a plan with 'strict: true' waits for them";
-  warn_of(task, success,
-          "background processes were killed when the command ended, so its outputs may be incomplete" + hint);
+  warn_of(task, success, "background processes were killed when the command ended, so its outputs may be incomplete");
 }
 
 void report_wait(task_context& task, const std::string& process) {

@@ -7,7 +7,7 @@
 
 namespace hive::apps {
 
-/// Whether the task lasts until the processes that its command leaves running have ended, as a strict step does.
+/// Whether the task lasts until the processes that its command leaves running have ended, as a step does.
 bool awaits_background(const task_context& task);
 
 /// Names a process that the task waits for in its log and, because the log may be full, in its progress.

@@ -34,16 +34,13 @@ class fingerprint_taker {
   task_outcome run() {
     std::vector<external_input> inputs = read_input_list(task_.payload());
     listing_bytes_ = inputs.size() * fingerprint_line_bytes;
-    const bool is_guarded = std::ranges::any_of(inputs, &external_input::is_guarded);
-    take(inputs, is_guarded);
-    // An index is an input too in a listed folder, and only the guarded rule still counts it as a sidecar.
-    if (unreadable_.empty()) take(files_, /*has_guarded_sidecars=*/true);
+    take(inputs);
+    if (unreadable_.empty()) take(files_);
     if (task_.is_canceled()) return task_canceled{};
     if (!unreadable_.empty()) {
       task_failure failure =
           fail_for_inputs(task_, "cannot read " + plural(unreadable_.size(), "input"), unreadable_, may_pass_);
-      // Earlier editions keep the step's backoff.
-      if (is_guarded) failure.retry_after = std::min<std::chrono::seconds>(asked_delay_, std::chrono::hours{1});
+      failure.retry_after = std::min<std::chrono::seconds>(asked_delay_, std::chrono::hours{1});
       return failure;
     }
     if (!changed_.empty()) {
@@ -51,11 +48,6 @@ class fingerprint_taker {
                              "a retry would mix results of old and new data, so use hivectl plan rerun --failed. "
                              "Changed since the plan began",
                              changed_, /*is_retryable=*/false);
-    }
-    if (!with_fixed_time_.empty()) {
-      warn_of(task_, success_,
-              "the cache misses a change that keeps the size and time, and the time is before 1990 in " +
-                  join_first(with_fixed_time_, 5) + "; use edition 2028, or set `fingerprint: content`");
     }
     std::string payload = write_fingerprints(inputs, files_);
     // Readers of the fingerprints skip these lines.
@@ -70,8 +62,8 @@ class fingerprint_taker {
   static constexpr std::size_t listed_line_bytes = 54;
   static constexpr std::size_t result_bytes_max = 1U << 20U;
 
-  void take(std::vector<external_input>& inputs, bool has_guarded_sidecars) {
-    const auto states = read_whole_states(inputs, has_guarded_sidecars, task_.cancel_token(), &asked_delay_);
+  void take(std::vector<external_input>& inputs) {
+    const auto states = read_whole_states(inputs, task_.cancel_token(), &asked_delay_);
     for (std::size_t i = 0; i < inputs.size() && !task_.is_canceled(); ++i) {
       const result<void> taken = states[i] ? take_one(inputs[i], *states[i]) : states[i].failure();
       if (taken) continue;
@@ -83,36 +75,30 @@ class fingerprint_taker {
   result<void> take_one(external_input& input, const input_state& state) {
     const bool is_retry = !input.fingerprint.empty();
     if (is_retry) check_for_retry(input, state);
-    input.fingerprint = fingerprint_of(input, state);
+    input.fingerprint = fingerprint_of(state);
     input.stamp = stamp_of(input, state);
     if (!input.data_stamp.empty()) input.data_stamp = data_stamp_of(state.data);
     note_doubt(input, state.why_unknown);
-    if (state.has_fixed_time && !input.is_guarded && !input.is_by_content) with_fixed_time_.push_back(input.location);
     return input.is_listed && !is_retry ? add_listed_files(input, state) : result<void>{};
   }
 
-  /// Drops what a guarded input cannot rely on. Earlier editions keep their fingerprints, and get a note.
+  /// Drops what the input cannot rely on.
   void note_doubt(external_input& input, const std::string& why) {
-    if (input.is_guarded && !why.empty()) {
+    if (!why.empty()) {
       input.stamp = no_fingerprint;
       if (!input.is_by_content) input.fingerprint = no_fingerprint;
     }
+    if (input.fingerprint != no_fingerprint) return;
     const std::string shown = shown_location(input.location);
-    if (input.fingerprint == no_fingerprint) {
-      log_note(task_, shown + " has no fingerprint, so its steps are not cached" + (why.empty() ? "" : ": ") + why);
-      if (input.is_guarded && !why.empty() && why.find_first_of("\t\n") == std::string::npos)
-        causes_ += shown + ": " + as_utf8(why) + '\n';
-    } else if (!why.empty() && !input.is_by_content) {
-      warn_of(task_, success_, "the cache may miss a change of " + shown + ": " + why);
-    }
+    log_note(task_, shown + " has no fingerprint, so its steps are not cached" + (why.empty() ? "" : ": ") + why);
+    if (!why.empty() && why.find_first_of("\t\n") == std::string::npos) causes_ += shown + ": " + as_utf8(why) + '\n';
   }
 
   /// The node keeps the first fingerprints, and the first listing of a folder, so new files there mix with nothing.
-  /// Each listed file has its own check, and a guarded step that reads the whole folder checks that itself.
+  /// Each listed file has its own check, and a step that reads the whole folder checks that itself.
   void check_for_retry(const external_input& input, const input_state& state) {
     const input_change change = find_change(input, state);
-    const bool is_changed = change == input_change::certain || (change == input_change::grown && !input.is_listed);
-    if (is_changed && !(input.is_listed && input.is_guarded)) {
+    if ((change == input_change::certain || change == input_change::grown) && !input.is_listed) {
       changed_.push_back(shown_location(input.location));
     } else if (change != input_change::none) {
       warn_of(task_, success_,
@@ -126,11 +112,10 @@ class fingerprint_taker {
     const std::string start = folder.location.substr(0, folder.location.find_last_not_of('/') + 1);
     if (!state.broken_links.empty()) {
       const std::string links = as_utf8(join_first(state.broken_links, 5));
-      if (!folder.is_guarded) return error{errc::not_found, links + ": No such file or directory", {}};
       warn_of(task_, success_, "foreach skips the broken links in " + folder.location + ": " + links);
     }
     for (const std::string& name : state.files) {
-      external_input file{start + name, folder.is_by_content, {}, {}, no_fingerprint, folder.is_guarded};
+      external_input file{start + name, folder.is_by_content, {}, {}, no_fingerprint};
       const std::string fault = is_utf8(name) ? location_fault(file.location) : "must be UTF-8";
       if (!fault.empty()) return refusal("cannot take '" + name.substr(1) + "', because a path " + fault);
       listing_bytes_ += file.location.size() + listed_line_bytes;
@@ -152,7 +137,6 @@ class fingerprint_taker {
   std::chrono::seconds asked_delay_{};
   std::vector<std::string> changed_;
   std::string causes_;  // a line "LOCATION: WHY" for each input without a fingerprint, for the node's warnings
-  std::vector<std::string> with_fixed_time_;
 };
 
 }  // namespace

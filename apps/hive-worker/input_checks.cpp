@@ -14,48 +14,45 @@
 #include "apps/hive-worker/recent_checks.hpp"
 #include "apps/hive-worker/sidecars.hpp"
 #include "apps/hive-worker/step_warning.hpp"
-#include "apps/hive-worker/task_files.hpp"
 #include "base/text.hpp"
 #include "base/utf8.hpp"
 
 namespace hive::apps {
 namespace {
 
-/// `state` lacks the content of an input with `fingerprint: content`, which is read only if the stamp leaves doubt.
+/// `state` lacks the content of a URL with `fingerprint: content`, which is read only if the stamp leaves doubt.
 input_change find_change_after_step(const external_input& input, result<input_state> state,
                                     const std::stop_token& stop) {
   if (state && input.is_by_content && state->content.empty()) {
     if (input.stamp != no_fingerprint && stamp_of(input, *state) == input.stamp) return input_change::none;
     if (has_only_grown(input, *state)) return input_change::grown;
-    state = read_states({input}, stop).front();
+    state = read_whole_states({input}, stop).front();
   }
   // A signed URL may have expired while the command ran.
-  const bool is_out_of_reach = !state && (is_url(input.location) || state.failure().code == errc::unavailable);
-  if (stop.stop_requested() || is_out_of_reach) return input_change::possible;
-  return state ? find_change(input, *state) : input_change::certain;
+  return stop.stop_requested() || !state ? input_change::possible : find_change(input, *state);
 }
 
-/// Compares the inputs with their fingerprints after the task's command.
+/// Compares the URLs with their fingerprints after the task's command.
 ///
 /// A listing of an S3 prefix can take a thousand requests, so the items of an array share a recent check. The last item
 /// always lists. An item that misses a change is stored under a fingerprint that has the earlier times of the objects,
-/// if it is guarded, so no later run finds that result.
+/// so no later run finds that result.
 std::vector<input_change> find_changes_after_step(const task_context& task, const std::vector<external_input>& inputs) {
   static recent_checks<input_change> recent;
   const bool is_early_item = task.item_index() + 1 < task.item_count();
   const std::uint64_t array = task.id().value - task.item_index();
   std::vector<input_change> changes(inputs.size());
   std::vector<std::size_t> due;
-  std::vector<external_input> by_metadata;
+  std::vector<external_input> unknown;
   for (std::size_t i = 0; i < inputs.size(); ++i) {
     if (const auto known = is_early_item ? recent.find({array, inputs[i].location}) : std::nullopt) {
       changes[i] = *known;
       continue;
     }
     due.push_back(i);
-    by_metadata.emplace_back(inputs[i]).is_by_content = false;
+    unknown.push_back(inputs[i]);
   }
-  auto states = read_states(by_metadata, task.cancel_token());
+  auto states = read_states(unknown, task.cancel_token());
   for (std::size_t k = 0; k < due.size(); ++k) {
     const external_input& input = inputs[due[k]];
     const bool is_shared = is_early_item && is_s3_prefix(input.location) && states[k];
@@ -68,12 +65,12 @@ std::vector<input_change> find_changes_after_step(const task_context& task, cons
   return changes;
 }
 
-/// For a guarded path. `state` has only metadata, and content is read only if that leaves doubt.
+/// `state` has only metadata, and content is read only if that leaves doubt.
 input_change find_path_change(const external_input& input, result<input_state> state, const std::stop_token& stop) {
-  if (state && (content_stamp_of(*state) == input.stamp || fingerprint_of(input, *state) == input.fingerprint))
+  if (state && (content_stamp_of(*state) == input.stamp || fingerprint_of(*state) == input.fingerprint))
     return input_change::none;
   if (state && has_only_grown(input, *state)) return input_change::grown;
-  if (state) state = read_whole_states({input}, /*has_guarded_sidecars=*/true, stop).front();
+  if (state) state = read_whole_states({input}, stop).front();
   if (stop.stop_requested() || (!state && state.failure().code == errc::unavailable)) return input_change::possible;
   return state ? find_change(input, *state) : input_change::certain;
 }
@@ -82,7 +79,7 @@ input_change find_path_change(const external_input& input, result<input_state> s
 task_failure fail_for_change(const external_input& input, const std::string& detail = {}) {
   std::error_code unknown;
   std::string advice = "If the plan writes there, set `cache: false` on the steps that use it";
-  if (input.is_guarded && !is_url(input.location)) {
+  if (!is_url(input.location)) {
     advice = std::filesystem::is_regular_file(input.location, unknown)
                  ? "If a step edits the file, give it a private copy with `files: {PATH: FILE}`, and no `cwd`"
                  : "If a step writes there, let it write to an output instead";
@@ -109,11 +106,11 @@ std::set<std::string> differing_paths(const std::map<std::string, std::string>& 
 
 input_watch::input_watch(task_context& task) : task_(task) {
   for (external_input& input : read_input_list(task.spec().checked_inputs())) {
-    if ((input.is_guarded ? input.fingerprint : input.stamp) == no_fingerprint) continue;
-    if (input.is_guarded && !is_url(input.location)) {
+    if (input.fingerprint == no_fingerprint) continue;
+    if (!is_url(input.location)) {
       paths_.push_back({input, !input.is_carried});
     } else {
-      others_.push_back(std::move(input));
+      urls_.push_back(std::move(input));
     }
   }
 }
@@ -152,7 +149,7 @@ std::optional<task_failure> input_watch::check_copies() {
   std::string in_place = task_.payload();
   for (const v1::FileInput& file : task_.spec().input_files()) {
     std::error_code unknown;
-    if (has_guarded_inputs(task_) && !file.is_derived() && std::filesystem::is_regular_file(file.external(), unknown)) {
+    if (!file.is_derived() && std::filesystem::is_regular_file(file.external(), unknown)) {
       copied.insert(file.external());
     } else {
       in_place += '\n' + file.external();
@@ -172,11 +169,11 @@ task_outcome input_watch::finish(task_outcome outcome) {
   auto* const output = std::get_if<task_output>(&outcome.value());
   if (output == nullptr) return outcome;
   if (auto failure = check_paths()) return *std::move(failure);
-  const std::vector<input_change> changes = find_changes_after_step(task_, others_);
-  for (std::size_t i = 0; i < others_.size(); ++i) {
+  const std::vector<input_change> changes = find_changes_after_step(task_, urls_);
+  for (std::size_t i = 0; i < urls_.size(); ++i) {
     const input_change change = changes[i];
-    if (change == input_change::certain && task_.spec().has_cache()) return fail_for_change(others_[i]);
-    const std::string shown = shown_location(others_[i].location);
+    if (change == input_change::certain && task_.spec().has_cache()) return fail_for_change(urls_[i]);
+    const std::string shown = shown_location(urls_[i].location);
     if (change != input_change::none) doubts_[shown] = shown + " has changed or cannot be reached";
   }
   if (doubts_.empty()) return outcome;

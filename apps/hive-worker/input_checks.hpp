@@ -14,13 +14,13 @@ namespace hive::apps {
 /// data that it gets has changed. After any other difference, its result is marked, so that the cache reuses neither
 /// it nor the steps after it. An uncached command is only marked: its job may be to move the input.
 ///
-/// A guarded path and its sidecars must match before the command, and keep their sizes, times and inodes until it has
-/// ended, because a file may be half written in between. Other inputs are compared only at the end.
+/// A path and its sidecars must match before the command, and keep their sizes, times and inodes until it has
+/// ended, because a file may be half written in between. URLs are compared only at the end.
 class input_watch {
  public:
   explicit input_watch(task_context& task);
 
-  /// Compares the guarded paths with their fingerprints, or with what the last call has seen.
+  /// Compares the paths with their fingerprints, or with what the last call has seen.
   std::optional<task_failure> check_paths();
   /// Call once the inputs are in place. Changes to the originals of private copies no longer fail the command then.
   std::optional<task_failure> check_copies();
@@ -35,7 +35,7 @@ class input_watch {
 
   task_context& task_;
   std::vector<watched_path> paths_;
-  std::vector<external_input> others_;
+  std::vector<external_input> urls_;
   std::map<std::string, std::string> doubts_;  // a note for the log, by location
 };
 

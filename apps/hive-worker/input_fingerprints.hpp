@@ -20,22 +20,20 @@ enum class input_change : std::uint8_t {
   certain,
 };
 
-/// Reads several inputs at a time, because each may wait for a server. Sets `asked_delay` if there are URLs.
-std::vector<result<input_state>> read_states(const std::vector<external_input>& inputs, const std::stop_token& stop,
-                                             std::chrono::seconds* asked_delay = nullptr);
+/// Reads only the metadata, and of several inputs at a time, because each may wait for a server.
+std::vector<result<input_state>> read_states(const std::vector<external_input>& inputs, const std::stop_token& stop);
 
-/// The same with the sidecars of files.
-std::vector<result<input_state>> read_whole_states(const std::vector<external_input>& inputs, bool has_guarded_sidecars,
+/// The same with the content that counts, and with the sidecars of files. Sets `asked_delay` if there are URLs.
+std::vector<result<input_state>> read_whole_states(const std::vector<external_input>& inputs,
                                                    const std::stop_token& stop,
                                                    std::chrono::seconds* asked_delay = nullptr);
 
-std::string fingerprint_of(const external_input& input, const input_state& state);
+std::string fingerprint_of(const input_state& state);
 
-/// The stamp of a guarded path that counts by its content. It changes whenever the fingerprint may.
+/// The stamp of a path that counts by its content. It changes whenever the fingerprint may.
 std::string content_stamp_of(const input_state& state);
 
-/// A step's check trusts this stamp instead of reading an input's content again, so a guarded one covers the change
-/// time. An older worker finds another stamp, and then compares the content.
+/// A step's check trusts this stamp instead of reading an input's content again, so it covers the change time.
 std::string stamp_of(const external_input& input, const input_state& state);
 
 std::string data_stamp_of(const std::string& data);

@@ -26,7 +26,7 @@ struct input_state {
   std::string data = {};
   /// For a folder or a prefix: its `data` without its newest file, without the two newest, and so on, in any order.
   std::vector<std::string> data_before_additions = {};
-  /// Replaces `metadata` in the fingerprint of a guarded input. If it is empty, `metadata` counts.
+  /// Replaces `metadata` in the fingerprint, and covers the change times too. If it is empty, `metadata` counts.
   std::string guarded = {};
   /// Only for a listed folder: what follows its path in the paths of its files, such as "/a/b".
   std::vector<std::string> files = {};
@@ -34,8 +34,6 @@ struct input_state {
   std::vector<std::string> broken_links = {};
   /// For messages about a folder: the file that was changed last, such as "a/b".
   std::string newest_file = {};
-  /// Whether a file has a time that a build or an archive gives to all its files, such as 1970 or 1980.
-  bool has_fixed_time = false;
   /// A hash of the names of the executable files.
   std::string executables = {};
   /// What a file's sidecars add to its fingerprint, and to its stamp.
@@ -45,9 +43,9 @@ struct input_state {
   std::map<std::string, std::string> versions = {};
 
   /// The text behind a fingerprint. The content counts whenever it was read.
-  [[nodiscard]] const std::string& fingerprinted_text(bool is_guarded) const {
+  [[nodiscard]] const std::string& fingerprinted_text() const {
     if (!content.empty()) return content;
-    return is_guarded && !guarded.empty() ? guarded : metadata;
+    return guarded.empty() ? metadata : guarded;
   }
 };
 

@@ -159,7 +159,6 @@ executor::run_identity identity_of(const task_context& task) {
   identity.schedule = task.spec().made_for().schedule();
   identity.fire_time = task.spec().made_for().fire_time();
   identity.withheld_variables.assign(task.withheld_variables().begin(), task.withheld_variables().end());
-  identity.marks_withheld = apps::has_guarded_inputs(task);
   if (auto trace = parse_trace_parent(task.spec().trace_parent())) {
     trace->span_id =
         span_id_of(trace->trace_id, task.id().value, static_cast<std::uint32_t>(task.attempt().value), span_part::run);
@@ -177,7 +176,6 @@ executor::run_identity identity_of(const task_context& task) {
 
 /// Empty unless the output shows that the process has used a withheld variable.
 std::string describe_used_variable(const executor::run_identity& identity, const executor::process_outcome& outcome) {
-  if (!identity.marks_withheld) return {};
   std::string name = executor::find_printed_variable(outcome.stdout_text, identity.withheld_variables);
   if (name.empty()) name = executor::find_printed_variable(outcome.stderr_text, identity.withheld_variables);
   if (name.empty()) return {};

@@ -146,7 +146,6 @@ class path_walk {
   }
 
   result<void> add_file(const std::string& name, const std::string& place, const path_facts& facts) {
-    constexpr std::int64_t start_of_1990 = 631'152'000;
     const std::string size = std::to_string(facts.bytes) + ' ';
     entries_.emplace_back(facts.changed, sha256_bytes(place + size + std::to_string(facts.modified.first) + ' ' +
                                                       std::to_string(facts.modified.second)));
@@ -158,7 +157,6 @@ class path_walk {
     const std::string data = sha256_bytes(name + '\0' + size + nanoseconds_of(facts.modified));
     data_by_change_.emplace_back(facts.changed, data);
     data_by_creation_.emplace_back(facts.created, data);
-    state_.has_fixed_time |= facts.modified.first < start_of_1990;
     if (!name.empty() && facts.changed > newest_change_) {
       newest_change_ = facts.changed;
       state_.newest_file = name.substr(1);

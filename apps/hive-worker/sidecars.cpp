@@ -2,29 +2,15 @@
 
 #include <algorithm>
 #include <cctype>
-#include <cstdint>
 #include <filesystem>
 #include <map>
 #include <set>
 #include <system_error>
-#include <utility>
 
 #include "base/text.hpp"
 
 namespace hive::apps {
 namespace {
-
-struct sidecar_group {
-  bool is_by_content = false;
-  std::string hash;
-};
-using sidecar_groups = std::map<std::string, sidecar_group>;
-
-/// The input files in one folder.
-struct input_folder {
-  sidecar_groups by_name;
-  sidecar_groups by_stem;
-};
 
 std::filesystem::path without_compression(std::filesystem::path file) {
   // The shape of a name cannot replace this list: `scan.hdr.gz` belongs to `scan.img.gz`, but `data.2025.csv` does not
@@ -52,37 +38,6 @@ bool has_sidecar_format(const std::filesystem::path& file) {
       ".bval .bvec .hdr .img .raw .zraw",                                                 // images
       " ");
   return std::ranges::count(endings, to_lower(without_compression(file).extension().string())) != 0;
-}
-
-/// The groups whose key, followed by a dot, begins the name.
-std::vector<sidecar_group*> groups_extended_by(const std::string& name, sidecar_groups& groups) {
-  std::vector<sidecar_group*> found;
-  for (std::size_t dot = name.find('.'); dot != std::string::npos; dot = name.find('.', dot + 1)) {
-    if (const auto group = groups.find(name.substr(0, dot)); group != groups.end()) found.push_back(&group->second);
-  }
-  return found;
-}
-
-void add_sidecar(const std::filesystem::path& path, sidecar_group& group, const std::stop_token& stop) {
-  if (std::error_code unknown; !std::filesystem::is_regular_file(path, unknown)) return;
-  const auto state = read_path_state(path.string(), {group.is_by_content, hashed_sidecar_bytes_max}, stop);
-  if (!state) return;  // no step can read it either
-  group.hash = sha256_bytes(group.hash + path.filename().string() + state->fingerprinted_text(/*is_guarded=*/false));
-}
-
-void add_sidecars_in(const std::filesystem::path& path, input_folder& folder, const std::stop_token& stop) {
-  std::map<std::string, std::vector<sidecar_group*>> sorted;
-  std::error_code failure;
-  for (std::filesystem::directory_iterator at{path, failure}, end; !failure && at != end && !stop.stop_requested();
-       at.increment(failure)) {
-    const std::string name = at->path().filename().string();
-    auto groups = groups_extended_by(name, folder.by_name);
-    if (groups.empty() && !folder.by_name.contains(name)) groups = groups_extended_by(name, folder.by_stem);
-    if (!groups.empty()) sorted[name] = std::move(groups);
-  }
-  for (const auto& [name, groups] : sorted) {
-    for (sidecar_group* const group : groups) add_sidecar(path / name, *group, stop);
-  }
 }
 
 /// Whether `other` adds an ending to the file name `name`. `ref.fasta` adds none to `ref.fa`, nor `data_2.csv` to
@@ -151,7 +106,7 @@ void add_sidecar_states(const std::vector<sidecar>& sidecars, const path_request
     auto state = read_path_state(one.path.string(), request, stop);
     if (!state) continue;  // no step can read it either
     const std::string name = one.path.filename().string() + '\0';
-    to.sidecars += sha256_bytes(name + state->fingerprinted_text(/*is_guarded=*/true));
+    to.sidecars += sha256_bytes(name + state->fingerprinted_text());
     to.sidecar_metadata += sha256_bytes(name + state->guarded);
     to.versions.merge(state->versions);
   }
@@ -162,33 +117,13 @@ bool is_sidecar_of(const external_input& input, const std::string& path) {
   const std::filesystem::path file = input.location;
   // A path may lie within a sidecar that is a folder.
   const std::filesystem::path other = path.substr(0, path.find('/', file.parent_path().native().size() + 1));
-  const bool is_beside = input.is_guarded && file.parent_path() == other.parent_path();
+  const bool is_beside = file.parent_path() == other.parent_path();
   if (is_beside && other != path) return has_sidecar_format(other) && is_sidecar_of(input, other.string());
   if (is_beside && adds_ending(file.filename().native(), other.filename().native())) return true;
   const auto extends = [&path](const std::string& start) {
     return path.starts_with(start + '.') && path.find('/', start.size()) == std::string::npos;
   };
-  return extends(input.location) ||
-         (extends(sidecar_stem(input.location).string()) && (!input.is_guarded || has_sidecar_format(path)));
-}
-
-std::vector<std::string> read_sidecars(const std::vector<external_input>& inputs, const std::stop_token& stop) {
-  std::map<std::string, input_folder> folders;
-  std::vector<std::vector<sidecar_group*>> groups(inputs.size());
-  for (std::size_t i = 0; i < inputs.size() && !stop.stop_requested(); ++i) {
-    const std::filesystem::path path = inputs[i].location;
-    std::error_code unknown;
-    if (!path.is_absolute() || !std::filesystem::is_regular_file(path, unknown)) continue;
-    input_folder& folder = folders[path.parent_path().string()];
-    groups[i] = {&folder.by_name[path.filename().string()], &folder.by_stem[sidecar_stem(path).filename().string()]};
-    for (sidecar_group* const group : groups[i]) group->is_by_content |= inputs[i].is_by_content;
-  }
-  for (auto& [path, folder] : folders) add_sidecars_in(path, folder, stop);
-  std::vector<std::string> texts(inputs.size());
-  for (std::size_t i = 0; i < inputs.size(); ++i) {
-    for (const sidecar_group* const group : groups[i]) texts[i] += group->hash;
-  }
-  return texts;
+  return extends(input.location) || (extends(sidecar_stem(input.location).string()) && has_sidecar_format(path));
 }
 
 }  // namespace hive::apps

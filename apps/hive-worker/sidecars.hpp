@@ -23,7 +23,7 @@ struct sidecar {
   std::string ending;  // what a regular file adds to the whole name, such as "-wal"; otherwise empty
 };
 
-/// Finds the sidecars of guarded inputs, also beside a link's target. Only known formats belong to a stem. The answer
+/// Finds the sidecars of inputs, also beside a link's target. Only known formats belong to a stem. The answer
 /// does not depend on the other inputs, because a step checks only some of them. Lists each folder once.
 class sidecar_finder {
  public:
@@ -47,10 +47,6 @@ class sidecar_finder {
 /// Adds the sidecars to the state of their file.
 void add_sidecar_states(const std::vector<sidecar>& sidecars, const path_request& request, const std::stop_token& stop,
                         input_state& to);
-
-/// For each input of an edition before 2028, a text that changes with its sidecars; empty if it has none. All files
-/// belong to a stem, except inputs and those that extend an input's whole name. Lists each folder once.
-std::vector<std::string> read_sidecars(const std::vector<external_input>& inputs, const std::stop_token& stop);
 
 /// Whether the path has the name of one of the input's sidecars.
 bool is_sidecar_of(const external_input& input, const std::string& path);

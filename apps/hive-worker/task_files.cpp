@@ -15,7 +15,6 @@
 #include "apps/hive-worker/sidecars.hpp"
 #include "apps/hive-worker/step_warning.hpp"
 #include "base/external_inputs.hpp"
-#include "base/worker_features.hpp"
 
 namespace hive::apps {
 namespace {
@@ -90,10 +89,6 @@ std::string describe_missing(const v1::OutputSpec& output) {
 
 }  // namespace
 
-bool has_guarded_inputs(const task_context& task) {
-  return std::ranges::count(task.spec().worker_features(), worker_feature::guarded_inputs) != 0;
-}
-
 task_files::task_files(task_context& task, const file_client& files, const std::string& workplace,
                        const std::string& cwd)
     : task_(task),
@@ -119,7 +114,6 @@ transfer_options task_files::options_for(const std::string& activity) {
   options.on_progress = [this, activity](std::uint64_t done, std::uint64_t total) {
     if (total != 0) report(static_cast<double>(done) / static_cast<double>(total), activity);
   };
-  // Nodes of release 1.1.0 match the first words.
   options.on_wait = [last = std::string{}, this](const error& why) mutable {
     has_waited_ = true;
     if (why.message != last && report(0, "waiting for the file store: " + why.message)) last = why.message;
@@ -195,7 +189,7 @@ std::optional<task_outcome> task_files::place_external_inputs() {
     std::error_code failure;
     // A path that cannot be examined gets no link either, since it may turn out to be a file.
     const auto kind = std::filesystem::status(input.external(), failure);
-    if (!has_guarded_inputs(task_) || input.is_derived() || (!failure && !is_regular_file(kind))) {
+    if (input.is_derived() || (!failure && !is_regular_file(kind))) {
       linked.push_back(&input);
     } else if (auto ended = place_external_input(input, /*is_copied=*/true)) {
       return ended;
@@ -216,7 +210,7 @@ void task_files::check_originals(task_outcome& outcome) {
                              "' is a link, so writing to it changes the original";
     warn_of(task_, outcome, text);
     // Another attempt would read what this one has left. Without the process's result, no exit rule can accept it.
-    if (has_guarded_inputs(task_) && !std::holds_alternative<task_canceled>(outcome.value()))
+    if (!std::holds_alternative<task_canceled>(outcome.value()))
       outcome = task_failure{text + "; files: {PATH: FILE} gives a copy", false, {}, {}};
   }
 }
@@ -267,7 +261,7 @@ std::optional<task_outcome> task_files::stage_inputs(client& node) {
         "input '" + input.path() + "': " + to_string(got.failure().code) + ": " + got.failure().message;
     // This worker's disk is full, which another's may not be.
     if (got.failure().code == errc::resource_exhausted) return task_returned{why};
-    // The node does not know this lease. Either it is over, or a follower of release 1.1.0 has not applied it yet.
+    // The node does not know this lease. It is probably over.
     if (got.failure().code == errc::permission_denied && got.failure().field == "task_id")
       return task_returned{why, true};
     return task_failure{why, false, {}, {}};

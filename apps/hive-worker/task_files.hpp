@@ -18,9 +18,6 @@
 
 namespace hive::apps {
 
-/// Whether the task is a step of a plan with edition 2028 or later.
-bool has_guarded_inputs(const task_context& task);
-
 /// The input files and outputs of one attempt of a process. Transfers wait for the store until the task is stopped.
 class task_files {
  public:
@@ -50,7 +47,7 @@ class task_files {
   std::optional<task_outcome> place_copy(const std::filesystem::path& original, const std::string& path);
   /// Gives each copy the sidecars that add to its name, because they may hold a part of its data.
   std::optional<task_outcome> place_sidecars();
-  /// Warns of the external files that have changed behind their links. With guarded inputs, a success then fails.
+  /// Fails the attempt if an external file has changed behind its link.
   void check_originals(task_outcome& outcome);
   /// Removes the links and unchanged copies that an output folder or a glob would take.
   void remove_inner_inputs();

@@ -34,8 +34,8 @@ bool may_pass(const s3_answer& answer) { return answer.status >= 500 || answer.s
 
 bool is_moved(const s3_answer& answer) { return answer.status == 301 || answer.status == 308; }
 
-/// Follows only permanent redirects, which are the server's own statement of where a resource is. Like
-/// `follows_redirects`, it follows up to 10, and none from https to http.
+/// Follows only permanent redirects, which are the server's own statement of where a resource is. It
+/// follows up to 10, and none from https to http.
 result<s3_answer> follow_moves(s3_http& web, s3_request request) {
   constexpr int moves_max = 10;
   for (int moves = 0;; ++moves) {
@@ -67,34 +67,31 @@ std::string metadata_of(const s3_answer& answer) {
 std::string why_weak(const s3_answer& answer) {
   // RFC 9110, section 8.8.2.2, with the margin of RFC 7232 for a server that has several clocks.
   constexpr std::chrono::seconds strong_age{60};
-  if (answer.etag == R"("")") return "its ETag is empty";
   if (has_strong_etag(answer) || answer.unmodified_for >= strong_age) return {};
   return "it has no strong ETag, and no Last-Modified time that is over a minute old";
 }
 
-input_state state_of_object(s3_answer answer, bool is_guarded) {
-  if (is_guarded && answer.etag == R"("")") answer.etag.clear();
+input_state state_of_object(s3_answer answer) {
+  if (answer.etag == R"("")") answer.etag.clear();
   input_state state{metadata_of(answer), {}};
   if (const std::string why = why_weak(answer); !why.empty()) state.why_unknown = why + "; set `fingerprint: content`";
-  if (answer.is_redirected && !is_guarded) state.why_unknown = "it redirects; declare its target";
   if (state.metadata.empty()) return state;
   const bool is_strong = has_strong_etag(answer);
   state.data = sha256_bytes(answer.etag + '\n' + answer.version + '\n' + (is_strong ? "" : answer.last_modified));
   if (is_strong) state.guarded = state.data;
   // A validator holds for one resource, and another host or query may name another one.
-  if (is_guarded && answer.is_redirected)
-    state.guarded = answer.final_url + '\n' + state.fingerprinted_text(is_guarded);
+  if (answer.is_redirected) state.guarded = answer.final_url + '\n' + state.fingerprinted_text();
   return state;
 }
 
 /// Why a web server's answer says nothing about the data, which a step may still get with its own credentials. A
 /// temporary redirect may lead to a sign-on page, whose validators do not speak for the URL that has led to it.
 std::string why_untrusted(const external_input& input, const s3_answer& answer) {
-  const bool is_refused = input.is_guarded && !answer.is_success() && !may_pass(answer);
+  const bool is_refused = !answer.is_success() && !may_pass(answer);
   if (is_refused && is_moved(answer)) return "it redirects too often, or to a less secure protocol; declare its target";
   if (is_refused && answer.status / 100 == 3)
     return "it redirects temporarily, perhaps to a sign-on page; declare its target";
-  if (is_refused || answer.status == 401 || answer.status == 403)
+  if (is_refused)
     return "the server answered with " + answer.describe() + " to a request without credentials; check the URL";
   const bool is_page = answer.is_success() && answer.content_type.starts_with("text/html");
   if (is_page && answer.is_redirected && name_in_location(answer.final_url) != name_in_location(input.location))
@@ -206,7 +203,7 @@ error url_reader::refusal_of(const s3_answer& answer, bool is_s3) {
 
 result<s3_answer> url_reader::send(s3_request request, const std::string& bucket) {
   request.honors_retry_after = true;
-  if (bucket.empty()) return request.follows_redirects ? web_.send(request) : follow_moves(web_, std::move(request));
+  if (bucket.empty()) return follow_moves(web_, std::move(request));
   const std::string region = s3_memory::instance().region_of(bucket, s3_->region);
   auto answer = send_to_region(request, bucket, region);
   const bool is_misdirected = answer && (answer->status == 301 || answer->status == 400);
@@ -230,7 +227,6 @@ result<s3_answer> url_reader::send_to_region(s3_request request, const std::stri
 result<input_state> url_reader::read_object(const std::string& url, const std::string& bucket,
                                             const external_input& input) {
   s3_request head{"HEAD", url};
-  head.follows_redirects = bucket.empty() && !input.is_guarded;
   auto answer = send(head, bucket);
   s3_request get = head;
   get.method = "GET";
@@ -238,7 +234,7 @@ result<input_state> url_reader::read_object(const std::string& url, const std::s
   // Some servers refuse HEAD, and a signed URL is valid for one method only.
   if (!answer || (!answer->is_success() && answer->retry_after.count() == 0)) answer = send(get, bucket);
   input_state state;
-  if (answer && answer->is_success()) state = state_of_object(*answer, input.is_guarded);
+  if (answer && answer->is_success()) state = state_of_object(*answer);
   if (answer && answer->is_success() && input.is_by_content) {
     running_hash hash;
     get.on_body = [&hash](std::string_view bytes) {

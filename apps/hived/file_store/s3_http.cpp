@@ -173,11 +173,6 @@ result<s3_answer> s3_http::send_once(const s3_request& request) {
     set(CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(request.body.size()));
     set(CURLOPT_POSTFIELDS, request.body.data());
   }
-  if (request.follows_redirects) {
-    set(CURLOPT_FOLLOWLOCATION, 1L);
-    set(CURLOPT_MAXREDIRS, 10L);
-    set(CURLOPT_REDIR_PROTOCOLS_STR, request.url.starts_with("https:") ? "https" : "http,https");
-  }
   if (request.keys == nullptr) set(CURLOPT_USERAGENT, "hive");  // some web servers refuse a request without one
   if (request.method == "HEAD") set(CURLOPT_NOBODY, 1L);
   const curl_headers headers = headers_of(request);
@@ -207,9 +202,6 @@ result<s3_answer> s3_http::send_once(const s3_request& request) {
   curl_easy_getinfo(easy.get(), CURLINFO_EFFECTIVE_URL, &final_url);
   answer.final_url = final_url != nullptr ? final_url : request.url;
   answer.has_request_id = !header_of(easy.get(), "x-amz-request-id").empty();
-  long redirects = 0;
-  curl_easy_getinfo(easy.get(), CURLINFO_REDIRECT_COUNT, &redirects);
-  answer.is_redirected = redirects > 0;
   const char* next_url = nullptr;
   curl_easy_getinfo(easy.get(), CURLINFO_REDIRECT_URL, &next_url);
   if (next_url != nullptr) answer.next_url = next_url;

@@ -38,7 +38,6 @@ struct s3_request {
   std::string_view body = {};
   const s3_keys* keys = nullptr;  // null: the request is not signed
   std::string_view region = {};
-  bool follows_redirects = false;  // up to 10, and never from https to http
   /// Gets the body of a successful answer, which is then not kept. Returns false to do without the rest.
   std::function<bool(std::string_view)> on_body = {};
   bool honors_retry_after = false;  // waits as the server asks, up to 3 times and 60 s in all
@@ -54,10 +53,10 @@ struct s3_answer {
   std::string last_modified;
   /// From Last-Modified to Date, both by the server's clock; 0 unless it has sent both.
   std::chrono::seconds unmodified_for{};
-  std::string final_url;        // after redirects
-  bool has_request_id = false;  // x-amz-request-id
-  bool is_redirected = false;
-  std::string next_url;                // where a redirect that was not followed leads
+  std::string final_url;               // after redirects
+  bool has_request_id = false;         // x-amz-request-id
+  bool is_redirected = false;          // set by a caller that follows redirects
+  std::string next_url;                // where a redirect leads
   std::string bucket_region;           // x-amz-bucket-region
   std::chrono::seconds retry_after{};  // only with status 429 or 503
 
