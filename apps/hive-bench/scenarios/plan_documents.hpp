@@ -7,7 +7,7 @@
 
 namespace hive::bench {
 
-/// A plan without steps, with the flags that an app's plan has.
+/// A plan without steps, with the flags that the node would set.
 inline v1::PlanDocument new_document(const std::string& name) {
   v1::PlanDocument document;
   document.set_name(name);

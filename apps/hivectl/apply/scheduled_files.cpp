@@ -32,7 +32,7 @@ result<void> resolve_call_files(packed_plan plan, const value_origin& origin, lo
   }
   call.set_arguments(plan_files::json_text(*values));
   plan.head().set_arguments(call.arguments());
-  return files.check_links(plan, /*warns=*/true);
+  return files.check_links(plan);
 }
 
 }  // namespace

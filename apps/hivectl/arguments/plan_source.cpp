@@ -1,7 +1,5 @@
 #include "apps/hivectl/arguments/plan_source.hpp"
 
-#include <unistd.h>
-
 #include <iostream>
 #include <utility>
 
@@ -54,11 +52,7 @@ result<plan_source> read_plan_source(const std::string& path, const source_optio
 std::vector<std::string> print_plan_warnings(const packed_plan& plan, const source_options& options) {
   if (options.from == "wfformat") return {};
   auto lines = options.from == "hive" ? plan_files::find_warnings(plan) : plan_files::find_result_warnings(plan);
-  print_warnings(lines, plan.advice(), plan.head().has_guarded_steps());
-  if (plan.has_unchecked_shell_code() && ::isatty(STDERR_FILENO) == 1) {
-    std::cerr << "hint: shell code in this plan goes on after a command has failed; put 'edition: 2027' at the top of "
-                 "the file to stop that, or 'strict: false' to keep it\n";
-  }
+  print_warnings(lines, plan.advice());
   return lines;
 }
 

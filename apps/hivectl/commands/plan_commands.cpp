@@ -141,8 +141,7 @@ int submit(session& context, const submit_options& options) {
     if (!use) return fail(context, use.failure());
     *document->head().add_limits() = *use;
   }
-  if (const auto checked = files.check_links(*document, options.is_dry_run); !checked)
-    return fail(context, checked.failure());
+  if (const auto checked = files.check_links(*document); !checked) return fail(context, checked.failure());
   result<task_id> parent{task_id{}};
   if (!options.parent.empty()) parent = read_task_id(options.parent, "--parent");
   if (!parent) return fail(context, parent.failure());
@@ -156,10 +155,9 @@ int submit(session& context, const submit_options& options) {
   if (!created) return fail(context, created.failure());
   for (int i = 0; const std::string& line : created->warnings()) {
     const auto kind = warning_code_of(*created, i++).kind();
-    // A node of another release can find other mistakes in the file, such as a value that it would run as code.
+    // A node of another release can find other mistakes in the file.
     const bool is_new = options.source.from == "hive" && std::ranges::find(warned, line) == warned.end();
-    if (is_new || kind == v1::WarningCode::KIND_RESOURCES || kind == v1::WarningCode::KIND_SKIPPED_LINKS)
-      std::cerr << "warning: " << one_line(line) << "\n";
+    if (is_new || kind == v1::WarningCode::KIND_RESOURCES) std::cerr << "warning: " << one_line(line) << "\n";
   }
   const plan_id id{created->plan_id()};
   if (options.is_watching || options.is_waiting) return waiter->wait(context, *connection, id, options.is_watching);

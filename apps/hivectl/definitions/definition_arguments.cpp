@@ -38,7 +38,7 @@ result<v1::DefinitionCall> read_definition_call(client& connection, const std::s
   v1::PlanDocument& head = plan.head();
   head.clear_number_spellings();  // those of the defaults stay with the definition
   if (const auto set = set_plan_arguments(parameters, files, plan); !set) return set.failure();
-  if (const auto checked = files.check_links(plan, /*warns=*/true); !checked) return checked.failure();
+  if (const auto checked = files.check_links(plan); !checked) return checked.failure();
   call->set_arguments(head.arguments());
   *call->mutable_number_spellings() = head.number_spellings();
   return call;

@@ -56,10 +56,8 @@ std::string versioned_name_of(const v1::Definition& definition) {
 }
 
 template <class Source>
-void print_warnings_of(const Source& source, const local_files& files) {
-  for (const std::string& line : source.warnings()) {
-    if (!files.has_warned(line)) std::cerr << "warning: " << one_line(line) << "\n";
-  }
+void print_warnings_of(const Source& source) {
+  for (const std::string& line : source.warnings()) std::cerr << "warning: " << one_line(line) << "\n";
 }
 
 result<v1::GetDefinitionResponse> fetch_definition(client& connection, const std::string& text) {
@@ -87,8 +85,8 @@ result<int> define_file(const session& context, client& connection, const defini
   const auto defined = connection.define_plan(std::move(request));
   if (!defined) return defined.failure();
   // Only the file shows these, and the node gets a document.
-  print_warnings(source->plan.warnings(), source->plan.advice(), source->plan.head().has_guarded_steps());
-  print_warnings_of(*defined, files);
+  print_warnings(source->plan.warnings(), source->plan.advice());
+  print_warnings_of(*defined);
   const char* const outcome = defined->is_unchanged() ? "unchanged"
                               : options.is_dry_run    ? "valid; nothing was stored"
                                                       : "defined";
@@ -144,7 +142,7 @@ result<int> start_definition(session& context, client& connection, const definit
   request.set_is_dry_run(options.is_dry_run);
   const auto started = connection.run_definition(std::move(request));
   if (!started) return started.failure();
-  print_warnings_of(*started, files);
+  print_warnings_of(*started);
   const std::string what =
       versioned_name(call->name(), started->version()) + "  " + std::to_string(started->step_count()) + " steps";
   if (options.is_dry_run) {

@@ -8,11 +8,9 @@
 
 #include "apps/hivectl/files/file_arguments.hpp"
 #include "apps/hivectl/files/ignored_paths.hpp"
-#include "apps/hivectl/output/advice.hpp"
 #include "apps/hivectl/output/progress.hpp"
 #include "apps/hivectl/output/terminal_text.hpp"
 #include "base/file_tree.hpp"
-#include "base/plan_flags.hpp"
 #include "base/text.hpp"
 #include "base/utf8.hpp"
 #include "core/plan_documents/skipped_links.hpp"
@@ -68,18 +66,12 @@ bool upload_includes(const std::filesystem::path& folder, const std::filesystem:
   return false;
 }
 
-/// Names the ignored paths of a folder, because they may be the data that a step needs, or else a secret.
-void report_ignored(const std::filesystem::path& folder, std::vector<std::string> paths, int edition) {
+/// Names the ignored paths of a folder, because they may be the data that a step needs.
+void report_ignored(const std::filesystem::path& folder, std::vector<std::string> paths) {
   if (paths.empty()) return;
   std::ranges::sort(paths);
   const std::string list = join_first(paths, named_max);
-  if (edition >= 2028) {
-    std::cerr << "note: " << one_line(as_utf8(folder.string() + ": .gitignore leaves out " + list)) << "\n";
-  } else {
-    advise("warning: ",
-           as_utf8(folder.string() + ": the upload includes " + list + ", which 'edition: 2028' would leave out"),
-           edition != 0);
-  }
+  std::cerr << "note: " << one_line(as_utf8(folder.string() + ": .gitignore leaves out " + list)) << "\n";
 }
 
 }  // namespace
@@ -89,9 +81,8 @@ void add_follow_links_option(CLI::App& command, bool& follows_links) {
                    "In uploaded folders, store the targets of links instead of the links");
 }
 
-result<v1::FileRef> local_files::add(const std::filesystem::path& path, std::optional<int> edition) {
-  const bool skips_ignored = edition >= 2028;
-  const std::pair key{path.string(), skips_ignored};
+result<v1::FileRef> local_files::add(const std::filesystem::path& path, bool is_for_plan) {
+  const std::pair key{path.string(), is_for_plan};
   if (const auto known = by_path_.find(key); known != by_path_.end()) return files_[known->second].reference;
   transfer_options options;
   options.follows_links = follows_links_;
@@ -101,22 +92,22 @@ result<v1::FileRef> local_files::add(const std::filesystem::path& path, std::opt
   const auto leaves_out = [&](const std::string& inner, bool is_folder) -> result<bool> {
     if (!reported.empty() && inner.starts_with(reported.back() + '/')) return false;
     auto is_ignored = ignored.contains(inner, is_folder);
-    const bool is_expected = skips_ignored && ignored_paths::is_litter(inner.substr(inner.rfind('/') + 1));
+    const bool is_expected = ignored_paths::is_litter(inner.substr(inner.rfind('/') + 1));
     if (is_ignored && *is_ignored && !is_expected) reported.push_back(inner);
     keeps_data = keeps_data || (is_ignored && !*is_ignored && !is_folder && !is_hidden_path(inner));
-    return skips_ignored ? is_ignored : result<bool>{false};
+    return is_ignored;
   };
-  if (edition) options.leaves_out = leaves_out;
+  if (is_for_plan) options.leaves_out = leaves_out;
   auto file = file_client::scan(path, options);
   if (!file) return with_link_advice(file.failure(), path, follows_links_);
-  if (skips_ignored && !keeps_data && !std::ranges::all_of(reported, is_hidden_path)) {
+  if (!keeps_data && !std::ranges::all_of(reported, is_hidden_path)) {
     std::ranges::sort(reported);
     return error{errc::invalid_argument,
                  as_utf8(path.string() + ": .gitignore leaves out all its files (" + join_first(reported, named_max)) +
                      "); move those rules to a .gitignore above the folder, or make the folder an external input",
                  {}};
   }
-  report_ignored(path, std::move(reported), edition.value_or(0));
+  report_ignored(path, std::move(reported));
   for (const v1::TreeEntry& entry : file->listing.entries())
     has_links_ = has_links_ || entry.kind() == v1::TreeEntry::LINK;
   const auto [same, is_new] = by_tree_.emplace(file->reference.tree(), files_.size());
@@ -125,8 +116,8 @@ result<v1::FileRef> local_files::add(const std::filesystem::path& path, std::opt
   return files_[same->second].reference;
 }
 
-plan_files::plan_file_finder local_files::finder() {
-  return [this](const std::string& path, int edition) { return add(path, edition); };
+plan_files::local_file_finder local_files::finder() {
+  return [this](const std::string& path) { return add(path, /*is_for_plan=*/true); };
 }
 
 bool local_files::covers(const std::filesystem::path& path) const {
@@ -154,22 +145,18 @@ result<void> local_files::check_output_dir(const std::string& output_dir) const 
   return {};
 }
 
-result<void> local_files::check_links(const packed_plan& plan, bool warns) {
+result<void> local_files::check_links(const packed_plan& plan) const {
   if (!has_links_) return {};
   auto valid = core::validate_plan(plan.document(), {});
   if (!valid) return {};  // the node decides, by its own limits
   v1::BeginPlan begin;
-  copy_plan_flags(plan.head(), *begin.mutable_document());
   begin.mutable_document()->set_arguments(std::move(valid->arguments));
   *begin.mutable_documents() = std::move(valid->documents);
-  const auto lines = core::check_skipped_links(begin, valid->steps, [this](const std::string& tree) {
+  const auto checked = core::check_skipped_links(begin, valid->steps, [this](const std::string& tree) {
     const auto found = by_tree_.find(tree);
     return found == by_tree_.end() ? v1::TreeListing{} : files_[found->second].listing;
   });
-  if (!lines) return lines.failure();
-  if (!warns) return {};
-  for (const std::string& line : *lines) std::cerr << "warning: " << one_line(line) << "\n";
-  warned_.insert(lines->begin(), lines->end());
+  if (!checked) return checked.failure();
   return {};
 }
 

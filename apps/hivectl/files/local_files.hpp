@@ -4,8 +4,6 @@
 #include <cstddef>
 #include <filesystem>
 #include <map>
-#include <optional>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -24,11 +22,10 @@ class local_files {
  public:
   explicit local_files(bool follows_links = false) : follows_links_(follows_links) {}
 
-  /// Hashes a file or folder, once for each path. `edition` is that of the plan that gets it, or 0 if that has none.
-  /// From 2028, ignored paths are left out. Without a plan, they are not looked for.
-  result<v1::FileRef> add(const std::filesystem::path& path, std::optional<int> edition = {});
-  /// add() as a function, which this object must outlive.
-  plan_files::plan_file_finder finder();
+  /// Hashes a file or folder, once for each path. For a plan, a folder goes without the paths that .gitignore names.
+  result<v1::FileRef> add(const std::filesystem::path& path, bool is_for_plan = false);
+  /// add() for a plan as a function, which this object must outlive.
+  plan_files::local_file_finder finder();
 
   /// One entry for each distinct content.
   [[nodiscard]] const std::vector<scanned_file>& all() const { return files_; }
@@ -38,11 +35,8 @@ class local_files {
   /// Fails if `output_dir` is in one of these folders, so that the next run would upload the results. Empty means none.
   [[nodiscard]] result<void> check_output_dir(const std::string& output_dir) const;
 
-  /// Finds the links in these folders that a `foreach` of the plan would skip, as the node will after the upload. Fails
-  /// for a strict plan, and otherwise prints warnings if `warns` is set.
-  [[nodiscard]] result<void> check_links(const packed_plan& plan, bool warns);
-  /// Whether check_links() has printed this warning, which the node may repeat.
-  [[nodiscard]] bool has_warned(const std::string& line) const { return warned_.contains(line); }
+  /// Fails if a `foreach` of the plan would skip links in these folders, as the node would after the upload.
+  [[nodiscard]] result<void> check_links(const packed_plan& plan) const;
 
   /// Shows its progress on stderr.
   [[nodiscard]] result<void> upload(const client& connection) const;
@@ -53,7 +47,6 @@ class local_files {
   std::vector<scanned_file> files_;
   std::map<std::pair<std::string, bool>, std::size_t> by_path_;  // true: without its ignored paths
   std::map<std::string, std::size_t> by_tree_;
-  std::set<std::string> warned_;
 };
 
 }  // namespace hive::hivectl

@@ -16,12 +16,12 @@
 namespace hive::hivectl {
 namespace {
 
-/// The variables that the step's key does not cover. Under the edition, the step does not get them.
-std::vector<std::string_view> unkeyed_variables(const v1::PlanStepSpec& step, const v1::PlanDocument& head) {
+/// The variables that the step's key does not cover, and that the step therefore does not get.
+std::vector<std::string_view> unkeyed_variables(const v1::PlanStepSpec& step) {
   const v1::TaskSpec& task = step.task();
   std::vector names{cache_variable::step, cache_variable::schedule, cache_variable::fire_time};
   if (task.has_fan_out()) names.insert(names.end(), {cache_variable::item_index, cache_variable::item_count});
-  if (head.has_hermetic_cache() && !core::may_read_results(task))
+  if (!core::may_read_results(task))
     names.insert(names.end(), {cache_variable::inputs_dir, cache_variable::inputs_index});
   std::erase_if(names, [&task](std::string_view name) { return core::reads_variable(task, name); });
   return names;
@@ -51,12 +51,11 @@ class script_search {
     for (const scanned_file& file : files.all()) by_tree_.emplace(file.reference.tree(), &file);
   }
 
-  void visit(const v1::PlanStepSpec& step, const v1::PlanDocument& head, const std::string& prefix) {
+  void visit(const v1::PlanStepSpec& step, const std::string& prefix) {
     const std::string name = prefix + step.name();
-    const v1::PlanDocument& sub_plan = step.sub_plan().document();
-    for (const v1::PlanStepSpec& inner : sub_plan.steps()) visit(inner, sub_plan, name + "/");
+    for (const v1::PlanStepSpec& inner : step.sub_plan().document().steps()) visit(inner, name + "/");
     if (!step.task().has_cache() || step.task().type() != "process") return;
-    const cached_command command{name, step.task().payload(), unkeyed_variables(step, head)};
+    const cached_command command{name, step.task().payload(), unkeyed_variables(step)};
     for (const v1::FileInput& input : step.task().input_files()) {
       const auto local = by_tree_.find(input.file().tree());
       if (local != by_tree_.end()) search(command, input.path(), *local->second);
@@ -105,10 +104,9 @@ class script_search {
 std::vector<std::string> find_unkeyed_variables(const packed_plan& plan, const local_files& files) {
   if (files.all().empty()) return {};
   script_search search{files};
-  for (std::size_t i = 0; i < plan.size(); ++i) search.visit(plan.step(i), plan.head(), {});
+  for (std::size_t i = 0; i < plan.size(); ++i) search.visit(plan.step(i), {});
   for (const v1::NamedPlan& named : plan.head().sub_plans()) {
-    for (const v1::PlanStepSpec& step : named.document().steps())
-      search.visit(step, named.document(), named.name() + "/");
+    for (const v1::PlanStepSpec& step : named.document().steps()) search.visit(step, named.name() + "/");
   }
   return search.take_warnings();
 }

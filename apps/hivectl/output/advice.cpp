@@ -21,19 +21,22 @@ std::optional<std::vector<std::string>>& kept_advice() {
 
 }  // namespace
 
-void advise(std::string_view prefix, const std::string& text, bool has_edition) {
+void advise(std::string_view prefix, const std::string& text) {
+  if (kept_advice() || ::isatty(STDERR_FILENO) == 1) advise_of_plan(prefix, text);
+}
+
+void advise_of_plan(std::string_view prefix, const std::string& text) {
   if (auto& kept = kept_advice()) {
     kept->push_back(as_utf8(text));
-  } else if (has_edition || ::isatty(STDERR_FILENO) == 1) {
+  } else {
     std::cerr << prefix << one_line(text) << "\n";
   }
 }
 
-void print_warnings(const std::vector<std::string>& warnings, const std::vector<std::string>& advice,
-                    bool has_edition) {
+void print_warnings(const std::vector<std::string>& warnings, const std::vector<std::string>& advice) {
   for (const std::string& line : warnings) {
     if (std::ranges::find(advice, line) != advice.end()) {
-      advise("warning: ", line, has_edition);
+      advise_of_plan("warning: ", line);
     } else {
       std::cerr << "warning: " << one_line(line) << "\n";
     }

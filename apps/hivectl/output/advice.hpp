@@ -10,13 +10,13 @@
 /// a script that parses both streams, or that takes any output for trouble. Only main's thread may use these functions.
 namespace hive::hivectl {
 
-/// Prints `prefix` and `text` on stderr if that is a terminal, or if the plan in question has an edition.
-/// After collect_advice(), keeps `text` instead.
-void advise(std::string_view prefix, const std::string& text, bool has_edition = false);
+/// Prints `prefix` and `text` on stderr if that is a terminal. After collect_advice(), keeps `text` instead.
+void advise(std::string_view prefix, const std::string& text);
+/// The same for a remark about a plan, which is printed without a terminal too.
+void advise_of_plan(std::string_view prefix, const std::string& text);
 
-/// Prints each of `warnings` on stderr, but passes those that are also in `advice` to advise().
-void print_warnings(const std::vector<std::string>& warnings, const std::vector<std::string>& advice,
-                    bool has_edition = false);
+/// Prints each of `warnings` on stderr, but passes those that are also in `advice` to advise_of_plan().
+void print_warnings(const std::vector<std::string>& warnings, const std::vector<std::string>& advice);
 
 /// Keeps all further advice for the command's JSON or YAML.
 void collect_advice();

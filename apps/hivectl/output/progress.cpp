@@ -161,8 +161,7 @@ std::string describe_cached(const v1::PlanStatus& status) {
   return text;
 }
 
-/// The lines "2 ran, 4 cached" and "t1, t2", which names the items that ran. Before edition 2028, both are empty if no
-/// work was spared.
+/// The lines "2 ran, 4 cached" and "t1, t2", which names the items that ran.
 std::pair<std::string, std::string> describe_work_done(const v1::GetPlanStatusResponse& answer) {
   constexpr std::size_t names_max = 10;
   std::uint64_t ran = 0;
@@ -177,7 +176,7 @@ std::pair<std::string, std::string> describe_work_done(const v1::GetPlanStatusRe
     failed += one.failed();
     if (one.ran() + one.failed() != 0 && !one.item_name().empty()) names.insert(one.item_name());
   }
-  if (answer.work().empty() || (cached + reused == 0 && !answer.plan().spec().has_guarded_inputs())) return {};
+  if (answer.work().empty()) return {};
   const auto if_some = [](std::uint64_t count, const char* word) {
     return count == 0 ? "" : ", " + std::to_string(count) + word;
   };

@@ -114,11 +114,10 @@ result<void> check_output_dir_is_no_input(const std::string& output_dir, const p
   for (const external_input& input : inputs) {
     const fs::path folder = is_url(input.location) ? fs::path{} : fs::canonical(input.location, unknown);
     if (folder.empty() || std::ranges::mismatch(folder, results).in1 != folder.end()) continue;
-    const std::string text = as_utf8(output_dir) + " is in the external input " + input.location +
-                             ", so the results would become inputs of the next run; use a folder outside it";
-    if (plan.head().has_guarded_inputs()) return error{errc::invalid_argument, text, "--output-dir"};
-    std::cerr << "warning: --output-dir: " << one_line(text) << "\n";
-    break;
+    return error{errc::invalid_argument,
+                 as_utf8(output_dir) + " is in the external input " + input.location +
+                     ", so the results would become inputs of the next run; use a folder outside it",
+                 "--output-dir"};
   }
   return {};
 }

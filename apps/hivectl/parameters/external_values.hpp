@@ -17,8 +17,8 @@ result<void> resolve_external_values(const v1::PlanParameter& parameter, const s
 /// Warns of each parameter and column that gives cached steps a file's path as text.
 void warn_of_paths_as_text(const packed_plan& plan);
 
-/// Fails if `output_dir` is in one of the plan's external folders, so that the next run would read the results. Before
-/// edition 2028, it only warns. Empty means no folder.
+/// Fails if `output_dir` is in one of the plan's external folders, so that the next run would read the results.
+/// Empty means no folder.
 result<void> check_output_dir_is_no_input(const std::string& output_dir, const packed_plan& plan);
 
 }  // namespace hive::hivectl

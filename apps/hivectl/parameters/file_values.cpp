@@ -18,7 +18,6 @@
 #include "base/utf8.hpp"
 #include "core/expr/text_template.hpp"
 #include "core/plan_validation/plan_parameters.hpp"
-#include "core/plan_validation/strict_refusal.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::hivectl {
@@ -103,14 +102,11 @@ result<std::vector<path_cell>> take_path_cells(const v1::PlanParameter& paramete
 
 /// Hashing can take hours, so a missing file or an oversized list is reported first.
 result<void> resolve_file_columns(const v1::PlanParameter& parameter, const std::filesystem::path& folder,
-                                  const record_namer& name_of_record, int edition, local_files& files,
-                                  plan_files::json& records) {
+                                  const record_namer& name_of_record, local_files& files, plan_files::json& records) {
   if (auto resolved = resolve_external_values(parameter, folder, records); !resolved) return resolved;
   const auto cells = take_path_cells(parameter, folder, name_of_record, records);
   if (!cells) return cells.failure();
-  for (const path_cell& cell : *cells) {
-    if (edition != 0) add_file_name(cell.path, *cell.value);
-  }
+  for (const path_cell& cell : *cells) add_file_name(cell.path, *cell.value);
   if (plan_files::json_text(records).size() > plan_arguments_bytes_max) {
     return error{errc::invalid_argument,
                  "the " + std::to_string(records.size()) + " records of " + in_quotes(parameter.name()) +
@@ -120,7 +116,7 @@ result<void> resolve_file_columns(const v1::PlanParameter& parameter, const std:
   const transfer_line progress;
   for (std::size_t number = 0; const path_cell& cell : *cells) {
     progress.show("reading file " + std::to_string(++number) + " of " + std::to_string(cells->size()));
-    const auto file = files.add(cell.path, edition);
+    const auto file = files.add(cell.path, /*is_for_plan=*/true);
     if (!file) return error{file.failure().code, cell.place + ": " + file.failure().message, {}};
     cell.value->update(reference_json(file->tree(), file->bytes()));
   }
@@ -142,7 +138,7 @@ void escape_cell_templates(plan_files::json& record) {
 }
 
 result<void> resolve_sheet(const v1::PlanParameter& parameter, const std::filesystem::path& path, bool is_for_schedule,
-                           int edition, local_files& files, plan_files::json& value) {
+                           local_files& files, plan_files::json& value) {
   auto sheet = read_sample_sheet(path.string(), parameter);
   const std::string place = path.string() + ": ";
   if (!sheet) return error{sheet.failure().code, place + sheet.failure().message, {}};
@@ -152,17 +148,17 @@ result<void> resolve_sheet(const v1::PlanParameter& parameter, const std::filesy
   const auto line_of = [&](std::size_t i) { return place + "line " + std::to_string(sheet->lines[i]); };
   std::error_code unknown;  // a pipe has no folder
   const bool has_folder = is_regular_file(path, unknown) && path != "/dev/stdin";
-  auto resolved = resolve_file_columns(parameter, has_folder ? path.parent_path() : "", line_of, edition, files, value);
+  auto resolved = resolve_file_columns(parameter, has_folder ? path.parent_path() : "", line_of, files, value);
   if (is_for_schedule) std::for_each(value.begin(), value.end(), escape_cell_templates);
   return resolved;
 }
 
-result<void> warn_of_path_as_text(const v1::PlanParameter& parameter, const std::string& text, bool is_strict) {
+result<void> check_path_as_text(const v1::PlanParameter& parameter, const std::string& text) {
   const std::string problem =
       "parameter " + in_quotes(parameter.name()) + ": " + in_quotes(text) +
       " names a file, but is passed as text; declare `type: object` to upload it, or `type: list` for a sheet";
-  // A strict plan must still be able to take any text.
-  if (is_strict && parameter.type() != v1::PlanParameter::TYPE_STRING) return core::strict_refusal(problem, {});
+  // A plan must still be able to take any text.
+  if (parameter.type() != v1::PlanParameter::TYPE_STRING) return error{errc::invalid_argument, problem, {}};
   std::cerr << "warning: " << one_line(problem) << "\n";
   return {};
 }
@@ -183,7 +179,6 @@ result<void> check_not_a_bare_path(const v1::PlanParameter& parameter, const std
 
 result<void> resolve_file_values(const packed_plan& plan, v1::PlanParameter& parameter, const value_origin& origin,
                                  local_files& files, plan_files::json& value) {
-  const int edition = plan.head().has_guarded_inputs() ? 2028 : plan.head().has_guarded_steps() ? 2027 : 0;
   if (parameter.external() != v1::FINGERPRINT_UNSPECIFIED)
     return resolve_external_values(parameter, origin.folder, value);
   if (value.is_array()) {
@@ -191,26 +186,24 @@ result<void> resolve_file_values(const packed_plan& plan, v1::PlanParameter& par
     if (!warnings) return warnings.failure();
     for (const std::string& line : *warnings) std::cerr << "warning: " << one_line(line) << "\n";
     const auto index_of = [&](std::size_t i) { return parameter.name() + "[" + std::to_string(i) + "]"; };
-    return resolve_file_columns(parameter, origin.folder, index_of, edition, files, value);
+    return resolve_file_columns(parameter, origin.folder, index_of, files, value);
   }
   const std::string text = value.is_string() ? value.get<std::string>() : std::string{};
   if (parameter.is_secret()) return {};
-  if (!text.starts_with('@'))
-    return plan.head().has_guarded_steps() ? check_not_a_bare_path(parameter, origin.folder, text) : result<void>{};
+  if (!text.starts_with('@')) return check_not_a_bare_path(parameter, origin.folder, text);
   const std::filesystem::path path = text.size() == 1 ? "" : origin.folder / text.substr(1);
   if (core::type_of(parameter) == v1::PlanParameter::TYPE_UNSPECIFIED && is_used_as_file(plan, parameter.name()))
     parameter.set_type(v1::PlanParameter::TYPE_OBJECT);
   const auto type = core::type_of(parameter);
-  if (type == v1::PlanParameter::TYPE_LIST)
-    return resolve_sheet(parameter, path, origin.is_for_schedule, edition, files, value);
+  if (type == v1::PlanParameter::TYPE_LIST) return resolve_sheet(parameter, path, origin.is_for_schedule, files, value);
   if (type != v1::PlanParameter::TYPE_OBJECT) {
     std::error_code unknown;
-    return exists(path, unknown) ? warn_of_path_as_text(parameter, text, plan.head().is_strict()) : result<void>{};
+    return exists(path, unknown) ? check_path_as_text(parameter, text) : result<void>{};
   }
-  const auto file = files.add(path, edition);
+  const auto file = files.add(path, /*is_for_plan=*/true);
   if (!file) return file.failure();
   value = reference_json(file->tree(), file->bytes());
-  if (edition != 0) add_file_name(path, value);
+  add_file_name(path, value);
   return {};
 }
 

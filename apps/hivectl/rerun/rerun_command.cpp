@@ -14,10 +14,10 @@
 #include "apps/hivectl/parameters/parameter_options.hpp"
 #include "apps/hivectl/rerun/forecast_output.hpp"
 #include "apps/hivectl/results/plan_outputs.hpp"
-#include "base/plan_flags.hpp"
 #include "core/plan_validation/plan_parameters.hpp"
 #include "core/plan_validation/sub_plan_rules.hpp"
 #include "plan_files/plan_files.hpp"
+#include "plan_files/yaml/yaml_json.hpp"
 
 namespace hive::hivectl {
 namespace {
@@ -46,7 +46,6 @@ result<v1::PlanDocument> parameters_of(client& connection, const v1::RerunPlanRe
   v1::PlanDocument head;
   if (request.has_document()) {
     *head.mutable_parameters() = request.document().parameters();
-    copy_plan_flags(request.document(), head);
     return core::without_required_parameters(std::move(head));  // the others keep their values
   }
   v1::GetPlanStatusRequest query;
@@ -54,17 +53,14 @@ result<v1::PlanDocument> parameters_of(client& connection, const v1::RerunPlanRe
   query.set_with_parameters(true);
   const auto status = connection.get_execution_plan_status(std::move(query));
   if (!status) return status.failure();
-  core::infer_parameters(status->plan().spec().arguments(), head);
-  copy_plan_flags(status->plan().spec(), head);
+  *head.mutable_parameters() = status->parameters();
+  const auto earlier = plan_files::read_exact_json(status->plan().spec().arguments());
   for (v1::PlanParameter& parameter : *head.mutable_parameters()) {
-    for (const v1::PlanParameter& declared : status->parameters()) {
-      if (declared.name() != parameter.name() || core::stated_type(declared) == v1::PlanParameter::TYPE_UNSPECIFIED)
-        continue;
-      parameter = declared;
-      parameter.set_is_required(false);
-    }
+    const bool is_open = core::stated_type(parameter) == v1::PlanParameter::TYPE_UNSPECIFIED && !parameter.is_secret();
+    if (is_open && earlier && earlier->contains(parameter.name()) && !earlier->at(parameter.name()).is_null())
+      parameter.set_default_value(plan_files::json_text(earlier->at(parameter.name())));
   }
-  return head;
+  return core::without_required_parameters(std::move(head));
 }
 
 /// A parameter that was null has no known type, so its value is sent as text first. If the node refuses that, this
@@ -95,7 +91,7 @@ result<v1::RerunPlanRequest> make_rerun_request(plan_id id, const plan_rerun_opt
   if (!options.file.empty()) {
     const auto read = plan_files::read_plan_file(options.file, files.finder());
     if (!read) return read.failure();
-    print_warnings(read->warnings(), read->advice(), read->head().has_guarded_steps());
+    print_warnings(read->warnings(), read->advice());
     *request.mutable_document() = read->document();
   }
   return request;
@@ -112,10 +108,7 @@ result<plan_waiter> prepare_rerun_waiter(client& connection, const v1::RerunPlan
   if (!earlier) return earlier.failure();
   const v1::PlanSpec& spec = earlier->plan().spec();
   packed_plan next{request.document()};
-  if (!request.has_document()) {
-    *next.head().mutable_parameters() = earlier->parameters();
-    copy_plan_flags(spec, next.head());
-  }
+  if (!request.has_document()) *next.head().mutable_parameters() = earlier->parameters();
   auto arguments = nlohmann::json::object();
   for (const std::string& text : {spec.arguments(), request.arguments()}) {
     if (const auto given = nlohmann::json::parse(text, nullptr, false); given.is_object()) arguments.update(given);
@@ -161,11 +154,6 @@ result<v1::RerunPlanResponse> send_rerun(client& connection, v1::RerunPlanReques
   }
 }
 
-bool rerun_has_edition(client& connection, const v1::RerunPlanRequest& request) {
-  const auto head = parameters_of(connection, request);
-  return head && head->has_guarded_steps();
-}
-
 std::string describe_choice(const v1::RerunPlanResponse& response) {
   const auto if_any = [](std::uint32_t count, const char* word) {
     return count == 0 ? std::string{} : ", " + std::to_string(count) + word;
@@ -204,8 +192,7 @@ int rerun_plan(session& context, const plan_rerun_options& options) {
   const auto response = send_rerun(*connection, *request, options, files, waiter);
   if (!response) return fail(context, response.failure());
   const auto& advice = response->advice();
-  print_warnings({response->warnings().begin(), response->warnings().end()}, {advice.begin(), advice.end()},
-                 !advice.empty() && rerun_has_edition(*connection, *request));
+  print_warnings({response->warnings().begin(), response->warnings().end()}, {advice.begin(), advice.end()});
   const plan_id created{response->plan_id()};
   if (options.is_waiting || options.is_watching) return waiter.wait(context, *connection, created, options.is_watching);
   if (!context.out.is_table()) {

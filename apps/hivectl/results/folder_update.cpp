@@ -70,7 +70,7 @@ class folder_update {
       if (done) done = (this->*stage)();
     }
     discard_downloads();
-    if (done || !archive_.is_empty()) archive_.finish(plan_.has_guarded_steps());
+    if (done || !archive_.is_empty()) archive_.finish();
     return done ? result<update_counts>{counts_} : done.failure();
   }
 

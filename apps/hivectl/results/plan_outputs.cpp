@@ -44,9 +44,9 @@ result<void> check_partial_plan(client& connection, const v1::Plan& plan, const 
 
 bool has_completed(const v1::Plan& plan) { return plan.status().state() == v1::PLAN_STATE_COMPLETED; }
 
-/// A failed plan with guarded steps keeps the outputs of those sub-plans of an array that have completed.
+/// A failed plan keeps the outputs of those sub-plans of an array that have completed.
 bool has_stored_outputs(client& connection, const v1::Plan& plan) {
-  if (plan.status().state() != v1::PLAN_STATE_FAILED || !plan.spec().has_guarded_steps()) return has_completed(plan);
+  if (plan.status().state() != v1::PLAN_STATE_FAILED) return has_completed(plan);
   const auto task = connection.get_task(task_id{plan.id()}, {/*with_payload=*/false, /*with_result=*/true});
   return task && std::ranges::any_of(task->result().files(), [](const auto& one) { return !one.name().empty(); });
 }

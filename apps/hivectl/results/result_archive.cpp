@@ -93,7 +93,7 @@ result<fs::path> result_archive::move_out(const std::string& path) const {
   return folder_.root().is_absolute() ? place : place.lexically_proximate(fs::current_path(failure));
 }
 
-void result_archive::finish(bool has_edition) const {
+void result_archive::finish() const {
   for (const auto& [number, path] : list_inner_archives(folder_)) {
     const std::string inside = (folder_.root() / path).string();
     const std::string what =
@@ -102,8 +102,7 @@ void result_archive::finish(bool has_edition) const {
     const auto place = move_out(path);
     const std::string text = as_utf8("moved " + what + " to " + (place ? place->string() : inside));
     if (place) {
-      // An earlier update has told the user the old place of its archive, so that move is never silent.
-      advise("note: ", text, has_edition || path != path_);
+      advise_of_plan("note: ", text);
     } else if (path == path_) {
       std::cerr << "warning: " << one_line(text)
                 << ", which is inside the output folder: " << one_line(place.failure().message) << "\n";

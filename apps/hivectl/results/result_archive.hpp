@@ -20,7 +20,7 @@ class result_archive {
 
   /// Moves this archive beside the output folder, and also those that earlier updates have left inside. Gives their new
   /// places as advice. Warns on stderr if this archive has to stay inside.
-  void finish(bool has_edition) const;
+  void finish() const;
 
   [[nodiscard]] bool is_empty() const { return count_ == 0; }
 

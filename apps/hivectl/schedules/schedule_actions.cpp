@@ -85,7 +85,7 @@ result<void> set_plan(const set_schedule_options& options, local_files& files, v
   if (!source) return source.failure();
   print_plan_warnings(source->plan, options.source);
   if (auto set = set_plan_arguments(options.parameters, files, source->plan); !set) return set;
-  if (auto checked = files.check_links(source->plan, /*warns=*/true); !checked) return checked;
+  if (auto checked = files.check_links(source->plan); !checked) return checked;
   if (!imported.cron().empty()) {
     spec.clear_cron();
     spec.clear_time_zone();
@@ -171,15 +171,12 @@ void print_times(const session& context, const google::protobuf::RepeatedPtrFiel
   for (const v1::ScheduleTime& time : times) context.out.print_line(time.local() + "  " + in_time(time.unix_ms()));
 }
 
-/// Whether the schedule starts a plan with an edition, be it its own or a stored definition.
-bool schedule_has_edition(client& connection, const v1::ScheduleSpec& spec) {
-  if (!spec.has_definition()) return spec.plan().has_guarded_steps();
-  const auto stored = connection.get_definition(spec.definition().name(), spec.definition().version());
-  return stored && stored->document().has_guarded_steps();
+void advise_of_schedule(const v1::ScheduleSpec& spec, std::string_view prefix, const std::string& text) {
+  spec.has_task() ? advise(prefix, text) : advise_of_plan(prefix, text);
 }
 
 /// "next 2027-03-28T03:00:00+02:00  in 3h"; what will surprise goes to stderr.
-void print_set(const session& context, client& connection, const v1::SetScheduleResponse& made, bool is_dry_run) {
+void print_set(const session& context, const v1::SetScheduleResponse& made, bool is_dry_run) {
   const std::string next = made.next().empty()
                                ? describe_state(made.schedule().status())
                                : "next " + made.next(0).local() + "  " + in_time(made.next(0).unix_ms());
@@ -190,7 +187,7 @@ void print_set(const session& context, client& connection, const v1::SetSchedule
     const auto kind = warning_code_of(made, i++).kind();
     if (kind == v1::WarningCode::KIND_DOCUMENT) continue;  // it was printed when the plan file was read
     if (kind == v1::WarningCode::KIND_DROPPED_SETTINGS) {
-      advise("note: ", note, schedule_has_edition(connection, made.schedule().spec()));
+      advise_of_schedule(made.schedule().spec(), "note: ", note);
     } else {
       std::cerr << (kind == v1::WarningCode::KIND_RESOURCES ? "warning: " : "note: ") << one_line(note) << "\n";
     }
@@ -214,7 +211,7 @@ error by_option(error failure) {
   return failure;
 }
 
-/// Scripts read a run's retry policy and timeouts from the spec, where release 1.0.0 stored them with all defaults.
+/// Scripts read a run's retry policy and timeouts from the spec, so it shows them with all defaults.
 /// Only for printing: a spec that is set with these values no longer follows its queue.
 void show_defaults(v1::Schedule& schedule) {
   const v1::ScheduleStatus& status = schedule.status();
@@ -271,10 +268,10 @@ void report_backfill(client& connection, const trigger_schedule_options& options
     if (!fired.task_ids().empty()) advise("warning: ", "cannot show the times of the runs: " + times.failure().message);
     return;
   }
-  const bool has_edition = schedule_has_edition(connection, found->schedule().spec());
   auto at = times->next(request.from_unix_ms() - 1);
   for (int i = 0; at && i < fired.task_ids_size(); ++i, at = times->next(*at))
-    advise("", to_string(task_id{fired.task_ids(i)}) + " runs for " + times->zone().text_of(*at), has_edition);
+    advise_of_schedule(found->schedule().spec(), "",
+                       to_string(task_id{fired.task_ids(i)}) + " runs for " + times->zone().text_of(*at));
   warn_of_missing_zone(*times, "--from", options.from, request.from_unix_ms());
   warn_of_missing_zone(*times, "--to", options.to, request.to_unix_ms());
 }
@@ -312,7 +309,7 @@ int set_schedule(session& context, const set_schedule_options& options) {
     return fail(made.failure(), "use hivectl schedule update " + options.name + " to change it");
   if (!made) return fail(context, by_option(made.failure()));
   if (context.out.is_table()) {
-    print_set(context, *connection, *made, options.is_dry_run);
+    print_set(context, *made, options.is_dry_run);
   } else {
     show_defaults(*made->mutable_schedule());
     context.out.print(*made);

@@ -22,7 +22,7 @@ Options = dict[str, Any]
 
 TYPESCRIPT_SUBMIT = """import { Hive } from "hive-orchestration";
 await new Hive("probe").task("ts").submit(undefined, { unique: "k", fairKey: "k" });"""
-PLAN = "{edition: 2027, steps: [{name: a, type: probe.plan, payload: {}, %s}]}"
+PLAN = "{steps: [{name: a, type: probe.plan, payload: {}, %s}]}"
 
 
 def run(*command: str | Path, given: str = "", status: int = 0) -> str:
