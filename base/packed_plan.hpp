@@ -29,10 +29,6 @@ class packed_plan {
   [[nodiscard]] const std::vector<std::string>& advice() const { return advice_; }
   std::vector<std::string>& advice() { return advice_; }
 
-  /// Whether the plan's file, or a sub-plan in it, has shell code but neither `edition` nor `strict`.
-  [[nodiscard]] bool has_unchecked_shell_code() const { return has_unchecked_shell_code_; }
-  void note_unchecked_shell_code() { has_unchecked_shell_code_ = true; }
-
   void add(const v1::PlanStepSpec& step);
   /// The earlier form of step i stays in memory.
   void replace(std::size_t i, const v1::PlanStepSpec& step);
@@ -55,7 +51,6 @@ class packed_plan {
   v1::PlanDocument head_;
   std::vector<std::string> warnings_;
   std::vector<std::string> advice_;
-  bool has_unchecked_shell_code_ = false;
   std::deque<std::string_view> steps_;  // in the blocks
   std::vector<std::unique_ptr<char[]>> blocks_;
   std::size_t left_ = 0;  // in the last block

@@ -1,8 +1,17 @@
 #pragma once
 
+// Releases before 2.0 chose a plan's rules by four flags. Every new plan has them all, so a stored plan without
+// `has_guarded_inputs` is an old one. Each argument is a v1::PlanDocument or a v1::PlanSpec.
 namespace hive {
 
-/// Copies the flags that choose a plan's rules. Each side is a v1::PlanDocument or a v1::PlanSpec.
+template <class Plan>
+void set_plan_flags(Plan& plan) {
+  plan.set_is_strict(true);
+  plan.set_has_guarded_steps(true);
+  plan.set_has_hermetic_cache(true);
+  plan.set_has_guarded_inputs(true);
+}
+
 template <class From, class To>
 void copy_plan_flags(const From& from, To& to) {
   to.set_is_strict(from.is_strict());

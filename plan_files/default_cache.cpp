@@ -47,29 +47,6 @@ bool has_declared_data(const v1::TaskSpec& task, const v1::PlanDocument& head) {
          std::ranges::any_of(core::template_references(task), is_file);
 }
 
-/// A cached or uncached command that reads a step for which `is_wanted` holds, other than as its list of items.
-template <class Predicate>
-std::optional<value_reader> find_value_reader(const packed_plan& plan, bool is_reader_cached, Predicate is_wanted) {
-  std::map<std::string, std::size_t> first_readers;  // by the name of the need
-  v1::PlanStepSpec step;
-  for (std::size_t i = 0; i < plan.size(); ++i) {
-    plan.read_step(i, step);
-    if (step.task().has_cache() != is_reader_cached || step.task().type() != "process" || step.needs().empty())
-      continue;
-    const auto lister = core::find_item_lister(step.task().fan_out());
-    for (const std::string& name : referenced_by(step)) {
-      if (!lister || lister->step != name) first_readers.emplace(name, i);
-    }
-  }
-  for (std::size_t i = 0; i < plan.size() && !first_readers.empty(); ++i) {
-    const auto reader = first_readers.extract(std::string{plan.name(i)});
-    if (reader.empty()) continue;
-    plan.read_step(i, step);
-    if (is_wanted(step)) return value_reader{reader.mapped(), reader.key()};
-  }
-  return std::nullopt;
-}
-
 }  // namespace
 
 void uncache_side_effects(std::set<std::string> names, packed_plan& plan) {
@@ -88,17 +65,27 @@ void uncache_side_effects(std::set<std::string> names, packed_plan& plan) {
   }
 }
 
-std::optional<value_reader> find_reader_of_uncached_value(const packed_plan& plan) {
-  return find_value_reader(plan, /*is_reader_cached=*/true,
-                           [](const v1::PlanStepSpec& need) { return works_elsewhere(need.task()); });
-}
-
 std::optional<value_reader> find_reader_of_cached_value(const std::set<std::string>& names, const packed_plan& plan) {
   if (names.empty()) return std::nullopt;
-  return find_value_reader(plan, /*is_reader_cached=*/false, [&names](const v1::PlanStepSpec& need) {
-    const v1::TaskSpec& task = need.task();
-    return names.contains(need.name()) && task.type() == "process" && task.has_cache() && task.outputs().empty();
-  });
+  std::map<std::string, std::size_t> first_readers;  // by the name of the need
+  v1::PlanStepSpec step;
+  for (std::size_t i = 0; i < plan.size(); ++i) {
+    plan.read_step(i, step);
+    if (step.task().has_cache() || step.task().type() != "process" || step.needs().empty()) continue;
+    const auto lister = core::find_item_lister(step.task().fan_out());
+    for (const std::string& name : referenced_by(step)) {
+      if (!lister || lister->step != name) first_readers.emplace(name, i);
+    }
+  }
+  for (std::size_t i = 0; i < plan.size() && !first_readers.empty(); ++i) {
+    const auto reader = first_readers.extract(std::string{plan.name(i)});
+    if (reader.empty()) continue;
+    plan.read_step(i, step);
+    const v1::TaskSpec& task = step.task();
+    if (names.contains(step.name()) && task.type() == "process" && task.has_cache() && task.outputs().empty())
+      return value_reader{reader.mapped(), reader.key()};
+  }
+  return std::nullopt;
 }
 
 std::optional<value_reader> find_spared_reader(const std::set<std::string>& cached_by_default,

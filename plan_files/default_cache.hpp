@@ -20,14 +20,11 @@ struct value_reader {
   std::string input = {};    // an external parameter that the reader names, if `need` hands it files
 };
 
-/// A cached command that reads what an uncached command without outputs prints, other than as its list of items.
-std::optional<value_reader> find_reader_of_uncached_value(const packed_plan& plan);
-
 /// An uncached command that reads what one of the named cached commands without outputs prints, other than as its list
 /// of items. That command may be a load, whose work a hit leaves out.
 std::optional<value_reader> find_reader_of_cached_value(const std::set<std::string>& names, const packed_plan& plan);
 
-/// With `has_guarded_inputs`: a cached step that can hit after an uncached command has run. That command lists its
+/// A cached step that can hit after an uncached command has run. That command lists its
 /// items from data that hive does not see, is needed by a step whose files it takes, or may write to its external
 /// input. The second case is also the shape of a correct plan, so a step with its own `cache` key is left out there.
 std::optional<value_reader> find_spared_reader(const std::set<std::string>& cached_by_default, const packed_plan& plan);

@@ -6,12 +6,9 @@
 #include <set>
 #include <utility>
 
-#include "base/text.hpp"
-#include "core/expr/strict_shell.hpp"
+#include "base/plan_flags.hpp"
 #include "core/plan_validation/plan_validator.hpp"
-#include "core/plan_validation/step_rules.hpp"
 #include "core/plan_validation/strict_refusal.hpp"
-#include "core/plan_validation/strict_rules.hpp"
 #include "core/plan_validation/sub_plan_rules.hpp"
 #include "core/validation/limits.hpp"
 #include "core/validation/text_rules.hpp"
@@ -35,29 +32,20 @@ v1::FailurePolicy read_failure_policy(const field& where) {
   refuse(where, "must be fail_fast or continue, not " + kind_of(where.node));
 }
 
-int read_edition(const field& where) {
-  for (const int known : {2027, 2028}) {
-    if (where.node.is_text() && where.node.text() == std::to_string(known)) return known;
+/// Refuses the keys that chose older rules. The guides of release 1.4.0 show `edition: 2028`, which changes nothing.
+void refuse_older_rules(const map_reader& map) {
+  if (const auto strict = map.find("strict")) {
+    refuse(*strict,
+           "was removed, because every plan is strict: its shell code stops at the first error and takes values "
+           "literally, and each command runs in a folder of its own. Delete this key; see docs/upgrade/2.0.md");
   }
-  refuse(where, "must be 2027 or 2028, not " + kind_of(where.node) + "; a later edition needs a newer release of hive");
-}
-
-bool has_unchecked_pipe(const v1::TaskSpec& task) {
-  const std::string& payload = task.payload();
-  return task.type() == process_type && payload.find('|') != std::string::npos &&
-         payload.find("pipefail") == std::string::npos && expr::outline_shell_code(payload).has_pipe;
-}
-
-/// Whether an input is declared as external, or its template ends in the name of an external parameter or column.
-bool is_external_input(const v1::FileInput& input, const v1::PlanDocument& head) {
-  const std::string_view source = trim(input.source(), " }");
-  const auto is_named = [source](const auto& declared) {
-    return declared.external() != v1::FINGERPRINT_UNSPECIFIED && source.ends_with("." + declared.name()) &&
-           source.find("steps.") == std::string_view::npos;
-  };
-  return !input.external().empty() || std::ranges::any_of(head.parameters(), [&](const v1::PlanParameter& parameter) {
-    return is_named(parameter) || std::ranges::any_of(parameter.columns(), is_named);
-  });
+  const auto edition = map.find("edition");
+  if (!edition || (edition->node.is_text() && edition->node.text() == "2028")) return;
+  refuse(*edition,
+         "cannot be " + kind_of(edition->node) +
+             ", because every plan has the rules of 2028: external inputs are copied and count by their content, a "
+             "null in text fails its step, and a cached step runs again after a need that hands it no file. Delete "
+             "this key; see docs/upgrade/2.0.md");
 }
 
 /// The keys of a parameter whose fields have other names.
@@ -81,18 +69,12 @@ class plan_reader {
         defaults_(std::move(inherited)) {}
 
   packed_plan read() {
-    // The edition decides what `local` uploads, so one that may follow the steps is read beforehand.
-    if (text_.find("edition", text_.find("local")) != std::string_view::npos)
-      walk([](std::size_t, const yaml_node&) {});
     const field root = root_of(walk([this](std::size_t i, const yaml_node& step) { add_step(i, step); }));
     read_head(root);
     if (late_defaults_) {  // they stand behind the steps: once more, with them
       plan_ = packed_plan{};
       refused_.reset();
       calls_.clear();
-      lax_sub_plan_.reset();
-      unchecked_pipe_.reset();
-      rewritten_inputs_.clear();
       in_place_bytes_ = 0;
       walk([this](std::size_t i, const yaml_node& step) { add_step(i, step); });
       read_head(root);
@@ -104,13 +86,9 @@ class plan_reader {
     uncache_side_effects(cached_by_default_, plan_);
     check_rules();
     check_default_interpreter();
-    warn_of_lax_sub_plan();
-    warn_of_unchecked_pipe();
-    warn_of_written_link();
     warn_of_uncached_value();
     warn_of_cached_load();
     for (const std::size_t index : calls_) check_call(index);
-    if (has_shell_code_ && !states_strictness_) plan_.note_unchecked_shell_code();
     return std::move(plan_);
   }
 
@@ -134,8 +112,6 @@ class plan_reader {
   }
 
   void see_entry(const yaml_node& key, const yaml_node& value) {
-    if (key.text() == "edition" && !has_seen_steps_)
-      defaults_.edition = read_edition({file_name_, "edition", value, key.line()});
     if (key.text() != "defaults" || value.is_null() || has_defaults_ || has_seen_steps_) return;
     defaults_ = read_defaults({file_name_, "defaults", value, key.line()}, defaults_);
     has_defaults_ = true;
@@ -160,8 +136,8 @@ class plan_reader {
     const map_reader map{root, keys(), extension};
     v1::PlanDocument& head = plan_.head();
     if (const auto name = map.find("name")) head.set_name(read_name(*name, limits.name_bytes_max));
-    const int edition_of_steps = defaults_.edition;
-    read_flags(map, head);
+    refuse_older_rules(map);
+    set_plan_flags(head);
     if (const auto policy = map.find("failure_policy")) head.set_failure_policy(read_failure_policy(*policy));
     if (const auto deadline = map.find("deadline")) head.set_deadline_ms(read_duration_ms(*deadline));
     if (const auto most = map.find("max_parallel")) {
@@ -172,7 +148,7 @@ class plan_reader {
       head.set_description(read_bounded(*text, core::description_bytes_max));
     if (const auto labels = map.find_filled("labels")) read_labels(*labels, *head.mutable_labels(), false);
     const auto defaults = map.find_filled("defaults");
-    late_defaults_ = defaults_.edition != edition_of_steps || (defaults && !has_defaults_);
+    late_defaults_ = defaults && !has_defaults_;
     if (defaults && !has_defaults_) defaults_ = read_defaults(*defaults, defaults_);
     has_defaults_ = true;
     // What is a list was read on the way, unless it stands elsewhere.
@@ -198,26 +174,11 @@ class plan_reader {
     if (last && !late_defaults_ && !refused_) add_finally(*last);
   }
 
-  void check_output_name(const std::string& name, const field& where) {
+  static void check_output_name(const std::string& name, const field& where) {
     if (name.find("${{") == std::string::npos) return;
-    const std::string problem =
-        "expressions in the name of an output are not evaluated; use a fixed name, and give each run its own "
-        "--output-dir";
-    if (defaults_.edition != 0) refuse(where, problem);
-    plan_.warnings().push_back("output " + core::in_quotes(name) + ": " + problem);
-  }
-
-  void read_flags(const map_reader& map, v1::PlanDocument& head) {
-    if (const auto edition = map.find("edition")) defaults_.edition = read_edition(*edition);
-    const bool has_edition = defaults_.edition != 0;
-    const auto strict = map.find("strict");
-    if (strict && has_edition && !read_boolean(*strict))
-      refuse(*strict, "cannot be false in a plan with an edition; write 'set +e' in code that may fail");
-    head.set_is_strict(has_edition || (strict && read_boolean(*strict)));
-    head.set_has_guarded_steps(has_edition);
-    head.set_has_hermetic_cache(has_edition);
-    head.set_has_guarded_inputs(defaults_.edition >= 2028);
-    states_strictness_ = has_edition || strict;
+    refuse(where,
+           "expressions in the name of an output are not evaluated; use a fixed name, and give each run its own "
+           "--output-dir");
   }
 
   /// A plan in place that declares no parameters takes those that its step passes.
@@ -251,9 +212,8 @@ class plan_reader {
     if (!sub_plan.name().empty()) sub_plan.set_name(files_.path_of(sub_plan.name()));
     if (sub_plan.has_document()) {
       plan_reader reader{where, inherited_defaults(defaults_, map, step), files_, depth_ + 1};
-      if (defaults_.edition != 0) reader.passed_params_ = map.find_filled("params");
+      reader.passed_params_ = map.find_filled("params");
       *sub_plan.mutable_document() = adopt(reader.read());
-      if (!lax_sub_plan_ && plan_.has_unchecked_shell_code()) lax_sub_plan_ = step.name();
       // Aliases can repeat a document many times over.
       in_place_bytes_ += sub_plan.document().ByteSizeLong();
       if (auto wrong = core::check_document_bounds(0, in_place_bytes_)) refuse(where, wrong->message);
@@ -274,31 +234,19 @@ class plan_reader {
     const auto document = sub_plan.has_document() ? result<const v1::PlanDocument*>{&sub_plan.document()}
                                                   : files_.load(sub_plan.name(), parse);
     if (!document) refuse_field({errc::invalid_argument, document.failure().message, path + "sub_plan"});
-    if (const auto strict = core::check_sub_plan_is_strict(plan_.head(), **document); !strict)
-      refuse_field(core::within(path, strict.failure()));
     if (auto wrong = core::check_sub_plan_arguments(step.task().payload(), plan_.head(), **document, limits))
       refuse_field({errc::invalid_argument, wrong->message, path + "arguments.*"});
   }
 
   void add(const field& where, bool is_finally) {
-    const local_file_finder find = [this](const std::string& path) {
-      return files_.find_local(path, defaults_.edition);
-    };
+    const local_file_finder find = [this](const std::string& path) { return files_.find_local(path); };
     v1::PlanStepSpec step = read_step(where, defaults_, find, is_finally);
     files_.locate_inputs(*step.mutable_task());
     if (!ignores_interpreter_ && defaults_.process.contains("interpreter") &&
         map_reader{where, step_keys()}.find("run"))
       ignores_interpreter_ = plan_.size();
     if (step.has_sub_plan()) read_sub_plan(map_reader{where, step_keys()}, step);
-    has_shell_code_ =
-        has_shell_code_ || (step.task().type() == process_type && expr::has_shell_code(step.task().payload()));
-    if (!unchecked_pipe_ && has_unchecked_pipe(step.task())) unchecked_pipe_ = plan_.size();
-    for (const v1::FileInput& input : step.task().input_files()) {
-      if (!input.has_file() && std::ranges::count(step.task().outputs(), input.path(), &v1::OutputSpec::path) != 0)
-        rewritten_inputs_.emplace_back(plan_.size(), input);
-    }
-    has_rules_ = has_rules_ || core::has_rules(step) || step.task().type().empty() || step.task().has_fan_out();
-    if (defaults_.edition != 0 && step.task().has_cache() && !map_reader{where, step_keys()}.find("cache"))
+    if (step.task().has_cache() && !map_reader{where, step_keys()}.find("cache"))
       cached_by_default_.insert(step.name());
     plan_.add(step);
   }
@@ -309,36 +257,11 @@ class plan_reader {
     const std::string problem =
         "'run' ignores the 'interpreter' in 'defaults'; use 'script', or set 'interpreter' only on the steps that need "
         "it";
-    if (plan_.head().is_strict())
-      refuse_field(core::strict_refusal(problem, "steps[" + std::to_string(index) + "].task.payload"));
-    warn_of_step(index, problem);
-  }
-
-  void warn_of_unchecked_pipe() {
-    if (!unchecked_pipe_ || states_strictness_) return;
-    warn_of_step(*unchecked_pipe_,
-                 "a command that fails before a '|' does not fail the step; add 'edition: 2027' to change that, or "
-                 "'strict: false' to keep it");
-    plan_.advice().push_back(plan_.warnings().back());
-  }
-
-  void warn_of_written_link() {
-    if (plan_.head().has_guarded_inputs()) return;
-    for (const auto& [index, input] : rewritten_inputs_) {
-      if (!is_external_input(input, plan_.head())) continue;
-      warn_of_step(index, core::in_quotes(input.path()) +
-                              " is an output, but also a link to an external input, so writing to it changes the "
-                              "original; with 'edition: 2028', the step gets a copy of a single file");
-      plan_.advice().push_back(plan_.warnings().back());
-      return;
-    }
+    refuse_field(core::strict_refusal(problem, "steps[" + std::to_string(index) + "].task.payload"));
   }
 
   void warn_of_uncached_value() {
-    if (!plan_.head().has_hermetic_cache()) return;
-    const bool is_guarded = plan_.head().has_guarded_inputs();
-    const auto reader =
-        is_guarded ? find_spared_reader(cached_by_default_, plan_) : find_reader_of_uncached_value(plan_);
+    const auto reader = find_spared_reader(cached_by_default_, plan_);
     if (!reader) return;
     const std::string need = "the uncached step " + reader->need;
     std::string problem = "it reuses an old result whenever ";
@@ -350,12 +273,11 @@ class plan_reader {
                  " has written new data; if it reads only those files, give it 'cache: true', and otherwise add " +
                  reader->need + " to its 'needs'";
     } else {
-      problem += need + " prints the same text, even if that step has written new data; ";
-      problem += is_guarded ? "if that step writes data, list the items in a separate step"
-                            : "pass the data or its checksum through 'outputs', or use 'edition: 2028'";
+      problem += need +
+                 " prints the same text, even if that step has written new data; if that step writes data, list the "
+                 "items in a separate step";
     }
     warn_of_step(reader->index, problem);
-    plan_.advice().push_back(plan_.warnings().back());
   }
 
   void warn_of_cached_load() {
@@ -365,36 +287,24 @@ class plan_reader {
                                     ", which has no outputs and is cached through 'defaults', so a hit repeats only "
                                     "its printed text; give that step 'cache: false' if it writes data, and otherwise "
                                     "'cache: true'");
-    plan_.advice().push_back(plan_.warnings().back());
   }
 
   void warn_of_step(std::size_t index, const std::string& problem) {
     const std::string place =
         depth_ == 0 ? "" : "sub-plan " + (in_place_ ? in_place_->path : std::string{file_name_}) + ": ";
     plan_.warnings().push_back(place + "step " + std::string{plan_.name(index)} + ": " + problem);
-  }
-
-  void warn_of_lax_sub_plan() {
-    if (!lax_sub_plan_ || !plan_.head().is_strict()) return;
-    plan_.warnings().push_back("step " + *lax_sub_plan_ +
-                               ": sub-plans do not inherit 'strict', so shell code in this one goes on after a "
-                               "failed command; set 'strict' in each sub-plan");
+    plan_.advice().push_back(plan_.warnings().back());
   }
 
   /// The document of a sub-plan, whose warnings become this plan's.
   v1::PlanDocument adopt(const packed_plan& inner) {
     plan_.warnings().insert(plan_.warnings().end(), inner.warnings().begin(), inner.warnings().end());
     plan_.advice().insert(plan_.advice().end(), inner.advice().begin(), inner.advice().end());
-    if (inner.has_unchecked_shell_code()) plan_.note_unchecked_shell_code();
     return inner.document();
   }
 
   /// What steps and parameters say beyond names and needs.
   void check_rules() {
-    const v1::PlanDocument& head = plan_.head();
-    if (!has_rules_ && !head.is_strict() && head.result().empty() && head.outputs().empty() &&
-        head.parameters().empty())
-      return;
     if (const auto checked = core::check_plan(plan_, limits); !checked) refuse_field(checked.failure());
   }
 
@@ -471,28 +381,22 @@ class plan_reader {
   std::optional<field> passed_params_;  // of the step that contains this plan
   std::vector<std::size_t> calls_;      // the steps that run a file, or a plan in place
   std::uint64_t in_place_bytes_ = 0;
-  std::set<std::string> cached_by_default_;  // only under the edition
+  std::set<std::string> cached_by_default_;
   packed_plan plan_;
   step_defaults defaults_;
   bool has_defaults_ = false;
   bool has_seen_steps_ = false;
   bool late_defaults_ = false;
-  bool has_shell_code_ = false;
-  bool states_strictness_ = false;                  // the plan has an edition, or `strict` with either value
-  bool has_rules_ = false;                          // a step says more than its task and its needs
-  std::optional<std::string> lax_sub_plan_;         // the first step whose plan in place has unchecked shell code
   std::optional<error> refused_;                    // the first step that is
   std::optional<std::size_t> ignores_interpreter_;  // the first step with `run`, if the defaults have an interpreter
-  std::optional<std::size_t> unchecked_pipe_;       // the first step that has a pipe, but does not set pipefail
   std::size_t first_finally_ = SIZE_MAX;
-  std::vector<std::pair<std::size_t, v1::FileInput>> rewritten_inputs_;  // by step: those that are also outputs
 };
 // NOLINTEND(misc-no-recursion)
 
 }  // namespace
 
 result<packed_plan> read_plan_with_includes(std::string_view text, const std::string& file_name,
-                                            const include_reader& read, const plan_file_finder& find) {
+                                            const include_reader& read, const local_file_finder& find) {
   try {
     const auto converted = json_as_yaml(text);
     included_files files{file_name, read, find};
@@ -510,7 +414,7 @@ result<packed_plan> read_plan(std::string_view text, const std::string& file_nam
 
 result<packed_plan> read_plan_file(const std::string& path) { return read_plan_file(path, {}); }
 
-result<packed_plan> read_plan_file(const std::string& path, const plan_file_finder& find) {
+result<packed_plan> read_plan_file(const std::string& path, const local_file_finder& find) {
   const include_reader beside = [folder = std::filesystem::path{path}.parent_path()](const std::string& included) {
     return read_file_text((folder / (included == "-" ? "./-" : included)).string());
   };

@@ -11,7 +11,7 @@
 
 namespace hive::plan_files {
 
-included_files::included_files(const std::string& root_name, const include_reader& read, const plan_file_finder& find)
+included_files::included_files(const std::string& root_name, const include_reader& read, const local_file_finder& find)
     : folder_(std::filesystem::path{root_name}.parent_path().string()),
       read_(read),
       find_(find),
@@ -21,7 +21,7 @@ std::string included_files::path_of(const std::string& written) const {
   return (std::filesystem::path{open_.back()}.parent_path() / written).lexically_normal().string();
 }
 
-result<v1::FileRef> included_files::find_local(const std::string& written, int edition) const {
+result<v1::FileRef> included_files::find_local(const std::string& written) const {
   if (!find_) {
     return error{errc::invalid_argument,
                  "a plan that is sent as text cannot name local files, because the node does not have them: use "
@@ -29,7 +29,7 @@ result<v1::FileRef> included_files::find_local(const std::string& written, int e
                  {}};
   }
   const auto folder = std::filesystem::path{folder_} / std::filesystem::path{open_.back()}.parent_path();
-  return find_((folder / written).string(), edition);
+  return find_((folder / written).string());
 }
 
 std::string included_files::locate(const std::string& written) const {

@@ -18,16 +18,16 @@ using include_reader = std::function<result<std::string>(const std::string& path
 /// As read_plan(), and also reads the files that steps name in `plan`, at any depth. Each file is read once, and
 /// becomes an entry of the plan's sub_plans.
 result<packed_plan> read_plan_with_includes(std::string_view text, const std::string& file_name,
-                                            const include_reader& read, const plan_file_finder& find = {});
+                                            const include_reader& read, const local_file_finder& find = {});
 
 /// The files that one outermost plan includes. Private to plan_files.
 class included_files {
  public:
   /// `read` may be empty, and then no file can be included. If `find` is empty, no local file can be named.
-  included_files(const std::string& root_name, const include_reader& read, const plan_file_finder& find);
+  included_files(const std::string& root_name, const include_reader& read, const local_file_finder& find);
 
   /// The reference to an input that the file being read names as `{local: PATH}`.
-  [[nodiscard]] result<v1::FileRef> find_local(const std::string& written, int edition) const;
+  [[nodiscard]] result<v1::FileRef> find_local(const std::string& written) const;
 
   /// Makes the paths of external inputs absolute, from the folder of the file being read. A plan that is sent as text
   /// has no folder, so its paths stay as they are.
@@ -48,7 +48,7 @@ class included_files {
 
   std::string folder_;  // of the outermost file, for messages
   const include_reader& read_;
-  const plan_file_finder& find_;
+  const local_file_finder& find_;
   std::vector<std::string> open_;  // the files being read, outermost first
   std::map<std::string, v1::PlanDocument> documents_;
   std::uint64_t bytes_ = 0;

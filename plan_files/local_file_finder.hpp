@@ -11,7 +11,4 @@ namespace hive::plan_files {
 /// Gives the reference to a file or folder on this machine. Its owner uploads the file before the plan is submitted.
 using local_file_finder = std::function<result<v1::FileRef>(const std::string& path)>;
 
-/// The same for a whole plan. `edition` is that of the plan or sub-plan that names the path; 0 if it has none.
-using plan_file_finder = std::function<result<v1::FileRef>(const std::string& path, int edition)>;
-
 }  // namespace hive::plan_files

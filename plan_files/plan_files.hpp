@@ -24,7 +24,7 @@ result<packed_plan> read_plan(std::string_view text, const std::string& file_nam
 /// file's, without extension.
 result<packed_plan> read_plan_file(const std::string& path);
 /// Also accepts inputs that are written as `{local: PATH}`, and asks `find` for their references.
-result<packed_plan> read_plan_file(const std::string& path, const plan_file_finder& find);
+result<packed_plan> read_plan_file(const std::string& path, const local_file_finder& find);
 
 /// How a recorded workflow becomes a plan.
 struct wfformat_options {

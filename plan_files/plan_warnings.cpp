@@ -4,8 +4,7 @@
 #include <unordered_set>
 #include <utility>
 
-#include "core/plan_validation/gate_warnings.hpp"
-#include "core/plan_validation/result_warnings.hpp"
+#include "core/plan_validation/code_warnings.hpp"
 
 namespace hive::plan_files {
 namespace {
@@ -36,11 +35,6 @@ std::vector<std::string> find_warnings(const packed_plan& plan) {
                          ": all of its needs have an 'if', so it is skipped when none of them runs; set 'when: "
                          "completed' if you intend that, or else 'when: none_failed'");
   }
-  const auto read = [&](std::size_t i) -> const v1::PlanStepSpec& {
-    plan.read_step(i, step);
-    return step;
-  };
-  for (std::string& line : core::find_gate_warnings(plan.size(), read)) warnings.push_back(std::move(line));
   warnings.resize(std::min(warnings.size(), warnings_max + 1));
   if (warnings.size() > warnings_max) warnings.back() = "further warnings are not shown";
   return warnings;
@@ -48,7 +42,7 @@ std::vector<std::string> find_warnings(const packed_plan& plan) {
 
 std::vector<std::string> find_result_warnings(const packed_plan& plan) {
   v1::PlanStepSpec step;
-  return core::find_result_warnings(plan.head(), plan.size(), [&](std::size_t i) -> const v1::PlanStepSpec& {
+  return core::find_code_warnings(plan.head(), plan.size(), [&](std::size_t i) -> const v1::PlanStepSpec& {
     plan.read_step(i, step);
     return step;
   });

@@ -9,6 +9,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/json_scanner.hpp"
+#include "base/plan_flags.hpp"
 #include "base/text_file.hpp"
 #include "base/utf8.hpp"
 #include "core/validation/limits.hpp"
@@ -250,6 +251,7 @@ class wfformat_reader {
 
   [[nodiscard]] packed_plan plan_of(const json& root, const wfformat_options& options) const {
     packed_plan plan;
+    set_plan_flags(plan.head());
     if (root.contains("name") && root["name"].is_string()) {
       plan.head().set_name(std::string{cut_utf8(root["name"].get_ref<const std::string&>(), limits.name_bytes_max)});
     }

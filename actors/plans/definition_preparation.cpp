@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "actors/plans/cache_forecast.hpp"
-#include "actors/plans/link_warnings.hpp"
+#include "actors/plans/link_check.hpp"
 #include "actors/plans/warning_codes.hpp"
 #include "base/argument_limits.hpp"
 #include "base/released_words.hpp"
@@ -170,9 +170,7 @@ result<prepared_submission<v1::SubmitPlanFileResponse>> prepare_plan_file(const 
   if (request.skip_arguments()) make_parameters_optional(*plan.mutable_document());
   const auto valid = (request.skip_arguments() ? validate_request : validate_and_link)(context, std::move(plan));
   if (!valid) return valid.failure();
-  if (auto checked = add_link_warnings(*context.store->read(), request.caller(), valid->begin, valid->steps,
-                                       *prepared.response.mutable_warnings());
-      !checked)
+  if (auto checked = check_links(*context.store->read(), request.caller(), valid->begin, valid->steps); !checked)
     return checked.failure();
   core::add_request_warnings(*context.store->read(), valid->begin, valid->steps, context.limits,
                              *prepared.response.mutable_warnings());
@@ -204,9 +202,7 @@ result<prepared_submission<v1::RunDefinitionResponse>> prepare_run(const service
   const auto valid = validate_and_link(context, std::move(plan));
   if (!valid) return valid.failure();
   *prepared.response.mutable_warnings() = valid->warnings;
-  if (auto checked = add_link_warnings(*context.store->read(), request.caller(), valid->begin, valid->steps,
-                                       *prepared.response.mutable_warnings());
-      !checked)
+  if (auto checked = check_links(*context.store->read(), request.caller(), valid->begin, valid->steps); !checked)
     return checked.failure();
   core::add_request_warnings(*context.store->read(), valid->begin, valid->steps, context.limits,
                              *prepared.response.mutable_warnings());

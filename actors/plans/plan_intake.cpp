@@ -9,19 +9,16 @@
 #include "actors/context/new_trace.hpp"
 #include "actors/front/front_actor.hpp"
 #include "actors/front/ledger_facade.hpp"
-#include "actors/plans/link_warnings.hpp"
+#include "actors/plans/link_check.hpp"
 #include "actors/plans/warning_codes.hpp"
 #include "base/argument_limits.hpp"
 #include "base/plan_flags.hpp"
 #include "core/definitions/step_defaults.hpp"
-#include "core/plan_documents/value_warnings.hpp"
+#include "core/plan_validation/code_warnings.hpp"
 #include "core/plan_validation/expression_names.hpp"
-#include "core/plan_validation/gate_warnings.hpp"
 #include "core/plan_validation/packed_validation.hpp"
 #include "core/plan_validation/plan_validator.hpp"
-#include "core/plan_validation/result_warnings.hpp"
 #include "core/queries/request_warnings.hpp"
-#include "core/queries/scoped_files.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/tables/content_hash.hpp"
 #include "core/validation/scoped_steps.hpp"
@@ -66,7 +63,6 @@ void finish(intake_pointer self, const v1::Outcome& outcome) {
   response.set_is_replay(outcome.is_replay());
   *response.mutable_warnings() = self->state.commands.warnings;
   add_warning_codes(response, self->state.document_warnings, v1::WarningCode::KIND_DOCUMENT);
-  add_warning_codes(response, self->state.link_warnings_end, v1::WarningCode::KIND_SKIPPED_LINKS);
   add_warning_codes(response, response.warnings_size(), v1::WarningCode::KIND_RESOURCES);
   self->state.promise.deliver(std::move(response));
   self->quit();
@@ -74,7 +70,7 @@ void finish(intake_pointer self, const v1::Outcome& outcome) {
 
 /// Otherwise a step would fail only after it has done its work.
 result<void> check_store_for_outputs(const service_context& node, const plan_commands& plan) {
-  if (node.pieces || !plan.begin.document().has_guarded_steps()) return {};
+  if (node.pieces) return {};
   const auto has_outputs = [](const v1::PlannedStep& one) {
     return !one.step().is_left_out() && !one.task().outputs().empty();
   };
@@ -90,20 +86,9 @@ result<void> check_store_for_outputs(const service_context& node, const plan_com
       "files.store"};
 }
 
-void warn_of_values(const service_context& node, const v1::Caller& caller, plan_commands& plan) {
-  const auto readable_listing = [&](const std::string& tree) {
-    if (tree.empty()) return v1::TreeListing{};
-    const auto tables = node.store->read();
-    const bool may_read = !caller.has_scope() || core::scoped_files{*tables, caller}.has_tree(tree);
-    return may_read ? core::stored_listings(*tables)(tree) : v1::TreeListing{};
-  };
-  for (std::string& line : core::find_value_warnings(plan.begin, plan.steps, readable_listing))
-    plan.warnings.Add(std::move(line));
-}
-
-result<void> warn_of_links(const service_context& node, const v1::Caller& caller, plan_commands& plan) {
+result<void> check_argument_links(const service_context& node, const v1::Caller& caller, const plan_commands& plan) {
   if (plan.begin.document().arguments().find("$file") == std::string::npos) return {};
-  return add_link_warnings(*node.store->read(), caller, plan.begin, plan.steps, plan.warnings);
+  return check_links(*node.store->read(), caller, plan.begin, plan.steps);
 }
 
 void warn_of_requests(const service_context& node, plan_commands& plan) {
@@ -323,8 +308,7 @@ result<plan_commands> prepare_plan(v1::CreatePlanRequest&& request, const core::
   v1::PlanDocument& asked = *request.mutable_document();
   for (int i = 0; queue_defaults != nullptr && i < asked.steps_size(); ++i)
     give_queue_defaults(*queue_defaults, *asked.mutable_steps(i));
-  for (std::string& line : core::find_gate_warnings(asked)) prepared.warnings.Add(std::move(line));
-  for (std::string& line : core::find_result_warnings(asked)) prepared.warnings.Add(std::move(line));
+  for (std::string& line : core::find_code_warnings(asked)) prepared.warnings.Add(std::move(line));
   auto validated = core::validate_plan(std::move(*request.mutable_document()), limits);
   if (!validated) return validated.failure();
   complete_commands(request.document(), *std::move(validated), prepared);
@@ -344,8 +328,7 @@ result<plan_commands> prepare_uploaded_plan(v1::CreatePlanRequest&& request, pac
   if (auto begun = begin_commands(request, limits, prepared.begin); !begun) return begun.failure();
   if (queue_defaults != nullptr) steps = with_queue_defaults(*queue_defaults, steps);
   const v1::PlanDocument& head = request.document();
-  for (std::string& line : core::find_gate_warnings(steps.size(), step_at)) prepared.warnings.Add(std::move(line));
-  for (std::string& line : core::find_result_warnings(head, steps.size(), step_at))
+  for (std::string& line : core::find_code_warnings(head, steps.size(), step_at))
     prepared.warnings.Add(std::move(line));
   auto validated = core::validate_packed_plan(head, std::move(steps), limits);
   if (!validated) return validated.failure();
@@ -383,15 +366,13 @@ plan_intake_actor::behavior_type plan_intake(intake_pointer self, service_contex
                 }
                 self->state.commands = std::move(*prepared);
                 set_origin(self->state.origin, self->state.commands.begin);
-                if (!rerun) warn_of_values(node, self->state.caller, self->state.commands);
                 self->state.document_warnings = self->state.commands.warnings.size();
                 auto checked = check_store_for_outputs(node, self->state.commands);
-                if (checked && !rerun) checked = warn_of_links(node, self->state.caller, self->state.commands);
+                if (checked && !rerun) checked = check_argument_links(node, self->state.caller, self->state.commands);
                 if (!checked) {
                   self->quit();
                   return make_error(checked.failure());
                 }
-                self->state.link_warnings_end = self->state.commands.warnings.size();
                 if (!rerun) warn_of_requests(node, self->state.commands);
                 self->state.promise = self->make_response_promise<v1::CreatePlanResponse>();
                 if (self->state.context->is_stopping) {  // checking a large plan takes a while

@@ -68,7 +68,6 @@ struct plan_intake_state {
   plan_origin origin;
   plan_commands commands;
   int document_warnings = 0;  // how many of commands.warnings precede those about resources
-  int link_warnings_end = 0;  // the warnings about links follow, up to this index
   std::uint64_t plan = 0;
   std::size_t next_step = 0;
   bool has_reused = false;  // a rerun has copied its results

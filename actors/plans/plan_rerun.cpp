@@ -6,7 +6,7 @@
 
 #include "actors/context/new_trace.hpp"
 #include "actors/plans/cache_forecast.hpp"
-#include "actors/plans/link_warnings.hpp"
+#include "actors/plans/link_check.hpp"
 #include "actors/plans/plan_intake.hpp"
 #include "actors/plans/prepare_then.hpp"
 #include "base/argument_limits.hpp"
@@ -67,9 +67,7 @@ result<prepared_rerun> prepare_rerun(const service_context& context, const v1::R
   if (!response) return response.failure();
   prepared_rerun prepared{{}, *std::move(response)};
   prepared.response.mutable_warnings()->MergeFrom(commands->warnings);
-  if (auto checked =
-          add_link_warnings(*tables, request.caller(), draft.begin, draft.steps, *prepared.response.mutable_warnings());
-      !checked)
+  if (auto checked = check_links(*tables, request.caller(), draft.begin, draft.steps); !checked)
     return checked.failure();
   core::add_request_warnings(*tables, draft.begin, draft.steps, context.limits, *prepared.response.mutable_warnings());
   if (request.dry_run()) {

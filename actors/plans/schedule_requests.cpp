@@ -18,9 +18,8 @@
 #include "base/argument_limits.hpp"
 #include "core/cron/firings.hpp"
 #include "core/listing/scope_view.hpp"
+#include "core/plan_validation/code_warnings.hpp"
 #include "core/plan_validation/expression_names.hpp"
-#include "core/plan_validation/gate_warnings.hpp"
-#include "core/plan_validation/result_warnings.hpp"
 #include "core/queries/declared_digests.hpp"
 #include "core/queries/definition_queries.hpp"
 #include "core/queries/dropped_settings.hpp"
@@ -140,8 +139,7 @@ result<v1::SetScheduleResponse> prepare(v1::SetScheduleRequest& request, const s
     add_warning_codes(response, response.notes_size(), kind);
   };
   add_notes(v1::WarningCode::KIND_SCHEDULE_TIMES, notes_of(spec, *times, now_unix_ms));
-  add_notes(v1::WarningCode::KIND_DOCUMENT, core::find_gate_warnings(spec.plan()));
-  add_notes(v1::WarningCode::KIND_DOCUMENT, core::find_result_warnings(spec.plan()));
+  add_notes(v1::WarningCode::KIND_DOCUMENT, core::find_code_warnings(spec.plan()));
   add_notes(v1::WarningCode::KIND_RESOURCES, warn_of_work(spec, command.plan(), tables, context.limits));
   if (spec.has_task()) core::set_run_policies(spec.task(), *response.mutable_schedule());
   command.mutable_spec()->Swap(&spec);

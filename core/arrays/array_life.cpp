@@ -55,12 +55,11 @@ bool tells_losses(v1::Reason reason) {
          reason == v1::REASON_PLAN_DEADLINE || reason == v1::REASON_PLAN_ENDED_EARLY;
 }
 
-/// " (a, b)": the first items of a guarded step that failed or were canceled, if they have names and all have started.
+/// " (a, b)": the first items of a step that failed or were canceled, if they have names and all have started.
 std::string name_bad_items(const context& on, const v1::TaskStatus& status, const v1::Array& row) {
   constexpr int names_max = 10;
   if (!row.has_names() || row.failed() + row.canceled() == 0 || waiting_items(row) != 0) return {};
-  const auto plan = views::read_plan(on.tables, status.plan_id());
-  if (!plan || !plan->has_guarded_steps()) return {};
+  if (!views::read_plan(on.tables, status.plan_id())) return {};
   std::string names;
   int count = 0;
   scan_items(on.tables, status.array_id(), item_kind::bad, 0, [&](std::uint32_t index) {

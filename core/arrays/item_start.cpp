@@ -36,7 +36,7 @@ v1::TaskStatus new_item(context& on, std::uint64_t array, const v1::TaskStatus& 
   status.set_has_timeouts(head.has_timeouts());
   status.set_has_rules(has_rules);
   status.set_has_limits(head.has_limits());
-  if (head.has_lineage()) status.mutable_lineage()->set_is_hermetic(head.lineage().is_hermetic());
+  if (head.has_lineage()) status.mutable_lineage()->set_is_hermetic(true);
   if (head.lineage().has_inputs()) status.mutable_lineage()->mutable_inputs();
   status.set_created_unix_ms(on.now);
   status.set_queued_unix_ms(head.started_unix_ms());
@@ -59,7 +59,6 @@ result<void> fill_item(context& on, const v1::PlanStep& step, task_id id, v1::Ta
   }
   replace_spec(on, id, spec);
   values.note_items_read(status);
-  values.log_escaped_values(id, status);
   return {};
 }
 

@@ -47,8 +47,7 @@ std::string write_path(const std::vector<std::string>& path) {
 
 class explainer {
  public:
-  explainer(plan_scope& scope, v1::ExplainTaskResponse& answer, bool is_strict)
-      : scope_(scope), answer_(answer), is_strict_(is_strict) {}
+  explainer(plan_scope& scope, v1::ExplainTaskResponse& answer) : scope_(scope), answer_(answer) {}
 
   void add_expression(const char* field, const std::string& source) {
     if (source.empty()) return;
@@ -86,8 +85,7 @@ class explainer {
   result<std::string> fill(const std::string& source, bool is_process) {
     expr::budget cost;
     if (!is_process) return expr::fill_json_template(source, scope_, cost);
-    const auto filled = expr::fill_process_template(source, scope_, cost, is_strict_);
-    return filled ? result<std::string>{filled->payload} : filled.failure();
+    return expr::fill_process_template(source, scope_, cost);
   }
 
   v1::ExplainedExpression& add(const char* field, const std::string& source) {
@@ -120,7 +118,6 @@ class explainer {
 
   plan_scope& scope_;
   v1::ExplainTaskResponse& answer_;
-  bool is_strict_;
 };
 
 void explain_items(explainer& to, const v1::FanOut& fan_out) {
@@ -140,7 +137,7 @@ void explain_expressions(const table_reader& tables, task_id id, const v1::TaskS
   const auto spec = read_spec(tables, id.value);
   if (!plan_spec || !plan_status || !step || !spec) return;
   plan_scope scope{tables, {plan_id{status.plan_id()}, *plan_spec, *plan_status}, now_unix_ms, nullptr};
-  explainer to{scope, answer, plan_spec->is_strict()};
+  explainer to{scope, answer};
   to.add_expression("if", step->condition());
   // Before it is filled in the spec itself has the templates.
   const bool is_filled = step->has_made_from() && !is_item(status);
@@ -163,7 +160,7 @@ void explain_expressions(const table_reader& tables, task_id id, const v1::TaskS
       for (const v1::Label& label : (made_from.*map.read)()) to.add_text(map.key, label.value());
     }
     const bool is_process = spec->type() == "process";
-    const bool has_paths = is_process && plan_spec->has_guarded_steps() && spec->payload() != made_from.payload();
+    const bool has_paths = is_process && spec->payload() != made_from.payload();
     to.add_json("payload", made_from.payload(), is_process, has_paths ? spec->payload() : "");
   }
   if (status.attempt() == 0) return;

@@ -7,7 +7,7 @@ hive_library(expr PRECOMPILED rules SOURCES budget.cpp evaluator.cpp expression.
   notation/characters.cpp notation/json_scanner.cpp notation/number_text.cpp
   regex/regex.cpp regex/regex_classes.cpp regex/regex_parser.cpp regex/regex_program.cpp
   shell/command_words.cpp shell/evaluated_words.cpp shell/shell_commands.cpp shell/shell_context.cpp
-  shell/literal_values.cpp shell/shell_scanner.cpp shell/shell_script.cpp
+  shell/literal_values.cpp shell/shell_scanner.cpp
   LINKS hive::base)
 # A multiplication and an addition made one would round once instead of twice, on those processors that can.
 target_compile_options(hive_expr PRIVATE -ffp-contract=off)

@@ -47,8 +47,6 @@ class expression {
 
   /// Those of references() whose text can be part of the value, unless raw() marks it as code.
   [[nodiscard]] std::vector<std::vector<std::string>> text_references() const;
-  /// The same, without those that pass through quote() and are then only joined with other text.
-  [[nodiscard]] std::vector<std::vector<std::string>> unquoted_references() const;
 
   /// Whether it calls the function anywhere.
   [[nodiscard]] bool calls(std::string_view function) const;

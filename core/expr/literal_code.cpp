@@ -23,7 +23,7 @@ result<void> add_literal(const expression& embedded, const value& what, std::str
     return {};
   }
   shell_value one;
-  one.has_quote = one.is_quote = embedded.is_call_of("quote");
+  one.is_quote = embedded.is_call_of("quote");
   if (!one.is_quote && (embedded.calls("raw") || embedded.calls("quote"))) {
     return refuse_expression(embedded,
                              "the whole value is one literal word, so raw() or quote() inside it cannot work; put "

@@ -8,7 +8,7 @@
 #include "core/expr/shell/shell_script.hpp"
 #include "core/expr/text_template.hpp"
 
-// Private to core/expr: the shell code of a strict plan, in which every value is literal.
+// Private to core/expr: the shell code of a plan, in which every value is literal.
 namespace hive::expr {
 
 /// The text of an expression: its value, or a sample when a plan is checked. A list may become several words.

@@ -10,15 +10,11 @@
 #include "core/expr/literal_code.hpp"
 #include "core/expr/process_words.hpp"
 #include "core/expr/shell/command_words.hpp"
-#include "core/expr/shell/shell_context.hpp"
-#include "core/expr/shell/shell_script.hpp"
 #include "core/expr/spelling.hpp"
 #include "core/expr/text_template.hpp"
 
 namespace hive::expr {
 namespace {
-
-constexpr std::size_t escaped_names_max = 10;
 
 /// Strings of a payload that a program runs as code.
 struct code_field {
@@ -80,43 +76,6 @@ bool has_computed_program(const value& payload, const std::vector<code_field>& f
   return false;
 }
 
-result<shell_code> make_shell_code(const text_template& source, const code_field& field, const text_source& text_of,
-                                   budget& cost) {
-  const error has_nul{errc::invalid_argument, "shell code cannot contain a NUL character", {}};
-  shell_code code;
-  std::uint64_t bytes = 0;
-  for (const text_template::part& part : source.parts()) {
-    if (part.text.find(shell_hole) != std::string::npos) return has_nul;
-    code.text += part.text;
-    for (const expression& embedded : part.embedded) {
-      const auto what = text_of(embedded);
-      if (!what) return what.failure();
-      std::string text = to_text(*what);
-      if (text.find(shell_hole) != std::string::npos) return has_nul;
-      bytes += text.size();
-      if (bytes > budget::result_bytes_max) return result_too_large();
-      shell_value one;
-      one.has_quote = embedded.calls("quote");
-      one.is_quote = embedded.is_call_of("quote");
-      one.is_trusted = embedded.unquoted_references().empty();
-      if (text.empty() || (one.is_trusted && !one.has_quote)) {
-        code.text += text;
-        continue;
-      }
-      one.source = shown_source(embedded);
-      one.text = std::move(text);
-      code.text += shell_hole;
-      code.values.push_back(std::move(one));
-      code.expressions.push_back(&embedded);
-    }
-  }
-  auto filled = fill_shell_script(code.text, code.values, cost, field.program);
-  if (!filled) return filled.failure();
-  if (filled->size() > budget::result_bytes_max) return result_too_large();
-  code.text = *std::move(filled);
-  return code;
-}
-
 const code_field* field_at(const std::vector<code_field>& fields, const json_place& place) {
   const auto found =
       std::find_if(fields.begin(), fields.end(), [&](const code_field& one) { return one.covers(place); });
@@ -144,7 +103,7 @@ result<value> fill_data(const text_template& source, const json_place& place, sc
   return with_numbers_as_text(*shown, place);
 }
 
-/// In a strict plan: the code at `place` with literal values; nothing if no shell reads it.
+/// The code at `place` with literal values; nothing if no shell reads it.
 result<std::optional<shell_code>> literal_code_at(const std::vector<code_field>& fields, const text_template& source,
                                                   const json_place& place, const text_source& text_of, budget& cost) {
   // One expression can also give the list or the payload that contains the code.
@@ -159,67 +118,55 @@ result<std::optional<shell_code>> literal_code_at(const std::vector<code_field>&
   return std::optional{*std::move(code)};
 }
 
-result<filled_process> fill_fields(std::string_view payload, const std::vector<code_field>& fields, scope& from,
-                                   budget& cost, bool is_strict = false, bool splits_lists = false) {
-  filled_process filled;
+result<std::string> fill_fields(std::string_view payload, const std::vector<code_field>& fields, scope& from,
+                                budget& cost) {
   const text_source evaluate = [&](const expression& embedded) -> result<value> {
-    auto what = embedded.evaluate(from, cost);
-    if (what) what = from.with_paths(*what, cost);
-    if (!what || splits_lists) return what;
-    return value{to_text(*what)};
+    const auto what = embedded.evaluate(from, cost);
+    return what ? from.with_paths(*what, cost) : what;
   };
   const template_filler fill = [&](const text_template& source, const json_place& place) -> result<value> {
-    if (is_strict) {
-      const auto code = literal_code_at(fields, source, place, evaluate, cost);
-      if (!code) return code.failure();
-      if (const std::optional<shell_code>& literal = *code) return value{literal->text};
-    }
-    const code_field* const field = field_at(fields, place);
-    if (field == nullptr || !field->is_shell || is_one_expression(source)) return fill_data(source, place, from, cost);
-    auto code = make_shell_code(source, *field, evaluate, cost);
+    const auto code = literal_code_at(fields, source, place, evaluate, cost);
     if (!code) return code.failure();
-    for (const shell_value& one : code->values) {
-      const bool is_new = std::find(filled.escaped.begin(), filled.escaped.end(), one.source) == filled.escaped.end();
-      if (one.was_escaped && is_new && filled.escaped.size() < escaped_names_max) filled.escaped.push_back(one.source);
-    }
-    return value{std::move(code->text)};
+    if (const std::optional<shell_code>& literal = *code) return value{literal->text};
+    return fill_data(source, place, from, cost);
   };
-  auto json = fill_json_template(payload, fill, cost);
-  if (!json) return json.failure();
-  filled.payload = *std::move(json);
-  return filled;
+  return fill_json_template(payload, fill, cost);
 }
 
 void add_value_risks(const shell_code& code, std::vector<code_risk>& risks) {
   for (std::size_t i = 0; i < code.values.size(); ++i) {
     const shell_value& one = code.values[i];
-    if (!one.evaluator.empty()) {
+    if (!one.evaluator.empty() || (one.is_command && !one.is_quote))
       risks.push_back({code.expressions[i]->text_references(), one.evaluator});
-    } else if (one.is_command || one.may_expand) {
-      risks.push_back({code.expressions[i]->unquoted_references(), {}, !one.is_command});
-    }
   }
 }
 
-result<void> add_risks(const text_template& source, const code_field& field, std::vector<code_risk>& risks) {
-  if (!field.is_shell) {
-    for (const text_template::part& part : source.parts()) {
-      for (const expression& embedded : part.embedded) risks.push_back({embedded.text_references(), field.program});
-    }
-    return {};
+/// For code that another program than a shell reads.
+void add_program_risks(const text_template& source, const std::string& program, std::vector<code_risk>& risks) {
+  for (const text_template::part& part : source.parts()) {
+    for (const expression& embedded : part.embedded) risks.push_back({embedded.text_references(), program});
   }
-  const text_source sample = [](const expression& embedded) -> result<value> {
-    return value{embedded.calls("quote") ? "'x y'" : "x"};
-  };
-  budget cost;
-  const auto code = make_shell_code(source, field, sample, cost);
-  if (!code) return code.failure();
-  add_value_risks(*code, risks);
-  return {};
 }
 
-/// `strict_types` is set for a strict plan.
-result<std::vector<code_risk>> find_risks(std::string_view payload, const type_lookup& strict_types) {
+}  // namespace
+
+result<std::string> fill_process_template(std::string_view payload, scope& from, budget& cost) {
+  if (!may_have_templates(payload)) return std::string{payload};
+  const auto source = read_process_payload(payload);
+  if (!source) return source.failure();
+  std::vector<code_field> fields = find_code_fields(*source);
+  if (!has_computed_program(*source, fields) && !source->is_string()) return fill_fields(payload, fields, from, cost);
+  // The first pass costs the same work as the second, and a step pays only for one.
+  budget trial = cost;
+  auto plain = fill_fields(payload, {}, from, trial);
+  const auto known = plain ? read_process_payload(*plain) : result<value>{plain.failure()};
+  if (known) fields = find_code_fields(*known);
+  if (known && !fields.empty()) return fill_fields(payload, fields, from, cost);
+  cost = trial;
+  return known ? std::move(plain) : result<std::string>{known.failure()};
+}
+
+result<std::vector<code_risk>> check_process_template(std::string_view payload, const type_lookup& types) {
   std::vector<code_risk> risks;
   if (!may_have_templates(payload)) return risks;
   const auto source = read_process_payload(payload);
@@ -227,54 +174,24 @@ result<std::vector<code_risk>> find_risks(std::string_view payload, const type_l
   const std::vector<code_field> fields = find_code_fields(*source);
   if (fields.empty()) return risks;
   const text_source sample = [&](const expression& embedded) -> result<value> {
-    return value{literal_sample(embedded, strict_types)};
+    return value{literal_sample(embedded, types)};
   };
   const template_filler check = [&](const text_template& found, const json_place& place) -> result<value> {
-    if (strict_types) {
-      budget of_step;
-      const auto code = literal_code_at(fields, found, place, sample, of_step);
-      if (!code) return code.failure();
-      if (const std::optional<shell_code>& literal = *code) {
-        add_value_risks(*literal, risks);
-        return value{true};
-      }
+    budget of_step;
+    const auto code = literal_code_at(fields, found, place, sample, of_step);
+    if (!code) return code.failure();
+    if (const std::optional<shell_code>& literal = *code) {
+      add_value_risks(*literal, risks);
+    } else if (const code_field* const field = field_at(fields, place); field != nullptr && !is_one_expression(found)) {
+      add_program_risks(found, field->program, risks);
     }
-    const code_field* const field = field_at(fields, place);
-    if (field == nullptr || is_one_expression(found)) return value{true};
-    const auto added = add_risks(found, *field, risks);
-    return added ? result<value>{value{true}} : added.failure();
+    return value{true};
   };
   budget cost;
   cost.work_left = ~std::uint64_t{0};
   const auto checked = fill_json_template(payload, check, cost);
   if (!checked) return checked.failure();
   return risks;
-}
-
-}  // namespace
-
-result<filled_process> fill_process_template(std::string_view payload, scope& from, budget& cost, bool is_strict,
-                                             bool splits_lists) {
-  if (!may_have_templates(payload)) return fill_fields(payload, {}, from, cost);
-  const auto source = read_process_payload(payload);
-  if (!source) return source.failure();
-  std::vector<code_field> fields = find_code_fields(*source);
-  const bool is_computed = has_computed_program(*source, fields) || (is_strict && source->is_string());
-  if (!is_computed) return fill_fields(payload, fields, from, cost, is_strict, splits_lists);
-  // The first pass costs the same work as the second, and a step pays only for one.
-  budget trial = cost;
-  auto plain = fill_fields(payload, {}, from, trial);
-  const auto known = plain ? read_process_payload(plain->payload) : result<value>{plain.failure()};
-  if (known) fields = find_code_fields(*known);
-  if (known && !fields.empty()) return fill_fields(payload, fields, from, cost, is_strict, splits_lists);
-  cost = trial;
-  return known ? std::move(plain) : result<filled_process>{known.failure()};
-}
-
-result<std::vector<code_risk>> check_process_template(std::string_view payload) { return find_risks(payload, {}); }
-
-result<std::vector<code_risk>> check_strict_process_template(std::string_view payload, const type_lookup& types) {
-  return find_risks(payload, types);
 }
 
 }  // namespace hive::expr

@@ -7,7 +7,6 @@
 
 #include "core/expr/process_words.hpp"
 #include "core/expr/shell/command_words.hpp"
-#include "core/expr/text_template.hpp"
 
 namespace hive::expr {
 namespace {
@@ -55,13 +54,6 @@ result<shell_command> shell_of_script(const value& payload) {
 
 result<shell_command> shell_of_payload(const value& payload) {
   return payload.member("script").is_null() ? result<shell_command>{shell_of_argv(payload)} : shell_of_script(payload);
-}
-
-std::string code_for(const shell_command& shell, const value& payload) {
-  if (shell.code.from != code_source::place::word)
-    return to_text(payload.member(shell.key == "argv" ? "stdin" : "script"));
-  const std::vector<std::string> words = words_of(shell.words);
-  return shell.code.index < words.size() ? words[shell.code.index] : std::string{};
 }
 
 /// Adds no line, so that the shell's messages keep their line numbers.
@@ -122,24 +114,6 @@ std::string with_unset_check(std::string_view payload) {
     add_unset_check(changed[shell->key == "argv" ? "stdin" : "script"]);
   }
   return write_json(value{std::move(changed)});
-}
-
-bool has_shell_code(std::string_view payload) {
-  const auto source = read_process_payload(payload);
-  if (!source) return false;
-  const auto shell = shell_of_payload(*source);
-  return !shell || !shell->key.empty();
-}
-
-shell_outline outline_shell_code(std::string_view payload) {
-  const auto source = read_process_payload(payload);
-  const auto shell = source ? shell_of_payload(*source) : source.failure();
-  if (!shell || shell->key.empty()) return {};
-  const auto code = text_template::parse(code_for(*shell, *source));
-  if (!code) return {};
-  std::string script;
-  for (const text_template::part& part : code->parts()) script += part.text + (part.embedded.empty() ? "" : "${value}");
-  return outline_shell_script(script);
 }
 
 }  // namespace hive::expr

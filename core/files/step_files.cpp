@@ -42,7 +42,7 @@ bool has_input_with_parts(const context& on, expr::scope& names, const v1::TaskS
   });
 }
 
-result<void> list_files_as_items(context& on, std::string& items, bool skips_hidden) {
+result<void> list_files_as_items(context& on, std::string& items) {
   if (!items.starts_with(R"({"$file":")")) return {};
   expr::budget cost;
   const auto reference = expr::read_stored_json(items, cost);
@@ -53,7 +53,7 @@ result<void> list_files_as_items(context& on, std::string& items, bool skips_hid
   if (auto whole = read_parts_for_items(on.tables, listing); !whole) return whole;
   expr::list values;
   for (v1::TreeEntry& entry : *listing.mutable_entries()) {
-    if (entry.kind() != v1::TreeEntry::FILE || (skips_hidden && is_hidden_entry(entry))) continue;
+    if (entry.kind() != v1::TreeEntry::FILE || is_hidden_entry(entry)) continue;
     std::string path = std::exchange(*entry.mutable_path(), {});
     v1::TreeListing single;
     *single.add_entries() = std::move(entry);

@@ -84,8 +84,7 @@ result<v1::FileRef> find_file(const context& on, const expr::value& reference, c
   return find_declared_file(on, hash.as_string(), field);
 }
 
-result<void> fill_input_files(const context& on, expr::scope& names, expr::budget& cost, bool takes_lists,
-                              v1::TaskSpec& spec) {
+result<void> fill_input_files(const context& on, expr::scope& names, expr::budget& cost, v1::TaskSpec& spec) {
   const int written = spec.input_files_size();
   for (int i = 0; i < written; ++i) {
     v1::FileInput& input = *spec.mutable_input_files(i);
@@ -100,7 +99,7 @@ result<void> fill_input_files(const context& on, expr::scope& names, expr::budge
     result<void> filled;
     if (input.keeps_name()) {
       filled = add_listed_inputs(on, value->is_list() ? value->as_list() : expr::list{*value}, "", field, spec);
-    } else if (takes_lists && value->is_list()) {
+    } else if (value->is_list()) {
       filled = add_listed_inputs(on, value->as_list(), input.path() + "/", field, spec);
     } else {
       filled = set_input(on, spec, *value, field, input);

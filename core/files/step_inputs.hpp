@@ -15,9 +15,8 @@ namespace hive::core {
 /// The stored file that a value refers to. An error has `field`.
 result<v1::FileRef> find_file(const context& on, const expr::value& reference, const std::string& field);
 
-/// Evaluates the sources of the input files. With `takes_lists`, adds a derived input for each file of a list.
-result<void> fill_input_files(const context& on, expr::scope& names, expr::budget& cost, bool takes_lists,
-                              v1::TaskSpec& spec);
+/// Evaluates the sources of the input files. Adds a derived input for each file of a list.
+result<void> fill_input_files(const context& on, expr::scope& names, expr::budget& cost, v1::TaskSpec& spec);
 
 /// Refuses a file whose own name is the path of an output: the command would overwrite it, or pass it off as its
 /// result.

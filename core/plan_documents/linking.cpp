@@ -9,7 +9,6 @@
 #include "core/expr/json.hpp"
 #include "core/expr/text_template.hpp"
 #include "core/plan_validation/plan_validator.hpp"
-#include "core/plan_validation/strict_rules.hpp"
 #include "core/plan_validation/sub_plan_rules.hpp"
 #include "core/records/definition_rows.hpp"
 #include "core/validation/text_rules.hpp"
@@ -56,7 +55,6 @@ class definition_linker {
     auto height = link(number, depth);
     if (height) {
       if (auto wrong = check_sub_plan_arguments(payload, caller, at(number).head(), limits_)) height = *wrong;
-      if (auto strict = check_sub_plan_is_strict(caller, at(number).head()); !strict) height = strict.failure();
     }
     if (height) return height;
     const error& failure = height.failure();

@@ -1,5 +1,6 @@
 #include "core/plan_documents/skipped_links.hpp"
 
+#include <cstdint>
 #include <map>
 #include <span>
 #include <string_view>
@@ -9,8 +10,8 @@
 #include "base/text.hpp"
 #include "core/expr/json.hpp"
 #include "core/expr/text_template.hpp"
-#include "core/plan_documents/plan_walk.hpp"
 #include "core/plan_validation/strict_refusal.hpp"
+#include "core/plan_validation/sub_plan_rules.hpp"
 #include "core/records/folder_items.hpp"
 #include "core/records/record_reader.hpp"
 #include "core/validation/text_rules.hpp"
@@ -18,12 +19,11 @@
 namespace hive::core {
 namespace {
 
-std::string describe_links_in(const v1::TreeListing& listing, bool skips_hidden) {
+std::string describe_links_in(const v1::TreeListing& listing) {
   constexpr std::size_t named_max = 10;
   std::vector<std::string_view> links;
   for (const v1::TreeEntry& entry : listing.entries()) {
-    if (skips_hidden && is_hidden_entry(entry)) continue;
-    if (entry.kind() == v1::TreeEntry::LINK) links.emplace_back(entry.path());
+    if (entry.kind() == v1::TreeEntry::LINK && !is_hidden_entry(entry)) links.emplace_back(entry.path());
   }
   if (links.empty()) return {};
   return (links.size() == 1 ? "skips the link " : "skips the links ") + join_first(links, named_max, in_quotes) +
@@ -45,28 +45,32 @@ class known_parameters : public expr::scope {
 };
 
 /// Looks for skipped links within one budget. Whatever it misses is found when the step starts.
-// NOLINTBEGIN(misc-no-recursion): JSON has a bounded depth
+// NOLINTBEGIN(misc-no-recursion): JSON and sub-plans have a bounded depth
 class link_search {
  public:
-  link_search(const listing_lookup& find, expr::budget& cost) : find_(find), cost_(cost) {}
+  link_search(const v1::PlanDocuments& documents, const listing_lookup& find, expr::budget& cost)
+      : documents_(documents), find_(find), cost_(cost) {}
 
-  result<inner_arguments> visit(const walked_step& step) {
-    known_parameters names{step.arguments};
-    if (is_passed_over(step.planned.step(), names)) return inner_arguments{};
-    const v1::TaskSpec& task = step.planned.task();
-    if (const std::string links = links_of(task.fan_out(), names, step.head.has_guarded_steps()); !links.empty()) {
-      std::string line = "step " + in_quotes(step.name) + ": foreach " + links;
-      if (step.head.is_strict()) return strict_refusal(std::move(line), "arguments");
-      if (warnings_.size() < warnings_max) warnings_.push_back(std::move(line));
+  /// `prefix` names the steps above these, such as "sample/".
+  template <class Steps>
+  result<void> check(const Steps& steps, const expr::value& arguments, const std::string& prefix, std::uint32_t depth) {
+    known_parameters names{arguments};
+    for (const v1::PlannedStep& one : steps) {
+      if (!cost_.spend(1)) break;
+      if (one.step().is_left_out() || is_passed_over(one.step(), names)) continue;
+      const std::string name = prefix + one.step().name();
+      if (const std::string links = links_of(one.task().fan_out(), names); !links.empty())
+        return strict_refusal("step " + in_quotes(name) + ": foreach " + links, "arguments");
+      const auto number = static_cast<int>(one.step().sub_plan());
+      const bool has_inner = number != 0 && number <= documents_.plans_size() && depth != sub_plan_depth_max;
+      if (!has_inner || !cost_.spend(sub_plan_work)) continue;
+      const expr::value passed = fill(expr::read_json_or_null(one.task().payload(), cost_), names);
+      if (auto inner = check(documents_.plans(number - 1).steps(), passed, name + "/", depth + 1); !inner) return inner;
     }
-    if (step.sub_plan == nullptr || !cost_.spend(sub_plan_work)) return inner_arguments{};
-    return inner_arguments{fill(expr::read_json_or_null(task.payload(), cost_), names)};
+    return {};
   }
 
-  std::vector<std::string> take_warnings() { return std::move(warnings_); }
-
  private:
-  static constexpr std::size_t warnings_max = 10;
   static constexpr std::uint64_t sub_plan_work = 100;
 
   bool is_passed_over(const v1::PlanStep& step, expr::scope& names) {
@@ -91,19 +95,19 @@ class link_search {
     return value ? *value : expr::value{};
   }
 
-  std::string links_of(const v1::FanOut& fan_out, expr::scope& names, bool skips_hidden) {
+  std::string links_of(const v1::FanOut& fan_out, expr::scope& names) {
     if (fan_out.items().empty() || fan_out.items().starts_with('[')) return {};
     const expr::value tree = fill(expr::read_json_or_null(fan_out.items(), cost_), names).member("$file");
     if (!tree.is_string()) return {};
-    const auto [known, is_new] = links_by_tree_.try_emplace({tree.as_string(), skips_hidden});
-    if (is_new) known->second = describe_links_in(find_(tree.as_string()), skips_hidden);
+    const auto [known, is_new] = links_by_tree_.try_emplace(tree.as_string());
+    if (is_new) known->second = describe_links_in(find_(tree.as_string()));
     return known->second;
   }
 
+  const v1::PlanDocuments& documents_;
   const listing_lookup& find_;
   expr::budget& cost_;
-  std::map<std::pair<std::string, bool>, std::string> links_by_tree_;
-  std::vector<std::string> warnings_;
+  std::map<std::string, std::string> links_by_tree_;
 };
 // NOLINTEND(misc-no-recursion)
 
@@ -118,23 +122,20 @@ listing_lookup stored_listings(const table_reader& tables) {
   };
 }
 
-std::string describe_skipped_links(const std::string& items, const listing_lookup& find, bool skips_hidden) {
+std::string describe_skipped_links(const std::string& items, const listing_lookup& find) {
   if (!items.starts_with(R"({"$file":")")) return {};
   const std::vector<std::string> trees = trees_named_in(items);
-  return trees.empty() ? std::string{} : describe_links_in(find(trees.front()), skips_hidden);
+  return trees.empty() ? std::string{} : describe_links_in(find(trees.front()));
 }
 
-result<std::vector<std::string>> check_skipped_links(const v1::BeginPlan& begin,
-                                                     const std::vector<v1::PlannedStep>& steps,
-                                                     const listing_lookup& find) {
+result<void> check_skipped_links(const v1::BeginPlan& begin, const std::vector<v1::PlannedStep>& steps,
+                                 const listing_lookup& find) {
   const v1::PlanDocument& head = begin.document();
-  if (head.arguments().find("$file") == std::string::npos) return std::vector<std::string>{};
+  if (head.arguments().find("$file") == std::string::npos) return {};
   expr::budget cost;
   cost.widen();
-  link_search search{find, cost};
-  const auto walked = walk_plan(begin, steps, cost, [&search](const walked_step& step) { return search.visit(step); });
-  if (!walked) return walked.failure();
-  return search.take_warnings();
+  const expr::value arguments = expr::read_json_or_null(head.arguments(), cost);
+  return link_search{begin.documents(), find, cost}.check(steps, arguments, {}, 0);
 }
 
 }  // namespace hive::core

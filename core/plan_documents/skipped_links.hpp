@@ -17,14 +17,12 @@ using listing_lookup = std::function<v1::TreeListing(const std::string& tree)>;
 /// Looks in `tables`, which must outlive the result.
 listing_lookup stored_listings(const table_reader& tables);
 
-/// "skips the links 'a', 'b' ...", or nothing unless `items` is the JSON of a folder with links. The text goes into
-/// logs, so it can change only with a new rules level.
-std::string describe_skipped_links(const std::string& items, const listing_lookup& find, bool skips_hidden);
+/// "skips the links 'a', 'b' ...", or nothing unless `items` is the JSON of a folder with links. A step fails with
+/// this text, so it can change only with a new rules level.
+std::string describe_skipped_links(const std::string& items, const listing_lookup& find);
 
-/// Up to ten warnings about the folders among a plan's arguments, also where it passes them to sub-plans.
-/// invalid_argument if the step that would skip links is in a strict plan.
-result<std::vector<std::string>> check_skipped_links(const v1::BeginPlan& begin,
-                                                     const std::vector<v1::PlannedStep>& steps,
-                                                     const listing_lookup& find);
+/// invalid_argument if a step would skip links in a folder among the plan's arguments, also in a sub-plan.
+result<void> check_skipped_links(const v1::BeginPlan& begin, const std::vector<v1::PlannedStep>& steps,
+                                 const listing_lookup& find);
 
 }  // namespace hive::core

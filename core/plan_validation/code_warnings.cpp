@@ -7,12 +7,15 @@
 
 #include "base/text.hpp"
 #include "core/expr/process_template.hpp"
+#include "core/plan_validation/expression_names.hpp"
 #include "core/plan_validation/plan_parameters.hpp"
 #include "core/plan_validation/strict_refusal.hpp"
 #include "core/validation/text_rules.hpp"
 
 namespace hive::core {
 namespace {
+
+constexpr std::size_t code_warnings_max = 10;
 
 /// Whether someone other than the plan's author can choose its text.
 bool is_foreign_text(const std::vector<std::string>& path, const v1::PlanStepSpec& step, const v1::PlanDocument& head,
@@ -33,31 +36,21 @@ bool is_foreign_text(const std::vector<std::string>& path, const v1::PlanStepSpe
   return path.front() != "steps" || path.size() != 3 || (path[2] != "state" && path[2] != "reason");
 }
 
-bool is_file_name(const std::vector<std::string>& path) {
-  return path.front() == "item_name" || (path.front() == "item" && path.back() == "path");
-}
-
 bool has_integer_items(const v1::FanOut& items) {
   if (items.range_digits() != 0 || !items.number_spellings().empty() || !items.include().empty()) return false;
   return items.has_range_first() ||
          (items.items().starts_with('[') && items.items().find_first_not_of("-0123456789, ]", 1) == std::string::npos);
 }
 
-result<std::vector<expr::code_risk>> find_code_risks(const v1::PlanStepSpec& step, const v1::PlanDocument& head,
-                                                     const expr::type_lookup& types) {
+result<std::vector<expr::code_risk>> find_code_risks(const v1::PlanStepSpec& step, const expr::type_lookup& types) {
   if (!step.has_templates() || step.task().type() != "process") return std::vector<expr::code_risk>{};
-  if (!head.is_strict()) return expr::check_process_template(step.task().payload());
   const bool has_integers = has_integer_items(step.task().fan_out());
-  return expr::check_strict_process_template(step.task().payload(), [&](const std::vector<std::string>& path) {
+  return expr::check_process_template(step.task().payload(), [&](const std::vector<std::string>& path) {
     return has_integers && path.size() == 1 && path.front() == "item" ? expr::value{0} : types(path);
   });
 }
 
 std::string describe_risk(const expr::code_risk& risk, const std::string& name) {
-  if (risk.is_only_expanded) {
-    return "the shell would expand a name such as Q1$2024.txt in " + name +
-           "; set 'strict: true', or write ${{ quote(" + name + ") }} outside of quotes";
-  }
   const std::string problem = risk.program.empty()
                                   ? name + " chooses the program that runs; limit it with enum"
                                   : risk.program + " would run any code in " + name + "; pass it through env";
@@ -68,7 +61,7 @@ std::optional<error> find_foreign_text(const std::vector<expr::code_risk>& risks
                                        const v1::PlanDocument& head, const expr::type_lookup& types) {
   for (const expr::code_risk& risk : risks) {
     for (const auto& path : risk.references) {
-      if ((!risk.is_only_expanded || is_file_name(path)) && is_foreign_text(path, step, head, types))
+      if (is_foreign_text(path, step, head, types))
         return error{errc::invalid_argument, describe_risk(risk, join(path, ".")), "task.payload"};
     }
   }
@@ -77,17 +70,41 @@ std::optional<error> find_foreign_text(const std::vector<expr::code_risk>& risks
 
 }  // namespace
 
-std::optional<error> find_code_warning(const v1::PlanStepSpec& step, const v1::PlanDocument& head,
-                                       const expr::type_lookup& types) {
-  auto risks = find_code_risks(step, head, types);
-  if (!risks) return std::nullopt;
-  std::stable_partition(risks->begin(), risks->end(), [](const expr::code_risk& one) { return !one.is_only_expanded; });
-  return find_foreign_text(*risks, step, head, types);
+// NOLINTBEGIN(misc-no-recursion): the parsers bound the depth of a document
+std::vector<std::string> find_code_warnings(const v1::PlanDocument& head, std::size_t step_count,
+                                            const step_source& step_at) {
+  std::vector<std::string> lines;
+  const auto add_sub_plan = [&lines](const std::string& name, const v1::PlanDocument& document) {
+    if (lines.size() > code_warnings_max) return;
+    const std::string prefix = "sub-plan " + name + ": ";
+    for (const std::string& line : find_code_warnings(document)) lines.push_back(prefix + line);
+  };
+  const expr::type_lookup types = types_of_names(head);
+  for (std::size_t i = 0; i < step_count && lines.size() <= code_warnings_max; ++i) {
+    const v1::PlanStepSpec& step = step_at(i);
+    const auto risks = find_code_risks(step, types);
+    if (const auto found = risks ? find_foreign_text(*risks, step, head, types) : std::nullopt)
+      lines.push_back("step " + step.name() + ": " + found->message);
+    if (step.sub_plan().has_document()) add_sub_plan(step.name(), step.sub_plan().document());
+  }
+  for (const v1::NamedPlan& named : head.sub_plans()) add_sub_plan(named.name(), named.document());
+  if (lines.size() > code_warnings_max) {
+    lines.resize(code_warnings_max);
+    lines.emplace_back("further warnings are not shown");
+  }
+  return lines;
 }
+
+std::vector<std::string> find_code_warnings(const v1::PlanDocument& document) {
+  return find_code_warnings(
+      document, static_cast<std::size_t>(document.steps_size()),
+      [&](std::size_t index) -> const v1::PlanStepSpec& { return document.steps(static_cast<int>(index)); });
+}
+// NOLINTEND(misc-no-recursion)
 
 result<void> check_strict_code(const v1::PlanStepSpec& step, const v1::PlanDocument& head,
                                const expr::type_lookup& types) {
-  auto risks = find_code_risks(step, head, types);
+  auto risks = find_code_risks(step, types);
   if (!risks) return invalid("task.payload", risks.failure().message);
   // A value that names the program is still one literal word.
   std::erase_if(*risks, [](const expr::code_risk& one) { return one.program.empty(); });

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/argument_limits.hpp"
-#include "base/plan_flags.hpp"
 #include "core/expr/json.hpp"
 #include "core/records/definition_rows.hpp"
 #include "core/validation/text_rules.hpp"
@@ -55,7 +54,6 @@ result<plan_arguments> resolve_call(const v1::StoredDefinition& stored, const v1
   v1::PlanDocument head;
   *head.mutable_parameters() = stored.document().parameters();
   *head.mutable_number_spellings() = stored.document().number_spellings();
-  copy_plan_flags(stored.document(), head);
   set_call_arguments(call, head);
   return resolve_arguments(head, limits);
 }

@@ -9,7 +9,6 @@
 #include "base/text.hpp"
 #include "core/expr/expression.hpp"
 #include "core/expr/json_template.hpp"
-#include "core/expr/process_template.hpp"
 #include "core/expr/text_template.hpp"
 #include "core/plan_validation/expression_names.hpp"
 #include "core/plan_validation/item_naming.hpp"
@@ -155,8 +154,6 @@ class expression_checker {
     if (auto checked = check_text(step.task().title(), check, "task.title"); !checked) return checked;
     for (int i = 0; i < step.task().input_files_size(); ++i) {
       const std::string path = "task.input_files" + index_path(i) + ".source";
-      if (step.task().input_files(i).keeps_name() && !graph_.steps.head().has_guarded_steps())
-        return invalid(path, "files keep their names only in a plan with an edition; add one, or give each a path");
       if (auto checked = check_text(step.task().input_files(i).source(), check, path); !checked) return checked;
     }
     if (auto checked = check_output_templates(step.task(), check); !checked) return checked;
@@ -166,10 +163,7 @@ class expression_checker {
     if (step.task().payload().empty() || (!is_json && !expr::may_have_templates(step.task().payload()))) return {};
     const std::string payload = secrets_.empty() ? step.task().payload() : without_variables(step);
     const auto checked = expr::check_json_template(payload, check, types_);
-    if (!checked) return invalid("task.payload", checked.failure().message);
-    if (step.task().type() != "process" || graph_.steps.head().is_strict()) return {};  // see strict_rules.hpp
-    const auto risks = expr::check_process_template(step.task().payload());
-    return risks ? result<void>{} : invalid("task.payload", risks.failure().message);
+    return checked ? result<void>{} : invalid("task.payload", checked.failure().message);
   }
 
   result<void> check_output_templates(const v1::TaskSpec& task, const expr::reference_check& check) {

@@ -146,7 +146,7 @@ result<void> require_input_support(v1::TaskSpec& task) {
   return require_feature(task, worker_feature::external_inputs, "a plan with external inputs");
 }
 
-result<void> add_fingerprint_step(const v1::PlanDocuments& documents, bool is_guarded, const core_limits& limits,
+result<void> add_fingerprint_step(const v1::PlanDocuments& documents, const core_limits& limits,
                                   std::vector<v1::PlannedStep>& steps, input_list further,
                                   std::optional<std::string> listing) {
   if (steps.front().step().takes_fingerprints()) {
@@ -179,10 +179,10 @@ result<void> add_fingerprint_step(const v1::PlanDocuments& documents, bool is_gu
   if (!listing) listing = listing_lines(documents.head(), steps);
   task.set_payload(write_input_list(inputs) + *listing);
   task.add_worker_features(std::string{worker_feature::external_inputs});
-  if (is_guarded || !listing->empty()) task.add_worker_features(std::string{worker_feature::guarded_inputs});
+  task.add_worker_features(std::string{worker_feature::guarded_inputs});
   // With the default backoff, these outlast an outage of about half an hour.
-  constexpr std::uint32_t guarded_attempts = 40;
-  if (is_guarded) task.mutable_retry()->set_max_attempts(std::min(guarded_attempts, limits.attempts_max));
+  constexpr std::uint32_t attempts = 40;
+  task.mutable_retry()->set_max_attempts(std::min(attempts, limits.attempts_max));
   place_like(documents, reader != nullptr ? reader : &steps.front(), made);
   if (auto normal = normalize_spec(task, limits, "hive.inputs."); !normal) return normal;
   for (v1::PlannedStep& planned : steps) {

@@ -33,9 +33,8 @@ std::string listing_lines(const v1::PlanDocument& head, const std::vector<v1::Pl
 
 /// Inserts the step before the sorted `steps` of `documents.head()`, if the plan or its sub-plans have external inputs,
 /// and replaces an earlier one. Its payload lists `further` and the inputs that the documents name. Those in the
-/// arguments are added when it starts. `is_guarded`: the plan has `has_guarded_inputs`. `listing` takes the place of
-/// the listing_lines() of `steps`.
-result<void> add_fingerprint_step(const v1::PlanDocuments& documents, bool is_guarded, const core_limits& limits,
+/// arguments are added when it starts. `listing` takes the place of the listing_lines() of `steps`.
+result<void> add_fingerprint_step(const v1::PlanDocuments& documents, const core_limits& limits,
                                   std::vector<v1::PlannedStep>& steps, input_list further = {},
                                   std::optional<std::string> listing = {});
 

@@ -253,12 +253,8 @@ result<sorted_steps> check_all(plan_steps& steps, const core_limits& limits) {
   if (order.size() < graph.needs.size()) return name_cycle(steps, graph, find_cycle(graph, order));
   if (auto checked = check_parameters(steps.head(), limits); !checked) return checked.failure();
   if (auto checked = check_expressions({steps, *index, graph.needs, order}); !checked) return checked.failure();
-  if (steps.head().has_guarded_steps()) {
-    if (auto checked = check_joins({steps, *index, graph.needs, order}); !checked) return checked.failure();
-  }
-  if (steps.head().is_strict()) {
-    if (auto made = make_steps_strict(steps, limits); !made) return made.failure();
-  }
+  if (auto checked = check_joins({steps, *index, graph.needs, order}); !checked) return checked.failure();
+  if (auto made = make_steps_strict(steps, limits); !made) return made.failure();
   return sorted_steps{std::move(graph), std::move(order), index->is_finally, index->has_sub_plan};
 }
 
@@ -306,11 +302,6 @@ result<void> check_head(const v1::PlanDocument& document, const core_limits& lim
   if (!v1::FailurePolicy_IsValid(document.failure_policy())) {
     return invalid("failure_policy", "unknown value " + std::to_string(static_cast<int>(document.failure_policy())));
   }
-  if (document.has_guarded_steps() && !document.is_strict()) return invalid("has_guarded_steps", "needs is_strict");
-  if (document.has_hermetic_cache() && !document.has_guarded_steps())
-    return invalid("has_hermetic_cache", "needs has_guarded_steps");
-  if (document.has_guarded_inputs() && !document.has_hermetic_cache())
-    return invalid("has_guarded_inputs", "needs has_hermetic_cache");
   v1::TaskSpec held;
   *held.mutable_limits() = document.limits();
   *held.mutable_labels() = document.labels();

@@ -10,8 +10,8 @@
 #include "core/expr/strict_shell.hpp"
 #include "core/plan_validation/code_warnings.hpp"
 #include "core/plan_validation/expression_names.hpp"
-#include "core/plan_validation/gate_warnings.hpp"
-#include "core/plan_validation/result_warnings.hpp"
+#include "core/plan_validation/gate_rules.hpp"
+#include "core/plan_validation/result_rules.hpp"
 #include "core/plan_validation/strict_refusal.hpp"
 #include "core/validation/text_rules.hpp"
 
@@ -27,9 +27,9 @@ result<void> set_shell_payload(v1::TaskSpec& task, std::string payload, const co
   return {};
 }
 
-/// A guarded array of sub-plans goes on after a failure by default, but not if the plan itself asks for fail_fast.
+/// An array of sub-plans goes on after a failure by default, but not if the plan itself asks for fail_fast.
 void apply_written_fail_fast(v1::PlanStepSpec& step, const v1::PlanDocument& head) {
-  if (!head.has_guarded_steps() || head.failure_policy() != v1::FAILURE_POLICY_FAIL_FAST) return;
+  if (head.failure_policy() != v1::FAILURE_POLICY_FAIL_FAST) return;
   if (!step.has_sub_plan() || !step.task().has_fan_out()) return;
   v1::FanOut& items = *step.mutable_task()->mutable_fan_out();
   if (!items.has_max_failures() && !items.has_max_failures_percent()) items.set_max_failures(0);
@@ -41,8 +41,7 @@ result<void> make_step_strict(v1::PlanStepSpec& step, const v1::PlanDocument& he
   apply_written_fail_fast(step, head);
   if (auto made = make_task_strict(*step.mutable_task(), limits); !made) return made;
   if (auto checked = check_strict_code(step, head, types); !checked) return checked;
-  if (!head.has_guarded_steps()) return {};
-  return guard_task(*step.mutable_task(), !step.has_templates(), head.has_guarded_inputs(), limits);
+  return guard_task(*step.mutable_task(), !step.has_templates(), limits);
 }
 
 }  // namespace
@@ -70,19 +69,13 @@ result<void> make_task_strict(v1::TaskSpec& task, const core_limits& limits) {
   return require_feature(task, worker_feature::background_wait, "a strict plan");
 }
 
-result<void> guard_task(v1::TaskSpec& task, bool is_filled, bool has_guarded_inputs, const core_limits& limits) {
+result<void> guard_task(v1::TaskSpec& task, bool is_filled, const core_limits& limits) {
   if (task.type() != "process") return {};
-  if (auto added = require_feature(task, worker_feature::guarded_steps, "the edition"); !added) return added;
-  if (has_guarded_inputs) {
-    if (auto added = require_feature(task, worker_feature::guarded_inputs, "the edition"); !added) return added;
+  for (const std::string_view name : {worker_feature::guarded_steps, worker_feature::guarded_inputs}) {
+    // A step can fail with this refusal, so its words are stored, and must be those of rules level 23.
+    if (auto added = require_feature(task, name, "the edition"); !added) return added;
   }
   return is_filled ? set_shell_payload(task, expr::with_unset_check(task.payload()), limits) : result<void>{};
-}
-
-result<void> check_sub_plan_is_strict(const v1::PlanDocument& caller, const v1::PlanDocument& sub_plan) {
-  if (!caller.has_guarded_steps() || sub_plan.is_strict()) return {};
-  return error{errc::invalid_argument,
-               "a plan with an edition can run only strict sub-plans; add 'edition: 2027' to the sub-plan", "sub_plan"};
 }
 
 result<void> make_steps_strict(plan_steps& steps, const core_limits& limits) {
@@ -92,10 +85,10 @@ result<void> make_steps_strict(plan_steps& steps, const core_limits& limits) {
     return made ? made : within("steps" + index_path(at) + ".", made.failure());
   });
   if (!changed) return changed;
-  const auto gates = find_gate_warnings(steps.size(), [&](std::size_t at) -> const v1::PlanStepSpec& {
+  const auto gate = find_open_gate(steps.size(), [&](std::size_t at) -> const v1::PlanStepSpec& {
     return steps.step(static_cast<std::uint32_t>(at));
   });
-  return gates.empty() ? result<void>{} : strict_refusal(gates.front(), "steps");
+  return gate ? strict_refusal(*gate, "steps") : result<void>{};
 }
 
 }  // namespace hive::core

@@ -1,6 +1,5 @@
 // validate_plan(): a document, and the documents of the sub-plans that are written in it.
 #include <algorithm>
-#include <deque>
 #include <map>
 #include <set>
 #include <string>
@@ -28,6 +27,7 @@ v1::PlanDocument head_of(const v1::PlanDocument& document) {
   head.clear_steps();
   head.clear_sub_plans();
   head.clear_arguments();
+  set_plan_flags(head);
   return head;
 }
 
@@ -107,25 +107,12 @@ class document_collector {
     for (int i = 0; i < document.steps_size(); ++i) note(document.steps(i).sub_plan(), "steps", i, ".sub_plan.");
   }
 
-  /// A document that is written in a plan with guarded steps follows that plan's rules.
-  const v1::PlanDocument& with_inherited_flags(const v1::PlanDocument& written, const v1::PlanDocument& outer) {
-    const bool has_all = outer.has_guarded_inputs() ? written.has_guarded_inputs() : written.has_hermetic_cache();
-    if (!outer.has_guarded_steps() || has_all) return written;
-    validated_.insert(&written);
-    v1::PlanDocument& document = inheriting_.emplace_back(written);
-    copy_plan_flags(outer, document);
-    for (v1::PlanStepSpec& step : *document.mutable_steps()) {
-      if (step.is_finally() && !written.has_guarded_steps()) step.set_fails_plan(true);
-    }
-    return document;
-  }
-
   // NOLINTNEXTLINE(misc-no-recursion)
   result<std::uint32_t> add(const v1::SubPlan& sub_plan, const name_scopes& scopes, std::uint32_t depth) {
     if (depth > sub_plan_depth_max) return sub_plans_too_deep("sub_plan");
     if (!sub_plan.name().empty()) return add_named(sub_plan.name(), scopes, depth);
     if (sub_plan.has_document()) {
-      const auto number = add_document(with_inherited_flags(sub_plan.document(), *scopes.back()), scopes, depth);
+      const auto number = add_document(sub_plan.document(), scopes, depth);
       return number ? number : within("sub_plan.document.", number.failure());
     }
     v1::PreparedPlan unresolved;
@@ -192,7 +179,6 @@ class document_collector {
   std::set<const v1::PlanDocument*> validated_;
   std::vector<unused_document> unused_;
   std::map<std::string, std::pair<v1::SubPlan, std::uint32_t>> unpacked_;  // by content; the two above point into it
-  std::deque<v1::PlanDocument> inheriting_;  // the members above also point into these copies
   std::uint64_t bytes_ = 0;
 };
 
@@ -200,9 +186,9 @@ class document_collector {
 result<void> complete_documents(const v1::PlanDocument& head, const core_limits& limits, validated_plan& plan) {
   v1::PlanDocuments& documents = plan.documents;
   if (!head.parameters().empty()) *documents.mutable_head()->mutable_parameters() = head.parameters();
-  if (auto added = add_fingerprint_step(documents, head.has_guarded_inputs(), limits, plan.steps); !added) return added;
+  if (auto added = add_fingerprint_step(documents, limits, plan.steps); !added) return added;
   if (documents.plans().empty()) return {};
-  if (head.has_guarded_steps()) copy_plan_flags(head, *documents.mutable_head());  // for link_definitions()
+  set_plan_flags(*documents.mutable_head());
   list_sub_plan_calls(plan.steps, documents);
   if (auto wrong = check_document_bounds(0, documents.ByteSizeLong())) return *wrong;
   return {};

@@ -33,7 +33,7 @@ input_list unchecked_inputs(context& on, const plan_record& plan, const v1::Task
   sort_inputs(inputs);
   for (external_input& one : inputs) {
     one.data_stamp = no_fingerprint;
-    one.is_guarded = plan.spec.has_guarded_inputs();
+    one.is_guarded = true;
   }
   if (const known_inputs above{on.tables, plan.status}; !above.empty())
     std::erase_if(inputs, [&above](const external_input& one) { return above.has(one); });

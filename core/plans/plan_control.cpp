@@ -191,7 +191,7 @@ bool reopen_plan(context& on, plan_record& plan, v1::TaskStatus& parent, const s
   arm_deadline(on, plan);
   emit_plan(on, event_name::plan_retried, plan, message.cut(on.state.limits.reason_text_bytes_max));
   if (parent.has_timeouts()) arm_total_timeout(on, plan.id, parent, require_spec_without_payload(on, plan.id));
-  if (has_completed || plan.spec.has_guarded_steps()) put_result(on, plan.id, parent, {}, {});
+  put_result(on, plan.id, parent, {}, {});
   if (has_completed) parent.set_progress_ppm(0);
   // A completed task can only go back to blocked.
   if (!runs || has_completed)

@@ -87,10 +87,8 @@ void explain_failure(const context& on, plan_record& plan) {
   const std::string counts =
       std::to_string(status.steps_failed()) + " failed, " + std::to_string(status.steps_canceled()) + " canceled, " +
       std::to_string(status.steps_skipped()) + " skipped of " + std::to_string(plan.spec.step_count()) + " steps";
-  stored_text text = hive_text(counts);
-  if (plan.spec.has_guarded_steps())
-    text = text.followed_by("; ", describe_first_bad_step(on, plan)).cut(on.state.limits.reason_text_bytes_max);
-  set_reason_text(status, text);
+  const stored_text text = hive_text(counts).followed_by("; ", describe_first_bad_step(on, plan));
+  set_reason_text(status, text.cut(on.state.limits.reason_text_bytes_max));
 }
 
 result<void> store_plan_result(context& on, const plan_record& plan, v1::TaskStatus& parent) {
@@ -106,8 +104,8 @@ result<void> store_plan_result(context& on, const plan_record& plan, v1::TaskSta
 
 /// Stores the value of the plan's `result` as its parent's. Returns false if it has none, and the plan has to fail.
 bool put_plan_result(context& on, plan_record& plan, v1::TaskStatus& parent) {
-  const bool keeps_finished_items = plan.status.state() == v1::PLAN_STATE_FAILED && plan.spec.has_guarded_steps() &&
-                                    plan.spec.parent_step_id() == 0 && plan.status.reason() == v1::REASON_PLAN_FAILED;
+  const bool keeps_finished_items = plan.status.state() == v1::PLAN_STATE_FAILED && plan.spec.parent_step_id() == 0 &&
+                                    plan.status.reason() == v1::REASON_PLAN_FAILED;
   // An error leaves the plan without outputs, and must not hide why it has failed.
   if (keeps_finished_items) static_cast<void>(put_plan_outputs(on, plan, parent));
   if (plan.status.state() != v1::PLAN_STATE_COMPLETED) return true;

@@ -88,10 +88,8 @@ result<void> expand(context& on, const plan_record& plan, const v1::PlanStep& st
   if (auto named = name_items(spec.fan_out(), *items); !named) return named;
   if (const auto denied = plan.spec.has_scope() ? check_made_items({}, *items) : std::nullopt) return *denied;
   on.work_done += items->names.size() + (spec.fan_out().items_of().empty() ? 0 : items->list.size());
-  values.log_escaped_values(id, status);
   const bool has_sub_plan = step.sub_plan() != 0;
-  const bool goes_on =
-      plan.spec.failure_policy() == v1::FAILURE_POLICY_CONTINUE || (has_sub_plan && plan.spec.has_guarded_steps());
+  const bool goes_on = plan.spec.failure_policy() == v1::FAILURE_POLICY_CONTINUE || has_sub_plan;
   const bool queues_items = step.has_wait() || step.has_placement() || step.is_cached() ||
                             (step.has_templates() && has_requirement_templates(spec)) ||
                             (items->count <= queued_items_max && values.shares_large_folder(spec));

@@ -106,7 +106,7 @@ result<void> put_plan_outputs(context& on, const plan_record& plan, v1::TaskStat
       return error{errc::invalid_argument, "outputs." + output.key() + " is not a file", {}};
     v1::NamedFile& file = *files.Add();
     file.set_name(output.key());
-    if (plan.spec.has_guarded_steps()) file.set_file_name(expr::file_name_of(*value));
+    file.set_file_name(expr::file_name_of(*value));
     file.mutable_file()->set_tree(value->member("$file").as_string());
     file.mutable_file()->set_bytes(static_cast<std::uint64_t>(value->member("bytes").as_int()));
   }

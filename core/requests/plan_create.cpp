@@ -124,7 +124,7 @@ result<plan_record> check_begin(const context& on, const v1::BeginPlan& command)
   plan.spec.set_has_documents(command.has_documents());
   if (command.rerun_of_plan_id() != 0)
     plan.spec.set_outer_side_effects(side_effects_for_rerun(on.tables, plan_id{command.rerun_of_plan_id()}));
-  if (command.rerun_of_plan_id() != 0 && document.has_hermetic_cache()) {
+  if (command.rerun_of_plan_id() != 0) {
     if (const auto earlier = views::read_plan(on.tables, command.rerun_of_plan_id()))
       plan.spec.set_outer_runs(runs_above(on.tables, *earlier));
   }

@@ -46,8 +46,7 @@ result<void> renew_fingerprint_step(const table_reader& tables, const stored_pla
   input_list inherited;
   if (earlier.spec.parent_step_id() != 0 || std::ranges::none_of(documents.head().parameters(), has_external_values))
     inherited = known_inputs{tables, earlier.status}.find_in(next.begin.document().arguments());
-  const bool is_guarded = next.begin.document().has_guarded_inputs();
-  auto added = add_fingerprint_step(documents, is_guarded, limits, next.steps, std::move(inherited));
+  auto added = add_fingerprint_step(documents, limits, next.steps, std::move(inherited));
   next.begin.set_step_count(static_cast<std::uint32_t>(next.steps.size()));
   return added;
 }

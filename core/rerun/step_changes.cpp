@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "base/item_only.hpp"
-#include "base/plan_flags.hpp"
 #include "base/schema_fields.hpp"
 #include "core/expr/expression.hpp"
 #include "core/expr/json.hpp"
@@ -135,16 +134,13 @@ const v1::PreparedPlan* find_document(const plan_draft& plan, std::uint32_t numb
 }
 
 /// Nothing if the payload cannot be filled in once for the whole step, because it names the item or the round.
-std::optional<std::string> filled_payload(const v1::PlannedStep& planned, plan_scope& scope, bool is_strict) {
+std::optional<std::string> filled_payload(const v1::PlannedStep& planned, plan_scope& scope) {
   const v1::TaskSpec& task = planned.task();
   if (!planned.step().has_templates()) return task.payload();
   expr::budget cost;
-  if (task.type() != "process") {
-    auto filled = expr::fill_json_template(task.payload(), scope, cost);
-    return filled ? std::optional{*std::move(filled)} : std::nullopt;
-  }
-  auto filled = expr::fill_process_template(task.payload(), scope, cost, is_strict);
-  return filled ? std::optional{std::move(filled->payload)} : std::nullopt;
+  auto filled = task.type() == "process" ? expr::fill_process_template(task.payload(), scope, cost)
+                                         : expr::fill_json_template(task.payload(), scope, cost);
+  return filled ? std::optional{*std::move(filled)} : std::nullopt;
 }
 
 named_values values_in_payload(const v1::PlannedStep& planned) {
@@ -175,7 +171,6 @@ std::map<std::string, std::string> given_values(const v1::BeginPlan& begin, plan
 v1::PlanSpec spec_with_head(v1::PlanSpec spec, const v1::PlanDocument& head) {
   spec.set_arguments(head.arguments());
   *spec.mutable_number_spellings() = head.number_spellings();
-  copy_plan_flags(head, spec);
   return spec;
 }
 
@@ -235,8 +230,8 @@ step_changes::difference step_changes::compare_documents(const v1::PreparedPlan&
 std::string step_changes::find(std::uint32_t earlier_index, std::uint32_t next_index) {
   const v1::PlannedStep& was = old_.draft.steps[earlier_index];
   const v1::PlannedStep& is = new_.draft.steps[next_index];
-  const auto old_payload = filled_payload(was, old_.scope, old_.spec.is_strict());
-  const auto new_payload = filled_payload(is, new_.scope, new_.spec.is_strict());
+  const auto old_payload = filled_payload(was, old_.scope);
+  const auto new_payload = filled_payload(is, new_.scope);
   const bool has_same_payload = old_payload == new_payload && (new_payload || !may_differ(earlier_index, next_index));
   const v1::PlannedStep work = work_of_step(is);
   if (!changed_values_.empty()) {
@@ -251,18 +246,15 @@ std::string step_changes::find(std::uint32_t earlier_index, std::uint32_t next_i
   }
   if (!has_same_payload || work.SerializeAsString() != work_of_step(was).SerializeAsString())
     return "its definition has changed";
-  const bool depends_on_guards = is.task().type() == "process" || is.task().has_fan_out();
-  const bool has_other_guards = old_.spec.has_guarded_steps() != new_.spec.has_guarded_steps() ||
-                                old_.spec.has_guarded_inputs() != new_.spec.has_guarded_inputs();
-  if (depends_on_guards && has_other_guards) return "the plan's edition has changed";
+  if (!old_.spec.has_guarded_inputs() && (is.task().type() == "process" || is.task().has_fan_out()))
+    return "the earlier plan was stored before release 2.0";
   if (std::string why = find_source_change(was, is); !why.empty()) return why;
   return compare_sub_plans(was.step(), is.step()) == difference::work ? "its sub-plan has changed" : "";
 }
 
 bool step_changes::may_differ(std::uint32_t earlier_index, std::uint32_t next_index) const {
   const v1::PlannedStep& is = new_.draft.steps[next_index];
-  const bool quotes_differently = is.task().type() == "process" && old_.spec.is_strict() != new_.spec.is_strict();
-  return quotes_differently || is.task().payload() != old_.draft.steps[earlier_index].task().payload() ||
+  return is.task().payload() != old_.draft.steps[earlier_index].task().payload() ||
          !values_in_payload(is).find_in(changed_values_).empty();
 }
 

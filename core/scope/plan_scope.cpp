@@ -167,7 +167,7 @@ result<expr::scope::found> plan_scope::find_item_files(std::span<const std::stri
     return error{errc::invalid_argument, own + " needs the name of an item, as in " + own + "[item.id]", {}};
   if (!cost.spend(2 * work_a_name)) return expr::out_of_work(cost);
   // The status of a step that has not ended gives a null for each declared output.
-  const auto nulls = files_of_step(tables_, id, {}, /*with_names=*/false, cost);
+  const auto nulls = files_of_step(tables_, id, {}, cost);
   if (!nulls) return nulls.failure();
   const std::uint64_t array = source.array_id();
   if (array == 0) return found{*nulls, parts};  // the step was skipped
@@ -182,7 +182,7 @@ result<expr::scope::found> plan_scope::find_item_files(std::span<const std::stri
   }
   const auto item = views::read_status(tables_, array + *index);
   if (!item || item->state() != v1::TASK_STATE_COMPLETED) return found{*nulls, parts};
-  const auto made = files_of_step(tables_, task_id{array + *index}, *item, plan_.spec.has_guarded_steps(), cost);
+  const auto made = files_of_step(tables_, task_id{array + *index}, *item, cost);
   if (!made) return made.failure();
   expr::map files = nulls->as_map();
   for (const auto& [name, file] : made->as_map()) files[name] = file;
@@ -197,7 +197,7 @@ result<expr::value> plan_scope::field_of_step(const v1::TaskStatus& status, task
     return status.reason() == v1::REASON_UNSPECIFIED ? expr::value{} : expr::value{views::name_of(status.reason())};
   }
   if (name == "attempt") return expr::value{std::int64_t{status.attempt()}};
-  if (name == "files") return files_of_step(tables_, id, status, plan_.spec.has_guarded_steps(), cost);
+  if (name == "files") return files_of_step(tables_, id, status, cost);
   if (status.is_array()) return field_of_array(status, name, cost);
   if (!views::is_final_state(status.state()) || !status.has_result()) return expr::value{};
   const auto left = read_result(id);

@@ -59,7 +59,7 @@ class plan_scope : public expr::scope {
   }
   /// The first expression since the last call whose null has become empty text; empty if there is none.
   std::string take_null_text() { return std::exchange(null_text_, {}); }
-  [[nodiscard]] bool checks_comparisons() const override { return plan_.spec.has_guarded_steps(); }
+  [[nodiscard]] bool checks_comparisons() const override { return true; }
 
  private:
   result<found> find_parameter(std::span<const std::string> path, expr::budget& cost);

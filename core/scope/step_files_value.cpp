@@ -20,7 +20,7 @@ std::string name_of_output(const v1::NamedFile& made, const v1::TaskSpec& spec, 
 
 }  // namespace
 
-result<expr::value> files_of_step(const table_reader& tables, task_id id, const v1::TaskStatus& status, bool with_names,
+result<expr::value> files_of_step(const table_reader& tables, task_id id, const v1::TaskStatus& status,
                                   expr::budget& cost) {
   constexpr std::uint64_t work_a_record = 20;
   expr::map files;
@@ -44,7 +44,7 @@ result<expr::value> files_of_step(const table_reader& tables, task_id id, const 
                    {}};
     }
     expr::map file{{"$file", one.file().tree()}, {"bytes", static_cast<std::int64_t>(one.file().bytes())}};
-    if (with_names) file["name"] = name_of_output(one, spec, status.is_array());
+    file["name"] = name_of_output(one, spec, status.is_array());
     files[one.name()] = std::move(file);
   }
   return expr::value{std::move(files)};

@@ -10,8 +10,8 @@
 namespace hive::core {
 
 /// The value of steps.NAME.files: each output's reference by its name, or null if the step did not make it.
-/// `with_names` adds each file's own name to its reference.
-result<expr::value> files_of_step(const table_reader& tables, task_id id, const v1::TaskStatus& status, bool with_names,
+/// A reference also has the file's own name.
+result<expr::value> files_of_step(const table_reader& tables, task_id id, const v1::TaskStatus& status,
                                   expr::budget& cost);
 
 }  // namespace hive::core

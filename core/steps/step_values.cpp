@@ -15,7 +15,6 @@
 #include "core/expr/json_template.hpp"
 #include "core/expr/process_template.hpp"
 #include "core/expr/text_template.hpp"
-#include "core/files/cache_warnings.hpp"
 #include "core/files/step_files.hpp"
 #include "core/files/step_inputs.hpp"
 #include "core/plan_documents/skipped_links.hpp"
@@ -142,7 +141,6 @@ result<void> step_values::fill(v1::PlanStep& step, v1::TaskStatus& status) {
   }
   replace_spec(on_, id, spec);
   note_items_read(status);
-  log_escaped_values(id, status);
   replace_message(on_, table::plan_step, step_key(plan_.id, index), step);
   return {};
 }
@@ -161,10 +159,9 @@ result<void> step_values::fill(const v1::PlanStep& step, v1::TaskSpec& spec) {
       spec.set_preferred_worker_id(step.placement().is_same_worker_soft() ? worker : 0);
     }
   }
-  if (plan_.spec.is_strict() && !step.takes_fingerprints() && (step.has_templates() || step.has_placement())) {
+  if (!step.takes_fingerprints() && (step.has_templates() || step.has_placement())) {
     result<void> made = make_task_strict(spec, on_.state.limits);
-    if (made && plan_.spec.has_guarded_steps())
-      made = guard_task(spec, /*is_filled=*/true, plan_.spec.has_guarded_inputs(), on_.state.limits);
+    if (made) made = guard_task(spec, /*is_filled=*/true, on_.state.limits);
     if (!made) return without_own_name(made.failure());
   }
   if (auto allowed = check_scope(step, spec); !allowed) return allowed;
@@ -172,14 +169,11 @@ result<void> step_values::fill(const v1::PlanStep& step, v1::TaskSpec& spec) {
 }
 
 result<void> step_values::fill_templates_and_files(const v1::PlanStep& step, v1::TaskSpec& spec) {
-  // The command of a guarded step needs the paths of its inputs. Other steps report an error of the payload first.
-  const bool is_guarded = plan_.spec.has_guarded_steps();
-  result<void> filled;
   scope_.take_null_text();  // by the condition
-  if (is_guarded) filled = fill_input_files(on_, scope_, cost_, /*takes_lists=*/true, spec);
+  // The inputs come first, because the command needs their paths.
+  result<void> filled = fill_input_files(on_, scope_, cost_, spec);
   if (filled) filled = check_null_text("files");
   if (filled) filled = fill_templates(spec, step.sub_plan() != 0, is_process(step, spec));
-  if (filled && !is_guarded) filled = fill_input_files(on_, scope_, cost_, /*takes_lists=*/false, spec);
   return filled ? fill_files(on_, scope_, cost_, spec) : filled;
 }
 
@@ -243,13 +237,7 @@ bool step_values::is_process(const v1::PlanStep& step, const v1::TaskSpec& spec)
 result<std::string> step_values::fill_payload(v1::TaskSpec& spec, bool is_process) {
   if (!is_process) return expr::fill_json_template(spec.payload(), scope_, cost_);
   command_scope command{on_, scope_, spec};
-  auto filled =
-      plan_.spec.has_guarded_steps()
-          ? expr::fill_process_template(spec.payload(), command, cost_, /*is_strict=*/true, /*splits_lists=*/true)
-          : expr::fill_process_template(spec.payload(), scope_, cost_, plan_.spec.is_strict());
-  if (!filled) return filled.failure();
-  escaped_ = std::move(filled->escaped);
-  return std::move(filled->payload);
+  return expr::fill_process_template(spec.payload(), command, cost_);
 }
 
 result<void> step_values::check_null_text(const char* field) {
@@ -259,9 +247,7 @@ result<void> step_values::check_null_text(const char* field) {
   const std::string problem = "a null becomes empty text at " + in_quotes(cut_text(source, source_bytes_max)) +
                               ", which can leave a wrong path; give it a default, skip the step with `if`, or write "
                               "X == null ? '' : X";
-  if (plan_.spec.has_guarded_inputs()) return error{errc::invalid_argument, problem, field};
-  notes_.push_back(problem);
-  return {};
+  return error{errc::invalid_argument, problem, field};
 }
 
 void step_values::note_items_read(v1::TaskStatus& status) {
@@ -270,27 +256,6 @@ void step_values::note_items_read(v1::TaskStatus& status) {
   // A step has just noted what its needs carry. An item has only what it noted here the last time.
   if (!is_item(status)) carried.insert(status.lineage().inputs().received());
   status.mutable_lineage()->mutable_inputs()->set_received(combine_inputs(carried));
-}
-
-void step_values::log_escaped_values(task_id id, v1::TaskStatus& status) {
-  // A log is part of the digest, so this text can change only with a new rules level.
-  std::string lines;
-  for (const std::string& note : std::exchange(notes_, {})) {
-    lines += "[hive: " + note + "]\n";
-    add_step_warning(on_, id, status, v1::CacheWarning::CAUSE_UNSPECIFIED, note);
-  }
-  for (const std::string& source : std::exchange(escaped_, {}))
-    lines += "[hive: ${{ " + source + " }} contains shell syntax and was passed as text; use raw() if it is code]\n";
-  if (lines.empty() || status.log_bytes() + lines.size() > on_.state.limits.log_bytes_max) return;
-  v1::TaskLogRow row;
-  v1::TaskLogChunk& chunk = *row.add_chunks();
-  chunk.set_offset(status.log_bytes());
-  chunk.set_stream(v1::TaskLogChunk::STREAM_STDERR);
-  chunk.set_data(lines);
-  chunk.set_attempt(status.attempt() + 1);
-  chunk.set_time_unix_ms(on_.now);
-  put_message(on_, table::task_log, key{}.u64(id.value).u64(chunk.offset()), row);
-  status.set_log_bytes(status.log_bytes() + lines.size());
 }
 
 result<void> step_values::fill_templates(v1::TaskSpec& spec, bool is_sub_plan, bool is_process) {
@@ -392,13 +357,11 @@ result<item_values> step_values::list(const v1::FanOut& fan_out) {
   v1::FanOut made = fan_out;
   scope_.take_edited();  // by the condition
   result<void> filled = fill_json(*made.mutable_items(), "foreach");
-  const bool skips_hidden = plan_.spec.has_guarded_steps();
   if (filled) {
-    const std::string links = describe_skipped_links(made.items(), stored_listings(on_.tables), skips_hidden);
-    if (!links.empty() && plan_.spec.is_strict()) return strict_refusal(links, "foreach");
-    if (!links.empty()) notes_.push_back("foreach " + links);
+    const std::string links = describe_skipped_links(made.items(), stored_listings(on_.tables));
+    if (!links.empty()) return strict_refusal(links, "foreach");
   }
-  if (filled) filled = list_files_as_items(on_, *made.mutable_items(), skips_hidden);
+  if (filled) filled = list_files_as_items(on_, *made.mutable_items());
   if (filled && made.items().starts_with(R"("/)")) {
     if (auto paths = listed_files(on_.tables, plan_.status, expr::to_text(expr::read_json_or_null(made.items()))))
       made.set_items(expr::write_json(expr::value{*std::move(paths)}));

@@ -2,7 +2,6 @@
 
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "base/result.hpp"
 #include "core/expr/budget.hpp"
@@ -43,12 +42,10 @@ class step_values {
   result<void> fill(v1::PlanStep& step, v1::TaskStatus& status);
   /// Gives the templates of a step, or of its item, their values in `spec`. After a failure it is partly filled.
   result<void> fill(const v1::PlanStep& step, v1::TaskSpec& spec);
-  /// After fill(step, spec): tells the task's log which values were escaped for the shell. Does not store the status.
-  void log_escaped_values(task_id id, v1::TaskStatus& status);
   /// After fill(step, spec): the task receives what the items carry whose `item_files` were read. Does not
   /// store the status.
   void note_items_read(v1::TaskStatus& status);
-  /// The items that a step's fan_out says, its templates filled in. log_escaped_values() then names skipped links.
+  /// The items that a step's fan_out says, its templates filled in.
   result<item_values> list(const v1::FanOut& fan_out);
   /// Whether all items of this array get a folder with parts as an input.
   bool shares_large_folder(const v1::TaskSpec& spec);
@@ -64,7 +61,7 @@ class step_values {
   result<void> fill_templates_and_files(const v1::PlanStep& step, v1::TaskSpec& spec);
   /// Adds the files that a command names to the inputs of `spec`.
   result<std::string> fill_payload(v1::TaskSpec& spec, bool is_process);
-  /// With `has_guarded_inputs`, fails if a null has become empty text since the last check. Other plans log that.
+  /// Fails if a null has become empty text since the last check.
   result<void> check_null_text(const char* field);
   result<void> fill_placement(const v1::StepPlacement& placement, v1::TaskSpec& spec);
   /// `source`: the payload before it was filled.
@@ -81,8 +78,6 @@ class step_values {
   const plan_record& plan_;
   plan_scope scope_;
   expr::budget cost_;
-  std::vector<std::string> escaped_;  // expressions, since the last call of log_escaped_values()
-  std::vector<std::string> notes_;    // warnings, which that call also gives to the plan
 };
 
 /// A task that stands in no line asks for what its filled spec says from now on. Nothing is changed after a failure.

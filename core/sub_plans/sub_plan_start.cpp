@@ -87,31 +87,17 @@ v1::TaskSpec sub_plan_parent(const context& on, const v1::TaskSpec& step, const 
   return parent;
 }
 
-/// What the steps of a sub-plan's document add to its generated step.
-struct inputs_of_steps {
-  std::string listing;  // their listing_lines()
-  input_list written;   // the inputs in their `files`, if the outermost plan has taken weaker fingerprints of those
-};
-
-/// `document` is the first part of the sub-plan's document.
-inputs_of_steps read_inputs_of_steps(const context& on, const plan_record& outer, std::uint32_t number,
-                                     const v1::PreparedPlan& document) {
-  inputs_of_steps found;
+/// The listing_lines() of all steps of a sub-plan. `document` is the first part of its document.
+std::string read_listing(const context& on, const plan_record& outer, std::uint32_t number,
+                         const v1::PreparedPlan& document) {
+  std::string listing;
   const auto is_external = [](const v1::PlanParameter& one) { return one.external() != v1::FINGERPRINT_UNSPECIFIED; };
-  const bool may_list = std::ranges::any_of(document.head().parameters(), is_external);
-  const bool is_stricter =
-      document.head().has_guarded_inputs() && outer.status.has_fingerprints() &&
-      !views::read_plan(on.tables, root_of(outer.id.value, outer.spec)).value_or(v1::PlanSpec{}).has_guarded_inputs();
-  if (!may_list && !is_stricter) return found;
+  if (std::ranges::none_of(document.head().parameters(), is_external)) return listing;
   for (std::uint32_t first = 0; first < document.step_count(); first += document_part_steps) {
-    const auto part = require_document(on, outer, number, (first / document_part_steps) + 1);
-    if (!part) continue;
-    if (may_list) found.listing += listing_lines(document.head(), {part->steps().begin(), part->steps().end()});
-    for (const v1::PlannedStep& planned : part->steps()) {
-      if (is_stricter) add_inputs_in_files(planned.task(), found.written);
-    }
+    if (const auto part = require_document(on, outer, number, (first / document_part_steps) + 1))
+      listing += listing_lines(document.head(), {part->steps().begin(), part->steps().end()});
   }
-  return found;
+  return listing;
 }
 
 /// Whether the sub-plan has an external input without a fitting fingerprint, and its document has no step to take it.
@@ -119,10 +105,8 @@ bool lacks_fingerprint_step(const context& on, const plan_record& outer, std::ui
                             const std::string& arguments) {
   const auto document = require_document(on, outer, number, 0);
   if (!document) return false;
-  const inputs_of_steps of_steps = read_inputs_of_steps(on, outer, number, *document);
-  input_list inputs = inputs_in_arguments(document->head(), arguments, of_steps.listing);
-  inputs.insert(inputs.end(), of_steps.written.begin(), of_steps.written.end());
-  for (external_input& one : inputs) one.is_guarded = document->head().has_guarded_inputs();
+  input_list inputs = inputs_in_arguments(document->head(), arguments, read_listing(on, outer, number, *document));
+  for (external_input& one : inputs) one.is_guarded = true;
   const known_inputs known{on.tables, outer.status};
   if (std::ranges::all_of(inputs, [&known](const external_input& one) { return known.has(one); })) return false;
   const auto first = require_document(on, outer, number, 1);
@@ -141,9 +125,8 @@ result<void> insert_fingerprint_step(const context& on, const plan_record& outer
   v1::PlanDocuments own;
   *own.mutable_head() = document->head();
   std::vector<v1::PlannedStep> steps{part.steps().begin(), part.steps().end()};
-  inputs_of_steps of_steps = read_inputs_of_steps(on, outer, plan.spec.document_number(), *document);
-  auto added = add_fingerprint_step(own, plan.spec.has_guarded_inputs(), on.state.limits, steps,
-                                    std::move(of_steps.written), std::move(of_steps.listing));
+  auto added = add_fingerprint_step(own, on.state.limits, steps, {},
+                                    read_listing(on, outer, plan.spec.document_number(), *document));
   if (!added) return added;
   steps.front().mutable_step()->set_position(document->step_count());
   part.mutable_steps()->Assign(steps.begin(), steps.end());

@@ -241,7 +241,10 @@ void read_rules(const map_reader& map, v1::PlanStepSpec& step) {
   if (const auto wait = map.find("wait")) read_wait(*wait, step);
   if (const auto repeat = map.find("repeat")) read_repeat(*repeat, *step.mutable_repeat());
   if (const auto codes = map.find("on_exit")) read_exit_rules(*codes, step);
-  if (const auto fails = map.find("fails_plan")) step.set_fails_plan(read_boolean(*fails));
+  if (const auto fails = map.find("fails_plan")) {
+    step.clear_fails_plan();  // in a document with the plan flags, an absent field is false
+    if (read_boolean(*fails)) step.set_fails_plan(true);
+  }
   if (const auto end = map.find("end_plan")) step.set_ends_plan(read_word(*end, plan_ends));
   if (const auto message = map.find("message")) {
     if (!map.find("end_plan") || map.find("title"))

@@ -356,7 +356,6 @@ step_defaults read_defaults(const field& where, step_defaults defaults) {
 }
 
 step_defaults inherited_defaults(step_defaults outer, const map_reader& map, const v1::PlanStepSpec& step) {
-  if (outer.edition == 0) return {};
   // The inner steps get these from their step when it runs, and that may override them.
   v1::TaskSpec& task = *outer.step.mutable_task();
   task.clear_queue();
@@ -380,7 +379,7 @@ v1::PlanStepSpec read_step(const field& where, const step_defaults& defaults, co
     for (const auto& need : read_texts(*needs, limits.step_needs_max, limits.name_bytes_max)) step.add_needs(need);
   }
   read_own_fields(map, *step.mutable_task());
-  step.set_fails_plan(is_finally && defaults.edition != 0);
+  if (is_finally) step.set_fails_plan(true);
   read_rules(map, step);
   if (is_no_work(step)) {
     step.mutable_task()->clear_type();

@@ -13,7 +13,6 @@ struct step_defaults {
   v1::PlanStepSpec step;
   json process = json::object();         // keys of a process payload; used by process steps only
   std::optional<v1::CachePolicy> cache;  // used only by steps that can have one
-  int edition = 0;                       // the plan's own, or an inherited one; 0: none
 };
 
 /// What a step may say.
@@ -32,7 +31,7 @@ std::optional<field> find_step_key(const map_reader& step, const std::string& pa
 /// Reads the mapping `defaults:`, which overrides `defaults` as a step's keys do.
 step_defaults read_defaults(const field& where, step_defaults defaults);
 
-/// The defaults of a plan that is written in `step`, whose keys are `map`. Without an edition, there are none.
+/// The defaults of a plan that is written in `step`, whose keys are `map`.
 step_defaults inherited_defaults(step_defaults outer, const map_reader& map, const v1::PlanStepSpec& step);
 
 /// Reads one item of `steps:`. Names of needs are not resolved here.

@@ -68,7 +68,7 @@ result<value> evaluate_bool(const function_call& call) {
   return refuse("bool(): the string is neither true nor false");
 }
 
-/// Only marks its argument as shell code; see expression::unquoted_references().
+/// Only marks its argument as shell code; see expression::text_references().
 result<value> evaluate_raw(const function_call& call) { return call[0]; }
 
 result<value> evaluate_first(const function_call& call) {

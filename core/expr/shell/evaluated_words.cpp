@@ -19,10 +19,10 @@ bool evaluated_words::runs_code(std::string_view word, const place& at) {
   const bool has_code = has_subscript_code(word);
   bool runs = false;
   if (at.is_in_test) {
-    runs = (follows_code_ && is_numeric_comparison(word)) ||
-           (has_code && (follows_comparison_ || follows_name_option_ || at.is_last));
+    runs =
+        (follows_code_ && is_numeric_comparison(word)) || (has_code && (follows_comparison_ || follows_name_option_));
   } else if (at.is_in_array) {
-    runs = has_code && word.starts_with('[') && (at.is_last || has_any_after(word, "]", "="));
+    runs = has_code && word.starts_with('[') && has_any_after(word, "]", "=");
   } else {
     runs = evaluates(word);
   }

@@ -14,7 +14,6 @@ class evaluated_words {
   struct place {
     bool is_in_test = false;   // [[ ... ]]
     bool is_in_array = false;  // NAME=( ... )
-    bool is_last = false;      // the words that follow are not known
   };
 
   /// Takes the next word, without its quotes. True if bash could run code that is in it or in the word before it.

@@ -1,4 +1,4 @@
-// The scanner's rules for strict plans. A literal value never changes how the code around it is read, so it goes
+// The scanner's rules for values. A literal value never changes how the code around it is read, so it goes
 // straight to the output. Submit can therefore judge each place without knowing the value.
 #include <algorithm>
 #include <utility>
@@ -46,6 +46,15 @@ void shell_scanner::refuse_literal(const shell_value& value, std::string_view wh
   fill_.failure = not_literal(value.source, why);
 }
 
+/// For a value that could end its here-document even with another end marker.
+void shell_scanner::refuse_in_document(const shell_value& value) {
+  const std::string problem =
+      value.is_quote ? "quote() cannot protect a value" : "the value contains shell syntax, and cannot be quoted";
+  fill_.failure = error{errc::invalid_argument,
+                        "${{ " + value.source + " }}: " + problem + " at this place in the script; pass it through env",
+                        {}};
+}
+
 /// In `{1..N}`, quotes would turn the range off.
 bool shell_scanner::is_in_range(const command& in, shell_context context) const {
   if (context != shell_context::word || (!out_.ends_with("..") && !sees(".."))) return false;
@@ -71,7 +80,43 @@ std::string shell_scanner::literal_words(const shell_value& value) {
   return form;
 }
 
-void shell_scanner::place_literal(command& in, shell_value& value, shell_context context) {
+/// The program that runs the current word as code, if there is one.
+code_source shell_scanner::reader_of(const command& in) {
+  using place = code_source::place;
+  if (in.reader) return *in.reader;
+  if (in.words.empty() || in.redirected == target::file) return {};
+  if (in.redirected == target::here_string) {
+    code_source found = find_code(in.words);
+    return found.from == place::standard_input ? found : code_source{};
+  }
+  std::vector<std::string> words = in.words;
+  words.emplace_back("x");
+  code_source found = find_code(words);
+  const bool is_code = (found.from == place::word && found.index == in.words.size()) || found.from == place::remaining;
+  return is_code ? found : code_source{};
+}
+
+/// The values from `first_value` on are inside an expansion. Notes if a program runs the result as code.
+void shell_scanner::note_evaluator(const command& in, std::size_t first_value, bool is_file) {
+  if (first_value == fill_.next_value || !pay_for_words(in)) return;
+  code_source reader = is_file ? find_code(in.words) : reader_of(in);
+  if (is_file && reader.from != code_source::place::standard_input) return;
+  for (shell_value& value : fill_.values.subspan(first_value, fill_.next_value - first_value)) {
+    if (value.evaluator.empty()) value.evaluator = reader.program;
+  }
+}
+
+/// Finding the reader of a word copies all words before it.
+bool shell_scanner::pay_for_words(const command& in) {
+  std::size_t bytes = 0;
+  for (const std::string& one : in.words) bytes += one.size();
+  if (!fill_.cost.spend_bytes(bytes)) fill_.failure = out_of_work(fill_.cost);
+  return !fill_.failure;
+}
+
+void shell_scanner::place_value(command& in, shell_context context) {
+  drop();
+  shell_value& value = fill_.values[fill_.next_value++];
   if (fill_.is_uncertain || (fill_.differs_in_dash && !fill_.is_bash))
     return refuse_literal(value, "after code that hive cannot follow; pass it through env");
   // bash marks quoted text with these bytes, and in some places it doubles or drops them.
@@ -131,7 +176,6 @@ result<std::string> fill_literal_script(std::string_view script, std::span<shell
   if (!cost.spend_bytes(script.size())) return out_of_work(cost);
   shell_fill fill{values, cost};
   fill.is_bash = shell == "bash";
-  fill.has_literal_values = true;
   std::string filled = shell_scanner{script, fill}.script();
   if (fill.failure) return *std::move(fill.failure);
   for (const shell_value& value : values) {

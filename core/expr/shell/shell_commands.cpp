@@ -71,7 +71,6 @@ void shell_scanner::commands(bool is_substitution) {
     if (!is_substitution) fill_.failure = error{errc::invalid_argument, "the shell code is nested too deeply", {}};
     return;
   }
-  const std::size_t outer_restrictions = std::exchange(outer_restrictions_, restrictions_);
   command_list list;
   list.is_substitution = is_substitution;
   list.first_piped_value = list.first_own_value = fill_.next_value;
@@ -96,9 +95,7 @@ void shell_scanner::commands(bool is_substitution) {
     } else {
       list.current.position = list.position();
       list.current.is_case_subject = list.is_in(opened::case_subject);
-      const std::size_t start = out_.size();
       word(list.current);
-      outline_word(list.current, std::string_view{out_}.substr(start));
       const std::string& text = list.current.word;
       if (is_one_of(peek(), "<>") && std::all_of(text.begin(), text.end(), is_digit)) list.current.is_in_word = false;
       end_word(list);
@@ -106,7 +103,6 @@ void shell_scanner::commands(bool is_substitution) {
   }
   end_command(list, false);
   if (is_substitution && (!is_closed || !list.documents.empty())) fill_.is_uncertain = true;
-  outer_restrictions_ = outer_restrictions;
   --fill_.depth;
 }
 
@@ -115,8 +111,7 @@ void shell_scanner::separator(command_list& list) {
   const bool ends_branch = take(";;&") || take(";;") || take(";&");
   if (ends_branch && list.is_in(opened::case_body)) list.open.back() = opened::pattern_start;
   const char letter = ends_branch || take("||") || take("&&") ? ';' : take();
-  if (letter == '|' && list.position() == operand::none) fill_.outline.has_pipe = true;
-  if (letter == '|' && fill_.has_literal_values) take("&");
+  if (letter == '|') take("&");
   if (letter != '\n' && sees("\\\n") && is_one_of(peek(2), ";&")) fill_.is_uncertain = true;
   const bool is_empty = list.current.words.empty() && !list.current.has_prefix;
   if (letter != '\n' || !is_empty) end_command(list, letter == '|');
@@ -128,8 +123,7 @@ void shell_scanner::open_parenthesis(command_list& list) {
   if (list.is_in(opened::pattern_start)) {
     take();
     list.open.back() = opened::pattern;
-  } else if ((words.empty() || words.front() == "for" || (fill_.has_literal_values && list.test == operand::none)) &&
-             take("((")) {
+  } else if ((words.empty() || words.front() == "for" || list.test == operand::none) && take("((")) {
     arithmetic('(', ')', shell_context::restricted);
   } else {
     list.open.push_back(out_.ends_with('=') && list.test == operand::none ? opened::array : opened::parenthesis);
@@ -164,7 +158,6 @@ void shell_scanner::redirection(command_list& list) {
   } else if (take("<&") || take(">&")) {
     in.redirected = target::descriptor;
   } else {
-    in.overwrites = peek() == '>' && in.redirected == target::none;
     if (!take(">|")) take();
     in.redirected = target::file;
   }
@@ -209,15 +202,6 @@ void shell_scanner::word(command& in) {
   restrictions_ = outer;
 }
 
-void shell_scanner::outline_word(const command& in, std::string_view written) {
-  shell_outline& outline = fill_.outline;
-  if (in.is_at_name() && is_among(in.word, {"cd", "pushd"})) outline.changes_folder = true;
-  if (in.redirected != target::file || !in.overwrites || in.position != operand::none) return;
-  const bool is_fixed = written.find_first_of("$`~") == std::string_view::npos;
-  if (is_fixed && !in.word.starts_with('/') && !outline.changes_folder && outline.overwritten_file.empty())
-    outline.overwritten_file = in.word;
-}
-
 void shell_scanner::end_word(command_list& list) {
   command& in = list.current;
   std::string text = std::exchange(in.word, {});
@@ -230,17 +214,10 @@ void shell_scanner::end_word(command_list& list) {
   const std::string_view keyword = is_literal ? std::string_view{text} : std::string_view{};
   const bool is_in_array = list.is_in(opened::array);
   if (!is_in_array && follow_keyword(list, keyword)) return;
-  if (fill_.has_literal_values && in.words.empty() && is_among(keyword, {"time", "-p"})) return;
-  const evaluated_words::place place{list.test != operand::none, is_in_array,
-                                     rest_.empty() && after_end_ == shell_hole};
-  if (in.evaluation.runs_code(text + defaults, place) && in.suspect != nullptr) {
-    if (fill_.has_literal_values)
-      return refuse_literal(*in.suspect, "where bash reads a number or a variable's name; convert a number with int()");
-    fill_.failure = error{
-        errc::invalid_argument,
-        "${{ " + in.suspect->source + " }}: the value contains shell code, which bash would run here even in quotes",
-        {}};
-  }
+  if (in.words.empty() && is_among(keyword, {"time", "-p"})) return;
+  const evaluated_words::place place{list.test != operand::none, is_in_array};
+  if (in.evaluation.runs_code(text + defaults, place) && in.suspect != nullptr)
+    return refuse_literal(*in.suspect, "where bash reads a number or a variable's name; convert a number with int()");
   if (keyword == "[[" && in.words.empty() && !is_in_array) list.test = operand::test;
   if (keyword == "=~" && list.test == operand::test) list.test = operand::regex;
   if (keyword == "]]") list.test = operand::none;
@@ -304,14 +281,8 @@ void shell_scanner::open_document(command_list& list) {
   }
   char quote = 0;
   while (!is_done() && (quote != 0 || !is_one_of(peek(), word_ends))) {
-    if (peek() == shell_hole) {
-      const shell_value& value = fill_.values[fill_.next_value];
-      if (fill_.has_literal_values) return refuse_literal(value, "in the end marker of a here-document");
-      if (!std::all_of(value.text.begin(), value.text.end(), is_name_part))
-        return refuse_value(value, shell_context::restricted);
-      place_value(list.current, shell_context::restricted);
-      continue;
-    }
+    if (peek() == shell_hole)
+      return refuse_literal(fill_.values[fill_.next_value], "in the end marker of a here-document");
     const char letter = take();
     if (is_one_of(letter, "$`\n") || (letter == '\\' && (quote != 0 || peek() == '\n'))) fill_.is_uncertain = true;
     document.is_literal = document.is_literal || is_one_of(letter, "'\"\\");
@@ -339,13 +310,9 @@ void shell_scanner::document_bodies(command_list& list) {
     std::string suffix;
     if (fill_.next_value > first_value && could_end_document(body, document.marker)) {
       suffix = "_" + std::to_string(fnv1a(body));
-      if (could_end_document(body, document.marker + suffix))
-        refuse_value(fill_.values[first_value], shell_context::restricted);
+      if (could_end_document(body, document.marker + suffix)) refuse_in_document(fill_.values[first_value]);
       out_.insert(document.marker_end + inserted, suffix);
       inserted += suffix.size();
-      for (shell_value& value : fill_.values.subspan(first_value, fill_.next_value - first_value))
-        value.was_escaped =
-            value.was_escaped || (!value.is_trusted && value.text.find(document.marker) != std::string::npos);
     }
     out_ += body;
     if (is_done()) break;
@@ -385,10 +352,10 @@ std::string shell_scanner::drop_body(const here_document& document, bool is_in_s
 
 std::string shell_scanner::fill_body(const std::string& body, const here_document& document) {
   if (!fill_.cost.spend_bytes(2 * body.size())) fill_.failure = out_of_work(fill_.cost);
-  shell_scanner lines{body, fill_, rest_.empty() ? after_end_ : '\n'};
+  shell_scanner lines{body, fill_};
   command in;
   in.reader = document.reader.value_or(code_source{});
-  if (fill_.has_literal_values) lines.restrictions_ = restrictions_;
+  lines.restrictions_ = restrictions_;
   const bool strips_outer_tabs = std::exchange(fill_.strips_tabs, document.strips_tabs);
   ++fill_.open_documents;
   if (!document.is_literal) lines.expanded_text(in, shell_context::here_document);

@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-// What a value may contain, and how it is escaped, at each kind of place in a shell script. Follows the Shell Command
+// How a value is escaped at each kind of place in a shell script. Follows the Shell Command
 // Language of POSIX, and takes the stricter reading where dash and bash differ.
 namespace hive::expr {
 
@@ -28,11 +28,6 @@ enum class shell_context : std::uint8_t {
 /// Stands for a value that is not known yet.
 constexpr char shell_hole = '\0';
 
-/// Whether pasting `value` starts no command, substitution or redirection, and leaves the context as it was. `$NAME`,
-/// `${NAME}` and simple forms such as `${NAME:-/tmp}` are allowed. `next` is the character that follows the value, or
-/// shell_hole.
-bool is_harmless(std::string_view value, shell_context context, char next);
-
 /// Whether `text` means the same with and without quotes, in every context.
 bool is_simple_word(std::string_view text);
 
@@ -41,7 +36,7 @@ constexpr bool has_quoting(shell_context context) {
   return context != shell_context::arithmetic && context != shell_context::restricted;
 }
 
-/// Shell code that stands for exactly `value` in this context.
+/// Shell code that stands for exactly `value` in this context. Not for the contexts inside single quotes or braces.
 std::string as_shell_text(std::string_view value, shell_context context);
 
 /// Rewrites one single-quoted text, so that its apostrophes stand in double quotes and need no backslash. bash 5.2

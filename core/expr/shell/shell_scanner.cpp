@@ -16,6 +16,15 @@ bool is_quoted_context(shell_context context) {
          context == shell_context::inner_quotes || context == shell_context::here_document || !has_quoting(context);
 }
 
+/// Whether each `${` in a text of names, `$` and braces begins a whole `${NAME}`.
+bool has_only_names_in_braces(std::string_view text) {
+  for (std::size_t at = text.find("${"); at != std::string_view::npos; at = text.find("${", at + 2)) {
+    const std::size_t end = text.find_first_of("${}", at + 2);
+    if (end == at + 2 || end == std::string_view::npos || text[end] != '}') return false;
+  }
+  return true;
+}
+
 }  // namespace
 
 std::string shell_scanner::script() && {
@@ -101,10 +110,11 @@ bool shell_scanner::expansion(command& in, shell_context context) {
     place_value(in, context);
   } else if (take_shell_variable()) {
     in.word += "sh";
+  } else if (is_one_of(letter, "\\$") && peek(1) == shell_hole) {  // the character would combine with the value
+    refuse_literal(fill_.values[fill_.next_value], "directly after $ or a backslash; escape that character");
   } else if (letter == '\\') {
-    if (!separate_from_value()) backslash(in, context);
+    backslash(in, context);
   } else if (letter == '$') {
-    if (separate_from_value()) return true;
     dollar(in, context);
     note_evaluator(in, first_value, false);
   } else if (letter == '`') {
@@ -127,30 +137,10 @@ void shell_scanner::backslash(command& in, shell_context context) {
   in.word += escaped;
 }
 
-/// A `$` or `\` just before a value would combine with it. That is allowed for a simple word. For any other value, the
-/// character is escaped.
-bool shell_scanner::separate_from_value() {
-  if (peek(1) != shell_hole) return false;
-  if (fill_.has_literal_values) {
-    refuse_literal(fill_.values[fill_.next_value], "directly after $ or a backslash; escape that character");
-    return true;
-  }
-  const std::string& text = fill_.values[fill_.next_value].text;
-  const char sign = drop();
-  if (is_simple_word(text)) {
-    drop();
-    put_back(sign + text);
-    ++fill_.next_value;
-  } else {
-    put_back(std::string{'\\', sign});
-  }
-  return true;
-}
-
 void shell_scanner::dollar(command& in, shell_context context) {
   take();
   in.word += 'x';  // for whatever it expands to
-  if (fill_.has_literal_values) end_name_before_value();
+  end_name_before_value();
   if (sees("\\\n")) fill_.is_uncertain = true;
   if (take("$")) {
     if (peek() == shell_hole || is_one_of(peek(), "({['")) fill_.is_uncertain = true;  // bash may look at the second $
@@ -181,14 +171,9 @@ bool shell_scanner::take_shell_variable() {
 void shell_scanner::braces(command& in, shell_context outside) {
   take();
   if (is_one_of(peek(), " \t\n|")) fill_.is_uncertain = true;  // a command substitution in some shells
-  bool has_name = false;
-  for (; is_name_part(peek()) || (!has_name && is_one_of(peek(), "@*")); has_name = true) take();
-  // Subscripts and offsets are arithmetic; only defaults and patterns are ordinary words.
-  const bool is_word = has_name && (is_one_of(peek(), "-=+?#%/") || (peek() == ':' && is_one_of(peek(1), "-=+?")));
+  for (bool has_name = false; is_name_part(peek()) || (!has_name && is_one_of(peek(), "@*")); has_name = true) take();
   const bool is_quoted = is_quoted_context(outside);
-  const bool is_restricted =
-      fill_.has_literal_values || !is_word || (is_quoted && outside != shell_context::double_quotes);
-  restrictions_ += is_restricted ? 1 : 0;
+  ++restrictions_;
   command inside;
   while (!is_done() && peek() != '}') {
     if (!is_quoted) {
@@ -201,7 +186,7 @@ void shell_scanner::braces(command& in, shell_context outside) {
       take();
     }
   }
-  restrictions_ -= is_restricted ? 1 : 0;
+  --restrictions_;
   if (inside.suspect != nullptr) {
     in.suspect = inside.suspect;
     in.defaults += inside.word + inside.defaults;
@@ -227,7 +212,7 @@ std::string shell_scanner::peek_simple(std::size_t ahead, std::string_view other
 bool shell_scanner::take_quoted_operand() {
   if (peek() != '"') return false;
   const std::string inside = peek_simple(1, "${}");
-  return is_harmless(inside, shell_context::double_quotes, '"') && take('"' + inside + '"');
+  return has_only_names_in_braces(inside) && take('"' + inside + '"');
 }
 
 /// Scans to the end of `$((`, `((` or `$[`, which has been taken.
@@ -277,7 +262,7 @@ void shell_scanner::backticks(shell_context outside) {
         outside == shell_context::quoted_braces || outside == shell_context::inner_quotes || restrictions_ > 0;
     fill_.is_uncertain = fill_.is_uncertain || is_unclear;
     if (!fill_.cost.spend_bytes(2 * code.size())) fill_.failure = out_of_work(fill_.cost);
-    const std::string filled = shell_scanner{code, fill_, rest_.empty() ? after_end_ : '\n'}.script();
+    const std::string filled = shell_scanner{code, fill_}.script();
     // bash looks for $( in the whole word before it runs the backticks, and does not see the quotes inside them.
     out_ += with_backslashes(filled, outside == shell_context::double_quotes ? "\\`$\"" : "\\`$");
     if (!fill_.cost.spend_bytes(2 * filled.size())) fill_.failure = out_of_work(fill_.cost);

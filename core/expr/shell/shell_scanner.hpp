@@ -11,10 +11,9 @@
 #include "core/expr/shell/command_words.hpp"
 #include "core/expr/shell/evaluated_words.hpp"
 #include "core/expr/shell/shell_context.hpp"
-#include "core/expr/shell/shell_outline.hpp"
 #include "core/expr/shell/shell_script.hpp"
 
-// Private to this folder: the scanner behind fill_shell_script().
+// Private to this folder: the scanner behind fill_literal_script().
 namespace hive::expr {
 
 /// Shared by the scanner of a script and the scanners of its parts.
@@ -24,26 +23,22 @@ struct shell_fill {
   std::size_t depth = 0;
   std::size_t next_value = 0;
   /// Set where shells would read the script in different ways, or the scanner cannot follow it. All later values are
-  /// restricted.
+  /// refused.
   bool is_uncertain = false;
-  /// Set where only dash would read the script in another way. All later values are restricted, unless quote() has made
-  /// them and the shell is known to be bash.
+  /// Set where only dash would read the script in another way. All later values are refused, unless the shell is
+  /// known to be bash.
   bool differs_in_dash = false;
   bool is_bash = false;
-  bool has_literal_values = false;  // the plan is strict
-  std::size_t open_documents = 0;   // here-documents around the text that is being read
-  bool strips_tabs = false;         // the innermost of them began with <<-
+  std::size_t open_documents = 0;  // here-documents around the text that is being read
+  bool strips_tabs = false;        // the innermost of them began with <<-
   std::optional<error> failure = {};
-  shell_outline outline = {};
 };
 
-/// Copies a script from left to right, as a shell would read it. At each hole it chooses the form of the value, and
-/// then scans that form like any other code, so it always knows the context of the script that it really produces.
+/// Copies a script from left to right, as a shell would read it. At each hole it writes the form of the value that is
+/// literal there.
 class shell_scanner {
  public:
-  /// `after_end` is what a value at the very end is followed by.
-  shell_scanner(std::string_view text, shell_fill& fill, char after_end = '\n')
-      : rest_(text.rbegin(), text.rend()), fill_(fill), after_end_(after_end) {}
+  shell_scanner(std::string_view text, shell_fill& fill) : rest_(text.rbegin(), text.rend()), fill_(fill) {}
 
   /// Scans all of the text as commands, and returns it with its values.
   std::string script() &&;
@@ -64,7 +59,6 @@ class shell_scanner {
     bool has_prefix = false;     // assignments or redirections came before the name
     std::size_t subscripts = 0;  // open brackets of NAME[
     target redirected = target::none;
-    bool overwrites = false;            // the last redirection to a file was >, and not >> or <>
     std::optional<code_source> reader;  // of a here-document: known beforehand
     operand position = operand::none;   // of the current word
     std::string defaults;               // of ${NAME:-...} in the current word, after quote removal
@@ -117,7 +111,6 @@ class shell_scanner {
   void expanded_text(command& in, shell_context context);
   bool expansion(command& in, shell_context context);
   void backslash(command& in, shell_context context);
-  bool separate_from_value();
   void dollar(command& in, shell_context context);
   bool take_shell_variable();
   void braces(command& in, shell_context outside);
@@ -135,7 +128,6 @@ class shell_scanner {
   void redirection(command_list& list);
   void process_substitution(const command& in);
   void word(command& in);
-  void outline_word(const command& in, std::string_view written);
   void end_word(command_list& list);
   static bool follow_keyword(command_list& list, std::string_view keyword);
   void end_command(command_list& list, bool is_piped);
@@ -144,34 +136,22 @@ class shell_scanner {
   std::string drop_body(const here_document& document, bool is_in_substitution);
   std::string fill_body(const std::string& body, const here_document& document);
 
-  // shell_script.cpp: values.
+  // literal_values.cpp: values.
   void place_value(command& in, shell_context context);
-  [[nodiscard]] std::optional<std::string> restricted_quote(command& in, shell_value& value, shell_context context,
-                                                            char next);
-  [[nodiscard]] std::optional<std::string> ordinary_form(command& in, shell_value& value, shell_context context,
-                                                         char next);
-  [[nodiscard]] static std::optional<std::string> equivalent_form(const command& in, const shell_value& value,
-                                                                  shell_context context, char next);
   [[nodiscard]] static code_source reader_of(const command& in);
   bool pay_for_words(const command& in);
   void note_evaluator(const command& in, std::size_t first_value, bool is_file);
-  std::optional<std::string> nested_form(const std::string& code, shell_value& value, bool is_bash);
-  void refuse_value(const shell_value& value, shell_context context);
-
-  // literal_values.cpp: values of strict plans.
-  void place_literal(command& in, shell_value& value, shell_context context);
   [[nodiscard]] bool is_in_range(const command& in, shell_context context) const;
   [[nodiscard]] bool is_whole_argument(const command& in, shell_context context) const;
   std::string literal_words(const shell_value& value);
   void end_name_before_value();
   void refuse_literal(const shell_value& value, std::string_view why);
+  void refuse_in_document(const shell_value& value);
 
-  std::string rest_;  // reversed, so that a value can be put in front
+  std::string rest_;  // reversed, so that text can be put in front
   std::string out_;
   shell_fill& fill_;
-  char after_end_;
-  std::size_t restrictions_ = 0;        // open constructs whose contents bash evaluates even if they are quoted
-  std::size_t outer_restrictions_ = 0;  // those that were open when the current list of commands began
+  std::size_t restrictions_ = 0;  // open constructs whose contents bash evaluates even if they are quoted
 };
 
 }  // namespace hive::expr

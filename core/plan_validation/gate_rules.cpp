@@ -1,4 +1,4 @@
-#include "core/plan_validation/gate_warnings.hpp"
+#include "core/plan_validation/gate_rules.hpp"
 
 #include <optional>
 #include <unordered_map>
@@ -6,8 +6,6 @@
 
 namespace hive::core {
 namespace {
-
-constexpr std::size_t gate_warnings_max = 10;
 
 /// A step that can end without having been passed, and without failing the steps behind it.
 struct weak_gate {
@@ -42,30 +40,21 @@ bool runs_past(const v1::PlanStepSpec& step, const std::string& name, const weak
 
 }  // namespace
 
-std::vector<std::string> find_gate_warnings(std::size_t step_count, const step_source& step_at) {
+std::optional<std::string> find_open_gate(std::size_t step_count, const step_source& step_at) {
   std::unordered_map<std::string, weak_gate> gates;
   for (std::size_t i = 0; i < step_count; ++i) {
     const v1::PlanStepSpec& step = step_at(i);
     if (auto gate = weak_gate_of(step)) gates.emplace(step.name(), *std::move(gate));
   }
-  std::vector<std::string> warnings;
-  for (std::size_t i = 0; !gates.empty() && i < step_count && warnings.size() < gate_warnings_max; ++i) {
+  for (std::size_t i = 0; !gates.empty() && i < step_count; ++i) {
     const v1::PlanStepSpec& step = step_at(i);
     for (const std::string& need : step.needs()) {
       const auto gate = gates.find(need);
       if (gate == gates.end() || !runs_past(step, need, gate->second)) continue;
-      warnings.push_back("step " + step.name() + ": it also runs if " + gate->second.weakness + "; " +
-                         gate->second.remedy);
-      break;
+      return "step " + step.name() + ": it also runs if " + gate->second.weakness + "; " + gate->second.remedy;
     }
   }
-  return warnings;
-}
-
-std::vector<std::string> find_gate_warnings(const v1::PlanDocument& document) {
-  return find_gate_warnings(
-      static_cast<std::size_t>(document.steps_size()),
-      [&](std::size_t index) -> const v1::PlanStepSpec& { return document.steps(static_cast<int>(index)); });
+  return std::nullopt;
 }
 
 }  // namespace hive::core
