@@ -41,12 +41,8 @@ class forecast_reader {
       return foreseen(StepForecast::OUTCOME_SKIP, core::views::name_of(status.reason()));
     if (!uses_cache) return foreseen(StepForecast::OUTCOME_RUN, "it does not use the cache");
     if (bypasses_cache(step)) return foreseen(StepForecast::OUTCOME_RUN, "it bypasses the cache");
-    if (const std::string need = find_forcing_need(index); !need.empty()) {
-      const char* const why = plan_.begin.document().has_guarded_inputs()
-                                  ? " runs first, and hands the step no file"
-                                  : " runs first, and the step does not refer to its files or values";
-      return foreseen(StepForecast::OUTCOME_RUN, core::in_quotes(need) + why);
-    }
+    if (const std::string need = find_forcing_need(index); !need.empty())
+      return foreseen(StepForecast::OUTCOME_RUN, core::in_quotes(need) + " runs first, and hands the step no file");
     if (plan_.steps.front().step().takes_fingerprints() && status_of(0).state() != v1::TASK_STATE_COMPLETED)
       return foreseen(StepForecast::OUTCOME_UNKNOWN, "a dry run does not check the plan's external inputs");
     if (is_skipped || status.unmet_needs() != 0) return behind_needs(step);
@@ -67,7 +63,7 @@ class forecast_reader {
 
   /// A need that makes the step miss the cache, whatever its result is; empty if there is none.
   [[nodiscard]] std::string find_forcing_need(std::uint32_t index) const {
-    if (!plan_.begin.document().has_hermetic_cache() || !plan_.steps[index].step().condition().empty()) return {};
+    if (!plan_.steps[index].step().condition().empty()) return {};
     for (const core::unreferenced_need& need : core::unreferenced_needs(tables_, first_ + index)) {
       const v1::TaskStatus status = core::views::read_status(tables_, need.task).value();
       if (status.state() == v1::TASK_STATE_QUEUED && !status.is_array() && !status.has_sub_plan()) return need.name;

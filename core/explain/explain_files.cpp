@@ -34,10 +34,7 @@ void explain_needed_runs(const table_reader& tables, task_id id, const v1::TaskS
   if (names.empty()) return;
   answer.add_details(
       "The step runs again after each run of " + views::join_with_and(names) +
-      (plan && plan->has_guarded_inputs()
-           ? ", from which it takes no file. To avoid that, pass it the data as a file, "
-           : ", whose files and values it does not refer to. To avoid that, pass it the data that it reads, ") +
-      "or cache what it needs.");
+      ", from which it takes no file. To avoid that, pass it the data as a file, or cache what it needs.");
 }
 
 using contents_by_path = std::map<std::string, std::string>;
@@ -159,17 +156,14 @@ void explain_cache(const table_reader& tables, task_id id, const v1::TaskStatus&
     answer.add_details("The cache missed. Compared with the last entry of this step, the key differs in: " +
                        views::join_with_and({cache.changed().begin(), cache.changed().end()}) + ".");
     // The earlier task may lie outside the caller's scope.
-    if (!has_scope && status.lineage().is_hermetic())
-      explain_changed_files(tables, id, task_id{cache.compared_task_id()}, answer);
+    if (!has_scope) explain_changed_files(tables, id, task_id{cache.compared_task_id()}, answer);
     if (!has_scope && std::ranges::count(cache.changed(), "external inputs") != 0)
       explain_changed_inputs(tables, id, status, task_id{cache.compared_task_id()}, answer);
   }
   if (std::find(cache.changed().begin(), cache.changed().end(), needed_runs_part) != cache.changed().end())
     explain_needed_runs(tables, id, status, answer);
   if (const auto& withheld = cache.withheld_variables(); !withheld.empty() && status.failures() != 0) {
-    const bool has_stand_ins = views::read_plan(tables, status.plan_id()).value_or(v1::PlanSpec{}).has_guarded_inputs();
-    answer.add_details((has_stand_ins ? "The step gets no real value for " : "The step does not get ") +
-                       views::join_with_and({withheld.begin(), withheld.end()}) +
+    answer.add_details("The step gets no real value for " + views::join_with_and({withheld.begin(), withheld.end()}) +
                        ", which its cache key does not cover. If a script reads such a variable, name it in the "
                        "step's command, for example as an argument.");
   }
@@ -178,10 +172,9 @@ void explain_cache(const table_reader& tables, task_id id, const v1::TaskStatus&
         "The result is not stored in the cache, because the worker's function has another source or version than the "
         "submitted one, or the worker did not report its source. Run the same code on both sides. For a stub or an "
         "older worker, set cache.version.");
-    if (status.lineage().is_hermetic())
-      answer.add_details("The values in the function's closure and its defaults must also be the same on both sides.");
+    answer.add_details("The values in the function's closure and its defaults must also be the same on both sides.");
     if (!cache.withheld_variables().empty())
-      answer.add_details("Even with a version, the worker must have the feature 'guarded_steps', from release 1.3.0.");
+      answer.add_details("Even with a version, the worker must have the feature 'guarded_steps'.");
     if (is_item(status)) {
       answer.add_details(
           "The same happens if an item reads `inputs` where the plan builder cannot see it. In that case, set "

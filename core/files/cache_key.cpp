@@ -29,9 +29,7 @@ namespace {
 struct key_texts {
   std::string type, payload, capabilities, worker_labels, inputs, item, files, outputs, on_exit, version, source;
   std::string item_index, item_count, step, schedule, fire_time;
-  std::string queue;                 // only in a plan with a scope or a hermetic cache
-  std::string edition, needed_runs;  // only with a hermetic cache
-  std::string external;
+  std::string queue, rules, needed_runs, external;
 };
 
 struct named_key_text {
@@ -57,13 +55,10 @@ constexpr std::array<named_key_text, 20> key_parts_table{{
     {cache_variable::schedule, &key_texts::schedule},
     {cache_variable::fire_time, &key_texts::fire_time},
     {"queue", &key_texts::queue},
-    {"edition", &key_texts::edition},
+    {"edition", &key_texts::rules},  // a miss stores this name
     {needed_runs_part, &key_texts::needed_runs},
     {"external inputs", &key_texts::external},
 }};
-/// Every key has the parts before the queue. Empty parts at its end are left out, so that a new part changes no old
-/// key.
-constexpr std::size_t key_parts_min = 16;
 
 // CacheStatus.key_parts has a short hash of each part, or nothing for an empty one, and then this separator.
 constexpr char part_end = '.';
@@ -75,14 +70,8 @@ std::string_view take_key_part(std::string_view& parts) {
   return first;
 }
 
-/// Whether the step gets only what its key covers. An uncached step gets everything.
-bool is_confined(const v1::TaskStatus& status, const v1::TaskSpec& spec) {
-  return status.lineage().is_hermetic() && spec.has_cache();
-}
-
-bool gets_inputs(const v1::TaskStatus& status, const v1::TaskSpec& spec) {
-  return !is_confined(status, spec) || may_read_results(spec);
-}
+/// A cached step gets only what its key covers. An uncached step gets everything.
+bool gets_inputs(const v1::TaskSpec& spec) { return !spec.has_cache() || may_read_results(spec); }
 
 bool is_result_record(const expr::map& fields) {
   constexpr std::array names{"attempt", "exit_code", "item", "json", "output", "state"};
@@ -161,13 +150,13 @@ void add_item_texts(const table_reader& tables, task_id id, const v1::TaskStatus
   const expr::value item = item_reader{tables, status.array_id(), row}.at(index);
   // The columns that a command takes through templates are in its payload and files. If it takes none, only HIVE_ITEM
   // can tell the items apart.
-  const bool may_withhold = is_confined(status, filled) && item.is_map() && !reads_item;
+  const bool may_withhold = filled.has_cache() && item.is_map() && !reads_item;
   const bool is_withheld =
       may_withhold && inserts_item(views::read_shared_spec(tables, status.array_id()).value_or(filled));
   if (!is_withheld) to.item = item_for_key(item, head.lineage(), /*keeps_prefix=*/reads_item || may_withhold);
   if (reads_variable(filled, cache_variable::item_index)) to.item_index = std::to_string(index);
   if (reads_variable(filled, cache_variable::item_count)) to.item_count = std::to_string(row.count());
-  if (!gets_inputs(status, filled)) return;
+  if (!gets_inputs(filled)) return;
   add_needs_texts("needs", head.lineage().item_needs(), to);
   if (!row.items_of().empty())
     add_needs_texts("earlier", digest_of_earlier_items(tables, id, status, /*is_side_effects_only=*/false), to);
@@ -185,13 +174,14 @@ void withhold_variables(const v1::TaskStatus& status, const v1::TaskSpec& filled
   withhold_if(texts.step.empty(), cache_variable::step);
   withhold_if(filled.has_made_for() && texts.schedule.empty(), cache_variable::schedule);
   withhold_if(filled.has_made_for() && texts.fire_time.empty(), cache_variable::fire_time);
-  withhold_if(!gets_inputs(status, filled), cache_variable::inputs_dir);
-  withhold_if(!gets_inputs(status, filled), cache_variable::inputs_index);
+  withhold_if(!gets_inputs(filled), cache_variable::inputs_dir);
+  withhold_if(!gets_inputs(filled), cache_variable::inputs_index);
 }
 
+/// Empty parts at the end are left out, so that a new part changes no old key.
 v1::CacheStatus hash_key_texts(const key_texts& texts) {
   std::size_t count = key_parts_table.size();
-  while (count > key_parts_min && (texts.*key_parts_table.at(count - 1).text).empty()) --count;
+  while (count > 0 && (texts.*key_parts_table.at(count - 1).text).empty()) --count;
   v1::CacheStatus made;
   std::string hashes;
   for (std::size_t i = 0; i < count; ++i) {
@@ -261,18 +251,12 @@ v1::CacheStatus cache_key_of(const table_reader& tables, task_id id, const v1::T
   add_spec_texts(filled, texts);
   add_marker_places(tables, status, filled, step, texts);
   if (reads_variable(filled, cache_variable::step)) texts.step = step.name();
-  const auto plan = views::read_plan(tables, status.plan_id());
-  if (status.lineage().is_hermetic()) {
-    // An entry from an earlier edition may hold a result that the guards would have refused.
-    texts.edition = plan && plan->has_guarded_inputs() ? "guarded" : "hermetic";
-    texts.queue = filled.queue().empty() ? std::string{default_queue} : filled.queue();
-  } else if (plan && plan->has_scope()) {
-    add_sized(texts.queue, filled.queue());
-  }
+  texts.rules = "guarded";  // the entries of old plans may hold results that today's rules would have refused
+  texts.queue = filled.queue().empty() ? std::string{default_queue} : filled.queue();
   // A hit does not pass through the exit rules, so it must come from a step with the same ones.
   for (const v1::ExitRule& rule : step.on_exit()) add_sized(texts.on_exit, rule.SerializeAsString());
   if (is_item(status)) add_item_texts(tables, id, status, filled, texts);
-  if (!gets_inputs(status, filled)) {
+  if (!gets_inputs(filled)) {
     add_needs_texts("side effects", side_effects_of(tables, id, status), texts);
   } else if (!is_item(status)) {
     add_needs_texts("needs", status.lineage().needs(), texts);
@@ -281,11 +265,11 @@ v1::CacheStatus cache_key_of(const table_reader& tables, task_id id, const v1::T
   if (status.lineage().has_inputs()) {
     external = inputs_of_task(tables, filled, texts.item);
     texts.external = combine_inputs(
-        {fingerprint_text(external, id.value), received_inputs(tables, id, status, gets_inputs(status, filled))});
+        {fingerprint_text(external, id.value), received_inputs(tables, id, status, gets_inputs(filled))});
   }
-  if (is_confined(status, filled)) texts.needed_runs = needed_runs_of(tables, id, status);
+  if (filled.has_cache()) texts.needed_runs = needed_runs_of(tables, id, status);
   v1::CacheStatus made = hash_key_texts(texts);
-  if (is_confined(status, filled)) withhold_variables(status, filled, texts, made);
+  if (filled.has_cache()) withhold_variables(status, filled, texts, made);
   const auto unverified = std::ranges::find(external, no_fingerprint, &external_input::fingerprint);
   if (unverified != external.end()) made.set_unverified_input(unverified->location);
   return made;

@@ -104,7 +104,6 @@ v1::Lineage lineage_of_needs(const table_reader& tables, const v1::PlanSpec& pla
     left_out = needs_left_out(tables, *spec, step);
     note_item_shape(tables, plan_id{status.plan_id()}, first_step, spec->fan_out(), made);
   }
-  const bool has_side_effects = step.sub_plan() != 0 || plan.has_hermetic_cache();
   lineage_digest needs;
   needs.add_digest({}, side_effects_above(tables, plan));
   lineage_digest item_needs = needs;
@@ -117,13 +116,12 @@ v1::Lineage lineage_of_needs(const table_reader& tables, const v1::PlanSpec& pla
     needs.add_digest(need->name(), outcome);
     if (left_out.contains(need->name())) continue;
     if (status.is_array()) item_needs.add_digest(need->name(), outcome);
-    if (has_side_effects && !ended->lineage().has_outputs())
-      side_effects.add_digest(need->name(), work_of_need(*ended));
+    if (!ended->lineage().has_outputs()) side_effects.add_digest(need->name(), work_of_need(*ended));
   }
   made.set_needs(needs.finish());
   if (status.is_array()) made.set_item_needs(item_needs.finish());
-  made.set_is_hermetic(plan.has_hermetic_cache());
-  if (has_side_effects) made.set_side_effects(side_effects.finish());
+  made.set_is_hermetic(true);  // release 1.4.0 reads it
+  made.set_side_effects(side_effects.finish());
   made.set_is_in_sub_plan(plan.parent_step_id() != 0);
   return made;
 }
@@ -177,8 +175,7 @@ void record_needs(context& on, const plan_record& plan, v1::TaskStatus& status) 
   on.work_done += work_a_need * static_cast<std::uint64_t>(step.needs_size());
   v1::Lineage made = lineage_of_needs(on.tables, plan.spec, status, step);
   // A skipped item passes on the runs that its array needs.
-  const bool passes_runs_on = step.sub_plan() != 0 || (status.is_array() && plan.spec.has_guarded_inputs());
-  if (made.is_hermetic() && (step.is_cached() || passes_runs_on)) {
+  if (step.is_cached() || step.sub_plan() != 0 || status.is_array()) {
     on.work_done += work_a_need * static_cast<std::uint64_t>(step.needs_size());
     note_needed_runs(on.tables, plan.spec, step_task(plan, status.step_index()), made);
   }

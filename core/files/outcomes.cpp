@@ -31,8 +31,8 @@ void add_result_value(context& on, const v1::TaskResult& left, lineage_digest& d
     digest.add_value(expr::write_json(process->member(name)));
 }
 
-/// Returns true if the result has a declared output. With `has_guarded_inputs`, a file in its value counts as one.
-bool add_result(context& on, task_id id, const v1::TaskStatus& status, lineage_digest& digest) {
+/// Returns true if the result has a declared output. A file in its value counts as one.
+bool add_result(context& on, task_id id, lineage_digest& digest) {
   const auto left = views::read_record<v1::TaskResult>(on.tables, table::task_result, key{}.u64(id.value));
   if (!left) return false;
   add_result_value(on, *left, digest);
@@ -42,11 +42,10 @@ bool add_result(context& on, task_id id, const v1::TaskStatus& status, lineage_d
     digest.add_file(one.name(), one.file().tree());
     has_output = true;
   }
-  return has_output || (status.lineage().is_hermetic() && value_holds_file(*left) &&
-                        views::read_plan(on.tables, status.plan_id()).value_or(v1::PlanSpec{}).has_guarded_inputs());
+  return has_output || value_holds_file(*left);
 }
 
-/// A range of a share's bytes, and so of a sum's. Only hermetic tasks have a work and a run.
+/// A range of a share's bytes, and so of a sum's.
 struct share_section {
   std::size_t offset;
   std::size_t bytes;
@@ -124,7 +123,7 @@ void compute_outcome(context& on, task_id id, v1::TaskStatus& status) {
   lineage_digest digest;
   digest.add_value(std::to_string(status.state()));
   digest.add_digest("external inputs", status.lineage().inputs().carried());
-  const bool has_outputs = add_result(on, id, status, digest) || declares_outputs(on, id, status);
+  const bool has_outputs = add_result(on, id, digest) || declares_outputs(on, id, status);
   if (status.is_array() && status.array_id() != 0) {
     digest.add_value(std::to_string(read_array(on.tables, status.array_id()).count()));
     add_members(on, status.array_id(), digest);
@@ -161,7 +160,6 @@ void compute_work_and_run(const context& on, task_id id, v1::TaskStatus& status)
 /// array.
 void add_further_sections(const context& on, task_id id, const v1::TaskStatus& status, std::string& share) {
   const v1::Lineage& lineage = status.lineage();
-  if (!lineage.is_hermetic() && !lineage.has_inputs()) return;
   std::string place = std::to_string(status.step_index());
   if (is_item(status) && status.reason() != v1::REASON_INTERNAL_ERROR)
     place = item_label(on.tables, status.array_id(), static_cast<std::uint32_t>(id.value - status.array_id()));
@@ -173,10 +171,8 @@ void add_further_sections(const context& on, task_id id, const v1::TaskStatus& s
     share.resize(section.offset);
     share += digest.finish();
   };
-  if (lineage.is_hermetic()) {
-    add(work_section, work_done_by(lineage));
-    add(run_section, recorded_run(id, status));
-  }
+  add(work_section, work_done_by(lineage));
+  add(run_section, recorded_run(id, status));
   add(carried_section, lineage.inputs().carried());
   add(carried_in_items_section, lineage.inputs().carried_in_items());
 }
@@ -229,7 +225,7 @@ void record_outcome(context& on, task_id id, v1::TaskStatus& status) {
   } else if (!is_copied) {
     if (status.lineage().has_inputs()) compute_carried_inputs(on, id, status);
     compute_outcome(on, id, status);
-    if (status.lineage().is_hermetic()) compute_work_and_run(on, id, status);
+    compute_work_and_run(on, id, status);
   }
   if (!is_item(status) && !status.lineage().is_in_sub_plan()) return;
   std::string share = share_of(on, id, status);
@@ -237,12 +233,10 @@ void record_outcome(context& on, task_id id, v1::TaskStatus& status) {
   set_share(on, status, std::move(share));
 }
 
-void copy_outcome(context& on, const v1::TaskStatus& source, task_id id, v1::TaskStatus& status, bool is_hermetic) {
-  if (is_hermetic) {
-    status.mutable_lineage()->set_is_hermetic(true);
-    status.mutable_lineage()->set_work(source.lineage().work());
-    status.mutable_lineage()->set_run(source.lineage().run());
-  }
+void copy_outcome(context& on, const v1::TaskStatus& source, task_id id, v1::TaskStatus& status) {
+  status.mutable_lineage()->set_is_hermetic(true);
+  status.mutable_lineage()->set_work(source.lineage().work());
+  status.mutable_lineage()->set_run(source.lineage().run());
   status.mutable_lineage()->set_outcome(source.lineage().outcome());
   status.mutable_lineage()->set_has_outputs(source.lineage().has_outputs());
   const auto plan = views::read_plan_status(on.tables, status.plan_id());
@@ -251,8 +245,7 @@ void copy_outcome(context& on, const v1::TaskStatus& source, task_id id, v1::Tas
   if (has_inputs) *status.mutable_lineage()->mutable_inputs() = source.lineage().inputs();
   if (are_inputs_new) carry_unknown_inputs(id, status);
   if (!is_item(status)) return;  // a step ends later, when its plan runs
-  if (source.lineage().share().empty() || source.lineage().is_hermetic() != is_hermetic || are_inputs_new)
-    return record_outcome(on, id, status);
+  if (source.lineage().share().empty() || are_inputs_new) return record_outcome(on, id, status);
   set_share(on, status, source.lineage().share());
 }
 

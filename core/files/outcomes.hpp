@@ -10,7 +10,7 @@ namespace hive::core {
 void record_outcome(context& on, task_id id, v1::TaskStatus& status);
 
 /// Gives a step or an item of a rerun the outcome of `source`, whose result it has taken.
-void copy_outcome(context& on, const v1::TaskStatus& source, task_id id, v1::TaskStatus& status, bool is_hermetic);
+void copy_outcome(context& on, const v1::TaskStatus& source, task_id id, v1::TaskStatus& status);
 
 /// Call when the task is erased.
 void forget_outcome(context& on, const v1::TaskStatus& status);

@@ -275,20 +275,6 @@ void set_given_arguments(expr::map values, v1::PlanDocument& document) {
   document.set_arguments(expr::write_json(expr::value{std::move(values)}, expr::whole_double::with_point));
 }
 
-void infer_parameters(const std::string& arguments, v1::PlanDocument& document) {
-  expr::budget cost = value_budget();
-  const auto values = expr::read_json(arguments, cost);
-  if (!values || !values->is_map()) return;
-  for (const auto& [name, value] : values->as_map()) {
-    v1::PlanParameter& parameter = *document.add_parameters();
-    parameter.set_name(name);
-    parameter.set_is_secret(is_secret_reference(value));
-    if (value.is_null()) continue;
-    parameter.set_default_value(
-        expr::write_json(parameter.is_secret() ? value.member("secret") : value, expr::whole_double::with_point));
-  }
-}
-
 result<void> check_parameters(const v1::PlanDocument& document, const core_limits& limits) {
   if (document.parameters_size() > parameters_max) {
     return invalid("parameters", "at most " + std::to_string(parameters_max) + " parameters");

@@ -24,9 +24,6 @@ result<plan_arguments> resolve_arguments(const v1::PlanDocument& document, const
 /// spellings of the defaults that they replace are dropped.
 void set_given_arguments(expr::map values, v1::PlanDocument& document);
 
-/// Adds a parameter for each of the arguments that a PlanSpec has, with that value as its default.
-void infer_parameters(const std::string& arguments, v1::PlanDocument& document);
-
 /// Whether the parameters contradict themselves; without their values.
 result<void> check_parameters(const v1::PlanDocument& document, const core_limits& limits);
 

@@ -1,5 +1,6 @@
 #include "core/rerun/stored_plan.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/argument_limits.hpp"
@@ -52,11 +53,8 @@ v1::BeginPlan read_begin(const table_reader& tables, plan_id id, const v1::PlanS
   begin.set_definition_version(spec.definition_version());
   v1::PlanDocuments& documents = *begin.mutable_documents();
   documents = read_documents(tables, root_of(id.value, spec));
-  if (const auto own = read_document_part(tables, root_of(id.value, spec), spec.document_number(), 0)) {
+  if (const auto own = read_document_part(tables, root_of(id.value, spec), spec.document_number(), 0))
     *documents.mutable_head() = own->head();
-  } else {
-    infer_parameters(spec.arguments(), *documents.mutable_head());  // rules level 19 did not keep them
-  }
   const v1::TaskSpec parent = views::read_spec_without_payload(tables, id.value).value_or(v1::TaskSpec{});
   v1::TaskSpec& new_parent = *begin.mutable_parent_spec();
   new_parent.set_title(parent.title());
@@ -72,7 +70,7 @@ v1::BeginPlan read_begin(const table_reader& tables, plan_id id, const v1::PlanS
   v1::PlanDocument& head = *begin.mutable_document();
   head.set_name(spec.name());
   head.set_description(spec.description());
-  copy_plan_flags(spec, head);
+  set_plan_flags(head);
   head.set_failure_policy(spec.failure_policy());
   head.set_deadline_ms(spec.deadline_ms());
   head.set_finally_timeout_ms(spec.finally_timeout_ms());
@@ -127,8 +125,7 @@ result<stored_plan> read_stored_plan(const table_reader& tables, plan_id id) {
 
 result<void> carry_arguments(const stored_plan& earlier, const v1::RerunPlanRequest& request,
                              v1::PlanDocument& document, const core_limits& limits) {
-  v1::PlanDocument old_head = without_required_parameters(earlier.draft.begin.documents().head());
-  copy_plan_flags(earlier.spec, old_head);
+  const v1::PlanDocument old_head = without_required_parameters(earlier.draft.begin.documents().head());
   const auto old_defaults = resolve_arguments(old_head, limits);
   if (!old_defaults) return old_defaults.failure();
   const expr::key_order_scope key_order;
@@ -142,14 +139,13 @@ result<void> carry_arguments(const stored_plan& earlier, const v1::RerunPlanRequ
   expr::map values = *changed;
   values.insert(in_document->begin(), in_document->end());
   expr::map carried;
-  const bool has_kept_defaults = earlier.spec.has_documents() || earlier.spec.root_plan_id() != 0;
   for (const v1::PlanParameter& parameter : document.parameters()) {
     const auto old = old_values->find(parameter.name());
     if (values.contains(parameter.name()) || old == old_values->end() || old->second.is_null()) continue;
     const auto fallback = defaults->find(parameter.name());
     const bool was_default =
         fallback != defaults->end() && expr::write_json(fallback->second) == expr::write_json(old->second);
-    if (!was_default || !has_kept_defaults || !request.has_document()) carried.insert(*old);
+    if (!was_default || !request.has_document()) carried.insert(*old);
   }
   values.insert(carried.begin(), carried.end());
   const auto own_spellings = document.number_spellings();
@@ -167,10 +163,19 @@ result<void> carry_arguments(const stored_plan& earlier, const v1::RerunPlanRequ
 
 result<plan_draft> draft_again(const stored_plan& earlier, const v1::RerunPlanRequest& request,
                                const core_limits& limits) {
+  // A definition that is not linked yet has no steps.
+  const auto is_old = [](const v1::PreparedPlan& one) {
+    return one.step_count() != 0 && !one.head().has_guarded_inputs();
+  };
+  if (!earlier.spec.has_guarded_inputs() || std::ranges::any_of(earlier.draft.begin.documents().plans(), is_old)) {
+    return error{errc::failed_precondition,
+                 "the plan, or one of its sub-plans, was stored under the older rules of a release before 2.0: "
+                 "continue it with hivectl plan retry, or give its file with --file, which runs all its commands again",
+                 "plan_id"};
+  }
   plan_draft draft = earlier.draft;
   list_sub_plan_calls(draft.steps, *draft.begin.mutable_documents());
   v1::PlanDocument declared;
-  copy_plan_flags(earlier.spec, declared);
   *declared.mutable_parameters() = draft.begin.documents().head().parameters();
   if (auto carried = carry_arguments(earlier, request, declared, limits); !carried) return carried.failure();
   auto resolved = resolve_arguments(declared, limits);

@@ -39,7 +39,8 @@ result<expr::map> read_arguments(const std::string& json);
 result<void> carry_arguments(const stored_plan& earlier, const v1::RerunPlanRequest& request,
                              v1::PlanDocument& document, const core_limits& limits);
 
-/// The stored plan once more, with the arguments of the request.
+/// The stored plan once more, with the arguments of the request. failed_precondition for an old plan, whose stored
+/// steps have not passed today's checks.
 result<plan_draft> draft_again(const stored_plan& earlier, const v1::RerunPlanRequest& request,
                                const core_limits& limits);
 

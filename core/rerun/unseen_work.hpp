@@ -13,11 +13,9 @@
 
 namespace hive::core {
 
-/// The needs without outputs that can run again while a step with a hermetic cache still hits.
-inline std::set<std::string> needs_that_may_spare(const v1::PlanDocument& head, const v1::PlannedStep& planned) {
-  // A sub-plan can have an earlier edition.
-  if (!head.has_guarded_inputs() || planned.step().sub_plan() != 0)
-    return referenced_steps(planned.task(), planned.step());
+/// The needs without outputs that can run again while a cached step still hits.
+inline std::set<std::string> needs_that_may_spare(const v1::PlannedStep& planned) {
+  if (planned.step().sub_plan() != 0) return referenced_steps(planned.task(), planned.step());
   const v1::FanOut& fan_out = planned.task().fan_out();
   std::set<std::string> listers{fan_out.items_of().begin(), fan_out.items_of().end()};
   if (const auto lister = find_item_lister(fan_out)) listers.insert(lister->step);
@@ -34,15 +32,14 @@ inline std::string warn_of_unseen_work(const plan_draft& plan, const std::vector
     const v1::PlanStep& step = planned.step();
     if (step.is_left_out() || step.has_reuse()) continue;
     const std::string* writer = is_chosen[index] && planned.task().type() == "process" ? &step.name() : nullptr;
-    // With a hermetic cache, any other need makes the step run.
-    const bool needs_reference = plan.begin.document().has_hermetic_cache() && cached.finds_in(planned);
-    const auto referenced =
-        needs_reference ? needs_that_may_spare(plan.begin.document(), planned) : std::set<std::string>{};
+    // Any other need makes a cached step run.
+    const bool is_cached = cached.finds_in(planned);
+    const auto referenced = is_cached ? needs_that_may_spare(planned) : std::set<std::string>{};
     for (const std::uint32_t need : step.needs()) {
-      if (needs_reference && !referenced.contains(plan.steps[need].step().name())) continue;
+      if (is_cached && !referenced.contains(plan.steps[need].step().name())) continue;
       if (writer == nullptr) writer = writers[need];
     }
-    if (writer != nullptr && !is_chosen[index] && cached.finds_in(planned)) {
+    if (writer != nullptr && !is_chosen[index] && is_cached) {
       return "step " + in_quotes(step.name()) + " can still hit the cache, because " + in_quotes(*writer) +
              " declares no outputs. If it reads that step's work from a shared folder or a database, add --from " +
              step.name();

@@ -155,18 +155,16 @@ std::optional<path_list> sources_of_parameters(const table_reader& tables, const
   return std::ranges::any_of(sources, is_untraced) ? std::nullopt : std::optional{sources};
 }
 
-/// What a step of a sub-plan receives from above, if its templates have these references. With `has_guarded_inputs` in
-/// both plans, that is only what stands behind the parameters that it reads. The calling step's other needs either
-/// hand over files that the step does not get, or count by their runs.
+/// What a step of a sub-plan receives from above, if its templates have these references. That is only what stands
+/// behind the parameters that it reads. The calling step's other needs either hand over files that the step does not
+/// get, or count by their runs.
 // NOLINTNEXTLINE(misc-no-recursion): sub-plans have a bounded depth
 std::string inputs_read_above(const table_reader& tables, std::uint64_t plan, const path_list& reads,
                               expr::budget& cost) {
-  const v1::PlanSpec inner = views::read_plan(tables, plan).value_or(v1::PlanSpec{});
-  const task_id id{inner.parent_step_id()};
-  const auto caller = inner.has_guarded_inputs() ? views::read_status(tables, id.value) : std::nullopt;
+  const task_id id{views::read_plan(tables, plan).value_or(v1::PlanSpec{}).parent_step_id()};
+  const auto caller = views::read_status(tables, id.value);
   const auto outer = caller ? views::read_plan(tables, caller->plan_id()) : std::nullopt;
-  const auto sources =
-      outer && outer->has_guarded_inputs() ? sources_of_parameters(tables, *caller, reads, cost) : std::nullopt;
+  const auto sources = outer ? sources_of_parameters(tables, *caller, reads, cost) : std::nullopt;
   if (!sources) return inputs_above(tables, plan);
   std::set<std::string> parts{inputs_read_above(tables, caller->plan_id(), *sources, cost)};
   bool reads_item = false;
@@ -192,9 +190,8 @@ std::string inputs_read_above(const table_reader& tables, std::uint64_t plan, co
 }
 
 /// The needs from which a step takes only the files of single items. Its templates record what those items carry.
-std::set<std::string> needs_read_by_item(const v1::PlanSpec& plan, const v1::TaskSpec& written,
-                                         const v1::PlanStep& step) {
-  const bool is_confined = plan.has_hermetic_cache() && step.is_cached() && !may_read_results(written);
+std::set<std::string> needs_read_by_item(const v1::TaskSpec& written, const v1::PlanStep& step) {
+  const bool is_confined = step.is_cached() && !may_read_results(written);
   if (!is_confined && step.sub_plan() == 0) return {};
   std::set<std::string> names = steps_read_by_item_files(written);
   for (const std::vector<std::string>& path : names.empty() ? path_list{} : template_references(written)) {
@@ -227,7 +224,7 @@ std::string inputs_above(const table_reader& tables, std::uint64_t plan) {
 
 std::optional<std::string> texts_edited_above(const table_reader& tables, const v1::TaskSpec& filled) {
   auto plan = views::read_plan(tables, filled.plan_id());
-  if (!plan || !plan->has_guarded_inputs()) return std::nullopt;
+  if (!plan) return std::nullopt;
   auto written = views::read_spec(tables, plan->first_step_task_id() + filled.step_index());
   const auto step = views::read_step(tables, filled.plan_id(), filled.step_index());
   if (!written || !step) return std::nullopt;
@@ -239,7 +236,7 @@ std::optional<std::string> texts_edited_above(const table_reader& tables, const 
     const std::uint64_t id = plan->parent_step_id();
     plan = views::read_plan(tables, caller->plan_id());
     const auto status = views::read_plan_status(tables, caller->plan_id());
-    if (!plan || !status || !plan->has_guarded_inputs()) return std::nullopt;
+    if (!plan || !status) return std::nullopt;
     plan_scope scope{tables, {plan_id{caller->plan_id()}, *plan, *status}, caller->started_unix_ms(), nullptr};
     if (views::is_item(*caller)) {
       const auto index = static_cast<std::uint32_t>(id - caller->array_id());
@@ -257,13 +254,12 @@ std::optional<std::string> texts_edited_above(const table_reader& tables, const 
 void note_received_inputs(const table_reader& tables, const v1::TaskSpec& spec, const v1::PlanStep& step,
                           const std::set<std::string>& left_out, expr::budget& cost, v1::InputLineage& to) {
   const std::uint64_t plan = spec.plan_id();
-  const v1::PlanSpec plan_spec = views::read_plan(tables, plan).value_or(v1::PlanSpec{});
-  const std::uint64_t first_step = plan_spec.first_step_task_id();
+  const std::uint64_t first_step = views::read_plan(tables, plan).value_or(v1::PlanSpec{}).first_step_task_id();
   const auto lister = find_item_lister(spec.fan_out());
   v1::TaskSpec written = spec;
   written.clear_title();
   if (step.has_made_from()) written.set_payload(step.made_from().payload());
-  const std::set<std::string> read_by_item = needs_read_by_item(plan_spec, written, step);
+  const std::set<std::string> read_by_item = needs_read_by_item(written, step);
   std::set<std::string> carried;
   std::set<std::string> in_items;
   for (const std::uint32_t index : step.needs()) {
@@ -282,7 +278,7 @@ void note_received_inputs(const table_reader& tables, const v1::TaskSpec& spec, 
       parts.insert(input_lineage_of(tables, task_of_named_step(tables, plan, first_step, name)).carried());
   };
   add_read_by(written, carried);
-  if (plan_spec.has_guarded_inputs() && step.sub_plan() != 0) {
+  if (step.sub_plan() != 0) {
     // A sub-plan gets no whole results. Its steps need to know what stands behind `item` instead.
     v1::TaskSpec listing;
     *listing.mutable_fan_out() = written.fan_out();

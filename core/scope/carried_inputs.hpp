@@ -22,7 +22,7 @@ std::string combine_inputs(const std::set<std::string>& parts);
 std::string inputs_above(const table_reader& tables, std::uint64_t plan);
 
 /// The strings that the steps above a task have edited to make the parameters that it reads, each on a line. Not set if
-/// that is unknown, or one of the plans lacks `has_guarded_inputs`.
+/// that is unknown.
 std::optional<std::string> texts_edited_above(const table_reader& tables, const v1::TaskSpec& filled);
 
 /// Records what a step receives as it is decided: from above, from the steps that its templates read, and from its

@@ -120,7 +120,7 @@ std::optional<std::string> inputs_of_family(const table_reader& tables, std::uin
 bool add_carried_paths(const table_reader& tables, std::uint64_t task, input_list& inputs) {
   const v1::TaskStatus own = views::read_status(tables, task).value_or(v1::TaskStatus{});
   const auto plan = views::read_plan(tables, own.plan_id());
-  if (!plan || !plan->has_guarded_inputs()) return true;
+  if (!plan) return true;
   if (received_inputs(tables, task_id{task}, own, /*gets_results=*/true).empty()) return true;
   auto text = inputs_of_earlier_tasks(tables, task);
   if (!text) text = inputs_of_family(tables, root_of(own.plan_id(), *plan));

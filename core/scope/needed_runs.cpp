@@ -48,17 +48,14 @@ void note_needed_runs(const table_reader& tables, const v1::PlanSpec& plan, task
   const auto& sources = spec.fan_out().items_of();
   std::set<std::string> runs{runs_above(tables, plan)};
   std::set<std::string> read_whole;
-  if (plan.has_guarded_inputs() && !sources.empty()) {
+  if (!sources.empty()) {
     // Whether an earlier item hands over a file is known only when that item has ended.
     *made.mutable_unreferenced_sources() = sources;
     read_whole = steps_read_as_a_whole(views::read_spec(tables, step.value).value_or(spec));
   }
   for (const unreferenced_need& need : unreferenced_needs(tables, step.value)) {
-    if (std::ranges::count(sources, need.name) == 0 || read_whole.contains(need.name)) {
+    if (std::ranges::count(sources, need.name) == 0 || read_whole.contains(need.name))
       runs.insert(run_of_task(tables, need.task));
-    } else if (!plan.has_guarded_inputs()) {
-      made.add_unreferenced_sources(need.name);
-    }
   }
   made.set_needed_runs(digest_of_runs(runs));
 }
@@ -70,9 +67,7 @@ std::string needed_runs_of(const table_reader& tables, task_id id, const v1::Tas
   std::set<std::string> runs{head.lineage().needed_runs()};
   for (const std::string& name : head.lineage().unreferenced_sources()) {
     const auto earlier = read_earlier_task(tables, id, status, name);
-    if (!earlier) continue;
-    const bool is_guarded = views::read_plan(tables, head.plan_id()).value_or(v1::PlanSpec{}).has_guarded_inputs();
-    if (!is_guarded || !takes_file_from(tables, head_id, name, earlier->id.value))
+    if (earlier && !takes_file_from(tables, head_id, name, earlier->id.value))
       runs.insert(recorded_run(earlier->id, earlier->status));
   }
   return digest_of_runs(runs);

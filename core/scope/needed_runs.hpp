@@ -7,9 +7,8 @@
 #include "core/tables/table.hpp"
 #include "hive/v1/plan.pb.h"
 
-/// With `has_hermetic_cache`, a cached step runs again whenever a need that it does not refer to has run, because that
-/// need may have left its work anywhere. The step's key therefore covers these runs. With
-/// `has_guarded_inputs`, the same holds for each need that hands it no file.
+/// A cached step runs again whenever a need that hands it no file has run, because that need may have left its work
+/// anywhere. The step's key therefore covers these runs.
 namespace hive::core {
 
 /// How `explain` names that part of a key.

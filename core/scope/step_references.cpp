@@ -150,7 +150,7 @@ bool any_yields_file(const table_reader& tables, std::uint64_t task, const refer
 /// Like data_references(), but without the parameters of a sub-plan that none of its steps reads.
 reference_list references_in_use(const table_reader& tables, const v1::PlanSpec& plan, const v1::TaskSpec& spec,
                                  const v1::PlanStep& step) {
-  const expr::value given = step.sub_plan() == 0 || !plan.has_guarded_inputs()
+  const expr::value given = step.sub_plan() == 0
                                 ? expr::value{}
                                 : expr::read_json_or_null((step.has_made_from() ? step.made_from() : spec).payload());
   if (!given.is_map()) return data_references(spec, step);
@@ -170,11 +170,10 @@ reference_list references_in_use(const table_reader& tables, const v1::PlanSpec&
   return data_references(listing, narrowed);
 }
 
-/// The indexes of a step's needs. With `has_guarded_inputs`, a `finally` step needs all ordinary steps.
-std::vector<std::uint32_t> needs_of(const table_reader& tables, const v1::PlanSpec& plan, const v1::TaskSpec& spec,
-                                    const v1::PlanStep& step) {
+/// The indexes of a step's needs. A `finally` step needs all ordinary steps.
+std::vector<std::uint32_t> needs_of(const table_reader& tables, const v1::TaskSpec& spec, const v1::PlanStep& step) {
   std::vector<std::uint32_t> needs{step.needs().begin(), step.needs().end()};
-  if (!step.is_finally() || !plan.has_guarded_inputs()) return needs;
+  if (!step.is_finally()) return needs;
   for (std::uint32_t index = 0; index < spec.step_index(); ++index) {
     const auto other = views::read_step(tables, spec.plan_id(), index);
     if (other && !other->is_finally() && !other->takes_fingerprints()) needs.push_back(index);
@@ -198,10 +197,9 @@ std::vector<unreferenced_need> find_unreferenced_needs(const table_reader& table
   const auto add = [&](unreferenced_need need) {
     if (!referenced.contains(need.name) && seen.insert(need.name).second) found.push_back(std::move(need));
   };
-  for (const std::uint32_t index : needs_of(tables, plan, *spec, *step)) {
+  for (const std::uint32_t index : needs_of(tables, *spec, *step)) {
     if (const auto need = views::read_step(tables, spec->plan_id(), index)) add({first_step + index, need->name()});
   }
-  if (!plan.has_guarded_inputs()) return found;
   const auto lister = find_item_lister(spec->fan_out());
   for (const auto& [name, references] : referenced) {
     const auto index = tables.get(table::plan_step_name, key{}.u64(spec->plan_id()).bytes(name));

@@ -52,10 +52,9 @@ struct unreferenced_need {
   std::string name;
 };
 
-/// The steps whose runs the key of the stored step `task` covers: the needs that it does not refer to. With
-/// `has_guarded_inputs`, also the steps that it refers to without getting a file. Its lister, and a skipped step or
-/// empty array whose files it names, are replaced by their own such steps. A step that has not ended is left out if it
-/// can still hand over a file.
+/// The steps whose runs the key of the stored step `task` covers: the needs that it does not refer to, and the steps
+/// that it refers to without getting a file. Its lister, and a skipped step or empty array whose files it names, are
+/// replaced by their own such steps. A step that has not ended is left out if it can still hand over a file.
 std::vector<unreferenced_need> unreferenced_needs(const table_reader& tables, std::uint64_t task);
 
 }  // namespace hive::core

@@ -99,7 +99,7 @@ void copy_item(context& on, const v1::TaskStatus& head, array_record& array, con
   status.set_finished_unix_ms(on.now);
   if (has_own_spec) insert_spec(on, id, own);
   copy_result(on, from, id, status);
-  if (head.has_lineage()) copy_outcome(on, source, id, status, head.lineage().is_hermetic());
+  if (head.has_lineage()) copy_outcome(on, source, id, status);
   insert_status(on, id, status);
   put_index(on, id, status);
   count_task(on, status, 1);
@@ -128,7 +128,7 @@ bool copy_step(context& on, const plan_record& plan, std::uint32_t index, copy_b
   if (source && source->plan_id() == plan.spec.rerun_of_plan_id()) {
     const task_id id = step_task(plan, index);
     v1::TaskStatus status = require_step(on, id);
-    if (plan.status.tracks_lineage()) copy_outcome(on, *source, id, status, plan.spec.has_hermetic_cache());
+    if (plan.status.tracks_lineage()) copy_outcome(on, *source, id, status);
     const bool has_items = status.is_array() && source->is_array() && source->array_id() != 0;
     const bool is_whole = !has_items || copy_items(on, id, status, source->array_id(), budget);
     if (is_whole) copy_result(on, from, id, status);

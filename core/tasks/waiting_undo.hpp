@@ -22,7 +22,7 @@ inline std::uint64_t awaiting_task_of(const context& on, const v1::TaskStatus& s
   return is_item(status) ? read_array(on.tables, status.array_id()).task_id() : status.plan_id();
 }
 
-/// The nearest unfinished run above the task that has recorded an undo block, as workers do from edition 2028.
+/// The nearest unfinished run above the task that has recorded an undo block.
 inline task_id find_run_with_undo(const context& on, const v1::TaskStatus& status) {
   for (task_id id{awaiting_task_of(on, status)}; id.is_set();) {
     const auto run = load_status(on, id);
