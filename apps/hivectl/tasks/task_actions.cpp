@@ -15,7 +15,7 @@
 #include "apps/hivectl/output/terminal_text.hpp"
 #include "apps/hivectl/results/failure_report.hpp"
 #include "base/text.hpp"
-#include "core/plan_validation/result_warnings.hpp"
+#include "core/plan_validation/result_rules.hpp"
 
 namespace hive::hivectl {
 namespace {
